@@ -11,7 +11,7 @@
 #include "harness/driver/null_driver.h"
 
 #ifdef WALRUS_HAVE_PROOFS
-#include "harness/proof/prover.h"
+#include "harness/resilience/prover.h"
 #endif
 #ifdef WALRUS_HAVE_ENGINE
 #include "compare/walrus/walrus_driver.h"

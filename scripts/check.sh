@@ -106,6 +106,7 @@ preset() {
 sources() { find walrus harness compare \( -name '*.cc' -o -name '*.h' \) -print0; }
 # To mend what it finds: clang-format -i FILE...
 check_format() { sources | xargs -0 clang-format --dry-run -Werror --ferror-limit=1; }
+clang_tidy() { cmake --preset editor && scripts/clang_tidy.py build/editor; }
 self_tests() { python3 -B -m unittest discover -s scripts -p '*_test.py'; }
 
 # Scenarios mostly wait, so they run side by side.  What must never happen is as strict as ever; how
@@ -123,6 +124,7 @@ if $setup; then step setup scripts/setup.sh || failed_setup=true; fi
 if ! ${failed_setup:-false}; then
     step layers scripts/check_layers.py || true
     step tidy scripts/tidy.py || true
+    step lint scripts/lint.py || true
     step self-tests self_tests || true
     step format check_format || true
     if ! $quick; then
@@ -133,7 +135,7 @@ if ! ${failed_setup:-false}; then
     if $quick || $full; then step dev preset dev || true; fi
     if $full; then
         step headers preset headers || true
-        step clang-tidy scripts/clang_tidy.py build/dev || true
+        step clang-tidy clang_tidy || true
         step tsan preset tsan || true
         step fuzz preset fuzz || true
     fi

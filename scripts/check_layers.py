@@ -15,89 +15,91 @@ from typing import NamedTuple
 
 from cxx_text import SOURCE_ROOTS, source_files, without_comments_and_literals
 
-# Room -> rooms whose headers it may include, besides its own.
-PURE_ROOMS = ("raft", "cluster", "protocol", "net")
-MAY_INCLUDE = {
-    "walrus/base": [],
-    "walrus/env": ["walrus/base"],
-    "walrus/wal": ["walrus/base", "walrus/env"],
-    **{f"walrus/{room}": ["walrus/base"] for room in PURE_ROOMS},
-    "walrus/raft_storage": ["walrus/base", "walrus/env", "walrus/wal", "walrus/raft"],
-    "walrus/replica_store": [f"walrus/{room}" for room in ("base", "env", "wal", "cluster")],
+# A room of walrus/ and those whose headers it may include, besides `base` and its own.  A folder
+# that is not named belongs to the one above it.
+ROOMS = {
+    "base": "",
+    "env": "",
+    "records": "",
+    "net": "",
+    "protocol": "",
+    "raft": "",
+    "cluster/metadata": "records",
+    "cluster/segments": "records cluster/metadata",
+    "wal": "env",
+    "wal/tool": "wal",
+    "raft/storage": "env wal raft",
+    "cluster/store": "env records wal cluster/metadata cluster/segments",
     # A node of a cluster: drives the pure machines on a loop.
-    "walrus/member": [
-        *(f"walrus/{room}" for room in ("base", "env", "wal", "raft", "cluster", "net")),
-        *("walrus/raft_storage", "walrus/replica_store"),
-    ],
-    "walrus/broker": [f"walrus/{room}" for room in ("base", "env", "wal", *PURE_ROOMS)],
-    "walrus/cluster_broker": [
-        *(f"walrus/{room}" for room in ("base", "cluster", "protocol", "net", "broker", "member")),
-    ],
-    "walrus/wal_tool": ["walrus/base", "walrus/wal"],
-    # The programs' verbs on a log are the engine's own; only walrus/client/cli uses them.
-    "walrus/client": [
-        *(f"walrus/{room}" for room in ("base", "env", "protocol", "net", "wal_tool")),
-    ],
-    "walrus/node": [
-        *(f"walrus/{room}" for room in ("base", "env", "wal", "broker", "client", *PURE_ROOMS)),
-        *("walrus/raft_storage", "walrus/replica_store", "walrus/member", "walrus/cluster_broker"),
-    ],
-    "walrus/testing": [
-        *(
-            f"walrus/{room}"
-            for room in ("base", "env", "wal", "broker", "client", "node", *PURE_ROOMS)
-        ),
-        *("walrus/raft_storage", "walrus/replica_store", "walrus/member"),
-    ],
+    "cluster/member": "env records net wal raft raft/storage cluster/metadata cluster/segments"
+    " cluster/store",
+    "broker": "env records net protocol wal cluster/metadata cluster/segments cluster/member",
+    # The programs' verbs on a log are the engine's own; only client/cli uses them.
+    "client": "env records net protocol wal/tool",
+    "node": "env records net protocol wal raft raft/storage cluster/metadata cluster/segments"
+    " cluster/store cluster/member broker client",
+    "testing": "env net",
+    # Whole clusters in virtual time.
+    "simulator": "env net wal raft raft/storage records cluster/metadata cluster/segments"
+    " cluster/store testing",
+}
+MAY_INCLUDE = {
+    **{
+        f"walrus/{room}": [f"walrus/{known}" for known in ("base", *knows.split()) if known != room]
+        for room, knows in ROOMS.items()
+    },
     "harness": ["walrus/base"],
     "compare/walrus": [
         *("walrus/base", "walrus/env", "walrus/wal", "walrus/client", "harness"),
     ],
     "compare/rocksdb": ["walrus/base", "harness"],
     "compare/upstream": ["walrus/base", "harness"],
-    "compare/kafka": ["walrus/base", "harness"],
+    "compare/kafka": ["walrus/base", "walrus/client", "harness"],
 }
-TESTING = "walrus/testing"
+TESTING = ("walrus/testing", "walrus/simulator")
 TESTS = ("*_test.cc", "*_bench.cc", "*_fuzz.cc", "*/test_*", "*/bench_*")
 MAINS = ("*/main.cc", "*_main.cc")  # Composition roots of programs.
 HARNESS_MAIN = "harness/main.cc"  # The one file of harness/ that knows the drivers.
 GENERATED_HEADERS = ("walrus/base/version.h",)
+# What programs that use the engine include.
+ENGINE_HEADERS = tuple(f"walrus/wal/{name}.h" for name in ("options", "record", "verify", "wal"))
 
 # Third-party header -> where it may be included.
 LIBRARIES = {
-    "asio": ("walrus/net/*", "harness/network/*"),
+    "asio": ("walrus/net/*", "harness/resilience/network/*"),
     "benchmark/": ("*_bench.cc", "*/bench_*"),
-    "CLI/": (*MAINS, "harness/cli/*", "walrus/client/cli/*", "walrus/wal_tool/*"),
-    "fuse.h": ("harness/faultfs/*",),
+    "CLI/": (*MAINS, "harness/cli/*", "walrus/client/cli/*", "walrus/wal/tool/*"),
+    "fuse.h": ("harness/resilience/faultfs/*",),
     "fmt/": (
-        *(*MAINS, "walrus/base/*", "walrus/node/*", "walrus/client/*", "walrus/wal_tool/*"),
+        *(*MAINS, "walrus/base/*", "walrus/node/*", "walrus/client/*", "walrus/wal/tool/*"),
         *("harness/*", "compare/*"),
     ),
-    "gmock/": ("*_test.cc", "walrus/testing/*"),
-    "gtest/": ("*_test.cc", "*/test_*", "walrus/testing/*"),
+    "gmock/": ("*_test.cc", "walrus/testing/*", "walrus/simulator/*"),
+    "gtest/": ("*_test.cc", "*/test_*", "walrus/testing/*", "walrus/simulator/*"),
     "histedit": ("walrus/client/cli/*",),
     "httplib": ("walrus/node/*", "walrus/client/cli/*", "compare/kafka/*", "*_test.cc"),
     "isa-l": ("walrus/base/*",),
     "librdkafka/": ("walrus/client/*", "compare/kafka/*", "*_test.cc"),
     "liburing": ("walrus/env/*",),
-    "lz4": ("walrus/protocol/*",),
+    "lz4": ("walrus/records/*",),
     "malloc.h": ("walrus/testing/*",),
     "nlohmann/": (
         *(*MAINS, "*_test.cc", "harness/*", "compare/*"),
-        *("walrus/node/*", "walrus/client/*", "walrus/wal_tool/*"),
+        *("walrus/node/*", "walrus/client/*", "walrus/wal/tool/*"),
     ),
     "openssl/": (
         *("harness/report/*", "walrus/net/*", "walrus/protocol/*"),
         "walrus/node/kafka/sasl_test.cc",
     ),
     "rocksdb/": ("compare/rocksdb/*",),
-    "snappy": ("walrus/protocol/*",),
+    "snappy": ("walrus/records/*",),
     "toml++/": ("harness/scenario/*", "walrus/node/*"),
-    "xxhash": ("walrus/cluster/*",),
-    "xxh_x86dispatch": ("walrus/cluster/*",),
+    "xxhash": ("walrus/records/*",),
+    "re2": ("walrus/node/kafka/*",),
+    "xxh_x86dispatch": ("walrus/records/*",),
     "yaml-cpp/": ("harness/scenario/*",),
-    "zlib": ("walrus/protocol/*",),
-    "zstd": ("walrus/protocol/*",),
+    "zlib": ("walrus/records/*",),
+    "zstd": ("walrus/records/*",),
 }
 SYSTEM_HEADER = re.compile(
     r"[a-z_0-9]+$"  # The C++ library.
@@ -164,7 +166,7 @@ WORDS = (
         re.compile(r"\basio::"),
         "frames are moved by walrus/net; take a Transport",
         # The harness puts proxies between nodes.
-        allowed=("walrus/net/*", "harness/network/*"),
+        allowed=("walrus/net/*", "harness/resilience/network/*"),
     ),
     Word("endl", re.compile(r"\bstd::endl\b"), "write '\\n'; flush where it matters"),
 )
@@ -199,11 +201,10 @@ def line_of(text: str, position: int) -> int:
 
 def room_of(path: str) -> str | None:
     """'walrus/env' for walrus/env/env.h, 'harness' for everything there; None: no room of ours."""
-    parts = path.split("/")
-    for room in (parts[0], "/".join(parts[:2])):
-        if room in MAY_INCLUDE and len(parts) > room.count("/") + 1:
-            return room
-    return None
+    folders = path.split("/")[:-1]
+    while folders and "/".join(folders) not in MAY_INCLUDE:
+        folders.pop()
+    return "/".join(folders) or None
 
 
 # --- includes ---
@@ -220,8 +221,8 @@ def check_include(path: str, target: str, tests: set[str]) -> str | None:
         return f'"{target}" is in no room; include from the project root, libraries with <>'
     if there == here:
         return None
-    if there == TESTING:
-        return None if path in tests else "testing/ is for tests, benches and fuzzers only"
+    if there in TESTING and here not in TESTING:
+        return None if path in tests else f"{there} is for tests, benches and fuzzers only"
     if there in MAY_INCLUDE[here]:
         return None
     if path == HARNESS_MAIN and there.startswith("compare/"):
@@ -239,16 +240,19 @@ def check_library(path: str, target: str, public: bool) -> str | None:
         return f"<{target}> is new here: add it to LIBRARIES in check_layers.py with its place"
     if not matches(path, allowed):
         return f"<{target}> may be included in: {', '.join(allowed)}"
-    if public and path.startswith("walrus/") and room_of(path) != TESTING:
+    wraps_it = Path(path).name == Path(target).name  # Its users ask for the library.
+    if public and not wraps_it and path.startswith("walrus/") and room_of(path) not in TESTING:
         return f"<{target}> in a public header reaches every user; hide it in the .cc"
     return None
 
 
-def check_private(path: str, target: str, public: set[str]) -> str | None:
+def check_private(path: str, target: str, public: set[str], tests: set[str]) -> str | None:
     """What is wrong with `path` including `target` when it is a header its room keeps to itself."""
     folder, generated = target.rpartition("/")[0], target in GENERATED_HEADERS
     if target in public or generated or room_of(target) is None:
         return None
+    if target in tests and path in tests:
+        return None  # Tests help each other.
     if path in public:
         return f'"{target}" is not among the HEADERS of its room, so it is not installed'
     if not path.startswith(folder + "/"):
@@ -265,7 +269,7 @@ def check_includes(
         if quote == '"':
             if hint := check_include(path, target, tests):
                 yield Finding(path, line, "include", hint)
-            elif hint := check_private(path, target, public):
+            elif hint := check_private(path, target, public, tests):
                 yield Finding(path, line, "private", hint)
         elif hint := check_library(path, target, path in public):
             yield Finding(path, line, "library", hint)
@@ -273,8 +277,8 @@ def check_includes(
 
 def harness_part(path: str) -> str | None:
     """'harness/driver' for files there; None for main.cc and all other rooms."""
-    parts = path.split("/")
-    return "/".join(parts[:2]) if parts[0] == "harness" and len(parts) > 2 else None
+    folder = path.rpartition("/")[0]
+    return folder if folder.startswith("harness/") else None
 
 
 def check_cycles(texts: dict[str, str], tests: set[str]) -> Iterator[Finding]:
@@ -409,11 +413,41 @@ def check_added(cmake_files: list[CMakeFile]) -> Iterator[Finding]:
 def check_links(cmake_files: list[CMakeFile]) -> Iterator[Finding]:
     """Production libraries never link testing."""
     for cmake in cmake_files:
-        if cmake.folder == TESTING:
+        if cmake.folder in TESTING:
             continue
         for keyword in ("DEPS", "PRIVATE_DEPS"):
             if "walrus::testing" in cmake.arguments_after("walrus_room", keyword):
                 yield Finding(cmake.path, 1, "link", "walrus::testing belongs into TEST_DEPS")
+
+
+def check_shown(root: Path) -> Iterator[Finding]:
+    """HEADERS are what other rooms need, and what those include; the rest is private."""
+    cmake_files = read_cmake_files(root)
+    folders = {cmake.folder for cmake in cmake_files}
+    includes = {
+        path.as_posix(): [match[2] for match in INCLUDE.finditer((root / path).read_text())]
+        for path in source_files(root)
+    }
+
+    def folder_of(path: str) -> str:
+        folder = path.rpartition("/")[0]
+        while folder and folder not in folders:
+            folder = folder.rpartition("/")[0]
+        return folder
+
+    needed = set(ENGINE_HEADERS)
+    for path, targets in includes.items():
+        needed.update(target for target in targets if folder_of(target) != folder_of(path))
+    left = list(needed)
+    while left:
+        further = [target for target in includes.get(left.pop(), ()) if target not in needed]
+        needed.update(further)
+        left += further
+    for cmake in cmake_files:
+        for header in cmake.arguments_after("walrus_room", "HEADERS"):
+            if f"{cmake.folder}/{header}" not in needed:
+                hint = f"no other room includes {header}: take it off HEADERS"
+                yield Finding(cmake.path, 1, "shown", hint)
 
 
 # --- all of it ---
@@ -449,7 +483,8 @@ def check(root: Path) -> list[Finding]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--root", type=Path, default=Path(__file__).resolve().parent.parent)
-    findings = check(parser.parse_args().root)
+    root = parser.parse_args().root
+    findings = [*check(root), *check_shown(root)]
     for finding in findings:
         print(finding)
     return 1 if findings else 0

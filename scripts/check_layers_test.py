@@ -103,6 +103,21 @@ class IncludeRules(unittest.TestCase):
             findings(files), ["walrus/env/env.h:1: private", "walrus/wal/a.cc:1: private"]
         )
 
+    def test_headers_are_what_other_rooms_need(self):
+        files = {
+            "walrus/env/CMakeLists.txt": "walrus_room(env HEADERS env.h file.h ring.h)",
+            "walrus/env/env.h": '#include "walrus/env/file.h"\n',
+            "walrus/env/file.h": "",
+            "walrus/env/ring.h": "",
+            "walrus/env/ring.cc": '#include "walrus/env/ring.h"\n',
+            "walrus/wal/a.cc": '#include "walrus/env/env.h"\n',
+        }
+        with tempfile.TemporaryDirectory() as folder:
+            for path, text in files.items():
+                write(Path(folder) / path, text)
+            found = [finding.hint for finding in check_layers.check_shown(Path(folder))]
+        self.assertEqual(found, ["no other room includes ring.h: take it off HEADERS"])
+
     def test_a_relative_include_or_an_unknown_room_fails(self):
         self.assertEqual(
             findings({"walrus/wal/a.cc": '#include "a.h"\n'}), ["walrus/wal/a.cc:1: include"]

@@ -53,10 +53,11 @@ packages=(
     librocksdb-dev       # compare/rocksdb
     libssl-dev           # net: TLS between nodes; harness/report: SHA-256
     libasio-dev          # net: sockets
+    libre2-dev           # node/kafka: subscriptions by pattern
     libcpp-httplib-dev   # node: admin HTTP
     libedit-dev          # walrus-cli: history and completion
     librdkafka-dev       # client, compare/kafka
-    libfuse3-dev         # harness/faultfs: power cuts
+    libfuse3-dev         # harness/resilience/faultfs: power cuts
     fuse3
     # Tools that the harness cuts networks with.
     iproute2
@@ -71,6 +72,9 @@ if $with_checks; then
         libclang-rt-14-dev   # libFuzzer and sanitizers of clang
         clang-tidy           # .clang-tidy
         clang-format         # .clang-format
+        shellcheck           # scripts/lint.py, with the next two
+        flake8
+        mypy
         libgtest-dev         # unit tests
         libgmock-dev         # matchers
         libbenchmark-dev     # *_bench.cc

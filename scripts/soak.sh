@@ -31,7 +31,7 @@ done
 
 cmake --preset "$preset" >/dev/null
 cmake --build "build/$preset" --target walrus_sim_segments_test >/dev/null
-program=build/$preset/walrus/testing/walrus_sim_segments_test
+program=build/$preset/walrus/simulator/walrus_sim_segments_test
 
 running=()
 for ((job = 0; job < jobs; ++job)); do

@@ -22,7 +22,7 @@ from tla_value import behaviour
 ROOT = Path(__file__).resolve().parent.parent
 SPEC = ROOT / "walrus/spec"
 WORK = ROOT / "build/spec"
-PROGRAMS = ROOT / "build/gate/walrus/testing"
+PROGRAMS = ROOT / "build/gate/walrus/simulator"
 
 SMALL = ["SegmentSmall"]
 MODELS = ["SegmentSmall", "Segment", "SegmentForgets", "SegmentRepairs", "Topic"]
@@ -230,7 +230,7 @@ def check_bug_in_code(bug: str, workers: str) -> str:
 
 def bugs_in_code() -> list[str]:
     """Those that the simulator's nodes can have: segment_trace_main.cc."""
-    text = (ROOT / "walrus/testing/segment_trace_main.cc").read_text()
+    text = (ROOT / "walrus/simulator/segment_trace_main.cc").read_text()
     return re.findall(r'\{"(\w+)", Mutant::', text)
 
 

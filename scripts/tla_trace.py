@@ -1,6 +1,6 @@
 """What the simulator's machines did to segments, as a TLA+ module (walrus/spec/TraceSegment.tla).
 
-The lines are written by walrus/testing/segment_trace.h, which describes them.
+The lines are written by walrus/simulator/segment_trace.h, which describes them.
 """
 
 from __future__ import annotations

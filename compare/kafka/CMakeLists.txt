@@ -2,12 +2,13 @@ walrus_room(compare_kafka
   HEADERS kafka_driver.h kafka_options.h
   SOURCES cluster_view.cc kafka_admin.cc kafka_driver.cc kafka_options.cc kafka_producer.cc
           kafka_reader.cc kafka_server.cc rdkafka_handle.cc server_group.cc server_membership.cc
-          server_ports.cc server_process.cc warm_up.cc
+          server_ports.cc server_process.cc warm_up.cc request_steps.cc
   DEPS         walrus::base walrus::harness_driver
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json walrus::harness_metrics
-               PkgConfig::httplib PkgConfig::rdkafka
+               walrus::client PkgConfig::httplib PkgConfig::rdkafka
   LABEL        system
   TESTS        kafka_broker_test.cc kafka_driver_test.cc server_process_test.cc
+               request_steps_test.cc
   TEST_DEPS    walrus::harness_metrics PkgConfig::rdkafka
 )
 # Where scripts/setup.sh --with-kafka puts the broker, and the server of this build.

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "compare/kafka/rdkafka_handle.h"
+#include "compare/kafka/kafka_admin.h"
 
 namespace walrus::compare {
 namespace {
@@ -50,30 +50,18 @@ Result<std::vector<std::uint32_t>> voters_in(const nlohmann::json& cluster) {
 
 Result<ClusterView> ask_server(const std::string& address, const std::string& topic,
                                std::uint64_t timeout_ms) {
-    auto handle = make_rd_handle(RD_KAFKA_PRODUCER, {{"bootstrap.servers", address},
-                                                     {"reconnect.backoff.ms", "10"},
-                                                     {"socket.nagle.disable", "true"},
-                                                     {"log_level", "0"}});
-    if (!handle) return std::move(handle).error();
-    const rd_kafka_metadata_t* raw = nullptr;
-    const rd_kafka_resp_err_t code =
-        rd_kafka_metadata(handle->get(), 1, nullptr, &raw, static_cast<int>(timeout_ms));
-    if (code != RD_KAFKA_RESP_ERR_NO_ERROR) return rd_error("ask " + address, code);
-    const std::unique_ptr<const rd_kafka_metadata_t, CloseWith<rd_kafka_metadata_destroy>> metadata(
-        raw);
-    ClusterView view;
-    for (int i = 0; i < metadata->broker_cnt; ++i) {
-        view.servers.push_back(id_of(metadata->brokers[i].id));
-    }
-    view.controller = id_of(rd_kafka_controllerid(handle->get(), 0));
-    for (int i = 0; i < metadata->topic_cnt; ++i) {
-        const rd_kafka_metadata_topic& found = metadata->topics[i];
-        if (topic != found.topic || found.partition_cnt < 1) continue;
-        const rd_kafka_metadata_partition& partition = found.partitions[0];
-        view.leader = id_of(partition.leader);
-        for (int r = 0; r < partition.replica_cnt; ++r) {
-            view.replicas.push_back(id_of(partition.replicas[r]));
-        }
+    const auto admin = open_admin(address, static_cast<std::uint32_t>(timeout_ms));
+    if (!admin) return admin.error();
+    const auto cluster = (*admin)->cluster();
+    if (!cluster) return Error{cluster.error().code, address + ": " + cluster.error().message};
+    ClusterView view{.controller = id_of(cluster->controller)};
+    for (const client::BrokerInfo& broker : cluster->brokers)
+        view.servers.push_back(id_of(broker.id));
+    for (const client::TopicInfo& found : cluster->topics) {
+        if (found.name != topic || found.partitions.empty()) continue;
+        view.leader = id_of(found.partitions[0].leader);
+        for (const std::int32_t id : found.partitions[0].replicas)
+            view.replicas.push_back(id_of(id));
     }
     return view;
 }

@@ -1,50 +1,24 @@
-// KafkaAdmin: topics and configurations of a server that speaks Kafka's protocol.
+// What the driver asks a server about topics and configurations, by way of walrus/client.
 #pragma once
 
-#include <cstdint>
-#include <memory>
-#include <string>
-#include <vector>
-
-#include "compare/kafka/rdkafka_handle.h"
 #include "harness/driver/driver.h"
+#include "walrus/client/kafka_admin.h"
 
 namespace walrus::compare {
 
-// Used by one thread at a time.  Errors name the operation; kTimeout: no answer in time.
-class KafkaAdmin {
-public:
-    static Result<std::unique_ptr<KafkaAdmin>> make(const std::string& address);
+using client::KafkaAdmin;
 
-    // The server answers requests for metadata.
-    Status ping(std::uint64_t timeout_ms);
-    // Names of all topics.
-    Result<std::vector<std::string>> topics();
-    // With one partition and `replication` replicas each; returns when every one of them has a
-    // leader.  A topic that exists already is an error.
-    Status create_topics(const std::vector<std::string>& names, const harness::Settings& config,
-                         std::uint32_t replication);
-    // Topics that do not exist are fine.
-    Status delete_topics(const std::vector<std::string>& names);
-    // The effective configuration as the server tells it.
-    Result<harness::Settings> topic_config(const std::string& topic);
-    // Of the broker that answers; what is not Kafka's default and what concerns durability.
-    Result<harness::Settings> broker_config();
+Result<std::unique_ptr<KafkaAdmin>> open_admin(const std::string& address,
+                                               std::uint32_t timeout_ms = 30'000);
 
-private:
-    struct EventCloser {
-        void operator()(rd_kafka_event_t* event) const { rd_kafka_event_destroy(event); }
-    };
-    using Event = std::unique_ptr<rd_kafka_event_t, EventCloser>;
+// With one partition each; returns when all have a leader.  One that exists is an error.
+Status make_topics(KafkaAdmin& admin, const std::vector<std::string>& names,
+                   const harness::Settings& config, std::uint32_t replication);
+// Topics that do not exist are fine.
+Status remove_topics(KafkaAdmin& admin, const std::vector<std::string>& names);
 
-    explicit KafkaAdmin(RdHandle handle);
-    Result<Event> wait_for_result(const char* what);
-    Status wait_for_leaders(const std::vector<std::string>& names);
-    Result<harness::Settings> describe(rd_kafka_ResourceType_t type, const std::string& name,
-                                       bool only_notable);
-
-    RdHandle handle_;
-    RdQueue queue_;
-};
+Result<harness::Settings> told_topic_config(KafkaAdmin& admin, const std::string& topic);
+// Of the broker that answers; what is not Kafka's default and what concerns durability.
+Result<harness::Settings> told_broker_config(KafkaAdmin& admin);
 
 }  // namespace walrus::compare

@@ -11,6 +11,8 @@
 #include "compare/kafka/kafka_producer.h"
 #include "compare/kafka/kafka_reader.h"
 #include "compare/kafka/kafka_server.h"
+#include "compare/kafka/rdkafka_handle.h"
+#include "compare/kafka/request_steps.h"
 #include "compare/kafka/server_group.h"
 #include "compare/kafka/warm_up.h"
 #include "harness/driver/in_short.h"
@@ -25,7 +27,6 @@ using harness::Durability;
 using harness::Settings;
 
 constexpr std::uint32_t kMaxTopics = 1'000;
-constexpr std::uint64_t kPingMs = 30'000;
 constexpr std::uint64_t kStopMs = 60'000;
 constexpr std::string_view kTopicPrefix = "bench-";
 
@@ -68,19 +69,21 @@ public:
             if (!group) return std::move(group).error();
             group_ = std::move(*group);
             options.address = group_->addresses();
+            options.admins = group_->admins();
         }
-        auto admin = KafkaAdmin::make(options.address);
+        auto admin = open_admin(options.address);
         if (!admin) return std::move(admin).error();
         admin_ = std::move(*admin);
-        return explain(admin_->ping(kPingMs));
+        const auto answer = admin_->cluster();
+        return answer ? Status() : explain(answer.error());
     }
 
     Settings effective_config() override {
         Settings config;
         add("producer.", producer_live_, config);
         add("consumer.", consumer_properties(parts_.options), config);
-        add("topic.", described(admin_->topic_config(topic_name(0))), config);
-        add("broker.", described(admin_->broker_config()), config);
+        add("topic.", described(told_topic_config(*admin_, topic_name(0))), config);
+        add("broker.", described(told_broker_config(*admin_)), config);
         config["librdkafka"] = rd_kafka_version_str();
         config["started_by"] = group_ == nullptr ? "somebody else" : "the driver";
         if (group_ != nullptr) config["nodes"] = fmt::format("{}", group_->count());
@@ -98,8 +101,13 @@ public:
             {"installed_bytes", fmt::format("{}", installed_bytes(parts_.brand, parts_.options))}};
         const std::string& warmed_up = parts_.options.warmed_up;
         if (group_ != nullptr && !warmed_up.empty()) counters["warm_up"] = warmed_up;
+        const std::string steps =
+            is_watched_ ? step_shares(ask_traces(parts_.options.admins, true)) : "";
+        if (!steps.empty()) counters[harness::kSteps] = steps;
         return counters;
     }
+
+    void watch_steps() override { is_watched_ = !ask_traces(parts_.options.admins, false).empty(); }
 
     // Who creates topics is about to write: a server of our own is warmed up first.
     Status create_topics(std::uint32_t count) override {
@@ -111,9 +119,9 @@ public:
         const Settings config =
             walrus::compare::topic_config(parts_.brand, parts_.durability, parts_.options);
         WALRUS_RETURN_IF_ERROR(
-            explain(admin_->create_topics(names, config, parts_.options.replication)));
+            explain(make_topics(*admin_, names, config, parts_.options.replication)));
         topics_ = count;
-        const auto live = admin_->topic_config(names.front());
+        const auto live = told_topic_config(*admin_, names.front());
         if (!live) return explain(live.error());
         return check_topic_config(parts_.brand, parts_.durability, *live);
     }
@@ -123,8 +131,13 @@ public:
             [&](const std::string& name) { return name.starts_with(parts_.topic_stem); }));
     }
 
-    Result<std::unique_ptr<harness::Producer>> producer(std::uint32_t) override {
-        const Settings properties = producer_properties(parts_.options);
+    Status use_transactions() override {
+        parts_.options.transactional = true;
+        return {};
+    }
+
+    Result<std::unique_ptr<harness::Producer>> producer(std::uint32_t writer) override {
+        Settings properties = producer_properties(parts_.options);
         if (producer_live_.empty()) {
             auto probe = make_rd_handle(RD_KAFKA_PRODUCER, properties);
             if (!probe) return std::move(probe).error();
@@ -132,6 +145,8 @@ public:
         }
         std::vector<std::string> names;
         for (std::uint32_t i = 0; i < topics_; ++i) names.push_back(topic_name(i));
+        if (parts_.options.transactional)
+            properties["transactional.id"] = fmt::format("{}-{}", names.front(), writer);
         return make_kafka_producer(properties, names);
     }
 
@@ -147,6 +162,7 @@ public:
         Settings settings = {{"address", parts_.options.address},
                              {"replication", fmt::format("{}", parts_.options.replication)}};
         if (!parts_.options.warmed_up.empty()) settings["warmed_up"] = parts_.options.warmed_up;
+        if (!parts_.options.admins.empty()) settings["admins"] = parts_.options.admins;
         if (group_ != nullptr) {
             settings["pid"] = fmt::format("{}", fmt::join(group_->processes(), ","));
         }
@@ -227,10 +243,12 @@ private:
     }
 
     Status delete_where(const std::function<bool(const std::string&)>& dead) {
-        auto names = admin_->topics();
-        if (!names) return std::move(names).error();
-        std::erase_if(*names, [&](const std::string& name) { return !dead(name); });
-        return admin_->delete_topics(*names);
+        const auto cluster = admin_->cluster();
+        if (!cluster) return cluster.error();
+        std::vector<std::string> names;
+        for (const client::TopicInfo& topic : cluster->topics)
+            if (dead(topic.name)) names.push_back(topic.name);
+        return remove_topics(*admin_, names);
     }
 
     // A failure is explained by the server's end, where that is the reason.
@@ -248,6 +266,7 @@ private:
     std::unique_ptr<KafkaAdmin> admin_;
     Settings producer_live_;
     std::uint32_t topics_ = 0;
+    bool is_watched_ = false;
 };
 
 class KafkaDriver final : public harness::Driver {

@@ -102,7 +102,8 @@ protected:
 
     const std::vector<std::string> topics_ = {"one", "two"};
     RdHandle host_;
-    std::unique_ptr<rd_kafka_mock_cluster_t, CloseWith<rd_kafka_mock_cluster_destroy>> cluster_;
+    std::unique_ptr<rd_kafka_mock_cluster_t, client::RdFree<rd_kafka_mock_cluster_destroy>>
+        cluster_;
     KafkaOptions options_;
 };
 
@@ -191,7 +192,8 @@ TEST_F(MockClusterTest, ATooLargeRecordIsRefusedAndTheOthersOfItsAppendAreNotLos
 TEST_F(MockClusterTest, APropertyThatLibrdkafkaDoesNotKnowIsNamed) {
     const auto refused = make_kafka_producer({{"lingr.ms", "5"}}, topics_);
     ASSERT_FALSE(refused);
-    EXPECT_EQ(refused.error().message, "librdkafka: No such configuration property: \"lingr.ms\"");
+    EXPECT_EQ(refused.error().message,
+              "property lingr.ms=5: No such configuration property: \"lingr.ms\"");
 }
 
 // --- what needs no server ---

@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <sstream>
 #include <string_view>
 
 #include "harness/driver/settings.h"
+#include "walrus/base/text.h"
 
 namespace walrus::compare {
 namespace {
@@ -78,13 +78,6 @@ void add_patience(const KafkaOptions& options, Settings& properties) {
     }
 }
 
-std::vector<std::string> words_of(const std::string& text) {
-    std::vector<std::string> words;
-    std::istringstream stream(text);
-    for (std::string word; stream >> word;) words.push_back(word);
-    return words;
-}
-
 // A name alone is a program of this build, beside walrusd.
 std::string program_path(const std::string& binary, const std::string& walrusd) {
     if (binary.find('/') != std::string::npos) return binary;
@@ -113,10 +106,11 @@ Result<KafkaOptions> parse_kafka_options(Brand brand, const KafkaParts& parts,
         options.heap = reader.text("heap", "1g");
     } else {
         options.binary = program_path(reader.text("binary", parts.walrusd), parts.walrusd);
-        options.arguments = words_of(reader.text("arguments", ""));
+        options.arguments = split_words(reader.text("arguments", ""));
     }
     options.warm_up_ns = reader.duration_ns("warm_up", kWarmUpNs);
     options.warmed_up = reader.text("warmed_up", "");
+    options.admins = reader.text("admins", "");
     options.linger_ms = reader.number("linger_ms", 0);
     options.batch_bytes = reader.bytes("batch_bytes", 1'000'000);
     options.batch_records = reader.number("batch_records", 10'000);
@@ -179,6 +173,7 @@ Settings consumer_properties(const KafkaOptions& options) {
                            {"reconnect.backoff.max.ms", "500"},
                            {"socket.nagle.disable", "true"},
                            {"log_level", "3"}};
+    if (options.transactional) properties["enable.partition.eof"] = "true";
     add_patience(options, properties);
     return properties;
 }

@@ -31,6 +31,7 @@ struct KafkaOptions {
     std::uint64_t warm_up_ns;            // The longest warm-up; 0: none.
     // What came of it; "": there was none yet, or the servers are somebody else's.
     std::string warmed_up;
+    std::string admins;  // Of walrusd: "host:port" of its admin ports, with spaces between them.
 
     // The client.
     std::uint64_t linger_ms;
@@ -38,6 +39,7 @@ struct KafkaOptions {
     std::uint64_t batch_records;
     std::string compression;
     bool idempotence = true;
+    bool transactional = false;  // Of the load, not a setting.
     // How long a request may take before it is sent again, and how often clients ask who leads; 0:
     // librdkafka's defaults, 30 s and 5 min.
     std::uint64_t request_timeout_ms;

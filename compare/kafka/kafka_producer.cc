@@ -13,6 +13,7 @@ constexpr int kPollMs = 100;
 // Longer than message.timeout.ms: every record has an outcome by then.
 constexpr int kDrainMs = 60'000;
 constexpr int kAbandonMs = 1'000;
+constexpr int kTransactionMs = 20'000;
 // Below queue.buffering.max.messages (kafka_options.cc).
 constexpr std::size_t kMostQueued = 1'900'000;
 
@@ -38,7 +39,7 @@ struct Append {
     }
 
     static Error refusal(rd_kafka_resp_err_t code) {
-        Error error = rd_error("produce", code);
+        Error error = rd_error(code, "produce");
         error.code = code == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE ? Errc::kTooLarge : Errc::kClosed;
         // After a fatal error a producer of librdkafka refuses everything.
         if (code == RD_KAFKA_RESP_ERR__FATAL) error.code = Errc::kPoisoned;
@@ -67,7 +68,17 @@ public:
         for (const std::string& topic : topics) {
             topics_.emplace_back(rd_kafka_topic_new(handle_.get(), topic.c_str(), nullptr));
         }
-        return {};
+        if (!properties.contains("transactional.id")) return {};
+        return status_of(rd_kafka_init_transactions(handle_.get(), kTransactionMs));
+    }
+
+    Status begin_transaction() override {
+        return status_of(rd_kafka_begin_transaction(handle_.get()));
+    }
+
+    Status end_transaction(bool commits) override {
+        const auto end = commits ? rd_kafka_commit_transaction : rd_kafka_abort_transaction;
+        return status_of(end(handle_.get(), kTransactionMs));
     }
 
     Status append(std::uint32_t topic, std::span<const Bytes> records) override {
@@ -93,10 +104,17 @@ public:
         const rd_kafka_resp_err_t code = rd_kafka_flush(handle_.get(), kDrainMs);
         if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
         abandoned_ = true;
-        return rd_error("wait for outstanding records", code);
+        return rd_error(code, "wait for outstanding records");
     }
 
 private:
+    static Status status_of(rd_kafka_error_t* error) {
+        if (error == nullptr) return {};
+        Error told{Errc::kTimeout, std::string("transaction: ") + rd_kafka_error_string(error)};
+        rd_kafka_error_destroy(error);
+        return told;
+    }
+
     // Hands the records over, in order.  Afterwards `append` may be gone.
     void send(std::uint32_t topic, std::span<const Bytes> records, Append& append) {
         append.remaining.store(records.size(), std::memory_order_relaxed);

@@ -58,7 +58,7 @@ public:
         queue_.reset(rd_kafka_queue_new(handle_.get()));
         WALRUS_RETURN_IF_ERROR(ask_for_watermarks());
         if (rd_kafka_consume_start_queue(topic_.get(), 0, position_, queue_.get()) != 0) {
-            return rd_error("consume " + name_, rd_kafka_last_error());
+            return rd_error(rd_kafka_last_error(), "consume " + name_);
         }
         consuming_ = true;
         return {};
@@ -108,7 +108,7 @@ private:
             const std::uint64_t patience_ns =
                 is_unknown_topic(code) ? kUnknownPatienceNs : kPatienceNs;
             if (!is_passing(code) || clock.monotonic_ns() >= begin_ns + patience_ns) {
-                Error error = rd_error("ask for the end of " + name_, code);
+                Error error = rd_error(code, "ask for the end of " + name_);
                 if (is_unknown_topic(code)) error.code = Errc::kNotFound;
                 return error;
             }
@@ -139,8 +139,13 @@ private:
         Status status;
         for (std::size_t i = 0; i < count_ && status; ++i) {
             const rd_kafka_message_t& message = *messages_[i];
+            // Markers and aborted records have offsets, and never come.
+            if (message.err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
+                position_ = std::max(position_, message.offset);
+                continue;
+            }
             if (message.err != RD_KAFKA_RESP_ERR_NO_ERROR) {
-                if (!is_passing(message.err)) status = rd_error("consume " + name_, message.err);
+                if (!is_passing(message.err)) status = rd_error(message.err, "consume " + name_);
                 continue;
             }
             visit(static_cast<std::uint64_t>(message.offset),

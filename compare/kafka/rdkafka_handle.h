@@ -1,30 +1,13 @@
-// Owners of librdkafka's objects, and its errors as ours.
+// librdkafka's handles with exactly the properties of a scenario.
 #pragma once
 
-#include <librdkafka/rdkafka.h>
-
-#include <memory>
-#include <string>
-#include <string_view>
-
 #include "harness/driver/driver.h"
+#include "walrus/client/rdkafka.h"
 
 namespace walrus::compare {
 
-template <auto close>
-struct CloseWith {
-    template <class Object>
-    void operator()(Object* object) const {
-        close(object);
-    }
-};
+using client::rd_error, client::RdHandle, client::RdQueue, client::RdTopic;
 
-using RdHandle = std::unique_ptr<rd_kafka_t, CloseWith<rd_kafka_destroy>>;
-using RdTopic = std::unique_ptr<rd_kafka_topic_t, CloseWith<rd_kafka_topic_destroy>>;
-using RdQueue = std::unique_ptr<rd_kafka_queue_t, CloseWith<rd_kafka_queue_destroy>>;
-
-// "what: librdkafka's text (its name)".  Errors of waiting are kTimeout.
-Error rd_error(std::string_view what, rd_kafka_resp_err_t code);
 // What a delivery report says: stored; certainly not stored (kTooLarge, kClosed); or may be
 // (kTimeout).
 Status delivery_status(const rd_kafka_message_t& message);

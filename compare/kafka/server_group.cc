@@ -190,6 +190,14 @@ std::optional<std::uint32_t> ServerGroup::place_of(std::uint32_t id) const {
     return static_cast<std::uint32_t>(found - servers_.begin());
 }
 
+std::string ServerGroup::admins() const {
+    std::string all;
+    for (const Server& server : servers_)
+        if (kind_.brand == Brand::kWalrusd)
+            all += fmt::format("{}:{} ", server.spec.place.host, server.spec.ports.admin);
+    return all;
+}
+
 std::string ServerGroup::addresses() const {
     std::vector<std::string> addresses;
     for (const Server& server : servers_) addresses.push_back(server.spec.address());

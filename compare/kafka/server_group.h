@@ -31,6 +31,7 @@ public:
     std::uint32_t count() const { return static_cast<std::uint32_t>(servers_.size()); }
     // Of all of them, separated by commas.
     std::string addresses() const;
+    std::string admins() const;  // As KafkaOptions has them.
     std::vector<pid_t> processes() const;
     // kClosed, with how it ended, when one has.
     Status check_alive();

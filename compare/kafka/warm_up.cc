@@ -84,7 +84,7 @@ public:
             slices.push_back(*slice);
         }
         producer_.reset();
-        WALRUS_RETURN_IF_ERROR(admin_->delete_topics(topics_));
+        WALRUS_RETURN_IF_ERROR(remove_topics(*admin_, topics_));
         return WarmUpReport{.slices = slices.size(),
                             .flat = is_flat(slices),
                             .records_per_s = last_of(slices, 0).records_per_s,
@@ -93,15 +93,16 @@ public:
 
 private:
     Status prepare() {
-        auto admin = KafkaAdmin::make(options_.address);
+        auto admin = open_admin(options_.address);
         if (!admin) return std::move(admin).error();
         admin_ = std::move(*admin);
         const std::array classes = {Durability::kProcess, options_.replication > 1
                                                               ? Durability::kQuorumDisk
                                                               : Durability::kDisk};
         for (std::size_t i = 0; i < classes.size(); ++i) {
-            WALRUS_RETURN_IF_ERROR(admin_->create_topics(
-                {topics_[i]}, topic_config(brand_, classes[i], options_), options_.replication));
+            WALRUS_RETURN_IF_ERROR(make_topics(*admin_, {topics_[i]},
+                                               topic_config(brand_, classes[i], options_),
+                                               options_.replication));
         }
         auto producer = make_kafka_producer(producer_properties(options_), topics_);
         if (!producer) return std::move(producer).error();

@@ -29,6 +29,8 @@ std::string_view anomaly_name(AnomalyKind kind) {
         case AnomalyKind::kUnseen: return "unseen";
         case AnomalyKind::kReplicaDivergence: return "replica-divergence";
         case AnomalyKind::kStaleRead: return "stale-read";
+        case AnomalyKind::kOpenVisible: return "G1b";
+        case AnomalyKind::kHalfTransaction: return "half-transaction";
     }
     return "unknown";
 }

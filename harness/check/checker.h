@@ -30,9 +30,12 @@ enum class AnomalyKind {
     kUnseen,               // Acknowledged and in the log, and a consumer never got it.
     kReplicaDivergence,    // Two nodes hold different logs.
     kStaleRead,            // Acknowledged, not there for a read, and there for a later one.
+    kOpenVisible,          // Read before its transaction was asked to end (G1b).
+    kHalfTransaction,      // Some of its records are there, and some are not.
 };
 inline constexpr std::size_t kAnomalyKinds = 6;  // What a read-back can find: the first of them.
 inline constexpr std::size_t kHistoryAnomalyKinds = 11;
+inline constexpr std::size_t kTransactionAnomalyKinds = 13;  // In a history with transactions.
 std::string_view anomaly_name(AnomalyKind kind);
 
 struct Anomaly {

@@ -1,6 +1,5 @@
 walrus_room(harness_cli COLD
-  HEADERS bundle_commands.h cli.h commands.h doctor.h gate_command.h history_command.h
-          prover.h
+  HEADERS cli.h commands.h prover.h
   SOURCES bundle_commands.cc cli.cc commands.cc doctor.cc gate_command.cc
           history_command.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_metrics

@@ -50,20 +50,20 @@ TEST_F(FailureTest, AChildThatLeavesIsNamedWithItsExitCode) {
 }
 
 TEST_F(FailureTest, AHangIsEndedByTheTimeout) {
-    EXPECT_EQ(run_with("hang", "--child-timeout 1s").exit_code, 1);
+    EXPECT_EQ(run_with("hang", "--child-timeout 3s").exit_code, 1);
     EXPECT_THAT(repetition().error, HasSubstr("gave no answer within"));
     expect_nothing_left();
 }
 
 TEST_F(FailureTest, ProcessesThatAChildLeftBehindEndWithIt) {
-    EXPECT_EQ(run_with("leave-process", "--child-timeout 1s").exit_code, 1);
+    EXPECT_EQ(run_with("leave-process", "--child-timeout 3s").exit_code, 1);
     expect_nothing_left();
 }
 
 TEST_F(FailureTest, AStopThatNeverReturnsIsEndedByTheTimeout) {
     const std::string path = scenario("bad", "trouble = \"hang-on-stop\"", "process", "writers = 1",
                                       "ending = \"stop\"");
-    EXPECT_EQ(run(path, "--child-timeout 1s").exit_code, 1);
+    EXPECT_EQ(run(path, "--child-timeout 3s").exit_code, 1);
     EXPECT_THAT(repetition().error, HasSubstr("did not stop within"));
     expect_nothing_left();
 }

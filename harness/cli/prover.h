@@ -1,4 +1,4 @@
-// Prover: the proving half of the harness as the command line sees it; harness/proof has it.  A
+// Prover: the proving half of the harness as the command line sees it; harness/resilience has it. A
 // build that only measures is without one.
 #pragma once
 

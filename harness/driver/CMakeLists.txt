@@ -1,7 +1,7 @@
 walrus_room(harness_driver
   HEADERS driver.h file_descriptor.h file_driver.h in_short.h node_place.h nodes.h null_driver.h
-          scratch_directory.h settings.h shipped_files.h
-  SOURCES driver.cc file_descriptor.cc file_driver.cc null_driver.cc settings.cc
+          program.h scratch_directory.h settings.h shipped_files.h
+  SOURCES driver.cc file_descriptor.cc file_driver.cc null_driver.cc program.cc settings.cc
           shipped_files.cc
   DEPS         walrus::base
   PRIVATE_DEPS fmt::fmt

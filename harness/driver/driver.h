@@ -90,6 +90,10 @@ public:
     // Waits until every accepted append_async was acknowledged or failed.  The last completions
     // may still be on their way.
     virtual Status drain() = 0;
+    // After System::use_transactions() every append is between these two.  An error of either: what
+    // became of a commit is unknown, and the writer's next producer ends the transaction.
+    virtual Status begin_transaction() { return Error{Errc::kUnsupported, "no transactions"}; }
+    virtual Status end_transaction(bool /*commits*/) { return begin_transaction(); }
     // For a writer that keeps a window full.  True: from now on completions come from work() and
     // drain() only, so the writer calls work() between appends and wherever it would wait.
     virtual bool lend_thread() { return false; }
@@ -133,11 +137,17 @@ public:
     virtual Settings effective_config() = 0;
     // The system's own counters (syncs, bytes written, ...), since it was opened.
     virtual Settings counters() { return {}; }
+    // Until counters() the system may note the steps of its requests, at a small cost to itself.
+    virtual void watch_steps() {}
     // Makes sure that topics [0, count) exist.
     virtual Status create_topics(std::uint32_t count) = 0;
     // Gives up those topics and what they hold; for a system that is not thrown away afterwards.
     virtual Status delete_topics() { return {}; }
     virtual Result<std::unique_ptr<Producer>> producer(std::uint32_t writer) = 0;
+    // Before any producer or reader is made: readers get what was committed.
+    virtual Status use_transactions() {
+        return Error{Errc::kUnsupported, "load.transaction: this system has no transactions"};
+    }
     virtual Result<std::unique_ptr<Reader>> reader(std::uint32_t topic) = 0;
     // Processes other than this one that belong to the system; for resources and faults.
     virtual std::vector<pid_t> processes() { return {}; }

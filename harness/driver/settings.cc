@@ -6,9 +6,10 @@
 #include <array>
 #include <charconv>
 #include <cmath>
-#include <numeric>
 #include <utility>
 #include <vector>
+
+#include "walrus/base/text.h"
 
 namespace walrus::harness {
 namespace {
@@ -47,22 +48,6 @@ bool parse_with_unit(std::string_view text, std::span<const Unit> units, std::ui
         return true;
     }
     return false;
-}
-
-// Levenshtein distance.
-std::size_t edit_distance(std::string_view a, std::string_view b) {
-    std::vector<std::size_t> row(b.size() + 1);
-    std::iota(row.begin(), row.end(), std::size_t{0});
-    for (std::size_t i = 1; i <= a.size(); ++i) {
-        std::size_t diagonal = row[0];
-        row[0] = i;
-        for (std::size_t j = 1; j <= b.size(); ++j) {
-            const std::size_t change = diagonal + (a[i - 1] == b[j - 1] ? 0 : 1);
-            diagonal = row[j];
-            row[j] = std::min({change, row[j] + 1, row[j - 1] + 1});
-        }
-    }
-    return row[b.size()];
 }
 
 }  // namespace
@@ -141,9 +126,7 @@ std::string SettingsReader::text(std::string_view name, std::string fallback) {
 std::uint64_t SettingsReader::number(std::string_view name, std::uint64_t fallback) {
     const std::string* value = take(name);
     if (value == nullptr) return fallback;
-    std::uint64_t number = 0;
-    const auto [end, error] = std::from_chars(value->data(), value->data() + value->size(), number);
-    if (error == std::errc{} && end == value->data() + value->size()) return number;
+    if (const auto number = parse_number<std::uint64_t>(*value)) return *number;
     fail(name, fmt::format("\"{}\" is not a whole number", *value));
     return fallback;
 }

@@ -6,16 +6,15 @@ file(READ ${engine_load} WALRUS_ENGINE_LOAD_SOURCE)
 configure_file(engine_load.cc.in engine_load.cc @ONLY)
 
 walrus_room(harness_gate COLD
-  HEADERS accept.h build.h calibration.h calibration_file.h counter.h counts.h decision.h
-          engine_program.h gate_result.h gate_row.h gate_run.h gate_words.h meter.h session.h side.h
-          signed_rank.h
+  HEADERS accept.h build.h calibration.h counts.h decision.h gate_result.h gate_row.h gate_run.h
+          meter.h session.h side.h
   SOURCES accept.cc build.cc calibration.cc calibration_file.cc counter.cc counts.cc decision.cc
           engine_program.cc gate_result.cc gate_row.cc gate_run.cc gate_text.cc gate_words.cc
           meter.cc session.cc side.cc signed_rank.cc
           ${CMAKE_CURRENT_BINARY_DIR}/engine_load.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_runner walrus::harness_scenario
                nlohmann_json::nlohmann_json
-  PRIVATE_DEPS fmt::fmt walrus::harness_metrics walrus::harness_network walrus::harness_report
+  PRIVATE_DEPS fmt::fmt walrus::harness_metrics walrus::harness_report
                walrus::harness_stats
   TESTS        accept_test.cc calibration_test.cc counts_test.cc decision_test.cc
                gate_result_test.cc meter_test.cc session_test.cc signed_rank_test.cc

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "harness/driver/file_descriptor.h"
-#include "harness/network/program.h"
+#include "harness/driver/program.h"
 #include "harness/report/bundle.h"
 
 namespace walrus::harness {

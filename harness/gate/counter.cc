@@ -10,9 +10,9 @@
 #include <system_error>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/driver/program.h"
 #include "harness/gate/engine_program.h"
 #include "harness/gate/meter.h"
-#include "harness/network/program.h"
 
 namespace walrus::harness {
 namespace {

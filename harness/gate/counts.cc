@@ -1,8 +1,9 @@
 #include "harness/gate/counts.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
+
+#include "walrus/base/text.h"
 
 namespace walrus::harness {
 namespace {
@@ -23,12 +24,6 @@ constexpr double kNothing = 0.005;
 template <std::size_t N>
 bool is_among(const std::array<std::string_view, N>& names, std::string_view name) {
     return std::ranges::find(names, name) != names.end();
-}
-
-std::uint64_t number_at(std::string_view text) {
-    std::uint64_t number = 0;
-    std::from_chars(text.data(), text.data() + text.size(), number);
-    return number;
 }
 
 template <class Visit>
@@ -87,7 +82,8 @@ SystemCalls read_system_calls(std::string_view strace) {
                                 line.find("RWF_SYNC") != std::string_view::npos;
             total.flushes += synced || is_among(kSyncs, call.name) ? 1 : 0;
         }
-        const std::uint64_t bytes = is_among(kFileWrites, call.name) ? number_at(call.result) : 0;
+        const std::uint64_t bytes =
+            is_among(kFileWrites, call.name) ? leading_number(call.result) : 0;
         if (bytes < kMostOfARecord) {
             total.written_bytes += bytes;
         } else if (total.calls > 0) {
@@ -113,9 +109,9 @@ Work read_callgrind(std::string_view profile) {
         } else if (line.starts_with("calls=")) {
             // "malloc'2": the same, called by itself.
             const std::string_view name = callee.substr(0, callee.find('\''));
-            if (is_among(kAllocators, name)) work.allocations += number_at(line.substr(6));
+            if (is_among(kAllocators, name)) work.allocations += leading_number(line.substr(6));
         } else if (line.starts_with("totals: ")) {
-            work.instructions += number_at(line.substr(8));
+            work.instructions += leading_number(line.substr(8));
         }
     });
     return work;

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <map>
 #include <mutex>
@@ -21,6 +20,7 @@
 #include "harness/driver/settings.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/metrics/process_times.h"
+#include "walrus/base/text.h"
 
 namespace walrus::harness {
 namespace {
@@ -70,16 +70,7 @@ void add_mount_facts(const std::string& directory, Settings& facts) {
 std::uint64_t pressure_us(const std::string& resource) {
     const std::string line = line_of("/proc/pressure/" + resource);
     const auto total = line.find("total=");
-    std::uint64_t value = 0;
-    if (total == std::string::npos) return 0;
-    std::from_chars(line.data() + total + 6, line.data() + line.size(), value);
-    return value;
-}
-
-std::uint64_t number_of(const std::string& text) {
-    std::uint64_t value = 0;
-    std::from_chars(text.data(), text.data() + text.size(), value);
-    return value;
+    return total == std::string::npos ? 0 : leading_number(line.substr(total + 6));
 }
 
 // Of all processors together.
@@ -198,8 +189,8 @@ Activity observe_activity(const BlockDevice& device, pid_t root) {
     now.involuntary_switches = static_cast<std::uint64_t>(usage.ru_nivcsw);
     now.peak_rss_bytes = static_cast<std::uint64_t>(usage.ru_maxrss) * 1024;
     const std::string io = text_of("/proc/self/io");
-    now.read_bytes = number_of(field_of(io, "read_bytes"));
-    now.written_bytes = number_of(field_of(io, "write_bytes"));
+    now.read_bytes = leading_number(field_of(io, "read_bytes"));
+    now.written_bytes = leading_number(field_of(io, "write_bytes"));
     now.sync_calls = sync_calls();
 
     const ProcessorTimes processors = processor_times();

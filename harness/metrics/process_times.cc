@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <charconv>
 #include <filesystem>
 #include <map>
 #include <optional>
@@ -12,6 +11,7 @@
 #include <system_error>
 
 #include "harness/driver/file_descriptor.h"
+#include "walrus/base/text.h"
 
 namespace walrus::harness {
 namespace {
@@ -24,19 +24,13 @@ constexpr std::size_t kFlags = 6;
 constexpr std::size_t kUserTicks = 11;  // Then system, user of reaped children, system of them.
 constexpr std::size_t kStartTicks = 19;
 
-std::uint64_t number_of(std::string_view text) {
-    std::uint64_t value = 0;
-    std::from_chars(text.data(), text.data() + text.size(), value);
-    return value;
-}
-
 std::vector<std::uint64_t> stat_fields(const std::string& directory) {
     const std::string text = read_whole_file(directory + "/stat").value_or("");
     const auto name_end = text.rfind(')');  // The name may contain spaces and parentheses.
     std::vector<std::uint64_t> fields;
     if (name_end == std::string::npos) return fields;
     std::istringstream words(text.substr(name_end + 2));
-    for (std::string word; words >> word;) fields.push_back(number_of(word));
+    for (std::string word; words >> word;) fields.push_back(leading_number(word));
     return fields;
 }
 
@@ -47,7 +41,7 @@ std::uint64_t io_bytes(const std::string& directory) {
     for (const std::string_view key : {"\nread_bytes: ", "\nwrite_bytes: "}) {
         const auto at = text.find(key);
         if (at == std::string::npos) continue;
-        total += number_of(std::string_view(text).substr(at + key.size()));
+        total += leading_number(std::string_view(text).substr(at + key.size()));
     }
     return total;
 }
@@ -142,7 +136,7 @@ std::vector<ProcessTimes> list_processes() {
     for (const auto& entry : std::filesystem::directory_iterator("/proc", error)) {
         const std::string name = entry.path().filename();
         if (name.find_first_not_of("0123456789") != std::string::npos) continue;
-        if (auto process = look_at(entry.path(), number_of(name))) {
+        if (auto process = look_at(entry.path(), leading_number(name))) {
             processes.push_back(*process);
         }
     }

@@ -1,6 +1,8 @@
 // How a comparison is shown: terminal, Markdown, JSON.
 #include <fmt/format.h>
 
+#include <nlohmann/json.hpp>
+
 #include "harness/driver/settings.h"
 #include "harness/report/compare.h"
 #include "harness/report/table_model.h"

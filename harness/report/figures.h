@@ -1,7 +1,7 @@
 // Every number that a report prints, with the place in result.json it was computed from.
 #pragma once
 
-#include <nlohmann/json.hpp>
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <vector>
 

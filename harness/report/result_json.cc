@@ -5,9 +5,62 @@
 #include <charconv>
 #include <string_view>
 
+#include "harness/scenario/json_keys.h"
 #include "harness/scenario/scenario_json.h"
 
 namespace walrus::harness {
+
+WALRUS_JSON_KEYS(DeviceCounters) {
+    io("reads", v.reads);
+    io("read_bytes", v.read_bytes);
+    io("writes", v.writes);
+    io("written_bytes", v.written_bytes);
+    io("discards", v.discards);
+    io("flushes", v.flushes);
+}
+
+WALRUS_JSON_KEYS(SyncCalls) {
+    io("fsync", v.fsync);
+    io("fdatasync", v.fdatasync);
+    io("synced_writes", v.synced_writes);
+    io("other", v.other);
+}
+
+WALRUS_JSON_KEYS(SearchStep) {
+    io("rate_per_s", v.rate_per_s);
+    io("achieved_per_s", v.achieved_per_s);
+    io("p99_ns", v.p99_ns);
+    io("lag_ns", v.lag_ns);
+    io("backlog", v.backlog);
+    io("backlog_growth", v.backlog_growth);
+    io("sustained", v.sustained);
+    io("confirms", v.confirms);
+    io("latency_ns", v.latency_ns);
+}
+
+WALRUS_JSON_KEYS(FootprintFigures) {
+    io("first_ack_ns", v.first_ack_ns);
+    io("idle_ns", v.idle_ns);
+    io("idle_cpu_ns", v.idle_cpu_ns);
+    io("resident_bytes", v.resident_bytes);
+}
+
+WALRUS_JSON_KEYS(Repetition) {
+    io("round", v.round);
+    io("position", v.position);
+    io("seed", v.seed);
+    io("error", v.error);
+    io("disturbance", v.disturbance);
+    io("checked", v.checked);
+    io("write", v.write);
+    io.later("attempt", v.attempt);
+    io.later("rejected", v.rejected);
+    io.later("warnings", v.warnings);
+    io.later("floor", v.floor, v.floor.measured());
+    io.later("read", v.read, v.read.readers > 0);
+    if (v.checked) io("read_back", v.read_back);
+}
+
 namespace {
 
 using nlohmann::json;
@@ -46,26 +99,11 @@ std::vector<Histogram::Bucket> parse_buckets(std::string_view text) {
     return buckets;
 }
 
-json device_json(const DeviceCounters& device) {
-    return {{"reads", device.reads},       {"read_bytes", device.read_bytes},
-            {"writes", device.writes},     {"written_bytes", device.written_bytes},
-            {"discards", device.discards}, {"flushes", device.flushes}};
-}
-
-DeviceCounters device_from(const json& document) {
-    return {.reads = document.at("reads"),
-            .read_bytes = document.at("read_bytes"),
-            .writes = document.at("writes"),
-            .written_bytes = document.at("written_bytes"),
-            .discards = document.at("discards"),
-            .flushes = document.at("flushes")};
-}
-
 json window_json(const HostWindow& window) {
     return {{"traffic", traffic_name(window.traffic)},
             {"elapsed_ns", window.elapsed_ns},
             {"steal_us", window.steal_us},
-            {"device", device_json(window.device)}};
+            {"device", window.device}};
 }
 
 HostWindow window_from(const json& document) {
@@ -74,158 +112,27 @@ HostWindow window_from(const json& document) {
     return {.traffic = *traffic,
             .elapsed_ns = document.at("elapsed_ns"),
             .steal_us = document.at("steal_us"),
-            .device = device_from(document.at("device"))};
-}
-
-json sync_calls_json(const SyncCalls& calls) {
-    return {{"fsync", calls.fsync},
-            {"fdatasync", calls.fdatasync},
-            {"synced_writes", calls.synced_writes},
-            {"other", calls.other}};
-}
-
-SyncCalls sync_calls_from(const json& document) {
-    return {.fsync = document.at("fsync"),
-            .fdatasync = document.at("fdatasync"),
-            .synced_writes = document.at("synced_writes"),
-            .other = document.at("other")};
-}
-
-// A key that was added after the first version of the schema.
-template <class Value>
-void get_optional(const json& document, const char* key, Value& value) {
-    if (const auto found = document.find(key); found != document.end()) found->get_to(value);
-}
-
-json repetition_json(const Repetition& repetition) {
-    json document = {{"round", repetition.round},       {"attempt", repetition.attempt},
-                     {"position", repetition.position}, {"seed", repetition.seed},
-                     {"error", repetition.error},       {"disturbance", repetition.disturbance},
-                     {"rejected", repetition.rejected}, {"warnings", repetition.warnings},
-                     {"checked", repetition.checked},   {"write", repetition.write}};
-    if (repetition.floor.measured()) document["floor"] = repetition.floor;
-    if (repetition.read.readers > 0) document["read"] = repetition.read;
-    if (repetition.checked) document["read_back"] = repetition.read_back;
-    return document;
-}
-
-Repetition repetition_from(const json& document) {
-    Repetition repetition;
-    document.at("round").get_to(repetition.round);
-    document.at("position").get_to(repetition.position);
-    document.at("seed").get_to(repetition.seed);
-    document.at("error").get_to(repetition.error);
-    document.at("disturbance").get_to(repetition.disturbance);
-    document.at("checked").get_to(repetition.checked);
-    get_optional(document, "attempt", repetition.attempt);
-    get_optional(document, "rejected", repetition.rejected);
-    get_optional(document, "warnings", repetition.warnings);
-    get_optional(document, "floor", repetition.floor);
-    get_optional(document, "read", repetition.read);
-    document.at("write").get_to(repetition.write);
-    if (repetition.checked) document.at("read_back").get_to(repetition.read_back);
-    return repetition;
+            .device = document.at("device")};
 }
 
 json system_json(const SystemResult& system) {
-    json repetitions = json::array();
-    for (const Repetition& repetition : system.repetitions) {
-        repetitions.push_back(repetition_json(repetition));
-    }
     return {{"system", system.system},
             {"level", level_name(system.level)},
             {"skipped", system.skipped},
             {"no_verdict", system.no_verdict},
-            {"repetitions", repetitions}};
+            {"repetitions", system.repetitions}};
 }
 
 SystemResult system_from(const json& document) {
     SystemResult system;
     document.at("system").get_to(system.system);
     document.at("skipped").get_to(system.skipped);
-    get_optional(document, "no_verdict", system.no_verdict);
+    JsonIn{document}.later("no_verdict", system.no_verdict);
     std::string level;
-    get_optional(document, "level", level);
+    JsonIn{document}.later("level", level);
     if (level == level_name(Level::kServer)) system.level = Level::kServer;
-    for (const json& repetition : document.at("repetitions")) {
-        system.repetitions.push_back(repetition_from(repetition));
-    }
+    document.at("repetitions").get_to(system.repetitions);
     return system;
-}
-
-json step_json(const SearchStep& step) {
-    return {{"rate_per_s", step.rate_per_s}, {"achieved_per_s", step.achieved_per_s},
-            {"p99_ns", step.p99_ns},         {"lag_ns", step.lag_ns},
-            {"backlog", step.backlog},       {"backlog_growth", step.backlog_growth},
-            {"sustained", step.sustained},   {"confirms", step.confirms},
-            {"latency_ns", step.latency_ns}};
-}
-
-SearchStep step_from(const json& document) {
-    SearchStep step;
-    document.at("rate_per_s").get_to(step.rate_per_s);
-    document.at("achieved_per_s").get_to(step.achieved_per_s);
-    document.at("p99_ns").get_to(step.p99_ns);
-    document.at("lag_ns").get_to(step.lag_ns);
-    document.at("backlog").get_to(step.backlog);
-    document.at("backlog_growth").get_to(step.backlog_growth);
-    document.at("sustained").get_to(step.sustained);
-    document.at("confirms").get_to(step.confirms);
-    document.at("latency_ns").get_to(step.latency_ns);
-    return step;
-}
-
-// What only some loads have.
-void add_open_loop(json& document, const WriteFigures& figures) {
-    document["offered_rate_per_s"] = figures.offered_rate_per_s;
-    document["delay_ns"] = figures.delay_ns;
-    document["service_ns"] = figures.service_ns;
-    document["late_after_ns"] = figures.late_after_ns;
-    document["late_sends"] = figures.late_sends;
-    document["unsent_at_end"] = figures.unsent_at_end;
-}
-
-void add_search(json& document, const WriteFigures& figures) {
-    json steps = json::array();
-    for (const SearchStep& step : figures.search) steps.push_back(step_json(step));
-    document["search"] = steps;
-    document["sustained_rate_per_s"] = figures.sustained_rate_per_s;
-}
-
-void add_footprint(json& document, const FootprintFigures& figures) {
-    document["footprint"] = {{"first_ack_ns", figures.first_ack_ns},
-                             {"idle_ns", figures.idle_ns},
-                             {"idle_cpu_ns", figures.idle_cpu_ns},
-                             {"resident_bytes", figures.resident_bytes}};
-}
-
-void get_footprint(const json& document, FootprintFigures& figures) {
-    document.at("first_ack_ns").get_to(figures.first_ack_ns);
-    document.at("idle_ns").get_to(figures.idle_ns);
-    document.at("idle_cpu_ns").get_to(figures.idle_cpu_ns);
-    document.at("resident_bytes").get_to(figures.resident_bytes);
-}
-
-void get_added_write_figures(const json& document, WriteFigures& figures) {
-    get_optional(document, "series_p50_ns", figures.series_p50_ns);
-    get_optional(document, "series_p99_ns", figures.series_p99_ns);
-    get_optional(document, "series_max_ns", figures.series_max_ns);
-    get_optional(document, "offered_rate_per_s", figures.offered_rate_per_s);
-    get_optional(document, "delay_ns", figures.delay_ns);
-    get_optional(document, "service_ns", figures.service_ns);
-    get_optional(document, "late_after_ns", figures.late_after_ns);
-    get_optional(document, "late_sends", figures.late_sends);
-    get_optional(document, "unsent_at_end", figures.unsent_at_end);
-    get_optional(document, "sent", figures.sent);
-    get_optional(document, "failed", figures.failed);
-    get_optional(document, "unknown", figures.unknown);
-    get_optional(document, "in_flight_at_end", figures.in_flight_at_end);
-    get_optional(document, "sustained_rate_per_s", figures.sustained_rate_per_s);
-    if (document.contains("footprint")) {
-        get_footprint(document.at("footprint"), figures.footprint);
-    }
-    if (!document.contains("search")) return;
-    for (const json& step : document.at("search")) figures.search.push_back(step_from(step));
 }
 
 }  // namespace
@@ -247,58 +154,29 @@ void from_json(const json& document, Histogram& histogram) {
     }
 }
 
-void to_json(json& document, const ActivityDelta& activity) {
-    const Activity& total = activity.total;
-    document = {{"elapsed_ns", activity.elapsed_ns},
-                {"cpu_user_us", total.user_us},
-                {"cpu_system_us", total.system_us},
-                {"voluntary_switches", total.voluntary_switches},
-                {"involuntary_switches", total.involuntary_switches},
-                {"peak_rss_bytes", total.peak_rss_bytes},
-                {"read_bytes", total.read_bytes},
-                {"written_bytes", total.written_bytes},
-                {"sync_calls", sync_calls_json(total.sync_calls)},
-                {"machine_busy_us", total.busy_us},
-                {"kernel_threads_us", total.kernel_threads_us},
-                {"harness_us", total.ours_us},
-                {"other_processes_us", total.others_us},
-                {"other_io_bytes", total.others_io_bytes},
-                {"steal_us", total.steal_us},
-                {"cpu_pressure_us", total.cpu_pressure_us},
-                {"io_pressure_us", total.io_pressure_us},
-                {"memory_pressure_us", total.memory_pressure_us},
-                {"other_cpu_share", activity.other_cpu_share},
-                {"unexplained_cpu_share", activity.unexplained_cpu_share},
-                {"steal_share", activity.steal_share},
-                {"device", device_json(total.device)}};
-}
-
-void from_json(const json& document, ActivityDelta& activity) {
-    Activity& total = activity.total;
-    document.at("elapsed_ns").get_to(activity.elapsed_ns);
-    document.at("cpu_user_us").get_to(total.user_us);
-    document.at("cpu_system_us").get_to(total.system_us);
-    document.at("voluntary_switches").get_to(total.voluntary_switches);
-    document.at("involuntary_switches").get_to(total.involuntary_switches);
-    document.at("peak_rss_bytes").get_to(total.peak_rss_bytes);
-    document.at("machine_busy_us").get_to(total.busy_us);
-    document.at("kernel_threads_us").get_to(total.kernel_threads_us);
-    document.at("harness_us").get_to(total.ours_us);
-    document.at("steal_us").get_to(total.steal_us);
-    document.at("cpu_pressure_us").get_to(total.cpu_pressure_us);
-    document.at("io_pressure_us").get_to(total.io_pressure_us);
-    document.at("memory_pressure_us").get_to(total.memory_pressure_us);
-    document.at("other_cpu_share").get_to(activity.other_cpu_share);
-    document.at("steal_share").get_to(activity.steal_share);
-    total.device = device_from(document.at("device"));
-    get_optional(document, "read_bytes", total.read_bytes);
-    get_optional(document, "written_bytes", total.written_bytes);
-    get_optional(document, "other_processes_us", total.others_us);
-    get_optional(document, "other_io_bytes", total.others_io_bytes);
-    get_optional(document, "unexplained_cpu_share", activity.unexplained_cpu_share);
-    if (document.contains("sync_calls")) {
-        total.sync_calls = sync_calls_from(document.at("sync_calls"));
-    }
+WALRUS_JSON_KEYS(ActivityDelta) {
+    io("elapsed_ns", v.elapsed_ns);
+    io("cpu_user_us", v.total.user_us);
+    io("cpu_system_us", v.total.system_us);
+    io("voluntary_switches", v.total.voluntary_switches);
+    io("involuntary_switches", v.total.involuntary_switches);
+    io("peak_rss_bytes", v.total.peak_rss_bytes);
+    io("machine_busy_us", v.total.busy_us);
+    io("kernel_threads_us", v.total.kernel_threads_us);
+    io("harness_us", v.total.ours_us);
+    io("steal_us", v.total.steal_us);
+    io("cpu_pressure_us", v.total.cpu_pressure_us);
+    io("io_pressure_us", v.total.io_pressure_us);
+    io("memory_pressure_us", v.total.memory_pressure_us);
+    io("other_cpu_share", v.other_cpu_share);
+    io("steal_share", v.steal_share);
+    io("device", v.total.device);
+    io.later("read_bytes", v.total.read_bytes);
+    io.later("written_bytes", v.total.written_bytes);
+    io.later("other_processes_us", v.total.others_us);
+    io.later("other_io_bytes", v.total.others_io_bytes);
+    io.later("unexplained_cpu_share", v.unexplained_cpu_share);
+    io.later("sync_calls", v.total.sync_calls);
 }
 
 void to_json(json& document, const Verdict& verdict) {
@@ -328,73 +206,50 @@ void from_json(const json& document, Verdict& verdict) {
     }
 }
 
-void to_json(json& document, const WriteFigures& figures) {
-    document = {{"open_ns", figures.open_ns},
-                {"window_ns", figures.window_ns},
-                {"appends", figures.appends},
-                {"records", figures.records},
-                {"latency_ns", figures.latency_ns},
-                {"series_interval_ns", figures.series_interval_ns},
-                {"series", figures.series},
-                {"series_p50_ns", figures.series_p50_ns},
-                {"series_p99_ns", figures.series_p99_ns},
-                {"series_max_ns", figures.series_max_ns},
-                {"sent", figures.sent},
-                {"failed", figures.failed},
-                {"unknown", figures.unknown},
-                {"in_flight_at_end", figures.in_flight_at_end},
-                {"activity", figures.activity},
-                {"effective_config", figures.effective_config},
-                {"counters", figures.counters},
-                {"version", figures.version}};
-    if (figures.offered_rate_per_s > 0) add_open_loop(document, figures);
-    if (!figures.search.empty()) add_search(document, figures);
-    if (figures.footprint.first_ack_ns > 0) add_footprint(document, figures.footprint);
+WALRUS_JSON_KEYS(WriteFigures) {
+    io("open_ns", v.open_ns);
+    io("window_ns", v.window_ns);
+    io("appends", v.appends);
+    io("records", v.records);
+    io("latency_ns", v.latency_ns);
+    io("series_interval_ns", v.series_interval_ns);
+    io("series", v.series);
+    io("activity", v.activity);
+    io("effective_config", v.effective_config);
+    io("counters", v.counters);
+    io("version", v.version);
+    io.later("series_p50_ns", v.series_p50_ns);
+    io.later("series_p99_ns", v.series_p99_ns);
+    io.later("series_max_ns", v.series_max_ns);
+    io.later("sent", v.sent);
+    io.later("failed", v.failed);
+    io.later("unknown", v.unknown);
+    io.later("in_flight_at_end", v.in_flight_at_end);
+    const bool is_open = v.offered_rate_per_s > 0;
+    io.later("offered_rate_per_s", v.offered_rate_per_s, is_open);
+    io.later("delay_ns", v.delay_ns, is_open);
+    io.later("service_ns", v.service_ns, is_open);
+    io.later("late_after_ns", v.late_after_ns, is_open);
+    io.later("late_sends", v.late_sends, is_open);
+    io.later("unsent_at_end", v.unsent_at_end, is_open);
+    io.later("search", v.search, !v.search.empty());
+    io.later("sustained_rate_per_s", v.sustained_rate_per_s, !v.search.empty());
+    io.later("footprint", v.footprint, v.footprint.first_ack_ns > 0);
 }
 
-void from_json(const json& document, WriteFigures& figures) {
-    document.at("open_ns").get_to(figures.open_ns);
-    document.at("window_ns").get_to(figures.window_ns);
-    document.at("appends").get_to(figures.appends);
-    document.at("records").get_to(figures.records);
-    document.at("latency_ns").get_to(figures.latency_ns);
-    document.at("series_interval_ns").get_to(figures.series_interval_ns);
-    document.at("series").get_to(figures.series);
-    document.at("activity").get_to(figures.activity);
-    document.at("effective_config").get_to(figures.effective_config);
-    document.at("counters").get_to(figures.counters);
-    document.at("version").get_to(figures.version);
-    get_added_write_figures(document, figures);
-}
-
-void to_json(json& document, const ReadFigures& figures) {
-    document = {{"readers", figures.readers},
-                {"backlog_records", figures.backlog_records},
-                {"backlog_bytes", figures.backlog_bytes},
-                {"ns", figures.ns},
-                {"caught_up", figures.caught_up},
-                {"records", figures.records},
-                {"bytes", figures.bytes},
-                {"latency_ns", figures.latency_ns},
-                {"series_interval_ns", figures.series_interval_ns},
-                {"series", figures.series},
-                {"backlog", figures.backlog},
-                {"memory_state", figures.memory_state}};
-}
-
-void from_json(const json& document, ReadFigures& figures) {
-    document.at("readers").get_to(figures.readers);
-    document.at("backlog_records").get_to(figures.backlog_records);
-    document.at("backlog_bytes").get_to(figures.backlog_bytes);
-    document.at("ns").get_to(figures.ns);
-    document.at("caught_up").get_to(figures.caught_up);
-    document.at("records").get_to(figures.records);
-    document.at("bytes").get_to(figures.bytes);
-    document.at("latency_ns").get_to(figures.latency_ns);
-    document.at("series_interval_ns").get_to(figures.series_interval_ns);
-    document.at("series").get_to(figures.series);
-    document.at("backlog").get_to(figures.backlog);
-    get_optional(document, "memory_state", figures.memory_state);
+WALRUS_JSON_KEYS(ReadFigures) {
+    io("readers", v.readers);
+    io("backlog_records", v.backlog_records);
+    io("backlog_bytes", v.backlog_bytes);
+    io("ns", v.ns);
+    io("caught_up", v.caught_up);
+    io("records", v.records);
+    io("bytes", v.bytes);
+    io("latency_ns", v.latency_ns);
+    io("series_interval_ns", v.series_interval_ns);
+    io("series", v.series);
+    io("backlog", v.backlog);
+    io.later("memory_state", v.memory_state);
 }
 
 void to_json(json& document, const FloorResult& floor) {
@@ -409,28 +264,16 @@ void from_json(const json& document, FloorResult& floor) {
     for (const json& window : document.at("host")) floor.host.push_back(window_from(window));
 }
 
-void to_json(json& document, const ReadBackFigures& figures) {
-    document = {{"open_ns", figures.open_ns},
-                {"verdict", figures.verdict},
-                {"scan_bytes", figures.scan_bytes},
-                {"scan_ns", figures.scan_ns},
-                {"scan_device_bytes", figures.scan_device_bytes},
-                {"plain_bytes", figures.plain_bytes},
-                {"plain_ns", figures.plain_ns},
-                {"memory_state", figures.memory_state},
-                {"activity", figures.activity}};
-}
-
-void from_json(const json& document, ReadBackFigures& figures) {
-    document.at("open_ns").get_to(figures.open_ns);
-    document.at("verdict").get_to(figures.verdict);
-    document.at("scan_bytes").get_to(figures.scan_bytes);
-    document.at("scan_ns").get_to(figures.scan_ns);
-    get_optional(document, "scan_device_bytes", figures.scan_device_bytes);
-    document.at("plain_bytes").get_to(figures.plain_bytes);
-    document.at("plain_ns").get_to(figures.plain_ns);
-    document.at("memory_state").get_to(figures.memory_state);
-    get_optional(document, "activity", figures.activity);
+WALRUS_JSON_KEYS(ReadBackFigures) {
+    io("open_ns", v.open_ns);
+    io("verdict", v.verdict);
+    io("scan_bytes", v.scan_bytes);
+    io("scan_ns", v.scan_ns);
+    io.later("scan_device_bytes", v.scan_device_bytes);
+    io("plain_bytes", v.plain_bytes);
+    io("plain_ns", v.plain_ns);
+    io("memory_state", v.memory_state);
+    io.later("activity", v.activity);
 }
 
 void to_json(json& document, const RunResult& result) {

@@ -1,7 +1,7 @@
 // RunResult and its parts as JSON.
 #pragma once
 
-#include <nlohmann/json.hpp>
+#include <nlohmann/json_fwd.hpp>
 
 #include "harness/report/result.h"
 

@@ -3,8 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
+
+#include "walrus/base/text.h"
 
 namespace walrus::harness {
 namespace {
@@ -182,11 +183,7 @@ void add_load(const SystemResult& system, Line& line) {
 // The system's own count; 0: it has none.
 std::uint64_t installed_bytes(const WriteFigures& write) {
     const auto found = write.counters.find("installed_bytes");
-    std::uint64_t bytes = 0;
-    if (found == write.counters.end()) return bytes;
-    const std::string& text = found->second;
-    std::from_chars(text.data(), text.data() + text.size(), bytes);
-    return bytes;
+    return found == write.counters.end() ? 0 : leading_number(found->second);
 }
 
 void add_footprint(const SystemResult& system, Line& line) {

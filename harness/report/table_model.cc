@@ -254,6 +254,14 @@ std::vector<std::string> warning_remarks(const std::vector<TableLine>& lines) {
     return remarks;
 }
 
+void add_steps(const RunResult& result, const Line& line, std::vector<std::string>& remarks) {
+    const auto& repetitions = result.rows[line.row_index].systems[line.system_index].repetitions;
+    const auto first = std::ranges::find_if(repetitions, &Repetition::measured);
+    if (first != repetitions.end() && first->write.counters.contains(kSteps))
+        remarks.push_back(fmt::format("{} / {}, first repetition: {}", line.row, line.system,
+                                      first->write.counters.at(kSteps)));
+}
+
 std::vector<std::string> remarks_of(const std::vector<TableLine>& lines) {
     std::vector<std::string> remarks;
     for (const TableLine& table_line : lines) {
@@ -364,6 +372,7 @@ std::vector<Table> make_tables(const RunResult& result, const std::vector<Line>&
         table.columns = columns_of(table);
         table.settings = settings_of(result, table.lines);
         table.remarks = remarks_of(table.lines);
+        for (const TableLine& each : table.lines) add_steps(result, *each.line, table.remarks);
     }
     return tables;
 }

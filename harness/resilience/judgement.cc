@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "harness/driver/settings.h"
@@ -195,7 +196,9 @@ ProofJudgement judge(const History& history, const ResilienceCheck& check) {
 json judgement_json(const History& history, const ProofJudgement& judgement) {
     const HistoryVerdict& verdict = judgement.verdict;
     json anomalies = json::object();
-    for (std::size_t i = 0; i < kHistoryAnomalyKinds; ++i) {
+    const bool has_transactions = std::ranges::any_of(history.appends, &AppendOp::ending_ns);
+    for (std::size_t i = 0;
+         i < (has_transactions ? kTransactionAnomalyKinds : kHistoryAnomalyKinds); ++i) {
         const Anomaly& anomaly = verdict.anomalies[i];
         anomalies[std::string(anomaly_name(static_cast<AnomalyKind>(i)))] = {
             {"count", anomaly.count}, {"examples", anomaly.examples}};

@@ -1,13 +1,13 @@
 // ProofJudgement: what a history proves about a system, given what its scenario asks for.  Pure.
 #pragma once
 
-#include <nlohmann/json.hpp>
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <vector>
 
-#include "harness/history/history.h"
-#include "harness/history/history_checker.h"
-#include "harness/history/recovery.h"
+#include "harness/resilience/history/history.h"
+#include "harness/resilience/history/history_checker.h"
+#include "harness/resilience/history/recovery.h"
 #include "harness/scenario/resilience.h"
 
 namespace walrus::harness {

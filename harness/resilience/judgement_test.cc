@@ -3,7 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/history/test_history.h"
+#include <nlohmann/json.hpp>
+
+#include "harness/resilience/history/test_history.h"
 
 namespace walrus::harness {
 namespace {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "harness/driver/driver.h"
-#include "harness/history/history_writer.h"
 #include "harness/metrics/paced_clock.h"
+#include "harness/resilience/history/history_writer.h"
 
 namespace walrus::harness {
 

@@ -11,6 +11,10 @@ namespace walrus::harness {
 namespace {
 
 constexpr std::uint64_t kStopNoticedNs = 20'000'000;  // How soon a stop is noticed.
+constexpr std::uint64_t kAbortEvery = 5;
+// A transaction whose records are stored stays open so long: time for a reader to get them too
+// soon.
+constexpr std::uint64_t kOpenNs = 5'000'000;
 
 }  // namespace
 
@@ -19,7 +23,9 @@ struct ProofWriter::Pending final : Completion {
     explicit Pending(ProofWriter& owner) : writer(owner) {}
 
     void placed_at(std::uint64_t offset) override { append.offset = offset; }
-    void done(const Status& status) override { writer.finished(*this, status); }
+    void done(const Status& status) override {
+        if (writer.plan_.load.transaction == 0) writer.finished(*this, status);
+    }
 
     ProofWriter& writer;
     AppendOp append;
@@ -73,6 +79,7 @@ void ProofWriter::run() {
     Schedule schedule({.appends_per_s = per_s,
                        .begin_ns = plan_.begin_ns,
                        .phase = static_cast<double>(plan_.writer) / plan_.load.writers});
+    if (plan_.load.transaction > 0) return run_transactions(schedule);
     for (;;) {
         const std::uint64_t due_ns = schedule.next();
         if (!wait_until(due_ns)) break;
@@ -83,6 +90,42 @@ void ProofWriter::run() {
     }
     const Status drained = producer_->drain();
     static_cast<void>(drained.has_value());  // What has no outcome by now is unknown.
+}
+
+// One after the other, each when its last record is due.  Records have their transaction's outcome.
+void ProofWriter::run_transactions(Schedule& schedule) {
+    for (std::uint64_t number = 1;; ++number) {
+        std::uint64_t due_ns = 0;
+        for (std::uint32_t i = 0; i < plan_.load.transaction; ++i) due_ns = schedule.next();
+        if (poisoned_) renew_producer();  // Also at the end: readers would wait for what is open.
+        if (!wait_until(due_ns)) return;
+        poisoned_ = poisoned_ || !producer_->begin_transaction();
+        if (poisoned_) continue;
+        std::vector<Pending*> parts;
+        while (parts.size() < std::min(plan_.load.transaction, plan_.load.outstanding)) {
+            Pending* const slot = take_slot();
+            if (slot == nullptr) break;
+            send(*slot, due_ns);
+            parts.push_back(slot);
+        }
+        end_transaction(parts, number % kAbortEvery != 0);
+    }
+}
+
+void ProofWriter::end_transaction(const std::vector<Pending*>& parts, bool commits) {
+    const bool are_stored =
+        producer_->drain() && std::ranges::all_of(parts, [](const Pending* part) {
+            return part->append.offset.has_value();
+        });
+    commits = commits && are_stored;
+    clock_.wait_until(clock_.monotonic_ns() + kOpenNs);
+    const std::uint64_t ending_ns = clock_.monotonic_ns();
+    const Status ended = producer_->end_transaction(commits);
+    poisoned_ = !ended || !are_stored;
+    for (Pending* part : parts) {
+        part->append.ending_ns = ending_ns;
+        finished(*part, commits ? ended : Error{Errc::kFenced, "its transaction was aborted"});
+    }
 }
 
 bool ProofWriter::wait_until(std::uint64_t due_ns) {
@@ -121,7 +164,7 @@ void ProofWriter::send(Pending& slot, std::uint64_t due_ns) {
                    .sent_ns = clock_.monotonic_ns()};
     history_.append_sent(slot.append);
     const Status sent = producer_->append_async(topic, records, slot);
-    if (!sent) finished(slot, sent);
+    if (!sent) slot.done(sent);
 }
 
 // On any thread.  The line is written before the slot may be used again.

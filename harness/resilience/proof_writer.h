@@ -13,10 +13,11 @@
 #include <vector>
 
 #include "harness/driver/driver.h"
-#include "harness/history/history_writer.h"
 #include "harness/metrics/paced_clock.h"
+#include "harness/resilience/history/history_writer.h"
 #include "harness/scenario/resilience.h"
 #include "harness/workload/payload.h"
+#include "harness/workload/schedule.h"
 
 namespace walrus::harness {
 
@@ -59,6 +60,8 @@ private:
     void send(Pending& slot, std::uint64_t due_ns);
     void finished(Pending& slot, const Status& status);
     void renew_producer();
+    void run_transactions(Schedule& schedule);
+    void end_transaction(const std::vector<Pending*>& parts, bool commits);
     bool wait_until(std::uint64_t due_ns);
 
     System& system_;

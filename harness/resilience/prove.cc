@@ -15,11 +15,11 @@
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/nodes.h"
-#include "harness/fault/fault.h"
-#include "harness/fault/process_control.h"
-#include "harness/history/history_writer.h"
 #include "harness/metrics/machine.h"
 #include "harness/metrics/quiet.h"
+#include "harness/resilience/fault/fault.h"
+#include "harness/resilience/fault/process_control.h"
+#include "harness/resilience/history/history_writer.h"
 #include "harness/resilience/proof_consumer.h"
 #include "harness/resilience/proof_writer.h"
 #include "harness/resilience/run_builder.h"
@@ -57,9 +57,9 @@ private:
     Activity last_ = observe_activity(BlockDevice(), ::getpid());
 };
 
-class Prover {
+class Proving {
 public:
-    Prover(System& system, const ProveRequest& request, PacedClock& clock)
+    Proving(System& system, const ProveRequest& request, PacedClock& clock)
         : system_(system),
           request_(request),
           scenario_(request.scenario),
@@ -107,6 +107,7 @@ private:
 
     Status start_clients() {
         const ResilienceLoad& load = scenario_.load;
+        if (load.transaction > 0) WALRUS_RETURN_IF_ERROR(system_.use_transactions());
         for (std::uint32_t i = 0; i < load.consumers; ++i) {
             consumers_.push_back(
                 std::make_unique<ProofConsumer>(system_, *history_, clock_,
@@ -429,7 +430,7 @@ private:
 }  // namespace
 
 Status prove(System& system, const ProveRequest& request, PacedClock& clock) {
-    return Prover(system, request, clock).run();
+    return Proving(system, request, clock).run();
 }
 
 }  // namespace walrus::harness

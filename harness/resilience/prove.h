@@ -5,9 +5,9 @@
 #include <string>
 
 #include "harness/driver/driver.h"
-#include "harness/faultfs/fault_disk.h"
 #include "harness/metrics/paced_clock.h"
-#include "harness/network/network.h"
+#include "harness/resilience/faultfs/fault_disk.h"
+#include "harness/resilience/network/network.h"
 #include "harness/scenario/resilience.h"
 
 namespace walrus::harness {

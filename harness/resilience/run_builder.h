@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "harness/history/history.h"
+#include "harness/resilience/history/history.h"
 #include "walrus/base/bytes.h"
 
 namespace walrus::harness {

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <iostream>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
 
@@ -38,6 +39,8 @@ Status do_write(const Registry& registry, const Job& job, Answer& answer,
     if (!opened) return std::move(opened).error();
     system = std::move(*opened);
     const std::uint64_t open_ns = clock.monotonic_ns() - begin_ns;
+    if (job.row.workload.load == Load::kOpen && job.row.measure != Measure::kMaxRate)
+        system->watch_steps();
     auto load = run_load(*system,
                          {.row = job.row,
                           .seed = job.seed,

@@ -1,5 +1,5 @@
 walrus_room(harness_scenario COLD
-  HEADERS network_kind.h resilience.h scenario.h scenario_json.h
+  HEADERS json_keys.h network_kind.h resilience.h scenario.h scenario_json.h
   SOURCES omb_yaml.cc resilience_toml.cc scenario.cc scenario_json.cc scenario_parts.cc
           scenario_toml.cc toml_reader.cc workload_toml.cc
   DEPS         walrus::base walrus::harness_driver nlohmann_json::nlohmann_json

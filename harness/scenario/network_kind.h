@@ -1,4 +1,5 @@
-// Which network a system's nodes and clients get, so that it can be cut (harness/network).
+// Which network a system's nodes and clients get, so that it can be cut
+// (harness/resilience/network).
 #pragma once
 
 #include <string_view>

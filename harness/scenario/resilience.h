@@ -29,7 +29,7 @@ enum class FaultKind {
     kPowerLoss,   // Killed, and what was not synced is gone.  Started again.
     kEioOnSync,   // Its next sync fails.  Killed, what that sync was for is gone; started.
     kSlowDisk,    // Each write and sync takes longer.  As fast as before.
-    // Of the network (harness/network/links.h); mended.
+    // Of the network (harness/resilience/network/links.h); mended.
     kIsolate,     // Nobody reaches it, and it reaches nobody.
     kCutPeers,    // As kIsolate, but clients and it still reach each other.
     kCutClients,  // Clients do not reach it, nor it them; its peers do.
@@ -76,6 +76,7 @@ struct ResilienceLoad {
     std::uint64_t payload_bytes = 200;
     std::uint32_t outstanding = 10'000;        // Per writer; more are late, not lost.
     std::uint64_t settle_ns = 20'000'000'000;  // For consumers to get everything, at the end.
+    std::uint32_t transaction = 0;             // Records in each; 0: there are none.
 };
 
 struct ResiliencePhases {
@@ -125,7 +126,7 @@ struct DueFault {
 };
 std::vector<DueFault> due_faults(const ResilienceScenario& scenario);
 
-// Some fault needs a disk that can lose what was not synced (harness/faultfs).
+// Some fault needs a disk that can lose what was not synced (harness/resilience/faultfs).
 bool needs_fault_disk(const ResilienceScenario& scenario);
 
 // kInvalidArgument with one line per problem, as parse_scenario.

@@ -27,10 +27,10 @@ constexpr std::array kNetworks = {NetworkKind::kNone, NetworkKind::kNamespaces, 
 constexpr std::array<std::string_view, 2> kDirections = {"in", "out"};
 constexpr std::uint64_t kLeastBytesPerS = 1'000;
 constexpr std::array kTargets = {Role::kLeader, Role::kFollower, Role::kController, Role::kAll};
-constexpr std::array<std::string_view, 11> kAnomalies = {
+constexpr std::array<std::string_view, 13> kAnomalies = {
     "lost-write", "duplicate", "nonmonotonic-poll",    "corrupt", "phantom",
     "G1a",        "poll-skip", "inconsistent-offsets", "unseen",  "replica-divergence",
-    "stale-read"};
+    "stale-read", "G1b",       "half-transaction"};
 constexpr std::array<std::string_view, 3> kKinds = {"measure", "resilience", "suite"};
 
 constexpr std::uint64_t kMostTopics = 1'000;
@@ -65,6 +65,7 @@ void read_load(const toml::table* node, ResilienceLoad& load, Problems& problems
     }
     load.outstanding = small(table.count("outstanding", load.outstanding, 1, 1'000'000));
     load.settle_ns = table.duration_ns("settle", load.settle_ns);
+    load.transaction = small(table.count("transaction", load.transaction, 0, 10'000));
     table.finish();
 }
 

@@ -4,149 +4,93 @@
 
 #include <stdexcept>
 
+#include "harness/scenario/json_keys.h"
 #include "harness/scenario/names.h"
 
 namespace walrus::harness {
 namespace {
 
-// An enumerator from its name; throws what the header says.
-template <class Enum, std::size_t n>
-Enum named(const nlohmann::json& json, const std::array<Enum, n>& all,
-           std::string_view (*name_of)(Enum)) {
-    const auto name = json.get<std::string>();
-    if (const Enum* value = find_named(all, name_of, name)) return *value;
-    throw nlohmann::json::other_error::create(599, fmt::format("unknown value \"{}\"", name),
-                                              &json);
+// An enumerator by its name; throws what the header says.
+void named(JsonOut io, const char* key, auto value, const auto& /*all*/, auto name_of) {
+    io(key, name_of(value));
+}
+void named(JsonIn io, const char* key, auto& value, const auto& all, auto name_of) {
+    const std::string name = io.object.at(key);
+    const auto* found = find_named(all, name_of, name);
+    if (found == nullptr)
+        throw nlohmann::json::other_error::create(599, fmt::format("unknown value \"{}\"", name),
+                                                  &io.object);
+    value = *found;
 }
 
-Durability durability_named(const nlohmann::json& json) {
-    const auto parsed = parse_durability(json.get<std::string>());
-    if (parsed) return *parsed;
-    throw nlohmann::json::other_error::create(599, parsed.error().message, &json);
+void named(JsonOut io, const char* key, Durability value) {
+    io(key, durability_name(value));
 }
-
-// A key that bundles of older versions do not have.
-template <class Value>
-void get_optional(const nlohmann::json& json, const char* key, Value& value) {
-    if (const auto found = json.find(key); found != json.end()) found->get_to(value);
-}
-
-nlohmann::json bursts_json(const Bursts& bursts) {
-    return {{"records", bursts.records},
-            {"growth_records", bursts.growth_records},
-            {"most_records", bursts.most_records},
-            {"pause_ns", bursts.pause_ns}};
-}
-
-Bursts bursts_from(const nlohmann::json& json) {
-    return {.records = json.at("records"),
-            .growth_records = json.at("growth_records"),
-            .most_records = json.at("most_records"),
-            .pause_ns = json.at("pause_ns")};
+void named(JsonIn io, const char* key, Durability& value) {
+    const auto parsed = parse_durability(io.object.at(key).get<std::string>());
+    if (!parsed) throw nlohmann::json::other_error::create(599, parsed.error().message, &io.object);
+    value = *parsed;
 }
 
 }  // namespace
 
-void to_json(nlohmann::json& json, const Workload& workload) {
-    json = {{"load", load_name(workload.load)},
-            {"writers", workload.writers},
-            {"batch", workload.batch},
-            {"outstanding", workload.outstanding},
-            {"topics", workload.topics},
-            {"payload_bytes", workload.payload_bytes},
-            {"payload_bytes_max", workload.payload_bytes_max},
-            {"rate_per_s", workload.rate_per_s},
-            {"arrivals", arrivals_name(workload.arrivals)},
-            {"bursts", bursts_json(workload.bursts)},
-            {"readers", workload.readers},
-            {"read_topics", workload.read_topics},
-            {"cold", workload.cold},
-            {"under_load", workload.under_load},
-            {"warmup_ns", workload.warmup_ns},
-            {"duration_ns", workload.duration_ns},
-            {"max_bytes", workload.max_bytes}};
+WALRUS_JSON_KEYS(Bursts) {
+    io("records", v.records);
+    io("growth_records", v.growth_records);
+    io("most_records", v.most_records);
+    io("pause_ns", v.pause_ns);
 }
 
-void from_json(const nlohmann::json& json, Workload& workload) {
-    workload.load = named(json.at("load"), kLoads, load_name);
-    json.at("writers").get_to(workload.writers);
-    json.at("batch").get_to(workload.batch);
-    json.at("outstanding").get_to(workload.outstanding);
-    json.at("topics").get_to(workload.topics);
-    json.at("payload_bytes").get_to(workload.payload_bytes);
-    get_optional(json, "payload_bytes_max", workload.payload_bytes_max);
-    get_optional(json, "rate_per_s", workload.rate_per_s);
-    if (json.contains("arrivals")) {
-        workload.arrivals = named(json.at("arrivals"), kArrivals, arrivals_name);
-    }
-    if (json.contains("bursts")) workload.bursts = bursts_from(json.at("bursts"));
-    get_optional(json, "readers", workload.readers);
-    get_optional(json, "read_topics", workload.read_topics);
-    get_optional(json, "cold", workload.cold);
-    get_optional(json, "under_load", workload.under_load);
-    json.at("warmup_ns").get_to(workload.warmup_ns);
-    json.at("duration_ns").get_to(workload.duration_ns);
-    json.at("max_bytes").get_to(workload.max_bytes);
+WALRUS_JSON_KEYS(Workload) {
+    named(io, "load", v.load, kLoads, load_name);
+    io("writers", v.writers);
+    io("batch", v.batch);
+    io("outstanding", v.outstanding);
+    io("topics", v.topics);
+    io("payload_bytes", v.payload_bytes);
+    io("warmup_ns", v.warmup_ns);
+    io("duration_ns", v.duration_ns);
+    io("max_bytes", v.max_bytes);
+    if (io.has("arrivals")) named(io, "arrivals", v.arrivals, kArrivals, arrivals_name);
+    io.later("payload_bytes_max", v.payload_bytes_max);
+    io.later("rate_per_s", v.rate_per_s);
+    io.later("bursts", v.bursts);
+    io.later("readers", v.readers);
+    io.later("read_topics", v.read_topics);
+    io.later("cold", v.cold);
+    io.later("under_load", v.under_load);
 }
 
-void to_json(nlohmann::json& json, const SystemSpec& system) {
-    json = {{"name", system.name},
-            {"driver", system.driver},
-            {"settings", system.settings},
-            {"line", system.line}};
+WALRUS_JSON_KEYS(SystemSpec) {
+    io("name", v.name);
+    io("driver", v.driver);
+    io("settings", v.settings);
+    io("line", v.line);
 }
 
-void from_json(const nlohmann::json& json, SystemSpec& system) {
-    json.at("name").get_to(system.name);
-    json.at("driver").get_to(system.driver);
-    json.at("settings").get_to(system.settings);
-    json.at("line").get_to(system.line);
+WALRUS_JSON_KEYS(Row) {
+    io("name", v.name);
+    named(io, "measure", v.measure, kMeasures, measure_name);
+    named(io, "durability", v.durability);
+    named(io, "ending", v.ending, kEndings, ending_name);
+    io("workload", v.workload);
+    io("systems", v.systems);
+    io("baseline", v.baseline);
+    io("baseline_row", v.baseline_row);
+    io("line", v.line);
+    io.later("settings", v.settings);
+    io.later("p99_ns", v.p99_ns);
 }
 
-void to_json(nlohmann::json& json, const Row& row) {
-    json = {{"name", row.name},
-            {"measure", measure_name(row.measure)},
-            {"durability", durability_name(row.durability)},
-            {"ending", ending_name(row.ending)},
-            {"workload", row.workload},
-            {"systems", row.systems},
-            {"settings", row.settings},
-            {"p99_ns", row.p99_ns},
-            {"baseline", row.baseline},
-            {"baseline_row", row.baseline_row},
-            {"line", row.line}};
-}
-
-void from_json(const nlohmann::json& json, Row& row) {
-    json.at("name").get_to(row.name);
-    row.measure = named(json.at("measure"), kMeasures, measure_name);
-    row.durability = durability_named(json.at("durability"));
-    row.ending = named(json.at("ending"), kEndings, ending_name);
-    json.at("workload").get_to(row.workload);
-    json.at("systems").get_to(row.systems);
-    get_optional(json, "settings", row.settings);
-    get_optional(json, "p99_ns", row.p99_ns);
-    json.at("baseline").get_to(row.baseline);
-    json.at("baseline_row").get_to(row.baseline_row);
-    json.at("line").get_to(row.line);
-}
-
-void to_json(nlohmann::json& json, const Scenario& scenario) {
-    json = {{"name", scenario.name},       {"title", scenario.title},
-            {"seed", scenario.seed},       {"repetitions", scenario.repetitions},
-            {"systems", scenario.systems}, {"rows", scenario.rows},
-            {"notes", scenario.notes},     {"path", scenario.path}};
-}
-
-void from_json(const nlohmann::json& json, Scenario& scenario) {
-    json.at("name").get_to(scenario.name);
-    json.at("title").get_to(scenario.title);
-    json.at("seed").get_to(scenario.seed);
-    json.at("repetitions").get_to(scenario.repetitions);
-    json.at("systems").get_to(scenario.systems);
-    json.at("rows").get_to(scenario.rows);
-    get_optional(json, "notes", scenario.notes);
-    json.at("path").get_to(scenario.path);
+WALRUS_JSON_KEYS(Scenario) {
+    io("name", v.name);
+    io("title", v.title);
+    io("seed", v.seed);
+    io("repetitions", v.repetitions);
+    io("systems", v.systems);
+    io("rows", v.rows);
+    io.later("notes", v.notes);
+    io("path", v.path);
 }
 
 }  // namespace walrus::harness

@@ -1,7 +1,7 @@
 // Scenarios and their parts as JSON, for bundles and for jobs given to child processes.
 #pragma once
 
-#include <nlohmann/json.hpp>
+#include <nlohmann/json_fwd.hpp>
 
 #include "harness/scenario/scenario.h"
 

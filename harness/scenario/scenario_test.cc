@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
+#include <nlohmann/json.hpp>
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/file_driver.h"

@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <nlohmann/json.hpp>
+
 #include "harness/trend/trend_text.h"
 #include "walrus/base/random.h"
 #include "walrus/testing/seed.h"

@@ -1,7 +1,7 @@
 // Trends as a table for the terminal, as JSON and as a page.
 #pragma once
 
-#include <nlohmann/json.hpp>
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 
 #include "harness/trend/trend.h"

@@ -18,6 +18,7 @@ enum class Defect : std::uint8_t {
     kSilentFlip,        // Batches that begin at every 50th offset are not served as stored.
     kSortedUnsynced,    // Log files are given up for a sorted file that is in caches only.
     kStaleIndex,        // An index is believed whatever file it was made for.
+    kDirtyRead,         // Who asks for committed records gets all.
 };
 
 #ifdef WALRUS_DEFECTS

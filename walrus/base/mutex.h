@@ -1,6 +1,6 @@
 // Mutex and CondVar: as std::mutex and std::condition_variable, for critical sections of well under
 // a microsecond.  A contender spins shortly before it sleeps (PTHREAD_MUTEX_ADAPTIVE_NP), which
-// spares two context switches per collision; measured in spec/decisions.md.
+// spares two context switches per collision.
 #pragma once
 
 #include <pthread.h>

@@ -1,7 +1,7 @@
 // Result<T> and Status: how an operating error is returned.
 //
 // The names are those of std::expected, so that a later switch is one `using`; GCC 12 offers
-// std::expected only in C++23 mode, which our tools do not parse (spec/decisions.md).
+// std::expected only in C++23 mode, which our tools do not parse.
 #pragma once
 
 #include <optional>

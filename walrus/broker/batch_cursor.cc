@@ -6,7 +6,7 @@
 namespace walrus::broker {
 namespace {
 
-// Where a batch says how long it is: protocol/record_batch.h.
+// Where a batch says how long it is: records/record_batch.h.
 constexpr std::size_t kLengthAt = 8;
 constexpr std::size_t kLengthCountsFrom = 12;
 
@@ -25,8 +25,8 @@ bool BatchCursor::is_at_end() {
     return index_ == fetched_.pieces.size();
 }
 
-Result<std::optional<protocol::RecordBatchView>> BatchCursor::next() {
-    if (is_at_end()) return std::optional<protocol::RecordBatchView>();
+Result<std::optional<records::RecordBatchView>> BatchCursor::next() {
+    if (is_at_end()) return std::optional<records::RecordBatchView>();
     Bytes batch = piece();
     if (batch.size() >= kLengthCountsFrom && batch.size() >= batch_size(batch)) {
         batch = batch.first(batch_size(batch));
@@ -37,9 +37,9 @@ Result<std::optional<protocol::RecordBatchView>> BatchCursor::next() {
         WALRUS_RETURN_IF_ERROR(join(batch_size(as_bytes(joined_)) - kLengthCountsFrom));
         batch = as_bytes(joined_);
     }
-    auto view = protocol::RecordBatchView::parse_only(batch);
+    auto view = records::RecordBatchView::parse_only(batch);
     if (!view) return view.error();
-    return std::optional<protocol::RecordBatchView>(*view);
+    return std::optional<records::RecordBatchView>(*view);
 }
 
 Status BatchCursor::join(std::size_t count) {

@@ -6,7 +6,7 @@
 
 #include "walrus/base/result.h"
 #include "walrus/broker/types.h"
-#include "walrus/protocol/record_batch.h"
+#include "walrus/records/record_batch.h"
 
 namespace walrus::broker {
 
@@ -15,11 +15,11 @@ namespace walrus::broker {
 class BatchCursor {
 public:
     BatchCursor() = default;
-    explicit BatchCursor(broker::FetchedBatches fetched) : fetched_(std::move(fetched)) {}
+    explicit BatchCursor(FetchedBatches fetched) : fetched_(std::move(fetched)) {}
 
     // The next batch, valid until the next call; nothing: there is no other.
     // kCorruption: the pieces end within a batch.
-    Result<std::optional<protocol::RecordBatchView>> next();
+    Result<std::optional<records::RecordBatchView>> next();
 
 private:
     // Takes `count` bytes off the pieces, into joined_.
@@ -27,7 +27,7 @@ private:
     Bytes piece() const { return fetched_.pieces[index_].subspan(used_); }
     bool is_at_end();
 
-    broker::FetchedBatches fetched_;
+    FetchedBatches fetched_;
     std::size_t index_ = 0;  // The piece that is being taken, of which so many bytes are taken.
     std::size_t used_ = 0;
     std::string joined_;

@@ -1,8 +1,7 @@
-// Broker: topics as the servers of both protocols see them; what lies behind is one log on this
-// machine (local_broker.h) or a cluster.
+// Broker: topics as the servers of both protocols see them; cluster_broker.h is behind it.
 //
-// A topic has one or more partitions, each a dense sequence of records.  What is stored are Kafka's
-// record batches (protocol/record_batch.h), as they came; a PUT of the text protocol is a batch of
+// A topic has one or more partitions, each a sequence of records.  What is stored are Kafka's
+// record batches (records/record_batch.h), as they came; a PUT of the text protocol is a batch of
 // one record, with the payload as its value.
 //
 // Everything here is called on the loop and calls back on the loop, once for each call; the
@@ -28,7 +27,12 @@
 
 namespace walrus::broker {
 
+class Transactions;
+
 using WatchId = std::uint64_t;  // 0 is none.
+
+// Where a topic of this name is made, it shows what groups commit (offsets_feed.h).
+inline constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
 
 // Makes bytes last as long as the result.  Null: they have to be copied.
 using KeepBytes = std::function<std::shared_ptr<const void>(Bytes)>;
@@ -41,6 +45,7 @@ public:
     virtual ~Partition() = default;
 
     virtual PartitionInfo info() const = 0;
+    virtual bool is_led_here() const { return true; }
 
     // Checks the batch (one, whole) and appends it, behind those of earlier calls.  The bytes are
     // copied before this returns.  It waits when there is no room; see Broker::room().
@@ -64,6 +69,12 @@ public:
               });
     }
 
+    // The same up to the last stable offset, with what was aborted there.
+    virtual void fetch_committed(std::weak_ptr<const void> reader, Offset from,
+                                 std::uint64_t max_bytes, FetchCallback done) {
+        fetch_for(std::move(reader), from, max_bytes, std::move(done));
+    }
+
     // Calls once when the high watermark has passed `offset`, or the topic is gone; the partition
     // is there until then.
     virtual WatchId watch(Offset offset, std::function<void()> readable) = 0;
@@ -79,6 +90,32 @@ public:
     // The high watermark, not older than this call: whatever was acknowledged before, by any node,
     // lies below it.  Who is the only one to append knows it at once.
     virtual void end_offset(OffsetCallback done) { done(info().high_watermark); }
+    // The last stable offset, as fresh as that.
+    virtual void stable_offset(OffsetCallback done) { end_offset(std::move(done)); }
+
+    // kNotLeader.
+    virtual Result<std::vector<ProducerInfo>> producers() const {
+        return std::vector<ProducerInfo>();
+    }
+    virtual Assignment assignment() const { return {}; }
+};
+
+// Texts that the cluster keeps for its servers, under the names of notes.h.
+class Notebook {
+public:
+    virtual ~Notebook() = default;
+
+    // Rises whenever a text may have changed.  0: this node has not caught up since its start, and
+    // what it would read may have been taken back long ago.
+    virtual std::uint64_t edition() const = 0;
+    // "": there is none.  Valid for this turn of the loop.
+    virtual std::string_view read(std::string_view name) const = 0;
+    // Of the texts whose names begin with `prefix`, the rest of those.
+    virtual std::vector<std::string> names(const std::string& prefix) const = 0;
+    // `edit` makes the next text of the present one, and runs again when somebody else was faster.
+    // Durable when answered.  kTooLarge.
+    using Edit = std::function<Result<std::string>(std::string_view)>;
+    virtual void write(std::string name, Edit edit, StatusCallback done) = 0;
 };
 
 class Broker {
@@ -111,6 +148,21 @@ public:
     virtual BrokerCounters counters() const { return {}; }
     // A number that no producer of this cluster has had.
     virtual void new_producer_id(std::function<void(Result<std::int64_t>)> done) = 0;
+    // Null: there are none.
+    virtual Transactions* transactions() { return nullptr; }
+    virtual Notebook* notebook() { return nullptr; }
+
+    // The partition moves to these nodes in the background, and stays; none: it is free again.
+    // kNotFound; kInvalidArgument: no such nodes.
+    virtual void assign(const TopicPartition& /*place*/, std::vector<BrokerId> /*nodes*/,
+                        StatusCallback done) {
+        done(Error{Errc::kUnsupported, "partitions stay where they are"});
+    }
+    // The first of its assigned nodes leads it when this is answered.  kAlreadyExists: it did, or
+    // none is assigned.
+    virtual void elect_preferred(const TopicPartition& /*place*/, StatusCallback done) {
+        done(Error{Errc::kAlreadyExists, "the preferred node leads it"});
+    }
 };
 
 // What groups have read, kept for ever.  The group "" is the shared cursor of the text protocol.

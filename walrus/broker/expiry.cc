@@ -26,7 +26,7 @@ std::int64_t retention_ms(const TopicDescription& topic) {
 }
 
 // Some clients leave the maximum out.
-std::int64_t latest_of(const protocol::RecordBatchView& batch) {
+std::int64_t latest_of(const records::RecordBatchView& batch) {
     if (batch.has_append_time()) return batch.max_timestamp();
     return std::max(batch.base_timestamp(), batch.max_timestamp());
 }

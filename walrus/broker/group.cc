@@ -12,6 +12,7 @@ std::string_view group_state_name(GroupState state) {
         case GroupState::kPreparingRebalance: return "PreparingRebalance";
         case GroupState::kCompletingRebalance: return "CompletingRebalance";
         case GroupState::kStable: return "Stable";
+        case GroupState::kReconciling: return "Reconciling";
     }
     return "Dead";
 }

@@ -19,7 +19,8 @@ using protocol::kafka::ErrorCode;
 
 struct GroupOptions {
     // How long a group that was empty waits for more members; again as long as some came, at most
-    // as long as a rebalance may take.  Kafka's default is 3 s; see spec/decisions.md.
+    // as long as a rebalance may take.  Kafka's default is 3 s; members of one deployment start
+    // within this, and who starts alone reads at once.
     std::uint64_t initial_rebalance_delay_ms = 100;
     std::uint64_t min_session_timeout_ms = 6'000;
     std::uint64_t max_session_timeout_ms = 1'800'000;
@@ -98,6 +99,7 @@ enum class GroupState {
     kPreparingRebalance,   // Waits for its members to join.
     kCompletingRebalance,  // Waits for the leader's assignments.
     kStable,
+    kReconciling,  // A ConsumerGroup whose members are on the way to their targets.
 };
 
 // Kafka's, e.g. "PreparingRebalance".

@@ -18,7 +18,7 @@ std::size_t bytes_of(const JoinRequest& request) {
 
 std::optional<GroupImage> image_of(const OffsetStore& offsets, std::string_view group) {
     const std::string kept = offsets.kept_group(group);
-    if (kept.empty()) return std::nullopt;
+    if (kept.empty() || ConsumerGroup::is_image(kept)) return std::nullopt;
     Result<GroupImage> image = decode_group_image(as_bytes(kept));
     if (image) return *std::move(image);
     log(LogLevel::kWarn, "group " + std::string(group) +
@@ -38,6 +38,7 @@ GroupCoordinator::~GroupCoordinator() {
 
 void GroupCoordinator::forget_members() {
     groups_.clear();
+    consumer_groups_.clear();
     world_->give_answers();
 }
 
@@ -52,6 +53,7 @@ ErrorCode GroupCoordinator::refusal() const {
 Group* GroupCoordinator::find(std::string_view name) {
     const auto found = groups_.find(name);
     if (found != groups_.end()) return found->second.get();
+    if (consumer_groups_.contains(name)) return nullptr;
     const std::optional<GroupImage> kept = image_of(offsets_, name);
     if (!kept || !has_room()) return nullptr;
     return groups_
@@ -61,9 +63,13 @@ Group* GroupCoordinator::find(std::string_view name) {
 
 // Groups fall empty by timers of their own, so they are not dropped where that happens.
 bool GroupCoordinator::has_room() {
-    if (groups_.size() < world_->options.max_groups) return true;
+    if (groups_.size() + consumer_groups_.size() < world_->options.max_groups) return true;
+    std::erase_if(consumer_groups_, [&](const auto& entry) {
+        entry.second->group.expire(world_->loop.now_ms());
+        return entry.second->group.members().empty();
+    });
     std::erase_if(groups_, [](const auto& entry) { return entry.second->unused(); });
-    return groups_.size() < world_->options.max_groups;
+    return groups_.size() + consumer_groups_.size() < world_->options.max_groups;
 }
 
 void GroupCoordinator::drop_if_never_used(std::string_view name) {
@@ -89,6 +95,8 @@ ErrorCode GroupCoordinator::check(const JoinRequest& request) const {
 void GroupCoordinator::join(JoinRequest request, JoinCallback done) {
     ErrorCode error = refusal();
     if (error == ErrorCode::kNone) error = check(request);
+    if (error == ErrorCode::kNone && !close_consumer_group(request.group))
+        error = ErrorCode::kInconsistentGroupProtocol;
     if (error != ErrorCode::kNone) return done({.error = error, .member_id = request.member_id});
     Group* group = find(request.group);
     if (group == nullptr && !request.member_id.empty()) error = ErrorCode::kUnknownMemberId;
@@ -120,6 +128,8 @@ ErrorCode GroupCoordinator::heartbeat(const MemberIdentity& who) {
 ErrorCode GroupCoordinator::leave(std::string_view name, const std::string& member_id,
                                   const std::optional<std::string>& instance_id) {
     if (const ErrorCode error = refusal(); error != ErrorCode::kNone) return error;
+    if (consumer_group(name) != nullptr)
+        return expel(name, {.member_id = member_id, .instance_id = instance_id});
     Group* group = find(name);
     if (group == nullptr) return ErrorCode::kUnknownMemberId;
     ErrorCode error = ErrorCode::kNone;
@@ -130,22 +140,42 @@ ErrorCode GroupCoordinator::leave(std::string_view name, const std::string& memb
     return error;
 }
 
+ErrorCode GroupCoordinator::check_commit(const MemberIdentity& who) {
+    if (who.group.empty() || who.group.size() > world_->options.max_id_bytes)
+        return ErrorCode::kInvalidGroupId;
+    if (const ErrorCode error = refusal(); error != ErrorCode::kNone) return error;
+    if (const ConsumerGroup* group = consumer_group(who.group)) return group->check_commit(who);
+    if (Group* group = find(who.group)) return group->check_commit(who);
+    return who.generation >= 0 ? ErrorCode::kIllegalGeneration : ErrorCode::kNone;
+}
+
+// Producers know no other codes for it, and cannot wait for the end of a rebalance.
+ErrorCode GroupCoordinator::check_transactional_commit(const MemberIdentity& who) {
+    if (who.generation < 0 && who.member_id.empty() && !who.instance_id) return refusal();
+    const ErrorCode error = check_commit(who);
+    if (error == ErrorCode::kRebalanceInProgress) return ErrorCode::kNone;
+    return error == ErrorCode::kStaleMemberEpoch ? ErrorCode::kIllegalGeneration : error;
+}
+
 void GroupCoordinator::commit(const MemberIdentity& who, std::vector<OffsetCommit> offsets,
                               std::function<void(ErrorCode)> done) {
-    if (who.group.empty() || who.group.size() > world_->options.max_id_bytes)
-        return done(ErrorCode::kInvalidGroupId);
-    ErrorCode error = refusal();
-    if (error != ErrorCode::kNone) return done(error);
-    if (Group* group = find(who.group))
-        error = group->check_commit(who);
-    else if (who.generation >= 0)
-        error = ErrorCode::kIllegalGeneration;
-    if (error != ErrorCode::kNone) return done(error);
+    if (const ErrorCode error = check_commit(who); error != ErrorCode::kNone) return done(error);
     offsets_.commit(who.group, std::move(offsets),
                     [done = std::move(done)](const Status& status) { done(commit_error(status)); });
 }
 
 std::optional<GroupDescription> GroupCoordinator::describe(std::string_view name) {
+    if (const ConsumerGroup* consumers = consumer_group(name)) {
+        GroupDescription described{.group = std::string(name),
+                                   .state = consumers->state(),
+                                   .generation = static_cast<std::int32_t>(consumers->epoch()),
+                                   .protocol_type = "consumer",
+                                   .protocol = std::string(consumers->assignor())};
+        for (const auto& [id, member] : consumers->members())
+            described.members.push_back(
+                {id, member.instance_id, member.client_id, member.client_host, "", ""});
+        return described;
+    }
     Group* group = find(name);
     if (group != nullptr && (!group->unused() || group->has_a_past())) return group->describe();
     if (name.empty() || offsets_.of_group(name).empty()) return std::nullopt;
@@ -158,6 +188,7 @@ void GroupCoordinator::remove(std::string_view name, std::function<void(ErrorCod
     if (name.empty()) return done(ErrorCode::kInvalidGroupId);
     const std::optional<GroupDescription> known = describe(name);
     if (!known) return done(ErrorCode::kGroupIdNotFound);
+    if (!close_consumer_group(name)) return done(ErrorCode::kNonEmptyGroup);
     const auto found = groups_.find(name);
     if (found != groups_.end() && !found->second->unused()) return done(ErrorCode::kNonEmptyGroup);
     if (found != groups_.end()) groups_.erase(found);
@@ -176,8 +207,10 @@ void GroupCoordinator::forget_offsets(std::string_view name, std::vector<TopicPa
     if (error != ErrorCode::kNone) return done(error, {});
     std::vector<ErrorCode> errors;
     std::vector<TopicPartition> forgotten;
+    const ConsumerGroup* const consumers = consumer_group(name);
     for (TopicPartition& place : places) {
-        const bool is_read = has_members && group->reads(place.topic);
+        const bool is_read = consumers != nullptr ? consumers->topics().contains(place.topic)
+                                                  : has_members && group->reads(place.topic);
         errors.push_back(is_read ? ErrorCode::kGroupSubscribedToTopic : ErrorCode::kNone);
         if (!is_read) forgotten.push_back(std::move(place));
     }
@@ -187,11 +220,13 @@ void GroupCoordinator::forget_offsets(std::string_view name, std::vector<TopicPa
                                 const Status& status) { done(commit_error(status), errors); });
 }
 
-std::vector<GroupSummary> GroupCoordinator::list() const {
+std::vector<GroupSummary> GroupCoordinator::list() {
     std::map<std::string, GroupSummary, std::less<>> all;
     for (const std::string& name : offsets_.groups()) all[name] = {.group = name};
     for (const std::string& name : offsets_.kept_groups())
-        if (const std::optional<GroupImage> kept = image_of(offsets_, name))
+        if (const ConsumerGroup* consumers = consumer_group(name))
+            all[name] = {name, "consumer", consumers->state(), true};
+        else if (const std::optional<GroupImage> kept = image_of(offsets_, name))
             all[name] = {name, kept->protocol_type,
                          kept->members.empty() ? GroupState::kEmpty : GroupState::kStable};
     for (const auto& [name, group] : groups_)

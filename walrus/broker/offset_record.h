@@ -27,17 +27,6 @@ struct OffsetRecord {
     std::string image = {};                  // Of kImage; "": it need not know anything.
 };
 
-inline constexpr std::size_t kMaxOffsetNameBytes = 1024;  // Of a group or topic.
-inline constexpr std::size_t kMaxOffsetMetadataBytes = 32'767;
-
-// kInvalidArgument, naming what is wrong.
-Status check(const OffsetRecord& record);
-
-// Of a record that check() likes.
-std::string encode(const OffsetRecord& record);
-// About what one more offset takes in encode(); never less.
-std::size_t encoded_bytes(const OffsetCommit& offset);
-
 // kCorruption: the bytes are no record.  kUnsupported: of a newer version.
 Result<OffsetRecord> decode_offset_record(Bytes bytes);
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/records/batch_check.h"
+
 namespace walrus::broker {
 namespace {
 
@@ -18,6 +20,7 @@ Status RecordWalker::start(const Partition* partition, Offset from, FetchedBatch
     forget();
     partition_ = partition;
     next_ = from;
+    aborted_ = std::move(fetched.aborted);
     batches_ = BatchCursor(std::move(fetched));
     return open_next_batch();
 }
@@ -30,7 +33,9 @@ Status RecordWalker::open_next_batch() {
         if (!batch) return batch.error();
         if (!*batch) return {};
         if ((*batch)->last_offset() < static_cast<std::int64_t>(next_.value)) continue;
-        auto reader = protocol::RecordReader::open(**batch);
+        const Offset base{static_cast<std::uint64_t>((*batch)->base_offset())};
+        if (!records::is_committed(records::stamp_of(**batch), base, aborted_)) continue;
+        auto reader = records::RecordReader::open(**batch);
         if (!reader) return reader.error();
         reader->begin_at(static_cast<std::int64_t>(next_.value));
         batch_ = *batch;
@@ -40,7 +45,7 @@ Status RecordWalker::open_next_batch() {
 }
 
 Result<std::optional<RecordWalker::Walked>> RecordWalker::read() {
-    protocol::Record record;
+    records::Record record;
     while (reader_) {
         const auto found = reader_->next(record);
         const bool is_too_large = !found && found.error().code == Errc::kTooLarge;
@@ -102,13 +107,19 @@ void SharedCursor::serve() {
 void SharedCursor::go_on() {
     const PartitionInfo info = partition_->info();
     const auto committed = offsets_.committed("", topic_, index_);
-    const Offset from = std::max(committed ? committed->offset : Offset{}, info.log_start_offset);
+    Offset from = std::max(committed ? committed->offset : Offset{}, info.log_start_offset);
+    if (from != passed_.first) passed_ = {from, from};
+    from = passed_.second;
     if (from < info.high_watermark) {
         if (!walker_.is_at(partition_.get(), from)) return fetch(from);
         return hand_out(from, &SharedCursor::fetch);
     }
-    // Who comes while this is asked may know of records that it does not cover: not answered by it.
-    partition_->end_offset([this, from, asked = waiting_.size()](const Result<Offset>& end) {
+    confirm_end(from);
+}
+
+// Who comes while this is asked may know of records that it does not cover: not answered by it.
+void SharedCursor::confirm_end(Offset from) {
+    partition_->stable_offset([this, from, asked = waiting_.size()](const Result<Offset>& end) {
         if (!end) return fail(end.error());
         if (from < *end) return fetch(from);
         walker_.forget();
@@ -119,13 +130,17 @@ void SharedCursor::go_on() {
 }
 
 void SharedCursor::fetch(Offset from) {
-    partition_->fetch(from, kFetchBytes, [this, from](FetchedBatches fetched) {
-        on_fetched(from, std::move(fetched));
-    });
+    partition_->fetch_committed(
+        partition_, from, kFetchBytes,
+        [this, from](FetchedBatches fetched) { on_fetched(from, std::move(fetched)); });
 }
 
 void SharedCursor::on_fetched(Offset from, FetchedBatches fetched) {
     const Status status = std::exchange(fetched.status, {});
+    const bool is_undecided =
+        fetched.pieces.empty() && fetched.last_stable_offset && *fetched.last_stable_offset <= from;
+    if (status && is_undecided) return confirm_end(from);
+    fetched_end_ = fetched.end;
     const Status started =
         status ? walker_.start(partition_.get(), from, std::move(fetched)) : status;
     if (!started) return fail(started.error());
@@ -133,7 +148,10 @@ void SharedCursor::on_fetched(Offset from, FetchedBatches fetched) {
 }
 
 void SharedCursor::miss(Offset from) {
-    fail({Errc::kCorruption, "no record at " + std::to_string(from.value)});
+    if (fetched_end_ <= from)
+        return fail({Errc::kCorruption, "no record at " + std::to_string(from.value)});
+    passed_.second = fetched_end_;
+    loop_.post([this] { go_on(); });
 }
 
 void SharedCursor::hand_out(Offset from, void (SharedCursor::*otherwise)(Offset)) {

@@ -18,12 +18,12 @@
 #include "walrus/broker/broker.h"
 #include "walrus/broker/record_service.h"
 #include "walrus/net/loop.h"
-#include "walrus/protocol/record_reader.h"
+#include "walrus/records/record_reader.h"
 
 namespace walrus::broker {
 
-// Reads the records of a partition one after the other.  What was fetched is kept until it is read,
-// so that going through a large batch unpacks it once.
+// Reads the committed records of a partition one after the other.  What was fetched is kept until
+// it is read, so that going through a large batch unpacks it once.
 class RecordWalker {
 public:
     struct Walked {
@@ -53,8 +53,9 @@ private:
     const Partition* partition_ = nullptr;
     Offset next_;
     BatchCursor batches_;
-    std::optional<protocol::RecordBatchView> batch_;  // Of reader_.
-    std::optional<protocol::RecordReader> reader_;
+    std::vector<records::AbortedRange> aborted_;
+    std::optional<records::RecordBatchView> batch_;  // Of reader_.
+    std::optional<records::RecordReader> reader_;
 };
 
 // Used on the loop.  The store and everything else outlive it; it outlives its callbacks.
@@ -93,6 +94,7 @@ private:
     void commit(Offset next);
     void on_committed(const Status& status);
     void miss(Offset from);
+    void confirm_end(Offset from);
     void fail(const Error& error);
     void answer_first(std::size_t count, const Result<std::optional<std::string>>& answer);
 
@@ -102,6 +104,9 @@ private:
     OffsetStore& offsets_;
     net::Loop& loop_;
     RecordWalker walker_;
+    // No record that counts lies in [first, second).
+    std::pair<Offset, Offset> passed_;
+    Offset fetched_end_;  // Of the last fetch.
     std::deque<RecordCallback> waiting_;
     std::vector<Served> served_;
     bool is_busy_ = false;     // A fetch or a commit is under way.

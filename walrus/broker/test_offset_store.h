@@ -25,12 +25,22 @@ public:
     }
     std::optional<CommittedOffset> committed(std::string_view group, std::string_view topic,
                                              std::int32_t partition) const override {
-        return offsets_->find(group, topic, partition);
+        for (const OffsetCommit& at : of_group(group))
+            if (at.topic == topic && at.partition == partition) return at.committed;
+        return std::nullopt;
     }
     std::vector<OffsetCommit> of_group(std::string_view group) const override {
-        return offsets_->of_group(group);
+        std::vector<OffsetCommit> all;
+        if (const auto found = offsets_->groups.find(group); found != offsets_->groups.end())
+            for (const auto& [place, at] : found->second)
+                all.push_back({place.first, place.second, at});
+        return all;
     }
-    std::vector<std::string> groups() const override { return offsets_->groups(); }
+    std::vector<std::string> groups() const override {
+        std::vector<std::string> names;
+        for (const auto& [name, positions] : offsets_->groups) names.push_back(name);
+        return names;
+    }
     void forget_group(std::string_view group, StatusCallback done) override {
         write({.kind = OffsetRecordKind::kForgetGroup, .name = std::string(group)},
               std::move(done));
@@ -53,16 +63,17 @@ public:
                .image = std::move(image)},
               std::move(done));
     }
-    std::string kept_group(std::string_view group) const override { return offsets_->image(group); }
+    std::string kept_group(std::string_view group) const override {
+        return offsets_->images.contains(group) ? offsets_->images.find(group)->second : "";
+    }
     std::vector<std::string> kept_groups() const override {
         std::vector<std::string> names;
-        for (const auto& [name, image] : offsets_->images()) names.push_back(name);
+        for (const auto& [name, image] : offsets_->images) names.push_back(name);
         return names;
     }
 
 private:
     void write(OffsetRecord record, StatusCallback done) {
-        if (const Status status = check(record); !status) return done(status);
         loop_.post([offsets = offsets_, record = std::move(record), done = std::move(done)] {
             offsets->apply(record);
             done({});

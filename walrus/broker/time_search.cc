@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "walrus/broker/batch_cursor.h"
-#include "walrus/protocol/record_scan.h"
+#include "walrus/records/record_scan.h"
 
 namespace walrus::broker {
 namespace {
@@ -70,13 +70,13 @@ private:
         go_on();
     }
 
-    Result<std::optional<TimedOffset>> look_at(const protocol::RecordBatchView& batch) {
+    Result<std::optional<TimedOffset>> look_at(const records::RecordBatchView& batch) {
         const Offset end{static_cast<std::uint64_t>(batch.last_offset()) + 1};
         index_.add(at_, end, batch.size_bytes(), batch.max_timestamp());
         at_ = std::max(at_, end);
         if (batch.max_timestamp() < timestamp_ms_) return std::optional<TimedOffset>();
         const auto found =
-            protocol::find_record(batch, static_cast<std::int64_t>(start_.value), timestamp_ms_);
+            records::find_record(batch, static_cast<std::int64_t>(start_.value), timestamp_ms_);
         if (!found) return found.error();
         if (!*found) return std::optional<TimedOffset>();
         const Offset offset{static_cast<std::uint64_t>((*found)->offset)};

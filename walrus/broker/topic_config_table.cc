@@ -12,7 +12,6 @@ constexpr std::int64_t kMaxInt = std::numeric_limits<std::int32_t>::max();
 constexpr std::int64_t kMostReplicas = 16;  // cluster::kMaxReplicas
 
 constexpr std::string_view kStoredAsTheyCame = "batches are stored as they came";
-constexpr std::string_view kNoCompaction = "nothing is compacted yet";
 constexpr std::string_view kNoIndexOfThatKind = "the log has an index of another kind";
 constexpr std::string_view kNoRemoteStorage = "there is no remote storage";
 constexpr std::string_view kNoThrottle = "replication is not throttled";
@@ -31,7 +30,7 @@ std::vector<ConfigRule> make_rules() {
          kStoredAsTheyCame,
          {"producer", "uncompressed", "zstd", "lz4", "snappy", "gzip"}},
         {"compression.zstd.level", kInt, "3", kNowhere, kStoredAsTheyCame, {}, -131'072, 22},
-        {"delete.retention.ms", kLong, "86400000", kNowhere, kNoCompaction},
+        {"delete.retention.ms", kLong, "86400000"},
         {"file.delete.delay.ms", kLong, "60000", kNowhere, "files are freed at once"},
         {"flush.messages", kLong, kNeverConfig, kEverywhere, {}, {}, 1},
         {"flush.ms", kLong, kNeverConfig},
@@ -40,7 +39,7 @@ std::vector<ConfigRule> make_rules() {
         {"leader.replication.throttled.replicas", kList, "", kNowhere, kNoThrottle},
         {"local.retention.bytes", kLong, "-2", kNowhere, kNoRemoteStorage, {}, -2},
         {"local.retention.ms", kLong, "-2", kNowhere, kNoRemoteStorage, {}, -2},
-        {"max.compaction.lag.ms", kLong, kNeverConfig, kNowhere, kNoCompaction, {}, 1},
+        {"max.compaction.lag.ms", kLong, kNeverConfig, kEverywhere, {}, {}, 1},
         {kMessageBytesConfig, kInt, "1048588"},
         {"message.timestamp.after.max.ms", kLong, kNeverConfig, kNowhere, "any time is taken"},
         {"message.timestamp.before.max.ms", kLong, kNeverConfig, kNowhere, "any time is taken"},
@@ -50,8 +49,8 @@ std::vector<ConfigRule> make_rules() {
          kEverywhere,
          {},
          {"CreateTime", "LogAppendTime"}},
-        {"min.cleanable.dirty.ratio", kDouble, "0.5", kNowhere, kNoCompaction, {}, 0, 1},
-        {"min.compaction.lag.ms", kLong, "0", kNowhere, kNoCompaction},
+        {"min.cleanable.dirty.ratio", kDouble, "0.5", kEverywhere, {}, {}, 0, 1},
+        {"min.compaction.lag.ms", kLong, "0"},
         {"min.insync.replicas", kInt, "1", kEverywhere, {}, {}, 1, kMaxInt},
         {"preallocate", kBoolean, "false", kNowhere, "files are always made whole"},
         {"remote.log.copy.disable", kBoolean, "false", kNowhere, kNoRemoteStorage},
@@ -65,6 +64,7 @@ std::vector<ConfigRule> make_rules() {
         {"segment.ms", kLong, "-1", kEverywhere, {}, {}, -1},
         {"unclean.leader.election.enable", kBoolean, "false", kNowhere,
          "a copy that misses acknowledged records never leads"},
+        {kGapsConfig, kBoolean, "false"},
         {"walrus.ack.quorum", kInt, "1", kEverywhere, {}, {}, 1, kMostReplicas},
         {"walrus.durability", kString, "disk", kEverywhere, {}, {"disk", "os-interval", "process"}},
         {"walrus.reclaim.read", kBoolean, "false"},
@@ -197,9 +197,6 @@ std::string config_warning(const std::vector<ConfigEntry>& configs, std::uint64_
         if (rule == nullptr || entry.is_default || entry.value == rule->standard) continue;
         if (rule->reach == ConfigReach::kNowhere)
             warn(entry, " is kept and has no effect: " + std::string(rule->hint));
-        if (entry.name == kCleanupConfig && entry.value.find("compact") != std::string::npos)
-            warn(entry, ": earlier records of a key stay, too, since " +
-                            std::string(kNoCompaction) + "; the topic grows");
         if (entry.name == kMessageBytesConfig &&
             static_cast<std::uint64_t>(*config_number(entry.value)) > max_batch_bytes)
             warn(entry, ": batches of more than " + std::to_string(max_batch_bytes) +

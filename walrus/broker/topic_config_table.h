@@ -40,6 +40,7 @@ struct ConfigRule {
 };
 
 inline constexpr std::string_view kCleanupConfig = "cleanup.policy";
+inline constexpr std::string_view kGapsConfig = "walrus.accept.gaps";
 inline constexpr std::string_view kMessageBytesConfig = "max.message.bytes";
 inline constexpr std::string_view kReplicationConfig = "walrus.replication.factor";
 // The same as Kafka's brokers have it, for topics that are yet to be made.

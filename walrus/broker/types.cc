@@ -11,6 +11,7 @@ std::string_view append_outcome_name(AppendOutcome outcome) {
         case AppendOutcome::kUnknownProducer: return "unknown-producer";
         case AppendOutcome::kProducerFenced: return "producer-fenced";
         case AppendOutcome::kFailed: return "failed";
+        case AppendOutcome::kNotInTransaction: return "not-in-transaction";
     }
     return "unknown";
 }

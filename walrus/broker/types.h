@@ -15,6 +15,7 @@
 #include "walrus/base/bytes.h"
 #include "walrus/base/result.h"
 #include "walrus/base/strong.h"
+#include "walrus/records/transaction_ledger.h"
 
 namespace walrus::broker {
 
@@ -42,6 +43,8 @@ struct TopicSpec {
     std::uint32_t partitions = 1;
     std::uint32_t replication_factor = 0;  // 0: what the broker thinks best.
     std::vector<ConfigEntry> configs = {};
+    // The nodes of the last so many partitions, as in Assignment.
+    std::vector<std::vector<BrokerId>> assignments = {};
 };
 
 // What shall be different about a topic.
@@ -49,6 +52,7 @@ struct TopicChange {
     std::vector<ConfigEntry> configs = {};  // is_default: goes back to it; not named: stays.
     std::uint32_t partitions = 0;           // So many from now on, more than there are; 0: as now.
     bool validate_only = false;
+    std::vector<std::vector<BrokerId>> assignments = {};  // Of the new partitions, or none.
 };
 
 // A stretch of a partition that had one leader.
@@ -77,7 +81,8 @@ struct PartitionInfo {
     Offset high_watermark = {};  // One past the last readable.
     Offset log_end_offset = {};  // One past the last appended.
     std::uint64_t size_bytes = 0;
-    std::vector<SegmentInfo> segments = {};  // Of a cluster, and of describe() alone.
+    std::vector<SegmentInfo> segments = {};         // Of a cluster, and of describe() alone.
+    std::optional<Offset> last_stable_offset = {};  // The leader knows it.
 };
 
 struct TopicDescription {
@@ -120,6 +125,7 @@ enum class AppendOutcome : std::uint8_t {
     kUnknownProducer,     // Not told any more; nodes of earlier releases know it by its place here.
     kProducerFenced,      // A newer incarnation of the producer has written.
     kFailed,              // See `status`.
+    kNotInTransaction,    // Its producer has no open transaction with this partition.
 };
 
 // Stable lower-case name, e.g. "duplicate"; used in metrics and messages.
@@ -134,6 +140,7 @@ struct AppendResult {
     Offset base_offset = {};
     Offset log_start_offset = {};
     std::int64_t append_time_ms = -1;  // Of the records, if the topic keeps its own time.
+    std::vector<std::int32_t> refused_records = {};  // By their places in the batch; the first few.
 };
 
 // Called exactly once, on the broker's loop, perhaps before append() returns.
@@ -151,10 +158,30 @@ struct FetchedBatches {
     Offset end = {};                         // One past their last record; of none: 0.
     std::shared_ptr<const void> owner = {};  // Keeps the pieces alive.
     std::uint64_t size_bytes = 0;            // Of the pieces together.
+    // Where the first open transaction begins.  Nothing: at the high watermark.
+    std::optional<Offset> last_stable_offset = {};
+    // Of fetch_committed(): what a reader has to leave out of these batches.
+    std::vector<records::AbortedRange> aborted = {};
+    bool is_compacted = false;  // Markers are gone, too.
 };
 using FetchCallback = std::function<void(FetchedBatches)>;
 using StatusCallback = std::function<void(Status)>;
 using OffsetCallback = std::function<void(Result<Offset>)>;
+
+// What a partition remembers of an idempotent producer.
+struct ProducerInfo {
+    std::int64_t id = -1;
+    std::int32_t epoch = -1;
+    std::int32_t last_sequence = -1;
+    std::optional<Offset> transaction_from = {};  // Of one that is open.
+};
+
+// Where an operator wants a partition, and what is missing for that.
+struct Assignment {
+    std::vector<BrokerId> nodes = {};     // The leader first.  None: wherever the cluster likes.
+    std::vector<BrokerId> adding = {};    // Do not have all of it yet.
+    std::vector<BrokerId> removing = {};  // Still have some of it.
+};
 
 // A record that was found by its time.
 struct TimedOffset {

@@ -1,9 +1,10 @@
 walrus_room(client
-  HEADERS address.h base64.h kafka_admin.h kafka_consumer.h kafka_groups.h kafka_link.h
+  HEADERS address.h kafka_admin.h kafka_consumer.h kafka_groups.h kafka_link.h
           kafka_nodes.h kafka_options.h kafka_producer.h missing_value.h tcp_stream.h text_client.h
-  SOURCES address.cc api_versions.cc base64.cc kafka_admin.cc kafka_consumer.cc kafka_groups.cc
+          rdkafka.h
+  SOURCES address.cc api_versions.cc kafka_admin.cc kafka_consumer.cc kafka_groups.cc
           kafka_link.cc kafka_nodes.cc kafka_producer.cc rdkafka.cc tcp_stream.cc text_client.cc
-  DEPS    walrus::base walrus::net walrus::protocol
+  DEPS    walrus::base walrus::net walrus::protocol walrus::records
   PRIVATE_DEPS PkgConfig::rdkafka
   TESTS   address_test.cc text_client_test.cc
 )

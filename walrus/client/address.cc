@@ -54,10 +54,8 @@ Result<Address> parse_address(std::string_view text, std::uint16_t default_port)
 }
 
 Result<Address> parse_http_address(std::string_view text, std::uint16_t default_port) {
-    constexpr std::string_view kHttp = "http://";
-    if (text.starts_with("https://")) return refuse(text, "TLS is not spoken there");
-    if (text.starts_with(kHttp)) {
-        text.remove_prefix(kHttp.size());
+    if (text.starts_with("http://") || text.starts_with("https://")) {
+        text.remove_prefix(text.find("//") + 2);
         if (text.ends_with('/')) text.remove_suffix(1);
     }
     return parse_address(text, default_port);

@@ -26,10 +26,10 @@ TEST(Address, SeveralHaveCommasBetweenThem) {
 }
 
 TEST(Address, AnHttpServerMayBeNamedByItsUrl) {
-    for (const char* text : {"http://a:81", "http://a:81/", "a:81"})
+    for (const char* text : {"http://a:81", "http://a:81/", "https://a:81", "a:81"})
         EXPECT_EQ(*parse_http_address(text, 80), (Address{"a", 81})) << text;
     EXPECT_EQ(*parse_http_address("http://[::1]", 80), (Address{"::1", 80}));
-    for (const char* text : {"https://a:81", "http://a:81/path", "http://", "ftp://a"})
+    for (const char* text : {"http://a:81/path", "http://", "ftp://a"})
         EXPECT_FALSE(parse_http_address(text, 80)) << text;
     EXPECT_NE(parse_address("http://a:81", 80).error().message.find("URL"), std::string::npos);
 }

@@ -11,7 +11,6 @@ namespace {
 
 using RdMetadata = std::unique_ptr<const rd_kafka_metadata_t, RdFree<rd_kafka_metadata_destroy>>;
 using RdNewTopic = std::unique_ptr<rd_kafka_NewTopic_t, RdFree<rd_kafka_NewTopic_destroy>>;
-using RdDeleteTopic = std::unique_ptr<rd_kafka_DeleteTopic_t, RdFree<rd_kafka_DeleteTopic_destroy>>;
 using RdNewPartitions =
     std::unique_ptr<rd_kafka_NewPartitions_t, RdFree<rd_kafka_NewPartitions_destroy>>;
 using RdResource =
@@ -39,13 +38,16 @@ TopicInfo topic_info(const rd_kafka_metadata_topic_t& topic) {
     return info;
 }
 
-// The result of the only topic of a request.
+// `what` goes on with the name of the topic that failed.
 Status topic_result(const rd_kafka_topic_result_t** results, std::size_t count,
                     const std::string& what) {
-    if (count != 1) return Error{Errc::kIo, what + ": the server's answer names no topic"};
-    const rd_kafka_resp_err_t code = rd_kafka_topic_result_error(results[0]);
-    if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
-    return rd_error(code, what, rd_kafka_topic_result_error_string(results[0]));
+    if (count == 0) return Error{Errc::kIo, what + ": the server's answer names no topic"};
+    Status status;
+    for (std::size_t i = 0; i < count && (status || status.error().code == Errc::kNotFound); ++i)
+        if (const auto code = rd_kafka_topic_result_error(results[i]))
+            status = rd_error(code, what + " " + rd_kafka_topic_result_name(results[i]),
+                              rd_kafka_topic_result_error_string(results[i]));
+    return status;
 }
 
 RdPartitions partition_list(const TopicInfo& topic, std::int64_t offset) {
@@ -106,6 +108,7 @@ Result<ClusterInfo> KafkaAdmin::cluster() {
     if (cluster_id) info.cluster_id = cluster_id.get();
     info.controller = rd_kafka_controllerid(handle, 0);
     info.answered_by = std::string(metadata->orig_broker_name);
+    info.answering = metadata->orig_broker_id;
     for (int i = 0; i < metadata->broker_cnt; ++i) {
         const rd_kafka_metadata_broker_t& broker = metadata->brokers[i];
         info.brokers.push_back({.id = broker.id, .host = broker.host, .port = broker.port});
@@ -127,20 +130,25 @@ Result<TopicInfo> KafkaAdmin::topic(const std::string& name) {
     return std::move(*found);
 }
 
-Status KafkaAdmin::create_topic(const NewTopic& topic) {
-    const std::string what = "cannot create topic " + topic.name;
+Status KafkaAdmin::create_topics(const std::vector<NewTopic>& topics) {
+    const std::string what = "cannot create topic";
     std::array<char, 512> message{};
-    RdNewTopic made(rd_kafka_NewTopic_new(topic.name.c_str(), topic.partitions,
-                                          topic.replication_factor, message.data(),
-                                          message.size()));
-    if (!made) return Error{Errc::kInvalidArgument, what + ": " + message.data()};
-    for (const auto& [name, value] : topic.config) {
-        const auto code = rd_kafka_NewTopic_set_config(made.get(), name.c_str(), value.c_str());
-        if (code != RD_KAFKA_RESP_ERR_NO_ERROR) return rd_error(code, what);
+    std::vector<RdNewTopic> owners;
+    std::vector<rd_kafka_NewTopic_t*> made;
+    for (const NewTopic& topic : topics) {
+        made.push_back(rd_kafka_NewTopic_new(topic.name.c_str(), topic.partitions,
+                                             topic.replication_factor, message.data(),
+                                             message.size()));
+        if (!owners.emplace_back(made.back()))
+            return Error{Errc::kInvalidArgument, what + " " + topic.name + ": " + message.data()};
+        for (const auto& [name, value] : topic.config)
+            if (const auto code =
+                    rd_kafka_NewTopic_set_config(made.back(), name.c_str(), value.c_str()))
+                return rd_error(code, what + " " + topic.name);
     }
     const auto request = parts_->request(RD_KAFKA_ADMIN_OP_CREATETOPICS);
-    rd_kafka_NewTopic_t* topics[] = {made.get()};
-    rd_kafka_CreateTopics(parts_->handle.get(), topics, 1, request.get(), parts_->queue.get());
+    rd_kafka_CreateTopics(parts_->handle.get(), made.data(), made.size(), request.get(),
+                          parts_->queue.get());
     const auto event = parts_->answer(what);
     if (!event) return event.error();
     std::size_t count = 0;
@@ -149,12 +157,14 @@ Status KafkaAdmin::create_topic(const NewTopic& topic) {
     return topic_result(results, count, what);
 }
 
-Status KafkaAdmin::delete_topic(const std::string& name) {
-    const std::string what = "cannot delete topic " + name;
-    const RdDeleteTopic asked(rd_kafka_DeleteTopic_new(name.c_str()));
+Status KafkaAdmin::delete_topics(const std::vector<std::string>& names) {
+    const std::string what = "cannot delete topic";
+    std::vector<rd_kafka_DeleteTopic_t*> asked;
+    for (const std::string& name : names) asked.push_back(rd_kafka_DeleteTopic_new(name.c_str()));
     const auto request = parts_->request(RD_KAFKA_ADMIN_OP_DELETETOPICS);
-    rd_kafka_DeleteTopic_t* topics[] = {asked.get()};
-    rd_kafka_DeleteTopics(parts_->handle.get(), topics, 1, request.get(), parts_->queue.get());
+    rd_kafka_DeleteTopics(parts_->handle.get(), asked.data(), asked.size(), request.get(),
+                          parts_->queue.get());
+    rd_kafka_DeleteTopic_destroy_array(asked.data(), asked.size());
     const auto event = parts_->answer(what);
     if (!event) return event.error();
     std::size_t count = 0;
@@ -164,7 +174,7 @@ Status KafkaAdmin::delete_topic(const std::string& name) {
 }
 
 Status KafkaAdmin::set_partitions(const std::string& name, std::int32_t partitions) {
-    const std::string what = "cannot add partitions to topic " + name;
+    const std::string what = "cannot add partitions to topic";
     std::array<char, 512> message{};
     const RdNewPartitions asked(rd_kafka_NewPartitions_new(
         name.c_str(), static_cast<std::size_t>(partitions), message.data(), message.size()));
@@ -181,14 +191,23 @@ Status KafkaAdmin::set_partitions(const std::string& name, std::int32_t partitio
 }
 
 Result<std::vector<ConfigEntry>> KafkaAdmin::topic_config(const std::string& name) {
-    const std::string what = "cannot read the configuration of topic " + name;
-    const RdResource asked(rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, name.c_str()));
+    return parts_->config(RD_KAFKA_RESOURCE_TOPIC, name);
+}
+
+Result<std::vector<ConfigEntry>> KafkaAdmin::broker_config(std::int32_t id) {
+    return parts_->config(RD_KAFKA_RESOURCE_BROKER, std::to_string(id));
+}
+
+Result<std::vector<ConfigEntry>> KafkaAdmin::Parts::config(rd_kafka_ResourceType_t type,
+                                                           const std::string& name) const {
+    const std::string what = "cannot read the configuration of " +
+                             ((type == RD_KAFKA_RESOURCE_TOPIC ? "topic " : "broker ") + name);
+    const RdResource asked(rd_kafka_ConfigResource_new(type, name.c_str()));
     if (!asked) return Error{Errc::kInvalidArgument, what + ": the name is empty"};
-    const auto request = parts_->request(RD_KAFKA_ADMIN_OP_DESCRIBECONFIGS);
     rd_kafka_ConfigResource_t* resources[] = {asked.get()};
-    rd_kafka_DescribeConfigs(parts_->handle.get(), resources, 1, request.get(),
-                             parts_->queue.get());
-    const auto event = parts_->answer(what);
+    rd_kafka_DescribeConfigs(handle.get(), resources, 1,
+                             request(RD_KAFKA_ADMIN_OP_DESCRIBECONFIGS).get(), queue.get());
+    const auto event = answer(what);
     if (!event) return event.error();
 
     std::size_t count = 0;

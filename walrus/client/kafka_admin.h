@@ -36,6 +36,7 @@ struct ClusterInfo {
     std::string cluster_id;        // "" when the server names none.
     std::int32_t controller = -1;  // -1: not known.
     std::string answered_by;       // "host:port/id"
+    std::int32_t answering = -1;   // That id.
     std::vector<BrokerInfo> brokers;
     std::vector<TopicInfo> topics;  // By name.
 };
@@ -74,12 +75,16 @@ public:
     Result<TopicInfo> topic(const std::string& name);
 
     // kAlreadyExists: there is one of that name; nothing was changed.
-    Status create_topic(const NewTopic& topic);
-    Status delete_topic(const std::string& name);
+    Status create_topic(const NewTopic& topic) { return create_topics({topic}); }
+    Status delete_topic(const std::string& name) { return delete_topics({name}); }
+    // In one request; the first failure is told, that of a topic that is not there last.
+    Status create_topics(const std::vector<NewTopic>& topics);
+    Status delete_topics(const std::vector<std::string>& names);
     // So many from now on, more than there are.
     Status set_partitions(const std::string& name, std::int32_t partitions);
     // By name.
     Result<std::vector<ConfigEntry>> topic_config(const std::string& name);
+    Result<std::vector<ConfigEntry>> broker_config(std::int32_t id);
     // The others keep their values; one without a value goes back to the default.
     Status change_topic_config(
         const std::string& name,

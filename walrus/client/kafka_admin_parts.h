@@ -18,6 +18,8 @@ struct KafkaAdmin::Parts {
     RdAdminOptions request(rd_kafka_admin_op_t operation) const;
     // The answer to the request that was just put on its way; `what` begins the error's message.
     Result<RdEvent> answer(std::string_view what) const;
+    Result<std::vector<ConfigEntry>> config(rd_kafka_ResourceType_t type,
+                                            const std::string& name) const;
 };
 
 }  // namespace walrus::client

@@ -1,6 +1,12 @@
 #include "walrus/client/kafka_link.h"
 
+#include <algorithm>
+#include <map>
 #include <utility>
+
+#include "walrus/base/random.h"
+#include "walrus/protocol/kafka/sasl_messages.h"
+#include "walrus/protocol/scram.h"
 
 namespace walrus::client {
 namespace {
@@ -53,13 +59,60 @@ Error kafka_error(ErrorCode code, std::string_view what, std::string_view messag
 }
 
 Result<KafkaLink> KafkaLink::connect(const Address& address, const KafkaOptions& options) {
-    if (!options.properties.empty())
+    std::map<std::string, std::string> login = {{"security.protocol", ""},
+                                                {"sasl.mechanism", "SCRAM-SHA-256"},
+                                                {"sasl.username", ""},
+                                                {"sasl.password", ""}};
+    for (const auto& [name, value] : options.properties) {
+        if (!login.contains(name))
+            return Error{
+                Errc::kInvalidArgument,
+                "-X " + name + ": only librdkafka knows it, and this does without librdkafka"};
+        login[name] = value;
+    }
+    std::string& protocol = login["security.protocol"];
+    for (char& c : protocol) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    if (protocol.ends_with("ssl") && !options.tls)
         return Error{Errc::kInvalidArgument,
-                     "-X " + options.properties.front().first +
-                         ": only librdkafka knows it, and this does without librdkafka"};
+                     "-X security.protocol=" + protocol + ": give --tls-ca, too"};
     auto stream = TcpStream::connect(address, options.timeout_ms, options.tls);
     if (!stream) return std::move(stream).error();
-    return KafkaLink(std::move(*stream), address, options);
+    KafkaLink link(std::move(*stream), address, options);
+    if (!login["sasl.username"].empty())
+        WALRUS_RETURN_IF_ERROR(
+            link.log_in(login["sasl.mechanism"], login["sasl.username"], login["sasl.password"]));
+    return link;
+}
+
+Status KafkaLink::log_in(const std::string& mechanism, const std::string& user,
+                         const std::string& password) {
+    using namespace protocol::kafka;
+    const auto refused = [&](std::string_view why) {
+        return Error{Errc::kInvalidArgument,
+                     peer_ + ": cannot log in as " + user + ": " + std::string(why)};
+    };
+    const auto say = [&](const std::string& message) -> Result<std::string> {
+        const auto answer =
+            ask<SaslAuthenticateResponse>(SaslAuthenticateRequest{as_bytes(message)}, 1);
+        if (!answer) return answer.error();
+        if (answer->error != ErrorCode::kNone) return refused(answer->error_message.value_or(""));
+        return std::string(as_text(answer->auth_bytes));
+    };
+    const auto hash = protocol::parse_mechanism(mechanism);
+    if (!hash) return hash.error();
+    const auto chosen = ask<SaslHandshakeResponse>(SaslHandshakeRequest{mechanism}, 1);
+    if (!chosen) return chosen.error();
+    if (chosen->error != ErrorCode::kNone)
+        return refused("the server takes no such login (client_login)");
+
+    SystemRandom random;
+    protocol::ScramClient client(*hash, user,
+                                 std::to_string(random.next()) + std::to_string(random.next()));
+    Result<std::string> said = say(client.first());
+    if (said) said = client.last(*said, password);
+    if (said) said = say(*said);
+    if (!said) return said.error();
+    return client.is_proof(*said) ? Status() : refused("the server does not know the password");
 }
 
 KafkaLink::KafkaLink(TcpStream stream, const Address& address, const KafkaOptions& options)

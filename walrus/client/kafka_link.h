@@ -58,6 +58,8 @@ public:
     bool lost() const { return lost_; }
 
 private:
+    Status log_in(const std::string& mechanism, const std::string& user,
+                  const std::string& password);
     KafkaLink(TcpStream stream, const Address& address, const KafkaOptions& options);
 
     protocol::kafka::RequestId next_id(std::int16_t version);

@@ -25,6 +25,7 @@ struct KafkaOptions {
     std::vector<std::pair<std::string, std::string>> properties = {};
     // librdkafka's own messages, from its threads; empty: nobody hears them.
     std::function<void(std::string_view)> log = {};
+    bool waits_for_server = false;  // Else opening fails at once when nobody listens.
 };
 
 // "2.0.2"

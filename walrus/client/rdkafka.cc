@@ -135,9 +135,13 @@ Result<RdConf> make_conf(const KafkaOptions& options) {
 Result<RdHandle> open_handle(rd_kafka_type_t type, RdConf conf, const KafkaOptions& options) {
     for (const auto& [name, value] : options.properties)
         WALRUS_RETURN_IF_ERROR(set_conf(conf.get(), name, value));
-    WALRUS_RETURN_IF_ERROR(reach_one(options));
+    if (!options.waits_for_server) WALRUS_RETURN_IF_ERROR(reach_one(options));
     // librdkafka promises not to change it: the log callback only reads it.
     rd_kafka_conf_set_opaque(conf.get(), const_cast<KafkaOptions*>(&options));
+    return new_handle(type, std::move(conf));
+}
+
+Result<RdHandle> new_handle(rd_kafka_type_t type, RdConf conf) {
     Message message{};
     rd_kafka_t* handle = rd_kafka_new(type, conf.get(), message.data(), message.size());
     if (handle == nullptr) return Error{Errc::kInvalidArgument, message.data()};

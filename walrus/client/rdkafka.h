@@ -1,4 +1,4 @@
-// librdkafka's objects with owners, and its errors as ours.  Private to the room.
+// librdkafka's objects with owners, and its errors as ours.  Its users link librdkafka.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -22,6 +22,7 @@ struct RdFree {
 
 using RdHandle = std::unique_ptr<rd_kafka_t, RdFree<rd_kafka_destroy>>;
 using RdConf = std::unique_ptr<rd_kafka_conf_t, RdFree<rd_kafka_conf_destroy>>;
+using RdTopic = std::unique_ptr<rd_kafka_topic_t, RdFree<rd_kafka_topic_destroy>>;
 using RdQueue = std::unique_ptr<rd_kafka_queue_t, RdFree<rd_kafka_queue_destroy>>;
 using RdEvent = std::unique_ptr<rd_kafka_event_t, RdFree<rd_kafka_event_destroy>>;
 using RdMessage = std::unique_ptr<rd_kafka_message_t, RdFree<rd_kafka_message_destroy>>;
@@ -38,6 +39,8 @@ Error rd_error(rd_kafka_resp_err_t code, std::string_view what, const char* word
 // A configuration with the options of `options` in it.
 Result<RdConf> make_conf(const KafkaOptions& options);
 Status set_conf(rd_kafka_conf_t* conf, const std::string& name, const std::string& value);
+
+Result<RdHandle> new_handle(rd_kafka_type_t type, RdConf conf);
 
 // Takes the configuration.  `options` must outlive the handle (its log is called).
 //

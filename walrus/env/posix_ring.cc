@@ -130,8 +130,11 @@ Result<std::unique_ptr<MappedRing>> map_memory(std::uint64_t size_bytes) {
     }
     Result<MirrorMapping> mapping = MirrorMapping::map(fd.get(), size_bytes);
     if (!mapping) return std::move(mapping).error();
-    ask_for_large_pages(mapping->begin(), 2 * size_bytes);
-    WALRUS_RETURN_IF_ERROR(populate("memory", mapping->begin(), 2 * size_bytes, nullptr));
+    // Only a frame that wraps around reaches the second view.  The rest of that is mapped when it
+    // is touched: its pages exist, and would count twice as resident.
+    const std::size_t used_bytes = size_bytes + std::min<std::size_t>(size_bytes, 2 * kLargePage);
+    ask_for_large_pages(mapping->begin(), used_bytes);
+    WALRUS_RETURN_IF_ERROR(populate("memory", mapping->begin(), used_bytes, nullptr));
     return std::unique_ptr<MappedRing>(
         std::make_unique<PosixRing>(*std::move(mapping), std::unique_ptr<SigbusGuard>()));
 }

@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "walrus/base/log.h"
+#include "walrus/net/socket_poll.h"
 
 namespace walrus::net {
 namespace {
@@ -66,6 +67,7 @@ struct AsioLoop::Impl {
     asio::steady_timer alarm{context};
     std::uint64_t alarm_ns = kNever;  // When it rings.
     std::map<int, std::shared_ptr<Watched>> watched;
+    SocketPoll sockets{context};
     std::optional<asio::signal_set> signals;
     std::function<void(int)> on_signal;
 };
@@ -84,6 +86,10 @@ void AsioLoop::stop() {
 
 asio::io_context& AsioLoop::context() {
     return impl_->context;
+}
+
+SocketPoll& AsioLoop::sockets() {
+    return impl_->sockets;
 }
 
 // --- posted work ---

@@ -14,6 +14,8 @@ class io_context;
 
 namespace walrus::net {
 
+class SocketPoll;
+
 // Work that was posted and timers that are set when the loop is destroyed never run.  What uses the
 // loop (a FrameServer) must be gone before it.
 class AsioLoop final : public Loop {
@@ -37,7 +39,9 @@ public:
     std::uint64_t now_ms() const override;
     std::uint64_t wall_ms() const override;
 
-    asio::io_context& context();  // For this room only.
+    // For this room only.
+    asio::io_context& context();
+    SocketPoll& sockets();
 
 private:
     struct Impl;

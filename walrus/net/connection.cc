@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <asio/error.hpp>
-#include <asio/post.hpp>
 #include <utility>
 
 #include "walrus/base/assert.h"
@@ -14,8 +13,6 @@
 namespace walrus::net {
 namespace {
 
-// As many as asio hands to one sendmsg().
-constexpr std::size_t kPieces = 64;
 // Reads of one connection before others get their turn.
 constexpr int kReadsPerTurn = 16;
 // A client that is silent for so long has read what it was sent.
@@ -25,9 +22,10 @@ constexpr std::uint64_t kPauseMs = 3;
 
 }  // namespace
 
-Connection::Connection(ConnectionHost& host, asio::ip::tcp::socket socket)
+Connection::Connection(ConnectionHost& host, StreamSocket socket)
     : host_(host),
       socket_(std::move(socket)),
+      waiting_(host.sockets().add(socket_.fd(), *this)),
       in_(host.blocks(), host.options().length_order, host.options().max_frame_bytes) {}
 
 void Connection::start(std::unique_ptr<ConnectionHandler> handler) {
@@ -41,8 +39,9 @@ void Connection::start(std::unique_ptr<ConnectionHandler> handler) {
 }
 
 void Connection::refuse(std::string_view text) {
-    asio::error_code error;
-    if (!text.empty()) socket_->write_some(asio::buffer(text), error);
+    std::error_code error;
+    const Bytes words = as_bytes(text);
+    if (!text.empty()) socket_.write_some({&words, 1}, error);
     state_ = State::kFinishing;
     linger();
 }
@@ -52,17 +51,28 @@ void Connection::refuse(std::string_view text) {
 void Connection::wait_readable() {
     if (waits_readable_ || !socket_ || input_ended_) return;
     waits_readable_ = true;
-    auto read_on = [self = shared_from_this()](const asio::error_code& error) {
-        self->waits_readable_ = false;
-        if (self->socket_ && !error) self->on_readable();
-    };
     // What TLS has read ahead does not make the socket readable.
     if (read_on_ == ReadOn::kAtOnce)
-        return asio::post(socket_->get_executor(), [read_on] { read_on({}); });
-    const bool writes_first = read_on_ == ReadOn::kWritable;
-    socket_->async_wait(
-        writes_first ? asio::ip::tcp::socket::wait_write : asio::ip::tcp::socket::wait_read,
-        std::move(read_on));
+        return host_.loop().post([self = shared_from_this()] {
+            if (!std::exchange(self->waits_readable_, false) || !self->socket_) return;
+            self->on_readable();
+        });
+    if (!host_.sockets().wait(waiting_, wanted_to_read())) close();
+}
+
+std::uint32_t Connection::wanted_to_read() const {
+    return read_on_ == ReadOn::kWritable ? SocketPoll::kWritable : SocketPoll::kReadable;
+}
+
+void Connection::on_ready(std::uint32_t events) {
+    const auto self = shared_from_this();
+    const bool may_write = (events & SocketPoll::kWritable) != 0;
+    const bool reads = waits_readable_ && read_on_ != ReadOn::kAtOnce;
+    if (reads && (events & wanted_to_read()) != 0) {
+        waits_readable_ = false;
+        on_readable();
+    }
+    if (may_write && std::exchange(waits_writable_, false)) flush();
 }
 
 void Connection::on_readable() {
@@ -85,11 +95,9 @@ bool Connection::may_read() const {
 bool Connection::read_some() {
     if (tls_ != nullptr && !tls_->is_open() && !shake_hands()) return false;
     const MutableBytes space = in_.has_frame() ? in_.prepare_behind() : in_.prepare();
-    asio::error_code error;
+    std::error_code error;
     const std::size_t bytes =
-        tls_ != nullptr
-            ? tls_->read_some(space, error)
-            : socket_->read_some(asio::mutable_buffer(space.data(), space.size()), error);
+        tls_ != nullptr ? tls_->read_some(space, error) : socket_.read_some(space, error);
     if (tls_ != nullptr) note_read_on(error);
     if (error == asio::error::would_block || error == asio::error::interrupted) return false;
     if (error == asio::error::eof) {
@@ -128,7 +136,7 @@ void Connection::lose_client() {
 
 // For one that is not read at present.
 bool Connection::client_has_left() {
-    pollfd socket{.fd = socket_->native_handle(), .events = POLLRDHUP, .revents = 0};
+    pollfd socket{.fd = socket_.fd(), .events = POLLRDHUP, .revents = 0};
     return ::poll(&socket, 1, 0) > 0;
 }
 
@@ -146,11 +154,11 @@ bool Connection::may_take() const {
 // --- requests and replies ---
 
 // Takes frames and sends replies until one of them has to wait.
-void Connection::pump() {
+void Connection::pump(bool may_have_frames) {
     if (is_pumping_) return;
     is_pumping_ = true;
     do {
-        take_frames();
+        if (may_have_frames || in_.has_frame()) take_frames();
         send_replies();
     } while (socket_ && !is_held_ && may_take() && in_.has_frame());
     is_pumping_ = false;
@@ -192,6 +200,7 @@ void Connection::complete(std::uint64_t request, Reply reply, AfterReply after) 
         out_.cut_after(request);
         take_no_more();
     }
+    if (handler_ != nullptr) handler_->on_reply(reply.size_bytes());
     out_.complete(request, std::move(reply));
     if (!is_pumping_) host_.flush_later(*this);
 }
@@ -206,7 +215,7 @@ void Connection::ask_again() {
 
 void Connection::flush() {
     if (!socket_ || state_ == State::kLingering) return;
-    pump();
+    pump(false);
     if (!socket_) return;
     if (may_read()) wait_readable();
     in_.settle();
@@ -215,21 +224,14 @@ void Connection::flush() {
 void Connection::send_replies() {
     if (client_is_gone_) return drop_replies();
     if (out_.unsent_bytes() == 0) return;  // As after most requests; it spares the making of these.
-    std::array<Bytes, kPieces> pieces;
-    std::array<asio::const_buffer, kPieces> buffers;
+    std::array<Bytes, StreamSocket::kPieces>& pieces = host_.pieces();
     while (socket_ && !waits_writable_ && !holds_replies_) {
         const std::size_t count = out_.gather(pieces);
         if (count == 0) return;
-        asio::error_code error;
-        std::size_t bytes = 0;
-        if (tls_ != nullptr) {
-            bytes = tls_->write_some({pieces.data(), count}, error);
-        } else {
-            for (std::size_t i = 0; i < count; ++i)
-                buffers[i] = asio::const_buffer(pieces[i].data(), pieces[i].size());
-            bytes = socket_->write_some(std::span<const asio::const_buffer>(buffers.data(), count),
-                                        error);
-        }
+        std::error_code error;
+        const std::span<const Bytes> ready(pieces.data(), count);
+        const std::size_t bytes =
+            tls_ != nullptr ? tls_->write_some(ready, error) : socket_.write_some(ready, error);
         if (error == asio::error::would_block) return wait_writable();
         if (error == asio::error::interrupted) continue;
         if (error) return lose_client();
@@ -240,7 +242,7 @@ void Connection::send_replies() {
 }
 
 void Connection::drop_replies() {
-    std::array<Bytes, kPieces> pieces;
+    std::array<Bytes, StreamSocket::kPieces>& pieces = host_.pieces();
     while (const std::size_t count = out_.gather(pieces)) {
         std::uint64_t bytes = 0;
         for (std::size_t i = 0; i < count; ++i) bytes += pieces[i].size();
@@ -250,11 +252,7 @@ void Connection::drop_replies() {
 
 void Connection::wait_writable() {
     if (std::exchange(waits_writable_, true)) return;
-    socket_->async_wait(asio::ip::tcp::socket::wait_write,
-                        [self = shared_from_this()](const asio::error_code& error) {
-                            self->waits_writable_ = false;
-                            if (self->socket_ && !error) self->flush();
-                        });
+    if (!host_.sockets().wait(waiting_, SocketPoll::kWritable)) close();
 }
 
 // --- the end ---
@@ -275,7 +273,7 @@ void Connection::drain() {
     if (held && out_.unanswered() == 0) {
         // The last replies and the end in one packet, or the client asks on in between.
         const int on = 1;
-        ::setsockopt(socket_->native_handle(), IPPROTO_TCP, TCP_CORK, &on, sizeof on);
+        ::setsockopt(socket_.fd(), IPPROTO_TCP, TCP_CORK, &on, sizeof on);
     }
     if (out_.empty() && in_.unread() == 0 && host_.loop().now_ms() - last_activity_ms_ >= kSilentMs)
         return close();
@@ -290,8 +288,8 @@ void Connection::linger() {
     state_ = State::kLingering;
     read_on_ = ReadOn::kReadable;
     if (input_ended_) return close();
-    asio::error_code error;
-    socket_->shutdown(asio::ip::tcp::socket::shutdown_send, error);
+    std::error_code error;
+    socket_.end_sending(error);
     if (error) return close();
     linger_timer_ = host_.loop().after_ms(host_.options().linger_ms, [self = shared_from_this()] {
         self->linger_timer_ = 0;
@@ -302,9 +300,9 @@ void Connection::linger() {
 
 void Connection::discard() {
     BlockPool::Block block = host_.blocks().take();
-    asio::error_code error;
+    std::error_code error;
     for (int i = 0; i < kReadsPerTurn && !error; ++i)
-        socket_->read_some(asio::mutable_buffer(block.get(), BlockPool::kBlockBytes), error);
+        socket_.read_some({block.get(), BlockPool::kBlockBytes}, error);
     host_.blocks().give_back(std::move(block));
     if (error && error != asio::error::would_block && error != asio::error::interrupted)
         return close();
@@ -320,10 +318,9 @@ void Connection::close() {
         if (tls_->is_open()) --host_.counters().tls_connections;
         tls_.reset();
     }
-    asio::error_code error;
-    socket_->close(error);
     // The connection may outlive its server and the loop; these may not.
-    socket_.reset();
+    host_.sockets().remove(waiting_);
+    socket_.close();
     in_.release();
     const auto self = shared_from_this();
     host_.closed(*this);

@@ -8,8 +8,6 @@
 #pragma once
 
 #include <array>
-#include <asio/buffer.hpp>
-#include <asio/ip/tcp.hpp>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -22,6 +20,8 @@
 #include "walrus/net/frame_server.h"
 #include "walrus/net/receive_buffer.h"
 #include "walrus/net/reply_queue.h"
+#include "walrus/net/socket_poll.h"
+#include "walrus/net/stream_socket.h"
 #include "walrus/net/tls_stream.h"
 
 namespace walrus::net {
@@ -35,7 +35,10 @@ public:
     virtual const ServerOptions& options() const = 0;
     virtual ServerStats& counters() = 0;
     virtual BlockPool& blocks() = 0;
+    // For what one call sends.
+    virtual std::array<Bytes, StreamSocket::kPieces>& pieces() = 0;
     virtual Loop& loop() = 0;
+    virtual SocketPoll& sockets() = 0;
     // Of connections that come now.
     virtual const ServerTls& tls() const = 0;
     // `host` was not let in, or has not let us in.
@@ -46,12 +49,13 @@ public:
     virtual void closed(Connection& connection) = 0;
 };
 
-// Owned by its server; reply slots and asio may keep it longer, but then it is closed.
+// Owned by its server; reply slots may keep it longer, but then it is closed.
 class Connection final : public ReplySink,
                          public FrameSource,
+                         public SocketPoll::Waiter,
                          public std::enable_shared_from_this<Connection> {
 public:
-    Connection(ConnectionHost& host, asio::ip::tcp::socket socket);
+    Connection(ConnectionHost& host, StreamSocket socket);
 
     void start(std::unique_ptr<ConnectionHandler> handler);
     // Sends `text` as far as the socket takes it, then closes; instead of start().
@@ -70,9 +74,11 @@ public:
 
     void complete(std::uint64_t request, Reply reply, AfterReply after) override;
     void reserve(std::uint64_t request, std::uint64_t bytes) override;
+    void on_ready(std::uint32_t events) override;
     std::shared_ptr<const void> keep(Bytes part) override { return in_.keep(part); }
     void ask_again() override;
     bool is_certified() const override { return tls_ != nullptr && tls_->is_certified(); }
+    bool is_encrypted() const override { return tls_ != nullptr; }
     std::string certified_name() const override {
         return tls_ == nullptr ? std::string() : tls_->certified_name();
     }
@@ -89,6 +95,7 @@ private:
 
     void wait_readable();
     void wait_writable();
+    std::uint32_t wanted_to_read() const;
     void on_readable();
     // False: nothing more can be read now.
     bool read_some();
@@ -97,7 +104,7 @@ private:
     void lose_client();
     bool client_has_left();
 
-    void pump();
+    void pump(bool may_have_frames = true);
     void take_frames();
     void refuse_length();
     void send_replies();
@@ -113,12 +120,13 @@ private:
     bool shake_hands();
     // What is taken for the first length is TLS, and this port does not speak it.
     bool refuse_tls();
-    void note_read_on(const asio::error_code& error);
+    void note_read_on(const std::error_code& error);
     void refuse_insecure(const std::string& why);
     bool is_overdue(std::uint64_t now_ms) const;
 
     ConnectionHost& host_;
-    std::optional<asio::ip::tcp::socket> socket_;  // Nothing: closed.
+    StreamSocket socket_;
+    std::uint64_t waiting_ = 0;  // Its ticket of the host's sockets.
     std::unique_ptr<ConnectionHandler> handler_;
     ReceiveBuffer in_;
     ReplyQueue out_;

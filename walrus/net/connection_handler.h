@@ -86,6 +86,8 @@ public:
     virtual void ask_again() = 0;
     // The client has shown a certificate that is trusted.
     virtual bool is_certified() const { return false; }
+    virtual bool is_encrypted() const { return false; }
+
     // Whose it is, "CN=alice,O=Ours"; "": he has shown none.
     virtual std::string certified_name() const { return {}; }
 
@@ -119,9 +121,12 @@ public:
     // The client takes no replies any more.  What it has sent whole is still handed over, since it
     // may have a lasting effect; what has none need not be done.  on_input_end() follows.
     virtual void on_client_gone() {}
+    // A reply of so many bytes is on its way.
+    virtual void on_reply(std::uint64_t /*bytes*/) {}
 
 protected:
     bool is_certified() const { return source_ != nullptr && source_->is_certified(); }
+    bool is_encrypted() const { return source_ != nullptr && source_->is_encrypted(); }
     std::string certified_name() const {
         return source_ == nullptr ? std::string() : source_->certified_name();
     }

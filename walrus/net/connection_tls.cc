@@ -16,16 +16,15 @@ void Connection::hear_first_bytes() {
     if (hello == TlsHello::kYes) return speak_tls();
     if (!must_speak_tls_) return;
     in_.release();
-    const std::string& words = host_.options().plain_refusal;
-    asio::error_code error;
-    if (!words.empty()) socket_->write_some(asio::buffer(words), error);
+    const Bytes words = as_bytes(host_.options().plain_refusal);
+    std::error_code error;
+    if (!words.empty()) socket_.write_some({&words, 1}, error);
     refuse_insecure("it does not speak TLS, and this port takes nothing else");
 }
 
 void Connection::speak_tls() {
-    tls_ =
-        std::make_unique<TlsStream>(*host_.tls().context, socket_->native_handle(),
-                                    TlsSide::kListener, std::string(as_text(in_.unread_bytes())));
+    tls_ = std::make_unique<TlsStream>(*host_.tls().context, socket_.fd(), TlsSide::kListener,
+                                       std::string(as_text(in_.unread_bytes())));
     host_.counters().received_bytes -= in_.unread();  // It is no client's data.
     in_.release();
     read_on_ = ReadOn::kAtOnce;
@@ -33,7 +32,7 @@ void Connection::speak_tls() {
 }
 
 bool Connection::shake_hands() {
-    asio::error_code error;
+    std::error_code error;
     tls_->shake_hands(error);
     note_read_on(error);
     if (TlsStream::would_block(error)) return false;
@@ -54,12 +53,12 @@ bool Connection::refuse_tls() {
     const Bytes first = in_.unread_bytes();
     if (tls_ != nullptr || tls_hello(first) != TlsHello::kYes) return false;
     if (first.size() <= kHeaderBytes || first[kHeaderBytes] != kClientHello) return false;
-    TlsStream::refuse(socket_->native_handle());
+    TlsStream::refuse(socket_.fd());
     refuse_insecure("it speaks TLS, and this port does not (client_tls)");
     return true;
 }
 
-void Connection::note_read_on(const asio::error_code& error) {
+void Connection::note_read_on(const std::error_code& error) {
     if (!TlsStream::would_block(error))
         read_on_ = ReadOn::kAtOnce;
     else
@@ -69,9 +68,8 @@ void Connection::note_read_on(const asio::error_code& error) {
 // It reads why before it sees the end, as far as it understands that.
 void Connection::refuse_insecure(const std::string& why) {
     ++host_.counters().tls_refused;
-    asio::error_code error;
-    const auto from = socket_->remote_endpoint(error);
-    host_.tell_insecure(error ? "a client" : from.address().to_string(), why);
+    const std::string from = socket_.peer_host();
+    host_.tell_insecure(from.empty() ? "a client" : from, why);
     take_no_more();
     linger();
 }

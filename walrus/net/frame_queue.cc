@@ -11,16 +11,22 @@ void FrameQueue::push(std::string piece) {
     if (piece.empty()) return;
     bytes_ += piece.size();
     const bool packs = piece.size() <= kSmallBytes && !pieces_.empty() &&
-                       pieces_.back().size() + piece.size() <= kPackedBytes;
+                       !pieces_.back().own.empty() &&
+                       pieces_.back().own.size() + piece.size() <= kPackedBytes;
     if (packs)
-        pieces_.back() += piece;
+        pieces_.back().own += piece;
     else
-        pieces_.push_back(std::move(piece));
+        pieces_.push_back({.own = std::move(piece)});
+}
+
+void FrameQueue::share(Payload piece) {
+    bytes_ += piece.size();
+    if (piece.size() > 0) pieces_.push_back({.shared = std::move(piece)});
 }
 
 std::size_t FrameQueue::gather(std::span<Bytes> pieces) const {
     const std::size_t count = std::min(pieces.size(), pieces_.size());
-    for (std::size_t i = 0; i < count; ++i) pieces[i] = as_bytes(pieces_[i]);
+    for (std::size_t i = 0; i < count; ++i) pieces[i] = pieces_[i].bytes();
     if (count > 0) pieces[0] = pieces[0].subspan(sent_);
     return count;
 }
@@ -29,7 +35,7 @@ void FrameQueue::consume(std::uint64_t bytes) {
     WALRUS_ASSERT(bytes <= bytes_);
     bytes_ -= bytes;
     while (bytes > 0) {
-        const std::size_t left = pieces_.front().size() - sent_;
+        const std::size_t left = pieces_.front().bytes().size() - sent_;
         if (bytes < left) {
             sent_ += bytes;
             return;

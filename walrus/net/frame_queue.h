@@ -7,6 +7,7 @@
 #include <string>
 
 #include "walrus/base/bytes.h"
+#include "walrus/base/payload.h"
 
 namespace walrus::net {
 
@@ -16,6 +17,7 @@ class FrameQueue {
 public:
     // Behind what is there.
     void push(std::string piece);
+    void share(Payload piece);
 
     bool empty() const { return bytes_ == 0; }
     std::uint64_t bytes() const { return bytes_; }
@@ -29,8 +31,14 @@ private:
     static constexpr std::size_t kPackedBytes = 4 << 10;  // Of packed pieces together.
     static constexpr std::size_t kSmallBytes = 1 << 10;
 
-    std::deque<std::string> pieces_;  // Invariant: none is empty.
-    std::size_t sent_ = 0;            // Of the first piece.
+    struct Piece {
+        std::string own = {};  // One of the two.
+        Payload shared = {};
+        Bytes bytes() const { return as_bytes(own.empty() ? shared.text() : own); }
+    };
+
+    std::deque<Piece> pieces_;  // Invariant: none is empty.
+    std::size_t sent_ = 0;      // Of the first piece.
     std::uint64_t bytes_ = 0;
 };
 

@@ -58,7 +58,9 @@ public:
     const ServerOptions& options() const override { return options_; }
     ServerStats& counters() override { return stats_; }
     BlockPool& blocks() override { return blocks_; }
+    std::array<Bytes, StreamSocket::kPieces>& pieces() override { return pieces_; }
     Loop& loop() override { return loop_; }
+    SocketPoll& sockets() override { return loop_.sockets(); }
     const ServerTls& tls() const override { return tls_; }
     void tell_insecure(const std::string& host, const std::string& why) override;
     void flush_later(Connection& connection) override;
@@ -80,6 +82,7 @@ private:
     Seldom told_insecure_;
     ServerStats stats_;
     BlockPool blocks_;
+    std::array<Bytes, StreamSocket::kPieces> pieces_ = {};
     std::vector<std::shared_ptr<Connection>> connections_;  // Those that count.
     std::vector<std::shared_ptr<Connection>> to_flush_;
     std::vector<std::shared_ptr<Connection>> flushing_;  // Keeps its memory.
@@ -129,7 +132,9 @@ void Server::admit(tcp::socket socket, const std::string& from) {
         return;
     }
     tune(socket);
-    auto connection = std::make_shared<Connection>(*this, std::move(socket));
+    const int taken = socket.release(error);
+    if (error) return;
+    auto connection = std::make_shared<Connection>(*this, StreamSocket(taken));
     const bool is_refused = stats_.connections >= options_.max_connections;
     connection->index = connections_.size();
     connections_.push_back(connection);

@@ -43,9 +43,9 @@ private:
     Slot* find(std::uint64_t request);
     void drop_sent();
 
-    mutable RingQueue<Slot> slots_;  // operator[] is not const.
-    std::uint64_t first_ = 0;        // Number of the first slot.
-    std::uint64_t sent_bytes_ = 0;   // Of the first slot's reply.
+    RingQueue<Slot> slots_;
+    std::uint64_t first_ = 0;       // Number of the first slot.
+    std::uint64_t sent_bytes_ = 0;  // Of the first slot's reply.
     std::size_t unanswered_ = 0;
     std::uint64_t unsent_bytes_ = 0;
     std::uint64_t reserved_bytes_ = 0;

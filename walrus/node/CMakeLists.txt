@@ -5,11 +5,10 @@ add_subdirectory(cluster)
 
 # Puts things together and answers the admin: what is measured runs in the rooms below.
 walrus_room(node COLD
-  HEADERS admin_documents.h admin_page.h admin_server.h admin_source.h cluster_admin.h config.h
-          config_check.h disk_facts.h disk_watch.h door_settings.h log_metrics.h log_output.h
-          ready_watch.h reload.h server.h service_manager.h status_page.h storage.h strangers.h
-          survey.h
-  SOURCES admin_documents.cc admin_metrics.cc admin_server.cc config.cc config_check.cc
+  HEADERS admin_page.h admin_source.h cluster_admin.h config.h disk_facts.h disk_watch.h server.h
+          storage.h
+  SOURCES admin_access.cc http_door.cc
+          admin_documents.cc admin_metrics.cc admin_server.cc config.cc config_check.cc
           config_file.cc disk_facts.cc disk_watch.cc door_settings.cc exposition.cc
           log_metrics.cc log_output.cc process_facts.cc ready_watch.cc reload.cc
           server.cc service_manager.cc status_page.cc storage.cc strangers.cc survey.cc
@@ -17,7 +16,8 @@ walrus_room(node COLD
           walrus::node_text walrus::protocol walrus::wal
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json PkgConfig::httplib
                tomlplusplus::tomlplusplus
-  TESTS   config_test.cc disk_watch_test.cc log_output_test.cc ready_watch_test.cc
+  TESTS   admin_access_test.cc
+          config_test.cc disk_watch_test.cc log_output_test.cc ready_watch_test.cc
           reload_test.cc service_manager_test.cc strangers_test.cc survey_test.cc
   TEST_DEPS walrus::testing
 )

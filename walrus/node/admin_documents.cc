@@ -9,8 +9,8 @@
 #include "walrus/broker/batch_cursor.h"
 #include "walrus/node/admin_json.h"
 #include "walrus/node/survey.h"
-#include "walrus/protocol/record_reader.h"
 #include "walrus/protocol/utf8.h"
+#include "walrus/records/record_reader.h"
 
 namespace walrus::node {
 namespace {
@@ -132,9 +132,9 @@ Json bytes_json(const std::optional<Bytes>& bytes) {
     return {{"size_bytes", bytes->size()}, {"hex", hex}, {"cut", is_cut}};
 }
 
-Json record_json(const protocol::Record& record) {
+Json record_json(const records::Record& record) {
     Json headers = Json::array();
-    for (const protocol::RecordHeader& header : record.headers)
+    for (const records::RecordHeader& header : record.headers)
         headers.push_back({{"key", header.key}, {"value", bytes_json(header.value)}});
     return {{"offset", record.offset},
             {"timestamp_ms", record.timestamp_ms},
@@ -149,13 +149,12 @@ Json unreadable_json(std::int64_t offset, const Error& error) {
 }
 
 // Adds the records of a batch at or behind `offset` until there are `limit`.
-void add_records(const protocol::RecordBatchView& batch, const MessagesQuery& query,
-                 Json& records) {
+void add_records(const records::RecordBatchView& batch, const MessagesQuery& query, Json& records) {
     const auto from = static_cast<std::int64_t>(query.offset);
-    auto reader = protocol::RecordReader::open(batch);
+    auto reader = records::RecordReader::open(batch);
     if (!reader) return records.push_back(unreadable_json(batch.base_offset(), reader.error()));
     reader->begin_at(from);
-    protocol::Record record;
+    records::Record record;
     record.offset = std::max(from, batch.base_offset()) - 1;
     while (records.size() < query.limit) {
         const std::int64_t next = record.offset + 1;
@@ -179,7 +178,7 @@ Result<std::string> fetched_json(const MessagesQuery& query,
         const auto batch = batches.next();
         if (!batch) return batch.error();
         if (!*batch) break;
-        add_records(**batch, query, records);
+        if (!(*batch)->is_control()) add_records(**batch, query, records);
     }
     return json_document({{"topic", query.topic},
                           {"partition", query.partition},

@@ -20,7 +20,9 @@
 #include <utility>
 
 #include "walrus/base/clock.h"
+#include "walrus/broker/notes.h"
 #include "walrus/node/admin_documents.h"
+#include "walrus/node/http_door.h"
 #include "walrus/node/status_page.h"
 
 namespace walrus::node {
@@ -31,6 +33,7 @@ constexpr const char* kExposition = "text/plain; version=0.0.4; charset=utf-8";
 constexpr std::chrono::seconds kPatience{5};
 constexpr const char* kStopping = "the server is stopping";
 constexpr std::uint64_t kMaxMessages = 1000;
+constexpr std::uint64_t kMaxTraced = 200;
 
 // As RFC 9110 has it, whatever the locale: "Sun, 06 Nov 1994 08:49:37 GMT".
 std::string http_date(std::uint64_t wall_ms) {
@@ -124,14 +127,6 @@ bool read_number(const httplib::Request& request, const char* name, std::uint64_
     return false;
 }
 
-bool is_of_this_machine(const std::string& address) {
-    return address.starts_with("127.") || address.starts_with("::ffff:127.") || address == "::1";
-}
-
-bool is_about_health(const std::string& path) {
-    return path == "/livez" || path == "/readyz" || path == "/healthz";
-}
-
 // Takes as long wherever they differ.
 bool is_same(std::string_view given, std::string_view wanted) {
     std::size_t differences = given.size() ^ wanted.size();
@@ -146,9 +141,10 @@ public:
 
     Status bind(const std::string& host, std::uint16_t port);
     std::uint16_t port() const override { return port_; }
-    void set_token(std::string token) override {
-        const std::scoped_lock lock(token_mutex_);
-        token_ = std::move(token);
+    void set_access(AdminAccess access) override {
+        http_.set_tls(access.tls);
+        const std::scoped_lock lock(access_mutex_);
+        access_ = std::move(access);
     }
     void serve(const AdminSource& source) override;
     void leave_loop() override;
@@ -167,19 +163,23 @@ private:
     void get_page(const char* path, ClusterPage which);
     void ask(httplib::Response& response, const char* type, const Ask& ask);
     void route_operations();
+    void route_access();
+    AdminEntry entry_of(const httplib::Request& request, AdminVisit& visit);
+    bool ask_rules(const AdminVisit& visit, httplib::Response& response);
     void operate(const OperationRequest& request, httplib::Response& response);
     void health(const httplib::Request& request, httplib::Response& response);
     void may_stop(const httplib::Request& request, httplib::Response& response);
     void messages(const httplib::Request& request, httplib::Response& response);
+    void trace(const httplib::Request& request, httplib::Response& response);
 
-    httplib::Server http_;
+    HttpDoor http_;
     std::uint16_t port_ = 0;
     const AdminSource* source_ = nullptr;
     std::atomic<bool> has_ended_ = false;  // The thread has, by itself or because it was told to.
     std::thread thread_;
 
-    std::mutex token_mutex_;
-    std::string token_;
+    std::mutex access_mutex_;
+    AdminAccess access_;
 
     std::mutex mutex_;
     bool has_left_ = false;        // Under mutex_.
@@ -203,8 +203,9 @@ Status HttpServer::bind(const std::string& host, std::uint16_t port) {
     });
     http_.new_task_queue = [] { return new httplib::ThreadPool(4); };
     http_.set_keep_alive_max_count(1000);
-    http_.set_keep_alive_timeout(1);  // In seconds; the end waits for it.
-    http_.set_payload_max_length(64 << 10);
+    http_.set_keep_alive_timeout(1);  // In seconds, as the door has it.
+    http_.set_tcp_nodelay(true);
+    http_.set_payload_max_length(1 << 20);
     errno = 0;
     const int bound = port == 0                        ? http_.bind_to_any_port(host)
                       : http_.bind_to_port(host, port) ? port
@@ -307,6 +308,9 @@ void HttpServer::route() {
     http_.Get("/v1/may-stop", [this](const httplib::Request& request, httplib::Response& response) {
         may_stop(request, response);
     });
+    http_.Get("/v1/trace", [this](const httplib::Request& request, httplib::Response& response) {
+        trace(request, response);
+    });
     http_.Get(R"(/v1/topics/([^/]+))",
               [this](const httplib::Request& request, httplib::Response& response) {
                   const std::string topic = request.matches[1];
@@ -319,6 +323,7 @@ void HttpServer::route() {
                   messages(request, response);
               });
     route_operations();
+    route_access();
     http_.Get("/", [](const httplib::Request&, httplib::Response& response) {
         response.set_content(std::string(status_page()), "text/html; charset=utf-8");
     });
@@ -330,7 +335,7 @@ void HttpServer::route() {
                                  "/metrics, /v1/node, /v1/topics, "
                                  "/v1/topics/TOPIC/messages, /v1/groups, "
                                  "/v1/cluster, /v1/nodes, /v1/segments, /v1/may-stop, "
-                                 "/v1/config, /v1/version"
+                                 "/v1/trace, /v1/config, /v1/version"
                                : "bad request; a POST needs a Content-Length: curl -d '' URL"),
                 kJson);
     });
@@ -342,19 +347,79 @@ bool HttpServer::admit(const httplib::Request& request, httplib::Response& respo
         refuse(response, 403, "operations are not for web pages");
         return false;
     }
-    const std::scoped_lock lock(token_mutex_);
-    if (token_.empty() || is_of_this_machine(request.remote_addr) || is_about_health(request.path))
-        return true;
+    AdminVisit visit{.changes = request.method != "GET" && request.method != "HEAD",
+                     .path = request.path,
+                     .host = request.remote_addr,
+                     .has_tls = HttpDoor::has_tls(request),
+                     .certified = HttpDoor::certified_name(request)};
+    switch (entry_of(request, visit)) {
+        case AdminEntry::kFree: return true;
+        case AdminEntry::kByRules: return ask_rules(visit, response);
+        case AdminEntry::kNeedsTls:
+            refuse(response, 403, "other machines have to use https:// (admin_tls_only)");
+            return false;
+        case AdminEntry::kNeedsProof: break;
+    }
+    response.set_header("WWW-Authenticate", "Basic realm=\"walrus\"");
+    refuse(response, 401,
+           "this takes the token (admin_token_file): 'Authorization: Bearer TOKEN', "
+           "walrus-cli --admin-token-file, or in a browser the name walrus; or, at https://, a "
+           "certificate that client_rules names");
+    return false;
+}
+
+AdminEntry HttpServer::entry_of(const httplib::Request& request, AdminVisit& visit) {
+    const std::scoped_lock lock(access_mutex_);
+    const std::string& token = access_.token;
     const std::string given = request.get_header_value("Authorization");
     // A person's browser asks for a name, too.
     const std::string in_browser =
-        httplib::make_basic_authentication_header("walrus", token_).second;
-    if (is_same(given, "Bearer " + token_) || is_same(given, in_browser)) return true;
-    response.set_header("WWW-Authenticate", "Basic realm=\"walrus\"");
-    refuse(response, 401,
-           "other machines need the token (admin_token_file): 'Authorization: Bearer TOKEN', "
-           "walrus-cli --admin-token-file, or in a browser the name walrus");
-    return false;
+        httplib::make_basic_authentication_header("walrus", token).second;
+    visit.has_token =
+        !token.empty() && (is_same(given, "Bearer " + token) || is_same(given, in_browser));
+    return admin_entry(access_, visit);
+}
+
+bool HttpServer::ask_rules(const AdminVisit& visit, httplib::Response& response) {
+    Status verdict = Error{Errc::kClosed, "the server is stopping, or too busy; try again"};
+    httplib::Response unused;
+    ask(unused, kJson, [visit, &verdict](const AdminSource& source, const AnswerPtr& answer) {
+        // A writing runs on the thread that waits for it, or never.
+        answer->set([checked = check_admin_rules(*source.guard, visit), &verdict] {
+            verdict = checked;
+            return std::string();
+        });
+    });
+    if (!verdict)
+        refuse(response, verdict.error().code == Errc::kFenced ? 403 : 503,
+               verdict.error().message);
+    return verdict.has_value();
+}
+
+void HttpServer::route_access() {
+    get(kAccessPath, "application/octet-stream",
+        [](const AdminSource& source) -> Result<std::string> {
+            const broker::Notebook& notebook = *source.broker->notebook();
+            if (notebook.edition() == 0)
+                return Error{Errc::kClosed, "this node has not caught up yet"};
+            return std::string(notebook.read(broker::kAccessNote));
+        });
+    http_.Post(kAccessPath, [this](const httplib::Request& request, httplib::Response& response) {
+        const auto more = AccessBook::decode(request.body);
+        if (!more) return refuse(response, 400, more.error().message);
+        const auto add = [more = *more](std::string_view bytes) -> Result<std::string> {
+            auto book = AccessBook::decode(bytes);
+            if (!book) return book.error();
+            book->add(more);
+            return book->encode();
+        };
+        ask(response, kJson, [add](const AdminSource& source, const AnswerPtr& answer) {
+            source.broker->notebook()->write(
+                broker::kAccessNote, add, [answer](const Status& status) {
+                    answer->set(status ? written(std::string("{}\n")) : written(status.error()));
+                });
+        });
+    });
 }
 
 // Without a body: all of it stands in the address.
@@ -433,6 +498,21 @@ void HttpServer::messages(const httplib::Request& request, httplib::Response& re
     ask(response, kJson, [query](const AdminSource& source, const AnswerPtr& answer) {
         messages_json(source, query,
                       [answer](Writing writing) { answer->set(std::move(writing)); });
+    });
+}
+
+void HttpServer::trace(const httplib::Request& request, httplib::Response& response) {
+    std::uint64_t limit = 20;
+    if (!read_number(request, "limit", limit, response)) return;
+    if (limit == 0 || limit > kMaxTraced)
+        return refuse(response, 400, "limit must be from 1 to 200");
+    const std::string order =
+        request.has_param("order") ? request.get_param_value("order") : "last";
+    if (order != "last" && order != "slowest")
+        return refuse(response, 400, "order must be last or slowest");
+    const bool stops = request.has_param("stop");
+    ask(response, kJson, [limit, order, stops](const AdminSource& source, const AnswerPtr& answer) {
+        answer->set(written(source.cluster->trace_json(limit, order == "slowest", stops)));
     });
 }
 

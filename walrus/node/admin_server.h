@@ -5,6 +5,7 @@
 //   GET /v1/groups /v1/config /v1/version /v1/cluster /v1/nodes /v1/segments
 //   POST /v1/nodes/{n}/drain|undrain|remove /v1/topics/{t}/transfer?to=N
 //   POST /v1/topics/{t}/unclean-seal?reason=TEXT /v1/controller/transfer?to=N /v1/repair
+//   GET and POST /v1/access: users, rules and limits as bytes (access/book.h), for backups
 #pragma once
 
 #include <cstdint>
@@ -12,6 +13,7 @@
 #include <string>
 
 #include "walrus/base/result.h"
+#include "walrus/node/admin_access.h"
 #include "walrus/node/admin_source.h"
 
 namespace walrus::node {
@@ -26,9 +28,8 @@ public:
     virtual ~AdminServer() = default;
 
     virtual std::uint16_t port() const = 0;
-    // Who comes from another machine has to know it, but for the pages about health; "": nobody has
-    // to.  From any thread.
-    virtual void set_token(std::string token) = 0;
+    // From any thread.
+    virtual void set_access(AdminAccess access) = 0;
     // From now on requests are answered, out of `source`, which is used on its loop only and
     // outlives this.  Once.
     virtual void serve(const AdminSource& source) = 0;

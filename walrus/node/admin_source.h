@@ -35,7 +35,7 @@ struct AdminSource {
     const TextService* text = nullptr;
     const broker::SyncTimes* syncs = nullptr;
     const net::ServerTls* client_tls = nullptr;
-    const Guard* guard = nullptr;
+    Guard* guard = nullptr;
     std::vector<Door> doors;
     ResolvedConfig config;
     std::uint64_t started_ms = 0;  // By the loop's monotonic clock.

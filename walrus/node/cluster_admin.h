@@ -42,6 +42,9 @@ public:
     // Whether `node`, or this one, may be stopped now; `may_stop` says it, too, when it is written.
     virtual AdminPagePtr stop_page(std::optional<std::uint32_t> node,
                                    SharedFlag may_stop) const = 0;
+    // When the latest batches, or the slowest of late, passed which point; watches from now on, or
+    // no more.
+    virtual std::string trace_json(std::size_t most, bool slowest, bool stops) = 0;
     // Answers on the loop, a while later: {"message": what was done}.  kInvalidArgument: there is
     // no such operation, or something of it is missing; the text says what it looks like.
     virtual void operate(const OperationRequest& request, JsonCallback done) = 0;

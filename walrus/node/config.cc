@@ -6,10 +6,10 @@
 #include <array>
 #include <iterator>
 #include <limits>
-#include <numeric>
 #include <utility>
 
 #include "walrus/base/amount.h"
+#include "walrus/base/text.h"
 #include "walrus/node/config_check.h"
 
 namespace walrus::node {
@@ -253,11 +253,16 @@ std::vector<Setting> node_settings() {
                                        "Host that Kafka clients are told to use"),
         number<&C::kafka_advertise_port, 0, 65'535>(
             "kafka_advertise_port", "Port that Kafka clients are told to use, 0 for kafka_port"),
+        text<&C::kafka_listeners>(
+            "kafka_listeners",
+            "More ports for Kafka clients: NAME=PROTOCOL://HOST:PORT[=ADVERTISED_HOST:PORT],..."),
         text<&C::admin_host>("admin_host", "Address of the admin HTTP server"),
         port<&C::admin_port>("admin_port", "Port of the admin HTTP server, 0 for any, or off"),
         text<&C::admin_token_file>(
             "admin_token_file",
             "File whose first line other machines have to know for the admin port"),
+        on_off<&C::admin_tls_only>(
+            "admin_tls_only", "Other machines have to use https://, but for /livez and /readyz"),
         on_off<&C::auto_create_topics>("auto_create_topics",
                                        "Make topics that Kafka clients ask for"),
         number<&C::default_partitions, 1, 10'000>("default_partitions",
@@ -368,20 +373,6 @@ std::vector<Setting> make_settings() {
     std::ranges::move(client_tls_settings(), std::back_inserter(all));
     std::ranges::move(cluster_settings(), std::back_inserter(all));
     return all;
-}
-
-std::size_t edit_distance(std::string_view a, std::string_view b) {
-    std::vector<std::size_t> row(b.size() + 1);
-    std::iota(row.begin(), row.end(), std::size_t{0});
-    for (std::size_t i = 0; i < a.size(); ++i) {
-        std::size_t diagonal = std::exchange(row[0], i + 1);
-        for (std::size_t j = 0; j < b.size(); ++j) {
-            const std::size_t replaced = diagonal + (a[i] == b[j] ? 0 : 1);
-            diagonal = row[j + 1];
-            row[j + 1] = std::min({replaced, row[j] + 1, diagonal + 1});
-        }
-    }
-    return row.back();
 }
 
 }  // namespace

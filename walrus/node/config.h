@@ -38,9 +38,11 @@ struct Config {
     Port kafka_port = 9092;
     std::string kafka_advertise_host;        // "": kafka_host.
     std::uint16_t kafka_advertise_port = 0;  // 0: the one that is listened on.
+    std::string kafka_listeners;             // kafka/listener.h
     std::string admin_host = "127.0.0.1";
     Port admin_port = 9090;
-    std::string admin_token_file;  // "": the admin port serves everybody.
+    std::string admin_token_file;
+    bool admin_tls_only = false;
 
     ClientUse client_tls = ClientUse::kOff;
     net::TlsFiles client_tls_files;

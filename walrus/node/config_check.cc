@@ -8,6 +8,7 @@
 
 #include "walrus/base/amount.h"
 #include "walrus/net/tls_hello.h"
+#include "walrus/node/kafka/listener.h"
 
 namespace walrus::node {
 namespace {
@@ -60,6 +61,9 @@ void check_peer_tls(const Config& config, std::vector<std::string>& problems) {
 
 void check_client_tls(const Config& config, std::vector<std::string>& problems) {
     const net::TlsFiles& files = config.client_tls_files;
+    if (config.admin_tls_only && config.client_tls == ClientUse::kOff)
+        problems.emplace_back(
+            "admin_tls_only: needs client_tls, whose certificate the admin port shows");
     if (config.client_tls == ClientUse::kOff) return;
     std::string absent = files.certificate.empty() ? "client_tls_cert" : "";
     if (files.key.empty()) absent += (absent.empty() ? "" : ", ") + std::string("client_tls_key");
@@ -79,6 +83,16 @@ void check_client_tls(const Config& config, std::vector<std::string>& problems) 
 void check_client_login(const Config& config, std::vector<std::string>& problems) {
     if (config.client_login != ClientUse::kOff && config.client_users.empty())
         problems.emplace_back("client_users: must be given: it tells who may log in");
+    const auto listeners = kafka::parse_listeners(config.kafka_listeners);
+    if (!listeners) return problems.push_back(listeners.error().message);
+    for (const kafka::Listener& each : *listeners) {
+        if (each.has_tls && config.client_tls == ClientUse::kOff)
+            problems.push_back("kafka_listeners: " + each.name +
+                               " needs client_tls and its certificate");
+        if (each.needs_login && config.client_login == ClientUse::kOff)
+            problems.push_back("kafka_listeners: " + each.name +
+                               " needs client_login and its users");
+    }
 }
 
 struct DoorSetting {
@@ -123,6 +137,11 @@ std::vector<std::string> problems_of(const Config& config) {
         problems.emplace_back("io_backend, disable_io_uring: uring cannot be used without it");
     if (config.ring_size_bytes % 4096 != 0 || config.log_file_bytes % 4096 != 0)
         problems.emplace_back("ring_size_bytes, log_file_bytes: must be multiples of 4096");
+    if (config.log_file_bytes < config.ring_size_bytes)
+        problems.emplace_back(
+            "log_file_bytes: must not be below ring_size_bytes: batches of a quarter of the ring "
+            "lie "
+            "in one file");
     check_doors(config, problems);
     return problems;
 }

@@ -171,6 +171,7 @@ TEST_F(ConfigTest, AValueThatCannotBeIsToldWithWhatCouldBe) {
     EXPECT_THAT(error_of(flag("topic_defaults", {"retention.ms"})), HasSubstr("NAME=VALUE"));
     EXPECT_THAT(error_of(flag("disable_io_uring", {"maybe"})), HasSubstr("true or false"));
     EXPECT_THAT(error_of(flag("data_dir", {""})), HasSubstr("data_dir: must not be empty"));
+    EXPECT_THAT(error_of(flag("ring_size_bytes", {"1g"})), HasSubstr("must not be below"));
     EXPECT_THAT(error_of(flag("ring_size_bytes", {"1048577"})), HasSubstr("multiples of 4096"));
 }
 

@@ -27,14 +27,24 @@ Result<std::shared_ptr<const Rules>> load_rules(const Config& config) {
     return Rules::load(config.client_rules);
 }
 
-Result<std::string> load_admin_token(const Config& config) {
+bool knows_clients(const Config& config) {
+    return config.client_login != ClientUse::kOff ||
+           (config.client_tls != ClientUse::kOff &&
+            config.client_tls_auth != net::ClientProof::kNone);
+}
+
+Result<AdminAccess> load_admin_access(const Config& config, const net::ServerTls& tls) {
+    AdminAccess access{.tls = tls.context,
+                       .is_tls_only = config.admin_tls_only,
+                       .knows_clients = knows_clients(config),
+                       .has_rules = !config.client_rules.empty()};
     const std::string& path = config.admin_token_file;
-    if (path.empty()) return std::string();
+    if (path.empty()) return access;
     std::ifstream file(path);
-    std::string token;
+    std::string& token = access.token;
     std::getline(file, token);
     while (!token.empty() && (token.back() == '\r' || token.back() == ' ')) token.pop_back();
-    if (!token.empty()) return token;
+    if (!token.empty()) return access;
     return Error{Errc::kInvalidArgument,
                  "admin_token_file: " + path +
                      (file.is_open() ? ": its first line is empty" : ": cannot be read")};
@@ -48,6 +58,7 @@ void keep_door_settings(const Config& from, Config& to) {
     to.client_users = from.client_users;
     to.client_rules = from.client_rules;
     to.admin_token_file = from.admin_token_file;
+    to.admin_tls_only = from.admin_tls_only;
 }
 
 }  // namespace walrus::node

@@ -5,6 +5,7 @@
 #include "walrus/base/result.h"
 #include "walrus/net/frame_server.h"
 #include "walrus/node/access/rules.h"
+#include "walrus/node/admin_access.h"
 #include "walrus/node/config.h"
 #include "walrus/node/kafka/users.h"
 
@@ -19,9 +20,11 @@ Result<kafka::Admission> load_admission(const Config& config, Random& random);
 // Null without client_rules: everybody may do everything.  kInvalidArgument: as Rules::load().
 Result<std::shared_ptr<const Rules>> load_rules(const Config& config);
 
-// The first line of admin_token_file; "" when there is no such setting.  kInvalidArgument: it
-// cannot be read, or is empty.
-Result<std::string> load_admin_token(const Config& config);
+// Clients can prove who they are.
+bool knows_clients(const Config& config);
+
+// kInvalidArgument: admin_token_file cannot be read, or its first line is empty.
+Result<AdminAccess> load_admin_access(const Config& config, const net::ServerTls& tls);
 
 // `to` has the settings of `from`, for all of them.
 void keep_door_settings(const Config& from, Config& to);

@@ -138,7 +138,7 @@ class Configuring(WalrusdTest):
     def test_no_flag_takes_another_for_its_value(self) -> None:
         names = [line.split(" ")[0] for line in run("--print-config").stdout.splitlines()]
         self.assertIn("data_dir", names)
-        switches = ("auto_create_topics", "disable_io_uring", "bootstrap")
+        switches = ("auto_create_topics", "disable_io_uring", "bootstrap", "admin_tls_only")
         for name in ("config", *names):
             if name in switches:
                 continue

@@ -4,11 +4,11 @@ import socket
 import struct
 
 MAGIC = 0x7270_7375_726C_6177
-VERSION = 4
+VERSION = 6
 HELLO, WELCOME, REFUSAL, MESSAGE, PING, PONG, QUESTION, ANSWER = range(1, 9)
 # Reasons of a refusal.
 OTHER_VERSION, OTHER_CLUSTER = 1, 2
-# Kinds of an answer to who wants to join (walrus/member/join_message.h).
+# Kinds of an answer to who wants to join (walrus/cluster/member/join_message.h).
 MAKE_DISK = 3
 
 

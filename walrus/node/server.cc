@@ -11,7 +11,9 @@
 #include "walrus/base/log.h"
 #include "walrus/base/random.h"
 #include "walrus/broker/expiry.h"
+#include "walrus/broker/notes.h"
 #include "walrus/broker/timed_env.h"
+#include "walrus/broker/topic_config_table.h"
 #include "walrus/env/posix_env.h"
 #include "walrus/net/frame_server.h"
 #include "walrus/net/tls_hello.h"
@@ -36,11 +38,33 @@ static_assert(protocol::kMaxTextCommandBytes <
                   net::shortest_like_tls(net::LengthOrder::kLittleEndian),
               "a command could be taken for TLS");
 
-kafka::KafkaOptions kafka_options(const Config& config) {
+// What new topics get, under the names that Kafka's brokers have for it.
+void add_topic_defaults(const Config& config, std::vector<broker::ConfigEntry>& to) {
+    for (const std::string name :
+         {"cleanup.policy", "message.timestamp.type", "retention.bytes", "retention.ms",
+          "segment.bytes", "max.message.bytes", "compression.type"}) {
+        to.push_back({name == "max.message.bytes"  ? "message.max.bytes"
+                      : name == "compression.type" ? name
+                                                   : "log." + name,
+                      std::string(broker::find_config_rule(name)->standard), true});
+        for (const broker::ConfigEntry& set : config.topic_defaults)
+            if (set.name == name) to.back() = {to.back().name, set.value};
+    }
+    for (const broker::ConfigEntry& set : config.topic_defaults)
+        if (set.name == broker::kReplicationConfig || set.name == broker::kDefaultReplicationConfig)
+            to.push_back({std::string(broker::kDefaultReplicationConfig), set.value});
+}
+
+kafka::KafkaOptions kafka_options(const Config& config, const std::string& address) {
+    const bool has_tls = config.client_tls == ClientUse::kRequired;
+    const std::string protocol =
+        std::string(config.client_login == ClientUse::kRequired ? "SASL_" : "") +
+        (has_tls ? "SSL" : "PLAINTEXT");
     kafka::KafkaOptions options;
     options.auto_create_topics = config.auto_create_topics;
     options.default_partitions = config.default_partitions;
     options.broker_configs = {
+        {.name = "advertised.listeners", .value = protocol + "://" + address},
         {.name = "auto.create.topics.enable",
          .value = config.auto_create_topics ? "true" : "false"},
         {.name = "log.dirs", .value = config.node_dir()},
@@ -49,6 +73,7 @@ kafka::KafkaOptions kafka_options(const Config& config) {
         {.name = "walrus.durability",
          .value = std::string(wal::durability_class_name(config.durability))},
     };
+    add_topic_defaults(config, options.broker_configs);
     return options;
 }
 
@@ -77,6 +102,9 @@ public:
 
 private:
     Status open_doors();
+    Status open_kafka_doors(net::ServerOptions options);
+    net::ServerTls tls_of(std::size_t door, const net::ServerTls& usual) const;
+    void advertise();
     Result<OpenPort> open_door(net::ServerOptions options, net::HandlerFactory make_handler);
     void admit(const kafka::Admission& admission);
     void set_rules(std::shared_ptr<const Rules> rules);
@@ -98,6 +126,9 @@ private:
     const ServerEvents events_;
     Guard guard_{loop_};
     SystemRandom random_;
+    std::vector<kafka::Listener> listeners_;  // Their doors are the last.
+    std::size_t first_listener_ = 0;          // Among the doors.
+    bool is_advertising_ = false;
     OpenPorts ports_;
     AdminSource admin_source_;
     broker::SyncTimes sync_times_;
@@ -168,21 +199,58 @@ Status NodeServer::open_doors() {
         if (!port) return port.error();
         ports_.client = *std::move(port);
     }
+    return open_kafka_doors(std::move(options));
+}
+
+Status NodeServer::open_kafka_doors(net::ServerOptions options) {
+    options.length_order = net::LengthOrder::kBigEndian;
+    options.max_frame_bytes = static_cast<std::uint32_t>(config_.max_request_bytes);
+    // Kafka's clients understand nothing that they did not ask for.
+    options.refusal = options.plain_refusal = {};
+    options.farewell_ms = kFarewellMs;
     if (config_.kafka_port) {
         options.name = "kafka";
         options.host = config_.kafka_host;
         options.port = *config_.kafka_port;
-        options.length_order = net::LengthOrder::kBigEndian;
-        options.max_frame_bytes = static_cast<std::uint32_t>(config_.max_request_bytes);
-        // Kafka's clients understand nothing that they did not ask for.
-        options.refusal = options.plain_refusal = {};
-        options.farewell_ms = kFarewellMs;
         auto port = open_door(options,
                               [this](std::string_view peer) { return kafka_->make_handler(peer); });
         if (!port) return port.error();
         ports_.kafka = *std::move(port);
     }
+    auto listeners = kafka::parse_listeners(config_.kafka_listeners);
+    if (!listeners) return listeners.error();
+    listeners_ = *std::move(listeners);
+    first_listener_ = doors_.size();
+    for (const kafka::Listener& each : listeners_) {
+        options.name = "kafka-" + each.name;
+        options.host = each.host;
+        options.port = each.port;
+        options.tls = tls_of(doors_.size(), client_tls_);
+        const auto port = open_door(options, [this, &each](std::string_view peer) {
+            return kafka_->make_handler(peer, &each);
+        });
+        if (!port) return port.error();
+    }
     return {};
+}
+
+net::ServerTls NodeServer::tls_of(std::size_t door, const net::ServerTls& usual) const {
+    if (door < first_listener_) return usual;
+    if (!listeners_[door - first_listener_].has_tls) return {};
+    return {.context = usual.context, .is_required = true};
+}
+
+// Again with each look, until the cluster has it.
+void NodeServer::advertise() {
+    broker::Notebook& notebook = *storage_->broker().notebook();
+    const std::string name = broker::listeners_note(static_cast<broker::BrokerId>(config_.node_id));
+    const std::string lines = kafka::advertised_lines(listeners_);
+    if (notebook.edition() == 0 || notebook.read(name) == lines ||
+        std::exchange(is_advertising_, true))
+        return;
+    notebook.write(
+        name, [lines](std::string_view) { return lines; },
+        [this](const Status&) { is_advertising_ = false; });
 }
 
 Result<OpenPort> NodeServer::open_door(net::ServerOptions options,
@@ -203,25 +271,30 @@ Status NodeServer::secure_clients(const Config& config) {
     if (!tls) return tls.error();
     const auto admission = load_admission(config, random_);
     if (!admission) return admission.error();
-    const auto token = load_admin_token(config);
-    if (!token) return token.error();
+    const auto access = load_admin_access(config, *tls);
+    if (!access) return access.error();
     auto rules = load_rules(config);
     if (!rules) return rules.error();
-    for (const auto& door : doors_) {
-        const Status taken = door->set_tls(*tls);
+    if (tls->context == nullptr && std::ranges::any_of(listeners_, &kafka::Listener::has_tls))
+        return Error{Errc::kInvalidArgument,
+                     "client_tls: kafka_listeners needs it until the next start"};
+    for (std::size_t door = 0; door < doors_.size(); ++door) {
+        const Status taken = doors_[door]->set_tls(tls_of(door, *tls));
         if (taken) continue;
-        for (const auto& other : doors_) WALRUS_ASSERT(other->set_tls(client_tls_));
+        for (std::size_t other = 0; other < door; ++other)
+            WALRUS_ASSERT(doors_[other]->set_tls(tls_of(other, client_tls_)));
         return taken;
     }
     client_tls_ = *std::move(tls);
     admit(*admission);
     set_rules(*std::move(rules));
-    if (admin_ != nullptr) admin_->set_token(*token);
+    if (admin_ != nullptr) admin_->set_access(*access);
     return {};
 }
 
 void NodeServer::admit(const kafka::Admission& admission) {
     kafka_->admit(admission);
+    guard_.set_has_logins(admission.users != nullptr);
     text_->admit_certified_only(admission.is_required);
     if (admission.users != nullptr)
         log(LogLevel::kInfo,
@@ -240,9 +313,9 @@ Status NodeServer::open_admin() {
     auto admin = AdminServer::listen(config_.admin_host, only_checks_ ? 0 : *config_.admin_port);
     if (!admin) return admin.error();
     admin_ = *std::move(admin);
-    auto token = load_admin_token(config_);
-    if (!token) return token.error();
-    admin_->set_token(*std::move(token));
+    auto access = load_admin_access(config_, client_tls_);
+    if (!access) return access.error();
+    admin_->set_access(*std::move(access));
     ports_.admin = {config_.admin_host, admin_->port()};
     return {};
 }
@@ -277,6 +350,7 @@ Status NodeServer::open_storage() {
 }
 
 void NodeServer::serve() {
+    guard_.follow(storage_->broker().notebook());
     expiry_.emplace(storage_->broker(), loop_, config_.retention_check_interval_ms);
     text_ = std::make_unique<TextService>(
         storage_->broker(), storage_->offsets(), loop_,
@@ -287,7 +361,7 @@ void NodeServer::serve() {
     kafka_ = std::make_unique<kafka::KafkaService>(
         kafka::KafkaService::Parts{storage_->broker(), storage_->offsets(), loop_, random_,
                                    &guard_},
-        kafka_options(config_));
+        kafka_options(config_, storage_parts().kafka_address));
     admit(admission_);
     admin_source_.loop = &loop_;
     admin_source_.broker = &storage_->broker();
@@ -311,6 +385,7 @@ const DiskWatch& NodeServer::look_at_disk() {
 }
 
 void NodeServer::watch() {
+    advertise();
     look_at_disk();
     if (!admin_source_.is_draining) ready_watch_.look(storage_->not_ready());
     tell_trouble();
@@ -338,6 +413,7 @@ void NodeServer::tell_ready() {
         });
         return;
     }
+    advertise();
     events_.ready();
 }
 

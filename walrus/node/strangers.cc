@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "walrus/node/door_settings.h"
+#include "walrus/node/kafka/listener.h"
 
 namespace walrus::node {
 namespace {
@@ -30,23 +31,30 @@ bool rules_let_everybody(const Config& config) {
 std::string open_to_strangers(const Config& config, const OpenPorts& ports) {
     const bool shows_certificate = config.client_tls == ClientUse::kRequired &&
                                    config.client_tls_auth == net::ClientProof::kRequired;
-    const bool knows_clients = shows_certificate || config.client_login == ClientUse::kRequired ||
-                               !rules_let_everybody(config);
+    const bool is_shut = shows_certificate || config.client_login == ClientUse::kRequired ||
+                         !rules_let_everybody(config);
     std::string doors;
     const auto add = [&doors](std::string_view name, const OpenPort& door) {
         if (is_reached_from_elsewhere(door))
             doors += fmt::format("{}{} {}", doors.empty() ? "" : ", ", name, door.text());
     };
-    if (!knows_clients) {
+    if (!is_shut) {
         add("kafka", ports.kafka);
         add("client", ports.client);
     }
-    if (config.admin_token_file.empty()) add("admin", ports.admin);
+    for (const kafka::Listener& each :
+         kafka::parse_listeners(config.kafka_listeners).value_or(std::vector<kafka::Listener>())) {
+        const bool asks = each.needs_login ||
+                          (each.has_tls && config.client_tls_auth == net::ClientProof::kRequired);
+        if (!asks && rules_let_everybody(config)) add("kafka-" + each.name, {each.host, each.port});
+    }
+    if (config.admin_token_file.empty() && !knows_clients(config) && rules_let_everybody(config))
+        add("admin", ports.admin);
     if (doors.empty()) return {};
-    return fmt::format("who reaches {} may do everything there; {}", doors,
-                       knows_clients ? "admin_token_file or a firewall keeps strangers out"
-                                     : "client_login, client_tls_auth, client_rules, "
-                                       "admin_token_file or a firewall keeps strangers out");
+    return fmt::format(
+        "who reaches {} may do everything there; client_login, client_tls_auth, client_rules, "
+        "admin_token_file or a firewall keeps strangers out",
+        doors);
 }
 
 }  // namespace walrus::node

@@ -29,9 +29,7 @@ TEST(StrangersTest, WhatKeepsThemOutIsSaid) {
     EXPECT_THAT(open_to_strangers(known, ports), HasSubstr("kafka"));
     known.client_tls = ClientUse::kRequired;
     known.client_tls_auth = net::ClientProof::kRequired;
-    EXPECT_EQ(open_to_strangers(known, ports),
-              "who reaches admin [::]:9090 may do everything there; admin_token_file or a firewall "
-              "keeps strangers out");
+    EXPECT_EQ(open_to_strangers(known, ports), "");
     known = {};
     known.client_rules = ::testing::TempDir() + "strangers_test_rules.txt";
     std::ofstream(known.client_rules) << "allow ANONYMOUS all everything\n";

@@ -1,6 +1,6 @@
 #include "walrus/protocol/frame_decoder.h"
 
-#include "walrus/protocol/big_endian.h"
+#include "walrus/base/big_endian.h"
 
 namespace walrus::protocol {
 

@@ -2,9 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include "walrus/base/big_endian.h"
 #include "walrus/base/random.h"
-#include "walrus/protocol/big_endian.h"
-#include "walrus/protocol/test_hex.h"
+#include "walrus/base/test_hex.h"
 #include "walrus/testing/seed.h"
 
 namespace walrus::protocol {

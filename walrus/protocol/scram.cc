@@ -12,13 +12,14 @@
 #include <vector>
 
 #include "walrus/base/assert.h"
+#include "walrus/protocol/base64.h"
 
 namespace walrus::protocol {
 namespace {
 
 constexpr std::array kHashes = {ScramHash::kSha256, ScramHash::kSha512};
 constexpr std::size_t kLongestMessage = 4096;
-constexpr std::size_t kShortestSalt = 8;
+constexpr std::size_t kShortestSalt = 4;  // Administrators' clients choose it; ours take more.
 
 const EVP_MD* digest_of(ScramHash hash) {
     return hash == ScramHash::kSha256 ? EVP_sha256() : EVP_sha512();
@@ -54,24 +55,10 @@ std::string hmac(ScramHash hash, std::string_view key, std::string_view text) {
     return out;
 }
 
-std::string to_base64(std::string_view bytes) {
-    std::string out(4 * ((bytes.size() + 2) / 3) + 1, '\0');
-    const int size =
-        EVP_EncodeBlock(bytes_of(out), bytes_of(bytes), static_cast<int>(bytes.size()));
-    out.resize(static_cast<std::size_t>(size));
-    return out;
-}
-
 std::optional<std::string> from_base64(std::string_view text) {
-    if (text.empty() || text.size() % 4 != 0 || text.size() > kLongestMessage) return std::nullopt;
-    std::string out(text.size() / 4 * 3, '\0');
-    const int size = EVP_DecodeBlock(bytes_of(out), bytes_of(text), static_cast<int>(text.size()));
-    if (size < 0) return std::nullopt;
-    const auto padding =
-        static_cast<std::size_t>(std::ranges::count(text.substr(text.size() - 2), '='));
-    out.resize(static_cast<std::size_t>(size) - padding);
-    // Another text with the same bytes is none: "=" in the middle, or bits behind the last byte.
-    return to_base64(out) == text ? std::optional(std::move(out)) : std::nullopt;
+    const auto bytes = text.size() > kLongestMessage ? std::nullopt : base64_decode(text);
+    // Another text with the same bytes is none: it has bits behind the last byte.
+    return bytes && !text.empty() && base64_encode(*bytes) == text ? bytes : std::nullopt;
 }
 
 Error malformed(const std::string& what) {
@@ -119,14 +106,31 @@ Result<ScramHash> parse_mechanism(std::string_view name) {
                  "mechanism '" + std::string(name) + "': must be SCRAM-SHA-256 or SCRAM-SHA-512"};
 }
 
+std::string salt_password(ScramHash hash, std::string_view password, std::string_view salt,
+                          std::uint32_t rounds) {
+    std::string salted(size_of(hash), '\0');
+    const int done =
+        PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), bytes_of(salt),
+                          static_cast<int>(salt.size()), static_cast<int>(rounds), digest_of(hash),
+                          static_cast<int>(salted.size()), bytes_of(salted));
+    WALRUS_ASSERT(done == 1);
+    return salted;
+}
+
 ScramSecret make_secret(ScramHash hash, std::string_view password, std::string salt,
                         std::uint32_t rounds) {
-    std::string salted(size_of(hash), '\0');
-    const int done = PKCS5_PBKDF2_HMAC(
-        password.data(), static_cast<int>(password.size()), bytes_of(std::string_view(salt)),
-        static_cast<int>(salt.size()), static_cast<int>(rounds), digest_of(hash),
-        static_cast<int>(salted.size()), bytes_of(salted));
-    WALRUS_ASSERT(done == 1);
+    const std::string salted = salt_password(hash, password, salt, rounds);
+    return secret_of_salted(hash, salted, std::move(salt), rounds);
+}
+
+bool is_password_of(ScramHash hash, const ScramSecret& secret, std::string_view password) {
+    const std::string key = make_secret(hash, password, secret.salt, secret.rounds).stored_key;
+    return key.size() == secret.stored_key.size() &&
+           CRYPTO_memcmp(key.data(), secret.stored_key.data(), key.size()) == 0;
+}
+
+ScramSecret secret_of_salted(ScramHash hash, std::string_view salted, std::string salt,
+                             std::uint32_t rounds) {
     return {.salt = std::move(salt),
             .stored_key = hash_of(hash, hmac(hash, salted, "Client Key")),
             .server_key = hmac(hash, salted, "Server Key"),
@@ -134,8 +138,9 @@ ScramSecret make_secret(ScramHash hash, std::string_view password, std::string s
 }
 
 std::string secret_text(const ScramSecret& secret) {
-    return "salt=" + to_base64(secret.salt) + ",stored_key=" + to_base64(secret.stored_key) +
-           ",server_key=" + to_base64(secret.server_key) +
+    return "salt=" + base64_encode(secret.salt) +
+           ",stored_key=" + base64_encode(secret.stored_key) +
+           ",server_key=" + base64_encode(secret.server_key) +
            ",iterations=" + std::to_string(secret.rounds);
 }
 
@@ -198,8 +203,8 @@ Result<std::string> ScramLogin::begin(std::string_view message) {
     user_ = *user;
     secret_ = secret_of_(user_);
     nonce_.insert(0, *nonce);
-    std::string answer =
-        "r=" + nonce_ + ",s=" + to_base64(secret_.salt) + ",i=" + std::to_string(secret_.rounds);
+    std::string answer = "r=" + nonce_ + ",s=" + base64_encode(secret_.salt) +
+                         ",i=" + std::to_string(secret_.rounds);
     exchange_ += "," + answer;
     return answer;
 }
@@ -228,7 +233,34 @@ Result<std::string> ScramLogin::finish(std::string_view message) {
     const bool is_right =
         CRYPTO_memcmp(stored_key.data(), secret_.stored_key.data(), stored_key.size()) == 0;
     if (!is_right) return Error{Errc::kNotFound, "the user or the password is wrong"};
-    return "v=" + to_base64(hmac(hash_, secret_.server_key, everything));
+    return "v=" + base64_encode(hmac(hash_, secret_.server_key, everything));
+}
+
+ScramClient::ScramClient(ScramHash hash, std::string_view user, std::string nonce)
+    : hash_(hash), nonce_(std::move(nonce)) {
+    for (const char c : user) said_ += c == ',' ? "=2C" : c == '=' ? "=3D" : std::string(1, c);
+    said_ += ",r=" + nonce_;
+}
+
+Result<std::string> ScramClient::last(std::string_view answer, std::string_view password) {
+    const Error senseless{Errc::kInvalidArgument, "login: the server's answer makes no sense"};
+    const std::size_t salt_at = answer.find(",s=");
+    const std::size_t rounds_at = answer.find(",i=", salt_at);
+    if (rounds_at == answer.npos || !answer.starts_with("r=" + nonce_)) return senseless;
+    const auto salt = from_base64(answer.substr(salt_at + 3, rounds_at - salt_at - 3));
+    std::uint32_t rounds = 0;
+    std::from_chars(answer.data() + rounds_at + 3, answer.data() + answer.size(), rounds);
+    if (!salt || rounds < kFewestRounds || rounds > kMostRounds) return senseless;
+
+    const std::string salted = salt_password(hash_, password, *salt, rounds);
+    const ScramSecret secret = secret_of_salted(hash_, salted, *salt, rounds);
+    const std::string message = "c=biws," + std::string(answer.substr(0, salt_at));
+    const std::string exchange = said_ + "," + std::string(answer) + "," + message;
+    std::string key = hmac(hash_, salted, "Client Key");
+    const std::string signature = hmac(hash_, secret.stored_key, exchange);
+    for (std::size_t i = 0; i < key.size(); ++i) key[i] ^= signature[i];
+    proof_ = "v=" + base64_encode(hmac(hash_, secret.server_key, exchange));
+    return message + ",p=" + base64_encode(key);
 }
 
 }  // namespace walrus::protocol

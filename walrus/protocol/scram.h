@@ -39,6 +39,14 @@ inline constexpr std::uint32_t kMostRounds = 1 << 24;
 
 ScramSecret make_secret(ScramHash hash, std::string_view password, std::string salt,
                         std::uint32_t rounds);
+// In two steps: the first is the client's, so that the password never travels.
+std::string salt_password(ScramHash hash, std::string_view password, std::string_view salt,
+                          std::uint32_t rounds);
+ScramSecret secret_of_salted(ScramHash hash, std::string_view salted, std::string salt,
+                             std::uint32_t rounds);
+// Takes as long whatever the answer is.
+bool is_password_of(ScramHash hash, const ScramSecret& secret, std::string_view password);
+
 // "salt=...,stored_key=...,server_key=...,iterations=4096", as Kafka writes it down.
 std::string secret_text(const ScramSecret& secret);
 // kInvalidArgument: it is none of this hash; the message says what is wrong.
@@ -71,6 +79,24 @@ private:
     ScramSecret secret_;
     std::string header_;    // As the client sent it: its last message repeats it.
     std::string exchange_;  // What was said so far, without that header.
+};
+
+// The client's side of one login.
+class ScramClient {
+public:
+    ScramClient(ScramHash hash, std::string_view user, std::string nonce);
+
+    std::string first() const { return "n,," + said_; }
+    // What follows the server's answer to that.  kInvalidArgument: it is none.
+    Result<std::string> last(std::string_view answer, std::string_view password);
+    // Does the answer to that show that the server knows the user?
+    bool is_proof(std::string_view answer) const { return !proof_.empty() && answer == proof_; }
+
+private:
+    const ScramHash hash_;
+    const std::string nonce_;
+    std::string said_ = "n=";
+    std::string proof_;
 };
 
 }  // namespace walrus::protocol

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "walrus/protocol/test_hex.h"
+#include "walrus/base/test_hex.h"
 #include "walrus/protocol/text_error.h"
 
 namespace walrus::protocol {

@@ -1,8 +1,10 @@
+add_subdirectory(storage)
+
 set(raft_sources codec.cc confchange.cc election.cc membership.cc message.cc progress.cc quorum.cc
                  raft.cc raft_log.cc read_index.cc reads.cc replication.cc snapshot.cc)
 
 walrus_room(raft
-  HEADERS codec.h confchange.h message.h mutants.h options.h progress.h quorum.h raft.h raft_log.h
+  HEADERS codec.h confchange.h message.h mutants.h options.h progress.h raft.h raft_log.h
           read_index.h ready.h
   SOURCES ${raft_sources}
   DEPS    walrus::base

@@ -6,14 +6,11 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <string>
-#include <string_view>
-#include <utility>
 #include <variant>
 #include <vector>
 
-#include "walrus/base/bytes.h"
+#include "walrus/base/payload.h"
 
 namespace walrus::raft {
 
@@ -25,24 +22,6 @@ using ReadId = std::uint64_t;  // Chosen by the driver, see Raft::read_index().
 inline constexpr NodeId kNobody = 0;
 // Bounds every list of nodes, so that quorum arithmetic needs no allocation.
 inline constexpr std::size_t kMaxMembers = 64;
-
-// Immutable bytes, shared by the log, the messages in flight and the state machine.  Copies are
-// cheap and may cross threads.
-class Payload {
-public:
-    Payload() = default;
-    explicit Payload(std::string bytes)
-        : bytes_(bytes.empty() ? nullptr : std::make_shared<const std::string>(std::move(bytes))) {}
-
-    std::string_view text() const {
-        return bytes_ ? std::string_view(*bytes_) : std::string_view();
-    }
-    std::size_t size() const { return bytes_ ? bytes_->size() : 0; }
-    bool operator==(const Payload& other) const { return text() == other.text(); }
-
-private:
-    std::shared_ptr<const std::string> bytes_;  // Null when empty.
-};
 
 enum class EntryKind : std::uint8_t {
     kNoop = 0,        // First entry of a leader's term ([D] 6.4); no payload.

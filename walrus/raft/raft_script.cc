@@ -3,15 +3,10 @@
 #include <sstream>
 #include <type_traits>
 
+#include "walrus/base/text.h"
+
 namespace walrus::raft {
 namespace {
-
-std::vector<std::string> split(const std::string& line) {
-    std::istringstream in(line);
-    std::vector<std::string> words;
-    for (std::string word; in >> word;) words.push_back(word);
-    return words;
-}
 
 std::uint64_t number(const std::string& word) {
     return std::stoull(word);
@@ -143,7 +138,7 @@ std::string RaftScript::run(const std::string& text) {
 }
 
 std::string RaftScript::command(const std::string& line) {
-    const Words words = split(line);
+    const Words words = split_words(line);
     if (words[0] == "add-nodes") {
         add_nodes(words);
         return "";

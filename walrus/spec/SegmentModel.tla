@@ -5,7 +5,7 @@
 (* A bug is one definition of WalrusSegment that is replaced by another.   *)
 (* Segment*.cfg replace none, and TLC finds nothing; with any of these it  *)
 (* must find a run that breaks an invariant.  `scripts/spec.sh bug NAME`   *)
-(* tells it as a story.  They have the names of cluster/mutants.h, where   *)
+(* tells it as a story.  They have the names of metadata/mutants.h, where  *)
 (* the C++ code has the same bugs.                                         *)
 (***************************************************************************)
 EXTENDS WalrusSegment

@@ -56,15 +56,4 @@ void ManualLoop::run_until(const std::function<bool()>& done) {
     }
 }
 
-void ManualLoop::live_until(const std::function<bool()>& done) {
-    while (!done()) {
-        if (run_one()) continue;
-        {
-            MutexLock lock(mutex_);
-            if (work_.empty()) posted_.wait_for(lock, 1);
-        }
-        advance_ms(1);
-    }
-}
-
 }  // namespace walrus::testing

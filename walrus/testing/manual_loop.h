@@ -32,8 +32,6 @@ public:
     // Runs until `done`, waiting for posts of other threads; time stands still.  Gives up the test
     // when none comes for half a minute.
     void run_until(const std::function<bool()>& done);
-    // The same, but time passes about as fast as outside while nothing is posted.
-    void live_until(const std::function<bool()>& done);
     std::size_t timers() const { return timers_.size(); }
 
     static constexpr std::uint64_t kStartWallMs = 1'700'000'000'000;

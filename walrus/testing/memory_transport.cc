@@ -25,13 +25,15 @@ public:
         if (peer == peers_.end()) return;
         const std::shared_ptr<Endpoint> target = network_.find(peer->second);
         if (target == nullptr || target->self_ != to || !network_.passes(self_, to)) return;
-        network_.loop_.post([target = std::weak_ptr(target), from = self_, address = address_,
-                             channel, frame = std::move(frame), &network = network_] {
+        auto deliver = [target = std::weak_ptr(target), from = self_, address = address_, channel,
+                        frame = std::move(frame), &network = network_] {
             const auto there = target.lock();
             if (!there || !network.passes(from, there->self_)) return;
             there->meet(from, address);
             there->take(from, channel, frame);
-        });
+        };
+        if (network_.delay_ms_ == 0) return network_.loop_.post(std::move(deliver));
+        network_.loop_.after_ms(network_.delay_ms_, std::move(deliver));
     }
 
     void ask(const std::string& address, std::string question, std::uint64_t timeout_ms,

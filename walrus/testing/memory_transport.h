@@ -34,6 +34,8 @@ public:
     void isolate(net::PeerId node) { isolated_.insert(node); }
     void heal(net::PeerId node) { isolated_.erase(node); }
     void heal_all();
+    // Frames take so long from now on, so that a node can die while they are on their way.
+    void set_delay_ms(std::uint64_t delay_ms) { delay_ms_ = delay_ms; }
 
     // What a real network may notice: the process of `node` has ended.
     void tell_lost(net::PeerId node);
@@ -55,6 +57,7 @@ private:
     std::set<std::pair<net::PeerId, net::PeerId>> cuts_;
     std::set<net::PeerId> isolated_;
     std::uint64_t delivered_frames_ = 0;
+    std::uint64_t delay_ms_ = 0;
 };
 
 }  // namespace walrus::testing

@@ -52,11 +52,6 @@ bool SocketClient::send(std::string_view bytes) {
     return true;
 }
 
-std::size_t SocketClient::send_some(std::string_view bytes) {
-    const ssize_t sent = ::send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
-    return sent < 0 ? 0 : static_cast<std::size_t>(sent);
-}
-
 std::string SocketClient::receive(std::size_t bytes) {
     std::string received(bytes, '\0');
     std::size_t have = 0;

@@ -22,8 +22,6 @@ public:
     int fd() const { return fd_; }
     // False: the server has closed.
     bool send(std::string_view bytes);
-    // Sends what the server takes without waiting; returns how many bytes.
-    std::size_t send_some(std::string_view bytes);
     // Exactly so many, fewer only when the server closed.
     std::string receive(std::size_t bytes);
     std::string receive_until_closed();

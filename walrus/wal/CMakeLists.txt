@@ -1,11 +1,8 @@
 walrus_room(wal
-  HEADERS buffer_pool.h format.h frame.h group_gate.h left_file.h log_directory.h log_fetcher.h
-          log_files.h log_index.h log_reader.h log_writer.h options.h record.h recovery.h shard.h
-          sort_plan.h sorted_writer.h sorter.h space.h staging.h topic_reader.h topic_table.h
-          unwritten_tail.h verify.h wal.h
+  HEADERS format.h options.h record.h verify.h wal.h
   SOURCES format.cc frame.cc group_gate.cc log_directory.cc log_fetcher.cc log_files.cc
           log_index.cc log_reader.cc log_walk.cc log_writer.cc log_writer_commit.cc options.cc
-          recovery.cc repair.cc shard.cc shard_check.cc shard_driver.cc shard_keeper.cc
+          recovery.cc repair.cc shard.cc shard_check.cc shard_driver.cc shard_chores.cc keeper.cc
           shard_read.cc shard_retention.cc shard_sort.cc sort_plan.cc sorted_writer.cc sorter.cc
           staging.cc topic_reader.cc topic_table.cc verify.cc wal.cc
   DEPS    walrus::base walrus::env
@@ -50,4 +47,8 @@ if(WALRUS_BUILD_TESTS)
   add_dependencies(walrus_wal_kill_test walrus_wal_kill_child)
   target_compile_definitions(walrus_wal_kill_test PRIVATE
     WALRUS_KILL_CHILD_PATH="$<TARGET_FILE:walrus_wal_kill_child>")
+endif()
+
+if(WALRUS_BUILD_SERVER)
+  add_subdirectory(tool)
 endif()

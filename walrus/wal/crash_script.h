@@ -68,7 +68,6 @@ public:
     // The bytes of a record, or of an opaque batch of `count` records; every one is different.
     std::string record(const std::string& topic, std::uint64_t generation, std::uint64_t offset,
                        std::uint64_t count = 1) const;
-    std::uint64_t steps_tried() const { return states_.size() - 1; }
     // Which kinds of steps were taken, for the test that the script is worth its time.
     const std::map<std::string, int>& taken() const { return taken_; }
 

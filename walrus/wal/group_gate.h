@@ -1,7 +1,7 @@
 // GroupGate: where the appenders of a commit group sleep until their group is durable.
 //
 // One futex word per group, so that finishing a group wakes its own members and nobody else
-// (a shared condition variable costs a third of the rate at 10 writers; spec/decisions.md).
+// (a shared condition variable costs a third of the rate at 10 writers).
 #pragma once
 
 #include <array>

@@ -4,6 +4,7 @@
 
 #include "walrus/base/aligned_buffer.h"
 #include "walrus/base/log.h"
+#include "walrus/env/whole_file.h"
 
 namespace walrus::wal {
 namespace {
@@ -25,18 +26,7 @@ Result<std::optional<LogFormat>> read_format(env::Env& env, const std::string& d
 }
 
 Status write_format(env::Env& env, const std::string& directory, const LogFormat& format) {
-    const std::string temporary = env::join_path(directory, "FORMAT.tmp");
-    const std::string text = encode_log_format(format);
-    env::OpenFlags flags;
-    flags.create = true;
-    Result<std::unique_ptr<env::File>> file = env.open(temporary, flags);
-    if (!file) return std::move(file).error();
-    WALRUS_RETURN_IF_ERROR((*file)->truncate(0));
-    WALRUS_RETURN_IF_ERROR((*file)->write_at(as_bytes(text), 0, env::Durability::kNone));
-    WALRUS_RETURN_IF_ERROR((*file)->sync_data());
-    file->reset();
-    WALRUS_RETURN_IF_ERROR(env.rename(temporary, env::join_path(directory, kFormatFileName)));
-    return env.sync_dir(directory);
+    return env::replace_whole(env, directory, kFormatFileName, encode_log_format(format), ".tmp");
 }
 
 Status check_format(const Options& options, const LogFormat& format, const std::string& path) {

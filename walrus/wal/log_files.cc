@@ -15,6 +15,7 @@ constexpr std::uint64_t kFillChunk = 128 << 10;
 // Of the file in use: the synced write behind a chunk pays for the journal, whatever its size.
 constexpr std::uint64_t kFillInUse = 1 << 20;
 constexpr std::uint64_t kBeginning = kFillInUse;
+// A file system that discards keeps the device busy for a millisecond for each MiB that is freed.
 constexpr std::uint64_t kShrinkStep = 4 << 20;
 constexpr const char* kTemporaryName = "next.tmp";
 constexpr const char* kSortedTemporary = "sorted.tmp";

@@ -13,10 +13,12 @@ namespace {
 
 // How far ahead of what is staged a file shall be filled.
 constexpr std::uint64_t kFillAhead = 512 << 10;
-// Where syncs write more than this at once, a file is sooner full without being written twice
-// (decisions.md, 2026-12-18).
+// Zeros spare a small synced write the journal, but every byte goes to the disk twice.  64 MiB in
+// synced writes of 4 KiB took 2.4 s with them and 3.3 s without; of 1 MiB, 0.37 and 0.25 s.
 constexpr std::uint64_t kZerosPayBelow = 64 << 10;
-// What is written between two flushes of a class that waits for none, as a part of the ring.
+// What is written between two flushes of a class that waits for none, as a part of the ring.  The
+// more, the longer a flush, and appends wait behind it: 40 ms at worst for half a ring, 200 ms for
+// a whole file.
 constexpr std::uint64_t kFlushesPerRing = 2;
 
 }  // namespace

@@ -49,7 +49,7 @@ protected:
             const std::uint64_t topic = random_.below(kTopics);
             const int run = random_.chance(1, 20) ? 30 : 1;
             for (int i = 0; i < run; ++i) {
-                const std::uint64_t size = random_.chance(1, 4) ? 20 : random_.below(30'000);
+                const std::uint64_t size = random_.chance(1, 4) ? 20 : 1 + random_.below(30'000);
                 std::string text = std::to_string(written_[topic].size()) + ":";
                 text.append(size, static_cast<char>('a' + topic));
                 ASSERT_TRUE(wal_->append(name(topic), as_bytes(text)));

@@ -41,11 +41,11 @@ Shard::~Shard() {
     {
         const MutexLock lock(writer_->mutex());
         closing_ = true;
-        keeper_wake_.notify_all();
+        keeper_->stop();
         follow_.notify_all();
     }
     writer_->stop();
-    if (keeper_.joinable()) keeper_.join();
+    keeper_->join();
 }
 
 // Recovers and maps the ring for the run that begins; a ring of another size is made anew.  Only a
@@ -148,6 +148,7 @@ Status Shard::recover_and_start() {
                 config_.directory + ": writes without io_uring: " + made.error().message);
     }
     writer_ = std::make_unique<LogWriter>(config, *files_, *ring_, std::move(queue), *this);
+    keeper_.emplace(options_, *writer_, *files_, static_cast<Chores&>(*this));
 
     table_ = std::move(recovered.table);
     calendar_ = PlausibleTime(table_.entered_wall_ms());
@@ -157,10 +158,8 @@ Status Shard::recover_and_start() {
         topic->durable = topic->log_start;
         pending_.push_back({topic, recovered.end, topic->log_end, 0});
     }
-    for (auto& index : recovered.left) {
-        const std::uint64_t number = index->number();
-        left_[number] = std::make_shared<LeftFile>(std::move(index));
-    }
+    for (const auto& index : recovered.left)
+        left_[index->number()] = std::make_shared<LeftFile>(index);
     const std::uint64_t current = files_->last();
     const Result<std::shared_ptr<LogFile>> file = files_->open_file(current);
     if (!file) return file.error();
@@ -173,7 +172,7 @@ Status Shard::recover_and_start() {
     reign_pending_ = true;
     snapshot_pending_ = recovered.needs_snapshot;
     // Before the reign, which may have to wait for the next file.
-    if (threaded()) keeper_ = std::thread([this] { run_keeper(); });
+    if (threaded()) keeper_->start();
     // A full disk must not keep anybody from reading; the next append tries again.
     if (const Status begun = begin_reign(lock); !begun && begun.error().code != Errc::kNoSpace)
         return begun;
@@ -237,11 +236,11 @@ Status Shard::close() {
     if (is_durable && !status && status.error().code == Errc::kNoSpace) status = {};
     store_left_indexes(lock);
     closing_ = true;
-    keeper_wake_.notify_all();
+    keeper_->stop();
     follow_.notify_all();
     lock.unlock();
     writer_->stop();
-    if (keeper_.joinable()) keeper_.join();
+    keeper_->join();
     return status;
 }
 
@@ -322,7 +321,7 @@ Result<Offset> Shard::append(std::string_view name, const BatchSource& source) {
 Status Shard::wait_outstanding(MutexLock& lock, std::uint64_t bytes) {
     while (too_much_outstanding(bytes)) {
         // Half of it at once, so that a producer at the limit is not woken for every group.
-        WALRUS_RETURN_IF_ERROR(writer_->wait_progress(lock, acks_[acks_.size() / 2].end));
+        WALRUS_RETURN_IF_ERROR(writer_->wait_progress(lock, deliveries_.middle()));
     }
     return {};
 }
@@ -340,9 +339,7 @@ Result<Ticket> Shard::append_async(std::string_view name, const BatchSource& sou
         if (callback.function != nullptr)
             callback.function(callback.context, appended->first_offset, {});
     } else {
-        acks_.push_back(
-            {appended->end, appended->first_offset, callback, source.body_length(), false});
-        outstanding_bytes_ += source.body_length();
+        deliveries_.add({appended->end, appended->first_offset, callback, source.body_length()});
     }
     return Ticket{appended->first_offset, config_.number, appended->end};
 }
@@ -376,42 +373,12 @@ void Shard::progressed() {
         done.topic->readable = std::max(done.topic->readable, done.offset);
         pending_.pop_front();
     }
-    if (!acks_.empty() && acks_.front().end <= acknowledged) {
-        const MutexLock ready(ready_mutex_);
-        while (!acks_.empty() && acks_.front().end <= acknowledged) {
-            outstanding_bytes_ -= acks_.front().bytes;
-            if (acks_.front().callback.function != nullptr) ready_.push_back(acks_.front());
-            acks_.pop_front();
-        }
-    }
+    deliveries_.release(acknowledged);
     if (followers_ > 0) follow_.notify_all();
 }
 
-bool Shard::deliver(std::size_t at_most) {
-    const MutexLock one_at_a_time(delivering_);
-    MutexLock ready(ready_mutex_);
-    for (std::size_t told = 0; told < at_most && !ready_.empty(); ++told) {
-        const PendingAck ack = ready_.front();
-        ready_.pop_front();
-        ready.unlock();
-        const Status status =
-            ack.failed ? Status(Error{Errc::kPoisoned, "shard poisoned"}) : Status{};
-        ack.callback.function(ack.callback.context, ack.first_offset, status);
-        ready.lock();
-    }
-    return !ready_.empty();
-}
-
 void Shard::poisoned(const Error& cause) {
-    {
-        const MutexLock ready(ready_mutex_);
-        while (!acks_.empty()) {
-            acks_.front().failed = true;
-            if (acks_.front().callback.function != nullptr) ready_.push_back(acks_.front());
-            acks_.pop_front();
-        }
-    }
-    outstanding_bytes_ = 0;
+    deliveries_.fail();
     deliver(kEverybody);
     follow_.notify_all();
     log(LogLevel::kError, "shard poisoned: " + cause.message);
@@ -461,9 +428,7 @@ Status Shard::delete_topic(std::string_view name) {
         table_.erase(topic->id);
         ++given_up_;
         // Who deletes a topic wants its room; the topics that are deleted next go with it.
-        const std::uint64_t soon_ms = options_.clock->monotonic_ns() / 1'000'000 + kRoomSoonMs;
-        next_retention_ms_ = std::min(next_retention_ms_, soon_ms);
-        keeper_wake_.notify_all();
+        keeper_->look_at_retention_within(kRoomSoonMs);
     });
 }
 

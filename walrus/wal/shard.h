@@ -14,6 +14,8 @@
 
 #include "walrus/base/plausible_time.h"
 #include "walrus/base/ring_queue.h"
+#include "walrus/wal/deliveries.h"
+#include "walrus/wal/keeper.h"
 #include "walrus/wal/left_file.h"
 #include "walrus/wal/log_files.h"
 #include "walrus/wal/log_index.h"
@@ -45,7 +47,7 @@ inline constexpr std::size_t kQueueDepth = 4;
 inline constexpr std::size_t kIdleReaders = 8;
 
 // Thread-safe.  Methods are those of the facade, which documents them.
-class Shard final : public LogOwner {
+class Shard final : public LogOwner, private Chores {
 public:
     using Admission = LogWriter::Admission;
 
@@ -92,13 +94,6 @@ private:
         Offset offset;
         std::uint64_t group = 0;
     };
-    struct PendingAck {
-        Lsn end;
-        Offset first_offset;
-        AckCallback callback;
-        std::uint64_t bytes = 0;
-        bool failed = false;
-    };
     struct ControlFrame {
         ControlKind kind = ControlKind::kNone;
         Offset operand;  // Its meaning is the kind's.
@@ -116,22 +111,23 @@ private:
     std::uint64_t roll_bytes() override { return table_.snapshot_bytes(); }
     void entered_file(std::uint64_t left) override;
     void progressed() override;
-    bool deliver(std::size_t at_most) override;
+    bool deliver(std::size_t at_most) override { return deliveries_.deliver(at_most); }
     void poisoned(const Error& cause) override;
 
-    // --- opening (shard.cc); keeping (shard_keeper.cc) ---
+    // --- Chores (shard_chores.cc) ---
+    bool has_index_to_store() override;
+    void store_left_indexes(MutexLock& lock) override;
+    Result<std::uint64_t> try_retention() override;
+    Result<bool> try_sorting(bool space_only) override;
+    void store_index(const FileIndex& index);
+
+    // --- opening (shard.cc) ---
     Status recover_and_start();
     Result<std::unique_ptr<env::MappedRing>> recover_log(struct RecoveredLog& recovered);
     Status begin_reign(MutexLock& lock);
     LogFilesConfig files_config() const;
     Status make_first_file(std::optional<Lsn>& unfilled);
     void stage_snapshot();
-    void run_keeper();
-    void keep_retention(MutexLock& lock);
-    void shrink_surplus(MutexLock& lock);
-    void store_left_indexes(MutexLock& lock);
-    void store_index(const FileIndex& index);
-    void keep_sorting(MutexLock& lock);
     std::uint64_t calendar_ms() {  // Under the lock.
         return calendar_.at(options_.clock->wall_ms(), options_.clock->monotonic_ns() / 1'000'000);
     }
@@ -150,7 +146,8 @@ private:
                    const std::function<void()>& change);
     void note_pending(TopicState& topic, Lsn end, std::uint64_t group);
     bool too_much_outstanding(std::uint64_t bytes) const {
-        return !acks_.empty() && outstanding_bytes_ + bytes > options_.limits.max_outstanding_bytes;
+        return !deliveries_.empty() &&
+               deliveries_.bytes() + bytes > options_.limits.max_outstanding_bytes;
     }
     Status wait_outstanding(MutexLock& lock, std::uint64_t bytes);
 
@@ -191,6 +188,7 @@ private:
     std::unique_ptr<LogFiles> files_;
     std::unique_ptr<env::MappedRing> ring_;
     std::unique_ptr<LogWriter> writer_;
+    std::optional<Keeper> keeper_;  // As soon as there is a writer.
     std::shared_ptr<BufferPool> buffers_;
     IndexCache index_cache_;
 
@@ -200,23 +198,12 @@ private:
     std::uint32_t file_epoch_ = 0;  // Of the current file's header.
     std::map<std::uint64_t, std::shared_ptr<LeftFile>> left_;
     RingQueue<Pending> pending_;
-    RingQueue<PendingAck> acks_;
-    std::uint64_t outstanding_bytes_ = 0;
-    // Acknowledged, not yet called back.  Callbacks run under delivering_ alone, which keeps their
-    // order; ready_mutex_ is taken last of all.
-    Mutex delivering_;
-    Mutex ready_mutex_;
-    RingQueue<PendingAck> ready_;
+    Deliveries deliveries_;
     PlausibleTime calendar_;
     bool reign_pending_ = false;
     bool snapshot_pending_ = false;  // The current file does not begin with one yet.
     std::uint64_t followers_ = 0;
     CondVar follow_;
-    CondVar keeper_wake_;
-    std::uint64_t next_retention_ms_ = 0;
-    std::uint64_t next_sort_ms_ = 0;
-    std::uint64_t sort_mixed_from_ms_ = 0;
-    Lsn sort_seen_end_;  // Of the log, when something was sorted last.
     std::uint64_t given_up_ =
         0;  // Truncations and deletions: what may have made a volume worth it.
     bool closing_ = false;
@@ -233,7 +220,6 @@ private:
     std::uint64_t planned_given_up_ = 0;          // nor with so much given up.
     std::uint64_t planned_writing_ = 0;           // while this log file was in use.
     bool planned_space_only_ = false;
-    std::thread keeper_;
 };
 
 }  // namespace walrus::wal

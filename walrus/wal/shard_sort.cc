@@ -20,26 +20,6 @@ bool is_lasting(Errc code) {
 
 }  // namespace
 
-void Shard::keep_sorting(MutexLock& lock) {
-    const auto now_ns = [&] { return options_.clock->monotonic_ns(); };
-    const std::uint64_t began_ns = now_ns();
-    const bool space_only = began_ns / 1'000'000 < sort_mixed_from_ms_;
-    const bool busy = writer_->staging().end() != sort_seen_end_;
-    sort_seen_end_ = writer_->staging().end();
-    lock.unlock();
-    const std::uint64_t share = busy ? options_.sort_percent : 100;
-    Result<bool> more = false;
-    if (std::unique_lock one_pass(retention_mutex_, std::try_to_lock); share > 0 && one_pass)
-        more = sort_some(space_only);
-    lock.lock();
-    const std::uint64_t took_ns = now_ns() - began_ns;
-    std::uint64_t rest_ms = options_.retention_interval_ms;
-    if (more && *more) rest_ms = busy ? (100 - share) * took_ns / share / 1'000'000 + 1 : 0;
-    next_sort_ms_ = now_ns() / 1'000'000 + rest_ms;
-    if (!more && more.error().code != Errc::kClosed && more.error().code != Errc::kNoSpace)
-        log(LogLevel::kWarn, "sorting old files: " + more.error().to_string());
-}
-
 Result<bool> Shard::sort_some(bool space_only) {
     {
         const MutexLock lock(writer_->mutex());

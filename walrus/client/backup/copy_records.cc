@@ -4,13 +4,14 @@
 
 #include <algorithm>
 
-#include "walrus/protocol/batch_copy.h"
+#include "walrus/client/backup/committed_batches.h"
 #include "walrus/protocol/kafka/fetch_messages.h"
+#include "walrus/records/batch_copy.h"
 
 namespace walrus::client::backup {
 
 using namespace protocol::kafka;
-using protocol::RecordBatchView;
+using records::RecordBatchView;
 
 namespace {
 
@@ -19,14 +20,15 @@ constexpr std::int32_t kFetchBytes = 8 << 20;
 constexpr std::int32_t kFetchWaitMs = 500;  // For records that are there, but on their way.
 
 // The records lie in the connection's buffer until its next call.
-Result<Bytes> fetch(KafkaNodes& nodes, const Place& place, std::int64_t offset,
-                    std::int32_t max_bytes) {
+Result<FetchPartitionResponse> fetch(KafkaNodes& nodes, const Place& place, std::int64_t offset,
+                                     std::int32_t max_bytes) {
     const auto link = nodes.leader(place.first, place.second);
     if (!link) return link.error();
     const FetchRequest request{
         .max_wait_ms = kFetchWaitMs,
         .min_bytes = 1,
         .max_bytes = max_bytes,
+        .isolation_level = 1,
         .topics = {{.name = place.first,
                     .partitions = {
                         {.index = place.second, .fetch_offset = offset, .max_bytes = max_bytes}}}}};
@@ -39,7 +41,7 @@ Result<Bytes> fetch(KafkaNodes& nodes, const Place& place, std::int64_t offset,
     if (partition.error == ErrorCode::kUnknownTopicOrPartition)
         return kafka_error(ErrorCode::kLeaderNotAvailable, to_string(place));
     if (partition.error != ErrorCode::kNone) return kafka_error(partition.error, to_string(place));
-    return partition.records.value_or(Bytes());
+    return partition;
 }
 
 Error made_anew(const Place& place) {
@@ -65,10 +67,10 @@ Result<bool> is_same(KafkaNodes& nodes, const Place& place, const Partition& kno
         if (!records && records.error().code == Errc::kOutOfRange) same = true;
         if (same) return {};
         if (!records) return records.error();
-        const auto batch = RecordBatchView::parse(*records);
+        const auto batch = RecordBatchView::parse(records->records.value_or(Bytes()));
         if (!batch) return senseless(place, known.end_offset - 1, batch.error().message);
         same = batch->base_offset() == known.last_base_offset &&
-               protocol::stored_crc(*batch) == known.last_crc;
+               records::stored_crc(*batch) == known.last_crc;
         return {};
     };
     WALRUS_RETURN_IF_ERROR(nodes.persist(look));
@@ -94,7 +96,7 @@ Status RecordCopier::read_on(const Place& place, Partition& partition, std::int6
         }
         if (!records) return records.error();
         // Where a new leader does not know yet that they were acknowledged.
-        if (records->empty())
+        if (records->records.value_or(Bytes()).empty())
             return Error{Errc::kTimeout, fmt::format("{}: records from offset {} on do not come",
                                                      to_string(place), next)};
         WALRUS_RETURN_IF_ERROR(take(place, partition, next, *records));
@@ -103,35 +105,18 @@ Status RecordCopier::read_on(const Place& place, Partition& partition, std::int6
     return {};
 }
 
-// Whole batches up to the end that is wanted; the last one may be cut short.
 Status RecordCopier::take(const Place& place, Partition& partition, std::int64_t& next,
-                          Bytes records) {
-    std::int64_t base = -1;
-    std::int64_t end = next;
-    std::size_t size = 0;
-    while (end < partition.end_offset) {
-        const Bytes rest = records.subspan(size);
-        const std::uint64_t batch_size = protocol::batch_size_bytes(rest);
-        if (batch_size == 0 || batch_size > rest.size()) break;
-        const auto batch = RecordBatchView::parse_only(rest.first(batch_size));
-        if (!batch) return senseless(place, end, batch.error().message);
-        if (const Status intact = batch->verify(); !intact)
-            return senseless(place, end, intact.error().message);
-        // The first may hold records that were deleted.
-        const bool is_first = partition.pieces.empty() && base < 0;
-        if (is_first ? batch->base_offset() > end : batch->base_offset() != end)
-            return senseless(place, end, fmt::format("{} comes next", batch->base_offset()));
-        if (base < 0) base = batch->base_offset();
-        end = batch->last_offset() + 1;
-        size += batch_size;
-        partition.last_base_offset = batch->base_offset();
-        partition.last_crc = protocol::stored_crc(*batch);
-    }
-    if (size == 0) return senseless(place, next, "not even one batch is whole");
-    WALRUS_RETURN_IF_ERROR(writer_.append(partition.pieces, records.first(size), base, end));
-    copied_.records += static_cast<std::uint64_t>(end - next);
-    copied_.bytes += size;
-    next = end;
+                          const FetchPartitionResponse& fetched) {
+    const auto kept =
+        committed_batches(fetched, next, partition.end_offset, partition.pieces.empty());
+    if (!kept) return senseless(place, next, kept.error().message);
+    WALRUS_RETURN_IF_ERROR(writer_.append(partition.pieces, as_bytes(kept->bytes),
+                                          kept->base_offset, kept->end_offset));
+    partition.last_base_offset = kept->last_base_offset;
+    partition.last_crc = kept->last_crc;
+    copied_.records += kept->records;
+    copied_.bytes += kept->bytes.size();
+    next = kept->end_offset;
     return {};
 }
 

@@ -9,6 +9,7 @@
 #include "walrus/client/backup/partitions.h"
 #include "walrus/client/backup/records_file.h"
 #include "walrus/client/kafka_nodes.h"
+#include "walrus/protocol/kafka/fetch_messages.h"
 
 namespace walrus::client::backup {
 
@@ -41,7 +42,8 @@ public:
 
 private:
     Status read_on(const Place& place, Partition& partition, std::int64_t& next);
-    Status take(const Place& place, Partition& partition, std::int64_t& next, Bytes records);
+    Status take(const Place& place, Partition& partition, std::int64_t& next,
+                const protocol::kafka::FetchPartitionResponse& fetched);
     Status skip_deleted(const Place& place, Partition& partition, std::int64_t& next);
 
     KafkaNodes& nodes_;

@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <nlohmann/json.hpp>
 #include <optional>
 
 #include "walrus/base/crc32c.h"
-#include "walrus/client/base64.h"
+#include "walrus/base/text.h"
+#include "walrus/protocol/base64.h"
 #include "walrus/protocol/utf8.h"
 
 namespace walrus::client::backup {
@@ -28,7 +28,7 @@ void put_text(Json& json, const std::string& name, const std::string& text) {
     if (protocol::is_utf8(text))
         json[name] = text;
     else
-        json[name + "_base64"] = base64_encode(text);
+        json[name + "_base64"] = protocol::base64_encode(text);
 }
 
 Json to_json(const Piece& piece) {
@@ -99,7 +99,7 @@ public:
         }
         field = find(json, (name + "_base64").c_str());
         if (field == nullptr || !field->is_string()) return fail();
-        const auto decoded = base64_decode(field->get<std::string>());
+        const auto decoded = protocol::base64_decode(field->get<std::string>());
         if (!decoded) return fail();
         value = *decoded;
     }
@@ -175,14 +175,6 @@ private:
     bool& ok_;
 };
 
-template <class T>
-std::optional<T> whole_number(std::string_view text, int base) {
-    T value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, base);
-    if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-    return value;
-}
-
 // The word in front of the next space, which is cut off with it.
 std::string_view cut_word(std::string_view& line) {
     const std::size_t space = std::min(line.find(' '), line.size());
@@ -202,7 +194,7 @@ Result<std::string_view> body_of(std::string_view text) {
     std::string_view line = text.substr(0, end);
     const std::string_view body = text.substr(end + 1);
     if (cut_word(line) != kMagic) return damaged("it does not begin as one");
-    const auto version = whole_number<std::uint32_t>(cut_word(line), 10);
+    const auto version = parse_number<std::uint32_t>(cut_word(line));
     if (!version) return damaged("it names no version");
     if (*version != kVersion)
         return Error{Errc::kUnsupported,
@@ -231,6 +223,7 @@ std::string encode(const Manifest& manifest) {
     json["cursors"] = Json::array();
     for (const SharedCursor& cursor : manifest.cursors)
         json["cursors"].push_back({{"topic", cursor.topic}, {"offset", cursor.offset}});
+    if (!manifest.access.empty()) json["access_base64"] = protocol::base64_encode(manifest.access);
     const std::string body = json.dump() + "\n";
     return fmt::format("{} {} {:08x} {}\n", kMagic, kVersion, crc32c(as_bytes(body)), body.size()) +
            body;
@@ -250,6 +243,7 @@ Result<Manifest> decode(std::string_view text) {
     fields.list(json, "groups", manifest.groups);
     fields.flag(json, "has_cursors", manifest.has_cursors);
     fields.list(json, "cursors", manifest.cursors);
+    if (json.contains("access_base64")) fields.text(json, "access", manifest.access);
     if (!ok) return damaged("a field is missing or makes no sense");
     return manifest;
 }
@@ -260,7 +254,7 @@ std::string manifest_name(std::uint32_t number) {
 
 std::uint32_t manifest_number(std::string_view name) {
     if (!name.starts_with(kManifestName)) return 0;
-    const auto number = whole_number<std::uint32_t>(name.substr(kManifestName.size()), 10);
+    const auto number = parse_number<std::uint32_t>(name.substr(kManifestName.size()));
     return number && manifest_name(*number) == name ? *number : 0;
 }
 
@@ -273,8 +267,8 @@ std::uint32_t records_number(std::string_view name) {
     std::string_view rest = name.substr(kRecordsName.size());
     const std::size_t dash = rest.find('-');
     if (dash == std::string_view::npos) return 0;
-    const auto number = whole_number<std::uint32_t>(rest.substr(0, dash), 10);
-    const auto file = whole_number<std::uint32_t>(rest.substr(dash + 1), 10);
+    const auto number = parse_number<std::uint32_t>(rest.substr(0, dash));
+    const auto file = parse_number<std::uint32_t>(rest.substr(dash + 1));
     return number && file && records_name(*number, *file) == name ? *number : 0;
 }
 

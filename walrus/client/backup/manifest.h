@@ -76,6 +76,7 @@ struct Manifest {
     std::vector<Group> groups = {};
     std::vector<SharedCursor> cursors = {};
     bool has_cursors = false;  // False: the admin port did not tell them.
+    std::string access = {};   // Users, rules and limits as the server encodes them; "": none.
 
     bool operator==(const Manifest&) const = default;
 };

@@ -61,6 +61,8 @@ NewTopics::NewTopics(KafkaNodes& nodes, std::uint32_t mark, const Observer& obse
                     {"retention.bytes", "-1"},
                     {"message.timestamp.type", "CreateTime"},
                     {"max.message.bytes", "2147483647"},
+                    {"cleanup.policy", "delete"},
+                    {"walrus.accept.gaps", "true"},
                     {std::string(kMark), fmt::format("0:{}", mark)}} {}
 
 Status NewTopics::plan(const std::vector<Topic>& topics) {

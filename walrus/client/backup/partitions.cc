@@ -15,7 +15,7 @@ constexpr std::int16_t kDeleteRecordsVersion = 1;
 constexpr std::size_t kPlacesPerRequest = 1000;
 
 ListOffsetsRequest question(const std::vector<Place>& places, Edge edge) {
-    ListOffsetsRequest request;
+    ListOffsetsRequest request{.isolation_level = 1};  // A backup ends where a transaction is open.
     for (const auto& [topic, partition] : places) {
         if (request.topics.empty() || request.topics.back().name != topic)
             request.topics.push_back({.name = topic});

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "walrus/protocol/batch_copy.h"
+#include "walrus/records/batch_copy.h"
 
 namespace walrus::client::backup {
 
@@ -58,11 +58,10 @@ bool RecordSender::send(const Place& place, std::int64_t offset, std::string bat
         return false;
     }
     const MutableBytes bytes(reinterpret_cast<std::byte*>(batch.data()), batch.size());
-    protocol::set_producer(bytes,
-                           {.id = producer_id_,
-                            .epoch = 0,
-                            .base_sequence = static_cast<std::int32_t>(offset % kSequences)});
-    const auto records = protocol::RecordBatchView::parse(bytes).value().record_count();
+    records::set_producer(bytes, {.id = producer_id_,
+                                  .epoch = 0,
+                                  .base_sequence = static_cast<std::int32_t>(offset % kSequences)});
+    const auto records = records::RecordBatchView::parse(bytes).value().record_count();
     const ProduceRequest request{
         .acks = kAllCopies,
         .timeout_ms = static_cast<std::int32_t>(nodes_.options().timeout_ms),

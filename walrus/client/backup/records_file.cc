@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "walrus/base/crc32c.h"
-#include "walrus/protocol/batch_copy.h"
+#include "walrus/records/batch_copy.h"
 
 namespace walrus::client::backup {
 namespace {
@@ -96,20 +96,21 @@ Status PieceReader::fill(std::size_t bytes) {
     return {};
 }
 
-Result<std::optional<protocol::RecordBatchView>> PieceReader::next() {
+Result<std::optional<records::RecordBatchView>> PieceReader::next() {
     if (given_bytes_ == piece_.size_bytes) {
         if (crc_ != piece_.crc) return damaged("the checksum differs");
         if (next_offset_ != piece_.end_offset) return damaged("records are missing");
-        return std::optional<protocol::RecordBatchView>();
+        return std::optional<records::RecordBatchView>();
     }
-    WALRUS_RETURN_IF_ERROR(fill(protocol::kBatchHeaderBytes));
-    const std::uint64_t size = protocol::batch_size_bytes(Bytes(buffer_).subspan(begin_));
+    WALRUS_RETURN_IF_ERROR(fill(records::kBatchHeaderBytes));
+    const std::uint64_t size = records::batch_size_bytes(Bytes(buffer_).subspan(begin_));
     if (size == 0 || size > std::min(kMaxBatchBytes, piece_.size_bytes - given_bytes_))
         return damaged("a batch has an impossible length");
     WALRUS_RETURN_IF_ERROR(fill(size));
-    const auto batch = protocol::RecordBatchView::parse_only(Bytes(buffer_).subspan(begin_, size));
+    const auto batch = records::RecordBatchView::parse_only(Bytes(buffer_).subspan(begin_, size));
     if (!batch) return damaged(batch.error().message);
-    if (const Status intact = batch->verify(); !intact) return damaged(intact.error().message);
+    if (const Status intact = batch->verify(records::Gaps::kTaken); !intact)
+        return damaged(intact.error().message);
     if (batch->base_offset() != next_offset_) return damaged("a batch has another place");
     next_offset_ = batch->last_offset() + 1;
     given_bytes_ += size;

@@ -11,7 +11,7 @@
 #include "walrus/base/result.h"
 #include "walrus/client/backup/manifest.h"
 #include "walrus/env/env.h"
-#include "walrus/protocol/record_batch.h"
+#include "walrus/records/record_batch.h"
 
 namespace walrus::client::backup {
 
@@ -51,7 +51,7 @@ public:
 
     // The next batch, valid until the next call; nothing behind the last one.
     // kCorruption names file and position.
-    Result<std::optional<protocol::RecordBatchView>> next();
+    Result<std::optional<records::RecordBatchView>> next();
 
 private:
     PieceReader(std::unique_ptr<env::File> file, Piece piece);

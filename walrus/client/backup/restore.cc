@@ -51,7 +51,7 @@ Status check_records(const Store& store, const Manifest& manifest, const Observe
         for (const Partition& partition : topic.partitions)
             for (const Piece& piece : partition.pieces)
                 WALRUS_RETURN_IF_ERROR(
-                    store.check(piece, [&](const protocol::RecordBatchView& batch) {
+                    store.check(piece, [&](const records::RecordBatchView& batch) {
                         records += static_cast<std::uint64_t>(batch.record_count());
                         bytes += batch.size_bytes();
                         observer.progress(records, bytes);
@@ -93,6 +93,8 @@ Result<Manifest> restore(KafkaNodes& nodes, const Store& store, const RestoreOpt
     WALRUS_RETURN_IF_ERROR(choose_topics(options.topics, manifest));
     if (options.without_cursors) manifest.cursors.clear();
     if (!manifest.cursors.empty()) WALRUS_RETURN_IF_ERROR(options.check_cursors());
+    if (options.without_users || !options.topics.empty()) manifest.access.clear();
+    if (!manifest.access.empty()) WALRUS_RETURN_IF_ERROR(options.check_access());
 
     NewTopics topics(nodes, mark, options.observer);
     WALRUS_RETURN_IF_ERROR(topics.plan(manifest.topics));
@@ -106,6 +108,7 @@ Result<Manifest> restore(KafkaNodes& nodes, const Store& store, const RestoreOpt
     for (const Group& group : manifest.groups)
         WALRUS_RETURN_IF_ERROR(nodes.persist([&] { return commit(nodes, group); }));
     if (!manifest.cursors.empty()) WALRUS_RETURN_IF_ERROR(options.move_cursors(manifest));
+    if (!manifest.access.empty()) WALRUS_RETURN_IF_ERROR(options.add_access(manifest.access));
     WALRUS_RETURN_IF_ERROR(topics.finish());
     return whole;
 }

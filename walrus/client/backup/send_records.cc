@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "walrus/protocol/batch_copy.h"
+#include "walrus/records/batch_copy.h"
 
 namespace walrus::client::backup {
 
@@ -84,10 +84,10 @@ bool RecordRestorer::send_empty(const Place& place, std::int64_t& next, std::int
     while (next < end) {
         const std::int64_t count = std::min(kMostEmpty, end - next);
         if (count == kMostEmpty && empty_.empty())
-            empty_ = protocol::empty_records(static_cast<std::int32_t>(count), 0);
+            empty_ = records::empty_records(static_cast<std::int32_t>(count), 0);
         std::string batch = count == kMostEmpty
                                 ? empty_
-                                : protocol::empty_records(static_cast<std::int32_t>(count), 0);
+                                : records::empty_records(static_cast<std::int32_t>(count), 0);
         if (!sender.send(place, next, std::move(batch))) return false;
         next += count;
         observer_.progress(records_, bytes_);
@@ -111,7 +111,7 @@ Result<bool> RecordRestorer::send_piece(const Place& place, const Piece& piece, 
                                      "else writes to it; stop them, delete the topic, and restore "
                                      "again",
                                      to_string(place), next)};
-        auto copy = protocol::with_own_times(**batch);
+        auto copy = records::with_own_times(**batch);
         if (!copy) return std::move(copy).error();
         if (!sender.send(place, next, std::move(*copy))) return false;
         next = end;

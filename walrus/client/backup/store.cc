@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/env/whole_file.h"
+#include "walrus/records/batch_copy.h"
+
 namespace walrus::client::backup {
 namespace {
 
@@ -69,15 +72,9 @@ Status Store::remove_left_over() {
 
 Result<Manifest> Store::read(std::uint32_t number) const {
     const std::string path = env::join_path(directory_, manifest_name(number));
-    const auto file = env_.open(path, {.read_only = true});
-    if (!file) return file.error();
-    const auto size = (*file)->size();
-    if (!size) return size.error();
-    std::string text(*size, '\0');
-    const auto got = (*file)->read_at({reinterpret_cast<std::byte*>(text.data()), text.size()}, 0);
-    if (!got) return got.error();
-    text.resize(*got);
-    auto manifest = decode(text);
+    const auto text = env::read_whole(env_, path);
+    if (!text) return text.error();
+    auto manifest = decode(*text);
     if (!manifest) return Error{manifest.error().code, path + ": " + manifest.error().message};
     if (manifest->number != number)
         return Error{Errc::kCorruption, path + ": it is of another backup"};
@@ -85,7 +82,7 @@ Result<Manifest> Store::read(std::uint32_t number) const {
 }
 
 Status Store::check(const Piece& piece,
-                    const std::function<void(const protocol::RecordBatchView&)>& seen) const {
+                    const std::function<void(const records::RecordBatchView&)>& seen) const {
     auto reader = open_piece(piece);
     if (!reader) return std::move(reader).error();
     while (true) {
@@ -112,6 +109,26 @@ Status Store::add(const Manifest& manifest) {
     WALRUS_RETURN_IF_ERROR(env_.sync_dir(directory_));
     numbers_.push_back(manifest.number);
     return {};
+}
+
+Result<std::int64_t> Store::count_records(const Partition& partition, std::int64_t from,
+                                          std::int64_t to) const {
+    std::int64_t count = 0;
+    Status read;
+    const auto add = [&](const records::RecordBatchView& batch) {
+        if (!read || batch.last_offset() < from || batch.base_offset() >= to) return;
+        if (batch.base_offset() >= from && batch.last_offset() < to)
+            count += batch.record_count();
+        else
+            read = records::for_each_record(batch, from, [&](const records::Record& record) {
+                count += record.offset < to ? 1 : 0;
+            });
+    };
+    for (const Piece& piece : partition.pieces)
+        if (piece.end_offset > from && piece.base_offset < to)
+            WALRUS_RETURN_IF_ERROR(check(piece, add));
+    if (!read) return read.error();
+    return count;
 }
 
 }  // namespace walrus::client::backup

@@ -34,7 +34,10 @@ public:
     }
     // Reads all of a piece.  `seen` hears of each batch.
     Status check(const Piece& piece,
-                 const std::function<void(const protocol::RecordBatchView&)>& seen = {}) const;
+                 const std::function<void(const records::RecordBatchView&)>& seen = {}) const;
+    // Those in [from, to): not every offset has one.
+    Result<std::int64_t> count_records(const Partition& partition, std::int64_t from,
+                                       std::int64_t to) const;
 
     // Where the records of the next one go.
     RecordsWriter records() const { return {env_, directory_, next_number()}; }

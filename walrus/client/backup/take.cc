@@ -112,6 +112,10 @@ Status survey(KafkaNodes& nodes, const TakeOptions& options, Manifest& manifest)
     else
         options.observer.note("where readers of the text protocol are is left out: " +
                               cursors.error().message);
+    const auto access = options.access();
+    manifest.access = access.value_or("");
+    if (!access)
+        options.observer.note("users, rules and limits are left out: " + access.error().message);
     manifest.taken_ms = options.clock.wall_ms();
     return look_up_ends(nodes, manifest.topics);
 }

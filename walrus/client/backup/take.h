@@ -19,6 +19,7 @@ struct TakeOptions {
     Clock& clock;
     // Where the text protocol's readers are; an error: nobody tells.
     std::function<Result<std::vector<SharedCursor>>()> cursors;
+    std::function<Result<std::string>()> access;  // The same of users, rules and limits.
     Observer observer = {};
 };
 

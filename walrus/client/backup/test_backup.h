@@ -5,18 +5,18 @@
 #include <utility>
 
 #include "walrus/client/backup/store.h"
-#include "walrus/protocol/record_batch_builder.h"
+#include "walrus/records/record_batch_builder.h"
 
 namespace walrus::client::backup {
 
 // A batch of so many records at `offset`.
 inline std::string test_batch(std::int64_t offset, int records) {
-    protocol::RecordBatchBuilder builder;
+    records::RecordBatchBuilder builder;
     for (int i = 0; i < records; ++i)
         builder.add(
             {.timestamp_ms = 1000 + offset + i, .key = as_bytes("k"), .value = as_bytes("v")});
     std::string batch = std::move(builder).finish();
-    protocol::place_batch({reinterpret_cast<std::byte*>(batch.data()), batch.size()}, offset, 0);
+    records::place_batch({reinterpret_cast<std::byte*>(batch.data()), batch.size()}, offset, 0);
     return batch;
 }
 

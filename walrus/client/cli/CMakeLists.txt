@@ -4,7 +4,7 @@ add_library(walrus_client_cli STATIC
   completions.cc consume.cc context.cc doctor.cc groups.cc health.cc json_text.cc line_editor.cc
   line_source.cc may_stop.cc offsets.cc print.cc produce.cc record_text.cc repl.cc
   repl_session.cc round_trip.cc server_time.cc shared_cursors.cc start_position.cc text_verbs.cc
-  topics.cc users.cc wal.cc)
+  topics.cc trace.cc users.cc acls.cc wal.cc)
 walrus_target(walrus_client_cli COLD)
 target_link_libraries(walrus_client_cli
   PUBLIC  walrus::client walrus::client_backup nlohmann_json::nlohmann_json

@@ -2,11 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "walrus/base/result.h"
 #include "walrus/client/address.h"
+#include "walrus/net/tls_context.h"
 
 namespace walrus::client {
 
@@ -18,14 +20,16 @@ struct HttpAnswer {
 
 struct HttpOptions {
     std::uint32_t timeout_ms = 10'000;
-    std::string token = {};  // For a server that wants one; "": none.
+    std::string token = {};                 // For a server that wants one; "": none.
+    std::optional<net::TlsFiles> tls = {};  // Nothing: plain HTTP.
 };
 
-// kClosed: nobody listens there.  kTimeout: no answer in time.  Any status is an answer.
+// kClosed: nobody listens there.  kTimeout: no answer in time.  kFenced: the server does not let
+// this client in.  Any other status is an answer.
 Result<HttpAnswer> http_get(const Address& address, const std::string& path,
                             const HttpOptions& options);
 Result<HttpAnswer> http_post(const Address& address, const std::string& path,
-                             const HttpOptions& options);
+                             const HttpOptions& options, const std::string& body = {});
 // As a part of a path or query.
 std::string url_encoded(std::string_view text);
 

@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <sys/stat.h>
 #include <time.h>
 
 #include <CLI/CLI.hpp>
@@ -24,6 +25,7 @@ struct BackupArguments {
     std::uint32_t number = 0;
     std::vector<std::string> topics;
     bool without_cursors = false;
+    bool without_users = false;
 };
 
 std::string utc(std::uint64_t time_ms) {
@@ -57,11 +59,32 @@ Json summary_json(const backup::Manifest& manifest) {
     const Totals totals = totals_of(manifest);
     Json topics = Json::array();
     for (const backup::Topic& topic : manifest.topics) topics.push_back(topic.name);
-    return {{"number", manifest.number},       {"time", utc(manifest.taken_ms)},
-            {"time_ms", manifest.taken_ms},    {"cluster_id", manifest.cluster_id},
-            {"topics", std::move(topics)},     {"partitions", totals.partitions},
-            {"records", totals.records},       {"bytes", totals.bytes},
-            {"groups", manifest.groups.size()}};
+    return {{"number", manifest.number},        {"time", utc(manifest.taken_ms)},
+            {"time_ms", manifest.taken_ms},     {"cluster_id", manifest.cluster_id},
+            {"topics", std::move(topics)},      {"partitions", totals.partitions},
+            {"records", totals.records},        {"bytes", totals.bytes},
+            {"groups", manifest.groups.size()}, {"has_users", !manifest.access.empty()}};
+}
+
+constexpr const char* kAccessPage = "/v1/access";
+
+Status access_status(const Result<HttpAnswer>& answer, const std::string& advice = {}) {
+    if (!answer) return Error{answer.error().code, answer.error().message + advice};
+    if (answer->status == 200) return {};
+    return Error{Errc::kIo, fmt::format("{} answers {}{}: {}", kAccessPage, answer->status, advice,
+                                        answer->body)};
+}
+
+Result<std::string> read_access(const Context& context) {
+    const auto answer = context.get(kAccessPage);
+    WALRUS_RETURN_IF_ERROR(access_status(answer));
+    // Whoever reads the secrets can try passwords against them.
+    if (!answer->body.empty()) ::umask(S_IRWXG | S_IRWXO);
+    return answer->body;
+}
+
+const char* users_text(const backup::Manifest& manifest) {
+    return manifest.access.empty() ? "" : "; with users and rules";
 }
 
 // Notes are told at once, and are in the document, too.
@@ -102,6 +125,7 @@ ExitCode take_backup(const Context& context, const BackupArguments& arguments) {
     const auto taken = backup::take(**nodes, *store,
                                     {.clock = system_clock(),
                                      .cursors = [&] { return read_shared_cursors(context); },
+                                     .access = [&] { return read_access(context); },
                                      .observer = told.observer()});
     told.clear();
     if (!taken) return context.fail(taken.error());
@@ -114,10 +138,10 @@ ExitCode take_backup(const Context& context, const BackupArguments& arguments) {
     } else {
         const Totals totals = totals_of(taken->manifest);
         std::cout << fmt::format(
-            "backup {} of {}: {} topics, {} groups, {} records; {} of them new ({:.1f} MiB)\n",
+            "backup {} of {}: {} topics, {} groups, {} records; {} of them new ({:.1f} MiB){}\n",
             taken->manifest.number, utc(taken->manifest.taken_ms), taken->manifest.topics.size(),
             taken->manifest.groups.size(), totals.records, taken->copied.records,
-            static_cast<double>(taken->copied.bytes) / (1 << 20));
+            static_cast<double>(taken->copied.bytes) / (1 << 20), users_text(taken->manifest));
     }
     return context.finish();
 }
@@ -200,9 +224,20 @@ ExitCode restore_backup(const Context& context, const BackupArguments& arguments
         .check_cursors = [&] { return check_cursor_doors(context); },
         .move_cursors =
             [&](const backup::Manifest& manifest) {
-                return move_shared_cursors(context, manifest);
+                return move_shared_cursors(context, *store, manifest);
             },
         .without_cursors = arguments.without_cursors,
+        .check_access =
+            [&] {
+                return access_status(
+                    context.get(kAccessPage),
+                    "; the backup has users, and that takes --admin, or --without-users");
+            },
+        .add_access =
+            [&](const std::string& bytes) {
+                return access_status(context.post(kAccessPage, bytes));
+            },
+        .without_users = arguments.without_users,
         .observer = told.observer()};
     const auto restored = backup::restore(**nodes, *store, chosen);
     told.clear();
@@ -214,9 +249,10 @@ ExitCode restore_backup(const Context& context, const BackupArguments& arguments
     } else {
         const Totals totals = totals_of(*restored);
         std::cout << fmt::format(
-            "restored backup {} of {}: {} topics, {} groups, {} records ({:.1f} MiB)\n",
+            "restored backup {} of {}: {} topics, {} groups, {} records ({:.1f} MiB){}\n",
             restored->number, utc(restored->taken_ms), restored->topics.size(),
-            restored->groups.size(), totals.records, static_cast<double>(totals.bytes) / (1 << 20));
+            restored->groups.size(), totals.records, static_cast<double>(totals.bytes) / (1 << 20),
+            users_text(*restored));
     }
     return context.finish();
 }
@@ -236,7 +272,7 @@ void on_chosen(CLI::App* verb, Context& context, std::shared_ptr<BackupArguments
 
 void add_backup(CLI::App& app, Context& context) {
     const auto arguments = std::make_shared<BackupArguments>();
-    CLI::App* taking = app.add_subcommand("backup", "Save topics, records and groups of a cluster");
+    CLI::App* taking = app.add_subcommand("backup", "Save topics, records, groups and users");
     taking->footer(
         "\nExamples:\n  walrus-cli backup /backups/walrus\n"
         "  walrus-cli backup verify /backups/walrus\n"
@@ -275,6 +311,8 @@ void add_backup(CLI::App& app, Context& context) {
         ->check(CLI::PositiveNumber);
     restoring->add_flag("--without-cursors", arguments->without_cursors,
                         "Readers of the text protocol begin anew");
+    restoring->add_flag("--without-users", arguments->without_users,
+                        "Leave out users, rules and limits, as --topics does");
     on_chosen(restoring, context, arguments, restore_backup);
 }
 

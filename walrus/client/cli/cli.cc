@@ -60,7 +60,7 @@ void add_global_options(CLI::App& app, Context& context, RawOptions& raw) {
         ->capture_default_str();
     app.add_option("--kafka", context.kafka_address, "Kafka protocol: host:port[,host:port]")
         ->capture_default_str();
-    app.add_option("--admin", context.admin_address, "Admin HTTP: host:port, or its URL")
+    app.add_option("--admin", context.admin_address, "Admin HTTP: host:port, or https://host:port")
         ->capture_default_str();
     app.add_option("--admin-token-file", raw.admin_token_file,
                    "File with the token that the admin port wants from other machines");
@@ -93,9 +93,11 @@ void add_verbs(CLI::App& app, Context& context) {
     add_backup(app, context);
     add_cluster(app, context);
     add_users(app, context);
+    add_acls(app, context);
     add_wal(app, context);
     add_doctor(app, context);
     add_health(app, context);
+    add_trace(app, context);
     add_completions(app, context);
 }
 

@@ -138,6 +138,29 @@ class Looking(ClusterCase):
         self.cli("topics", "create", "big", "-r", "4")
         self.assertEqual(sorted(self.segments("big")[0]["replicas"]), [1, 2, 3, 4])
 
+    def test_the_way_of_a_batch_is_shown_where_its_topic_is_led(self) -> None:
+        self.cli("topics", "create", "slow", "-r", "3")
+        leader = self.leader("slow")
+        nothing = self.json("trace", "--for", "1ms", at=leader)
+        self.assertEqual(nothing["batches"], [])
+        self.cli("put", "slow", "one")
+        self.assertEqual(self.cli("get", "slow").strip(), "one")
+        (batch,) = self.json("trace", at=leader)["batches"]
+        self.assertEqual((batch["topic"], batch["partition"], batch["offset"], batch["records"]),
+                         ("slow", 0, 0, 1))
+        self.assertGreaterEqual(len(batch["durable_us"]), 2)
+        enough = sorted(batch["durable_us"].values())[1]
+        self.assertLessEqual(batch["staged_us"], batch["durable_us"][str(leader)])
+        self.assertLessEqual(enough, batch["committed_us"])
+        self.assertLessEqual(batch["committed_us"], batch["answered_us"])
+        lines = self.cli("trace", "--slowest", at=leader).splitlines()
+        self.assertEqual(lines[0].split()[0], "TOPIC")
+        self.assertTrue(lines[1].startswith("slow/0"), lines)
+        self.assertIn(" of ", lines[1])
+        other = next(node for node in self.nodes if node != leader)
+        self.assertEqual(self.cli("trace", "--for", "1ms", at=other), "")
+        self.assertIn("cluster topics", self.last_error)
+
 
 class Changing(ClusterCase):
     def test_leaders_move_and_a_node_is_drained_removed_and_replaced(self) -> None:

@@ -17,9 +17,7 @@ namespace walrus::client {
 namespace {
 
 Result<Json> ask_admin(const Context& context, const std::string& path) {
-    const auto address = parse_http_address(context.admin_address, kDefaultAdminPort);
-    if (!address) return address.error();
-    const auto answer = http_get(*address, path, context.http());
+    const auto answer = context.get(path);
     if (!answer) return answer.error();
     Json json = Json::parse(answer->body, nullptr, false);
     if (answer->status == 404)

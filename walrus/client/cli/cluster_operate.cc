@@ -56,11 +56,9 @@ Errc code_of(int status) {
 // Operations are safe to repeat, so what is not done in the server's time is asked for again, as
 // long as the user waits.
 Result<std::string> post(const Context& context, const std::string& path) {
-    const auto address = parse_http_address(context.admin_address, kDefaultAdminPort);
-    if (!address) return address.error();
     const std::uint64_t deadline_ms = now_ms() + context.timeout_ms;
     for (;;) {
-        const auto answer = http_post(*address, path, context.http());
+        const auto answer = context.post(path);
         if (!answer) return answer.error();
         if (answer->status == 200) return message_of(*answer, "message");
         const Error error{code_of(answer->status), message_of(*answer, "error")};
@@ -128,9 +126,7 @@ ExitCode unclean_seal(const Context& context, const OperateArguments& arguments)
 
 // "nodes" or "segments", as the cluster knows them.
 Result<Json> known(const Context& context, const std::string& what) {
-    const auto address = parse_http_address(context.admin_address, kDefaultAdminPort);
-    if (!address) return address.error();
-    const auto answer = http_get(*address, "/v1/" + what, context.http());
+    const auto answer = context.get("/v1/" + what);
     if (!answer) return answer.error();
     Json json = Json::parse(answer->body, nullptr, false);
     if (answer->status != 200 || !json.is_object() || !json.contains(what))
@@ -223,9 +219,7 @@ bool is_loopback(const std::string& address) {
 
 // The nodes of a cluster talk TLS all of them, or none.
 bool talks_tls(const Context& context) {
-    const auto address = parse_http_address(context.admin_address, kDefaultAdminPort);
-    if (!address) return false;
-    const auto answer = http_get(*address, "/v1/config", context.http());
+    const auto answer = context.get("/v1/config");
     if (!answer || answer->status != 200) return false;
     const Json json = Json::parse(answer->body, nullptr, false);
     const Json::json_pointer certificate("/peer_tls_cert/value");

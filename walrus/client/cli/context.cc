@@ -101,6 +101,23 @@ Result<TextClient> Context::connect_text() const {
     return client;
 }
 
+HttpOptions Context::http() const {
+    return {timeout_ms, admin_token,
+            admin_address.starts_with("https://") ? std::optional(tls) : std::nullopt};
+}
+
+Result<HttpAnswer> Context::get(const std::string& path) const {
+    const auto address = parse_http_address(admin_address, kDefaultAdminPort);
+    if (!address) return address.error();
+    return http_get(*address, path, http());
+}
+
+Result<HttpAnswer> Context::post(const std::string& path, const std::string& body) const {
+    const auto address = parse_http_address(admin_address, kDefaultAdminPort);
+    if (!address) return address.error();
+    return http_post(*address, path, http(), body);
+}
+
 ExitCode Context::fail(const Error& error) const {
     std::cout.flush();
     fmt::print(stderr, "walrus-cli: {}\n", error.message);

@@ -71,7 +71,10 @@ struct Context {
     Result<KafkaOptions> kafka_options() const;
     Result<TextClient> connect_text() const;
     std::optional<net::TlsFiles> tls_files() const;
-    HttpOptions http() const { return {.timeout_ms = timeout_ms, .token = admin_token}; }
+    // Of the admin port; errors as http_get() has them.
+    Result<HttpAnswer> get(const std::string& path) const;
+    Result<HttpAnswer> post(const std::string& path, const std::string& body = {}) const;
+    HttpOptions http() const;
 
     // Says what went wrong and what to do about it; returns the exit code that tells scripts.
     ExitCode fail(const Error& error) const;

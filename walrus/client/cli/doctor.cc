@@ -217,8 +217,8 @@ private:
 
     void check_version(const Address& address) {
         const auto answer = http_get(address, "/v1/version", context_.http());
-        const Json document =
-            answer ? Json::parse(answer->body, nullptr, false) : Json(Json::value_t::discarded);
+        if (!answer) return add("versions", Verdict::kWarning, answer.error().message);
+        const Json document = Json::parse(answer->body, nullptr, false);
         if (!document.is_object() || !document.contains("version"))
             return add("versions", Verdict::kWarning, "the server does not tell its version");
         const std::string server = document["version"].is_string()

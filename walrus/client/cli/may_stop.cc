@@ -29,10 +29,8 @@ std::uint64_t now_ms() {
 
 // The answer, yes or no.
 Result<Json> ask(const Context& context, const MayStopArguments& arguments) {
-    const auto address = parse_http_address(context.admin_address, kDefaultAdminPort);
-    if (!address) return address.error();
     const std::string query = arguments.node == 0 ? "" : fmt::format("?node={}", arguments.node);
-    const auto answer = http_get(*address, "/v1/may-stop" + query, context.http());
+    const auto answer = context.get("/v1/may-stop" + query);
     if (!answer) return answer.error();
     Json json = Json::parse(answer->body, nullptr, false);
     if (json.is_object() && json.contains("may_stop")) return json;

@@ -2,8 +2,8 @@
 
 #include <charconv>
 
-#include "walrus/client/base64.h"
 #include "walrus/client/cli/json_text.h"
+#include "walrus/protocol/base64.h"
 #include "walrus/protocol/utf8.h"
 
 namespace walrus::client {
@@ -107,7 +107,7 @@ Result<std::optional<std::string>> take_bytes(const JsonMembers& members, const 
     found = encoded || plain;
     if (encoded) {
         if (!is_string(*encoded)) return refuse("\"" + encoded_name + "\" must be a string");
-        auto bytes = base64_decode(json_string(*encoded));
+        auto bytes = protocol::base64_decode(json_string(*encoded));
         if (!bytes) return refuse("\"" + encoded_name + "\" is no base64");
         return bytes;
     }
@@ -196,7 +196,7 @@ void add_bytes(Json& json, const std::string& name, const std::optional<std::str
     else if (protocol::is_utf8(*bytes))
         json[name] = *bytes;
     else
-        json[name + "_base64"] = base64_encode(*bytes);
+        json[name + "_base64"] = protocol::base64_encode(*bytes);
 }
 
 Json record_json(const IncomingRecord& record) {

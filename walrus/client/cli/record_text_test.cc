@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "walrus/client/base64.h"
+#include "walrus/protocol/base64.h"
 
 namespace walrus::client {
 namespace {
@@ -169,13 +169,13 @@ TEST(ParseHeader, AHeaderHasANameAndPerhapsAValue) {
 TEST(Base64, EveryLengthGoesThereAndBack) {
     std::string bytes;
     for (int i = 0; i < 300; ++i) {
-        EXPECT_EQ(base64_decode(base64_encode(bytes)), bytes);
+        EXPECT_EQ(protocol::base64_decode(protocol::base64_encode(bytes)), bytes);
         bytes.push_back(static_cast<char>(i * 7));
     }
-    EXPECT_EQ(base64_encode("foob"), "Zm9vYg==");
-    EXPECT_EQ(base64_encode("fooba"), "Zm9vYmE=");
+    EXPECT_EQ(protocol::base64_encode("foob"), "Zm9vYg==");
+    EXPECT_EQ(protocol::base64_encode("fooba"), "Zm9vYmE=");
     for (const char* bad : {"a", "ab=", "a===", "ab=c", "ab!c", "===="})
-        EXPECT_FALSE(base64_decode(bad)) << bad;
+        EXPECT_FALSE(protocol::base64_decode(bad)) << bad;
 }
 
 }  // namespace

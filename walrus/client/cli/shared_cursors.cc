@@ -53,9 +53,7 @@ Status read_past(const Context& context, const std::string& topic, std::int64_t 
 }  // namespace
 
 Result<std::vector<backup::SharedCursor>> read_shared_cursors(const Context& context) {
-    const auto address = parse_http_address(context.admin_address, kDefaultAdminPort);
-    if (!address) return address.error();
-    const auto answer = http_get(*address, "/v1/groups", context.http());
+    const auto answer = context.get("/v1/groups");
     if (!answer) return answer.error();
     const Json json = Json::parse(answer->body, nullptr, false);
     const Json* const groups =
@@ -85,7 +83,8 @@ Status check_cursor_doors(const Context& context) {
                                  "that takes --admin and --addr, or --without-cursors"};
 }
 
-Status move_shared_cursors(const Context& context, const backup::Manifest& manifest) {
+Status move_shared_cursors(const Context& context, const backup::Store& store,
+                           const backup::Manifest& manifest) {
     const auto present = read_shared_cursors(context);
     if (!present) return present.error();
     for (const backup::SharedCursor& cursor : manifest.cursors) {
@@ -95,7 +94,9 @@ Status move_shared_cursors(const Context& context, const backup::Manifest& manif
         const auto found = std::ranges::find(*present, cursor.topic, &backup::SharedCursor::topic);
         if (found != present->end()) next = std::max(next, found->offset);
         const std::int64_t end = std::min(cursor.offset, topic->partitions.front().end_offset);
-        if (next < end) WALRUS_RETURN_IF_ERROR(read_past(context, cursor.topic, end - next));
+        const auto count = store.count_records(topic->partitions.front(), next, end);
+        if (!count) return count.error();
+        if (*count > 0) WALRUS_RETURN_IF_ERROR(read_past(context, cursor.topic, *count));
     }
     return {};
 }

@@ -6,6 +6,7 @@
 
 #include "walrus/base/result.h"
 #include "walrus/client/backup/manifest.h"
+#include "walrus/client/backup/store.h"
 #include "walrus/client/cli/context.h"
 
 namespace walrus::client {
@@ -17,6 +18,7 @@ Status check_cursor_doors(const Context& context);
 
 // Reads what lies before the cursors of `manifest`, whose topics were restored; those that are
 // there already stay.
-Status move_shared_cursors(const Context& context, const backup::Manifest& manifest);
+Status move_shared_cursors(const Context& context, const backup::Store& store,
+                           const backup::Manifest& manifest);
 
 }  // namespace walrus::client

@@ -20,9 +20,11 @@ void add_offsets(CLI::App& app, Context& context);
 void add_backup(CLI::App& app, Context& context);  // backup, restore
 void add_cluster(CLI::App& app, Context& context);
 void add_users(CLI::App& app, Context& context);
+void add_acls(CLI::App& app, Context& context);
 void add_wal(CLI::App& app, Context& context);
 void add_doctor(CLI::App& app, Context& context);
 void add_health(CLI::App& app, Context& context);
+void add_trace(CLI::App& app, Context& context);
 void add_completions(CLI::App& app, Context& context);
 
 // The lines of the text protocol, typed or piped.

@@ -3,7 +3,7 @@
 
 #include "walrus/base/log.h"
 #include "walrus/client/cli/verbs.h"
-#include "walrus/wal_tool/wal_verbs.h"
+#include "walrus/wal/tool/wal_verbs.h"
 
 namespace walrus::client {
 namespace {

@@ -1,52 +1,14 @@
 #include "walrus/net/peers/peer_frame.h"
 
 #include <array>
-#include <type_traits>
 
 #include "walrus/base/crc32c.h"
+#include "walrus/base/fields.h"
 
 namespace walrus::net {
 namespace {
 
 constexpr std::size_t kCrcBytes = 4;
-
-template <class T>
-void put(std::string& out, T value) {
-    std::array<std::byte, sizeof value> bytes{};
-    store_le(bytes.data(), value);
-    out.append(as_text(bytes));
-}
-
-// Takes numbers from the front; what is short makes it fail for good.
-class Reader {
-public:
-    explicit Reader(std::string_view text) : rest_(text) {}
-
-    template <class T>
-    T take() {
-        if (rest_.size() < sizeof(T)) {
-            failed_ = true;
-            rest_ = {};
-            return {};
-        }
-        const T value = load_le<T>(as_bytes(rest_).data());
-        rest_.remove_prefix(sizeof(T));
-        return value;
-    }
-    std::string_view take_text(std::size_t bytes) {
-        if (rest_.size() < bytes) failed_ = true;
-        const std::string_view text = rest_.substr(0, bytes);
-        rest_.remove_prefix(text.size());
-        return text;
-    }
-    std::string_view rest() const { return rest_; }
-    bool failed() const { return failed_; }
-    bool is_whole() const { return !failed_ && rest_.empty(); }
-
-private:
-    std::string_view rest_;
-    bool failed_ = false;
-};
 
 Error malformed(std::string_view what) {
     return {Errc::kCorruption, "peer: malformed " + std::string(what)};
@@ -57,10 +19,10 @@ void put_preamble(std::string& out) {
     put(out, kPeerVersion);
 }
 
-Status take_preamble(Reader& reader) {
+Status take_preamble(Fields& reader) {
     const auto magic = reader.take<std::uint64_t>();
     const auto version = reader.take<std::uint32_t>();
-    if (reader.failed() || magic != kPeerMagic) return malformed("preamble");
+    if (!reader.ok() || magic != kPeerMagic) return malformed("preamble");
     if (version != kPeerVersion)
         return Error{Errc::kUnsupported, "peer: protocol version " + std::to_string(version) +
                                              ", this one speaks " + std::to_string(kPeerVersion)};
@@ -71,11 +33,18 @@ Status take_preamble(Reader& reader) {
 
 // --- frames ---
 
-void append_peer_header(std::string& out, const PeerFrame& frame) {
+void append_peer_header(std::string& out, const PeerFrame& frame, std::span<const Payload> front) {
     const std::array<std::byte, 2> head = {static_cast<std::byte>(frame.kind),
                                            static_cast<std::byte>(frame.channel)};
-    put(out, static_cast<std::uint32_t>(kCrcBytes + head.size() + frame.payload.size()));
-    put(out, crc32c(as_bytes(frame.payload), crc32c(head)));
+    std::size_t size = kCrcBytes + head.size() + frame.payload.size();
+    std::uint32_t crc = crc32c(head);
+    for (const Payload& piece : front) {
+        size += piece.size();
+        crc = piece.crc() ? crc32c_joined(crc, *piece.crc(), piece.size())
+                          : crc32c(as_bytes(piece.text()), crc);
+    }
+    put(out, static_cast<std::uint32_t>(size));
+    put(out, crc32c(as_bytes(frame.payload), crc));
     out.append(as_text(head));
 }
 
@@ -105,15 +74,15 @@ std::string encode_hello(const PeerHello& hello) {
 }
 
 Result<PeerHello> decode_hello(std::string_view payload) {
-    Reader reader(payload);
+    Fields reader(payload);
     WALRUS_RETURN_IF_ERROR(take_preamble(reader));
     PeerHello hello;
     hello.cluster = reader.take<std::uint64_t>();
     hello.from = reader.take<std::uint64_t>();
     hello.incarnation = reader.take<std::uint64_t>();
     hello.to = reader.take<std::uint64_t>();
-    hello.address = reader.take_text(reader.take<std::uint16_t>());
-    if (!reader.is_whole() || hello.from == 0 || hello.address.size() > kMaxPeerAddressBytes)
+    hello.address = as_text(reader.take_bytes(reader.take<std::uint16_t>()));
+    if (!reader.done() || hello.from == 0 || hello.address.size() > kMaxPeerAddressBytes)
         return malformed("hello");
     return hello;
 }
@@ -125,9 +94,9 @@ std::string encode_question(std::string_view question) {
 }
 
 Result<std::string> decode_question(std::string_view payload) {
-    Reader reader(payload);
+    Fields reader(payload);
     WALRUS_RETURN_IF_ERROR(take_preamble(reader));
-    return std::string(reader.rest());
+    return std::string(as_text(reader.take_rest()));
 }
 
 std::string encode_refusal(const PeerRefusal& refusal) {
@@ -141,13 +110,13 @@ std::string encode_refusal(const PeerRefusal& refusal) {
 
 // What a later version puts behind these fields is left alone.
 Result<PeerRefusal> decode_refusal(std::string_view payload) {
-    Reader reader(payload);
+    Fields reader(payload);
     PeerRefusal refusal;
     refusal.reason = static_cast<PeerRefusalReason>(reader.take<std::uint8_t>());
     refusal.version = reader.take<std::uint32_t>();
     refusal.cluster = reader.take<std::uint64_t>();
     refusal.node = reader.take<std::uint64_t>();
-    if (reader.failed()) return malformed("refusal");
+    if (!reader.ok()) return malformed("refusal");
     return refusal;
 }
 

@@ -17,6 +17,7 @@
 #include <string_view>
 
 #include "walrus/base/bytes.h"
+#include "walrus/base/payload.h"
 #include "walrus/base/result.h"
 #include "walrus/net/peers/peer_refusal.h"
 #include "walrus/net/peers/transport.h"
@@ -24,9 +25,9 @@
 namespace walrus::net {
 
 inline constexpr std::uint64_t kPeerMagic = 0x7270'7375'726C'6177;  // "walruspr"
-// Nodes that would not understand the same metadata log (cluster/command_codec.h) have different
-// versions, too, and refuse each other.
-inline constexpr std::uint32_t kPeerVersion = 4;
+// Nodes that would not understand the same metadata log (cluster/metadata/command_codec.h) have
+// different versions, too, and refuse each other.
+inline constexpr std::uint32_t kPeerVersion = 6;
 
 enum class PeerFrameKind : std::uint8_t {
     kHello = 1,
@@ -53,7 +54,9 @@ inline constexpr std::size_t kMaxGreetingBytes = 1024;
 inline constexpr std::size_t kMaxPeerAddressBytes = 512;
 
 // Appends what stands before the payload.
-void append_peer_header(std::string& out, const PeerFrame& frame);
+// The payload begins with `front`, whose checksums are not computed again.
+void append_peer_header(std::string& out, const PeerFrame& frame,
+                        std::span<const Payload> front = {});
 // A frame without its length; views into it.  Nothing: damaged, or of no kind that is known.
 std::optional<PeerFrame> decode_peer_frame(Bytes frame);
 

@@ -38,7 +38,7 @@ TEST(PeerFrame, HasTheseBytes) {
               "0407616263");
     EXPECT_EQ(hex(encode_hello(kHello)),
               "77616c7275737072"
-              "04000000"
+              "06000000"
               "2211000000000000"
               "0300000000000000"
               "9900000000000000"
@@ -131,6 +131,16 @@ TEST(PeerGreeting, EveryRefusalSaysWhatToDoNext) {
         EXPECT_NE(text.find("node 2 at host:6000"), std::string::npos) << text;
         EXPECT_NE(refusal_name(refusal.reason), "unknown reason");
     }
+}
+
+TEST(PeerFrame, AFrameInPiecesHasTheHeaderOfTheWhole) {
+    std::vector<Payload> front = {Payload("one "), Payload("two ")};
+    front[1].sum();
+    std::string whole;
+    std::string pieced;
+    append_peer_header(whole, {PeerFrameKind::kMessage, 1, "one two three"});
+    append_peer_header(pieced, {PeerFrameKind::kMessage, 1, "three"}, front);
+    EXPECT_EQ(pieced, whole);
 }
 
 }  // namespace

@@ -13,7 +13,8 @@ constexpr std::uint32_t kGreetingFrameBytes = kMaxGreetingBytes + kPeerHeaderByt
 // Failures in a row that make the longest pause.
 constexpr std::uint32_t kUnhurried = 16;
 // The longest pause while nobody listens there.  To ask costs next to nothing, and who starts there
-// on an empty disk is to hear whom we look for before it has served anybody (member/claims.h).
+// on an empty disk is to hear whom we look for before it has served anybody
+// (cluster/member/claims.h).
 constexpr std::uint64_t kNobodyThereMs = 100;
 
 std::string ping_at(std::uint64_t now_ms) {
@@ -206,18 +207,20 @@ void PeerLink::tell(PeerEvent event) {
 
 // --- sending ---
 
-void PeerLink::send(std::uint8_t channel, std::string frame) {
+void PeerLink::send(std::uint8_t channel, std::span<const Payload> front, std::string rest) {
     PeerStats& stats = context_->stats;
     if (state_ != State::kOpen) {
         ++stats.dropped_unconnected;
         return;
     }
-    if (!has_room(frame.size() + kPeerHeaderBytes)) {
+    std::size_t size = kPeerHeaderBytes + rest.size();
+    for (const Payload& piece : front) size += piece.size();
+    if (!has_room(size)) {
         ++stats.dropped_full;
         return;
     }
     ++stats.sent_frames;
-    wire_->send(PeerFrameKind::kMessage, channel, std::move(frame));
+    wire_->send(PeerFrameKind::kMessage, channel, std::move(rest), front);
 }
 
 bool PeerLink::has_room(std::size_t bytes) {

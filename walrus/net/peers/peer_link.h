@@ -24,7 +24,7 @@ public:
     // Dials there, at once; a connection to elsewhere goes.
     void set_address(const std::string& address);
     const std::string& address() const { return address_; }
-    void send(std::uint8_t channel, std::string frame);
+    void send(std::uint8_t channel, std::span<const Payload> front, std::string rest);
     void sweep(std::uint64_t now_ms);
     // For good.
     void close();

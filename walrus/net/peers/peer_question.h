@@ -22,7 +22,6 @@ public:
 
     void start(std::uint64_t timeout_ms);
     void cancel();
-    bool is_over() const { return !done_; }
 
     void on_frame(const PeerFrame& frame) override;
     void on_broken(std::string_view why) override;

@@ -40,7 +40,11 @@ public:
     void set_handlers(TransportHandlers handlers) override;
     void set_peer(PeerId peer, const std::string& address) override;
     void remove_peer(PeerId peer) override;
-    void send(PeerId to, std::uint8_t channel, std::string frame) override;
+    void send(PeerId to, std::uint8_t channel, std::string frame) override {
+        send_shared(to, channel, {}, std::move(frame));
+    }
+    void send_shared(PeerId to, std::uint8_t channel, std::span<const Payload> front,
+                     std::string rest) override;
     void ask(const std::string& address, std::string question, std::uint64_t timeout_ms,
              std::function<void(Result<std::string>)> done) override;
 
@@ -162,13 +166,14 @@ void Transporter::remove_peer(PeerId peer) {
     if (entry.held != nullptr) entry.held->close();
 }
 
-void Transporter::send(PeerId to, std::uint8_t channel, std::string frame) {
+void Transporter::send_shared(PeerId to, std::uint8_t channel, std::span<const Payload> front,
+                              std::string rest) {
     const auto found = peers_.find(to);
     if (found == peers_.end() || found->second.link == nullptr) {
         ++context_->stats.dropped_unconnected;
         return;
     }
-    found->second.link->send(channel, std::move(frame));
+    found->second.link->send(channel, front, std::move(rest));
 }
 
 void Transporter::ask(const std::string& address, std::string question, std::uint64_t timeout_ms,

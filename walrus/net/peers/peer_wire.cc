@@ -178,11 +178,13 @@ void PeerWire::drain() {
 
 // --- out ---
 
-void PeerWire::send(PeerFrameKind kind, std::uint8_t channel, std::string payload) {
+void PeerWire::send(PeerFrameKind kind, std::uint8_t channel, std::string payload,
+                    std::span<const Payload> front) {
     if (!socket_ || is_finishing_) return;
     std::string header;
-    append_peer_header(header, {.kind = kind, .channel = channel, .payload = payload});
+    append_peer_header(header, {.kind = kind, .channel = channel, .payload = payload}, front);
     out_.push(std::move(header));
+    for (const Payload& piece : front) out_.share(piece);
     out_.push(std::move(payload));
     flush_later();
 }

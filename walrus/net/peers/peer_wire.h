@@ -41,8 +41,10 @@ public:
     // `user` is called until close(), never from inside of send().
     void start(PeerWireUser& user);
     void set_limit(std::uint32_t max_frame_bytes) { in_.set_limit(max_frame_bytes); }
-    // Goes out at the end of this turn of the loop, with what else was sent in it.
-    void send(PeerFrameKind kind, std::uint8_t channel, std::string payload);
+    // Goes out at the end of this turn of the loop, with what else was sent in it.  `front` comes
+    // before `payload`.
+    void send(PeerFrameKind kind, std::uint8_t channel, std::string payload,
+              std::span<const Payload> front = {});
     std::uint64_t unsent_bytes() const { return out_.bytes(); }
     // Sends what is queued, then shuts our side; the user hears no more frames, only the end.
     void finish();

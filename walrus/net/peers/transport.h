@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "walrus/base/payload.h"
 #include "walrus/base/result.h"
 
 namespace walrus::net {
@@ -52,6 +53,13 @@ public:
     // Frames of one channel and peer come in order or not at all, unless a connection breaks.
     // Dropped when the peer is not known, not connected, or has too much unsent.
     virtual void send(PeerId to, std::uint8_t channel, std::string frame) = 0;
+    // The same for a frame that begins with pieces which need not be copied.
+    virtual void send_shared(PeerId to, std::uint8_t channel, std::span<const Payload> front,
+                             std::string rest) {
+        std::string frame;
+        for (const Payload& piece : front) frame += piece.text();
+        send(to, channel, std::move(frame) + rest);
+    }
 
     // One question to whoever listens at `address`, before this node belongs to a cluster.
     // kTimeout: no answer; kUnsupported: it speaks another version; kIo: nobody is there;

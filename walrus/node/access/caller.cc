@@ -4,13 +4,43 @@
 #include <utility>
 
 #include "walrus/base/log.h"
+#include "walrus/broker/notes.h"
 
 namespace walrus::node {
 
-void Guard::refused(const std::string& who, const std::string& what) {
+void Guard::set_rules(std::shared_ptr<const Rules> rules) {
+    rules_ = file_rules_ = std::move(rules);
+    std::vector<Rule> kept;
+    for (const Acl& acl : book_->acls) kept.push_back(acl.rule());
+    if (rules_ != nullptr) rules_ = rules_->with(kept);
+}
+
+bool Guard::catch_up() {
+    if (notebook_ == nullptr) return true;
+    const bool is_open = file_rules_ == nullptr && !has_logins_;
+    const std::uint64_t edition = notebook_->edition();
+    if (edition == 0) return is_open;
+    if (edition == edition_) return true;
+    if (const std::string_view bytes = notebook_->read(broker::kAccessNote); bytes != book_bytes_) {
+        auto book = AccessBook::decode(bytes);
+        if (!book) {
+            if (told_.is_due("book", loop_.now_ms()))
+                log(LogLevel::kError, "clients: " + book.error().message);
+            return is_open;
+        }
+        book_bytes_ = bytes;
+        book_ = std::make_shared<AccessBook>(*std::move(book));
+        set_rules(file_rules_);
+    }
+    edition_ = edition;
+    return true;
+}
+
+void Guard::refused(const std::string& who, const std::string& what, std::string_view setting) {
     ++refusals_;
     if (told_.is_due(who + what, loop_.now_ms()))
-        log(LogLevel::kWarn, "clients: refuses " + who + ": may not " + what + " (client_rules)");
+        log(LogLevel::kWarn,
+            "clients: refuses " + who + ": may not " + what + " (" + std::string(setting) + ")");
 }
 
 Caller::Caller(Guard& guard, std::string_view peer)
@@ -27,6 +57,7 @@ const std::vector<const Rule*>& Caller::concerning() const {
     mine_.clear();
     for (const Rule& rule : seen_->all()) {
         const bool is_his = rule.who == "*" || rule.who == name_;
+        if (is_his && rule.is_super) return mine_ = {&rule};
         if (is_his && (rule.host.empty() || rule.host == host_)) mine_.push_back(&rule);
     }
     return mine_;

@@ -8,8 +8,10 @@
 #include <string_view>
 #include <vector>
 
+#include "walrus/broker/broker.h"
 #include "walrus/net/loop.h"
 #include "walrus/net/seldom.h"
+#include "walrus/node/access/book.h"
 #include "walrus/node/access/rules.h"
 
 namespace walrus::node {
@@ -20,15 +22,44 @@ public:
     explicit Guard(net::Loop& loop) : loop_(loop) {}
 
     // From now on, also for who is there already.  Null: everybody may do everything.
-    void set_rules(std::shared_ptr<const Rules> rules) { rules_ = std::move(rules); }
+    void set_rules(std::shared_ptr<const Rules> rules);
+    const std::shared_ptr<const Rules>& file_rules() const { return file_rules_; }
+    // Those and the book's.
     const std::shared_ptr<const Rules>& rules() const { return rules_; }
 
     // Counts it, and says it in the log, though not each time.
-    void refused(const std::string& who, const std::string& what);
+    void refused(const std::string& who, const std::string& what,
+                 std::string_view setting = "client_rules");
     std::uint64_t refusals() const { return refusals_; }
+
+    // Where the book is.  It outlives the callers.
+    void follow(const broker::Notebook* notebook) { notebook_ = notebook; }
+    void set_has_logins(bool has) { has_logins_ = has; }
+    // Reads the book if it has changed.  False: it is not known yet, and it matters.
+    bool catch_up();
+    const std::shared_ptr<const AccessBook>& book() const { return book_; }
+
+    // For pace.h.
+    struct Debt {
+        std::uint64_t rate = 0;
+        double paid_at_ms = 0;
+    };
+    struct Usage {
+        std::array<Debt, 3> debts = {};  // By Limit.
+        std::uint64_t connections = 0;
+    };
+    Usage& usage(const std::string& user) { return usage_[user]; }
+    net::Loop& loop() const { return loop_; }
 
 private:
     net::Loop& loop_;
+    const broker::Notebook* notebook_ = nullptr;
+    std::uint64_t edition_ = 0;
+    std::string book_bytes_;
+    std::shared_ptr<const AccessBook> book_ = std::make_shared<AccessBook>();
+    bool has_logins_ = false;
+    std::map<std::string, Usage> usage_;  // Of names that were proven, so strangers add none.
+    std::shared_ptr<const Rules> file_rules_;
     std::shared_ptr<const Rules> rules_;
     net::Seldom told_;
     std::uint64_t refusals_ = 0;

@@ -82,5 +82,12 @@ TEST_F(CallerTest, OnlyWhatIsAskedForIsARefusal) {
     EXPECT_EQ(guard_.refusals(), 1U);
 }
 
+TEST_F(CallerTest, NoDenialLocksOutASuperUser) {
+    set_rules("deny * all everything\nsuper root\ndeny root read topic:t\n");
+    EXPECT_FALSE(may(Operation::kRead, "t"));
+    caller_.set_name("root");
+    EXPECT_TRUE(may(Operation::kRead, "t"));
+}
+
 }  // namespace
 }  // namespace walrus::node

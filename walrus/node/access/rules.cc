@@ -87,9 +87,7 @@ Status set_operations(Rule& rule, std::string_view list) {
         }
         rule.operations |= bit(known->operation);
     }
-    if (rule.allows)
-        for (const auto& [one, also] : kImplied)
-            if ((rule.operations & one) != 0) rule.operations |= also;
+    rule.add_implied();
     return {};
 }
 
@@ -102,12 +100,14 @@ Status set_resource(Rule& rule, std::string_view word) {
     const std::size_t colon = word.find(':');
     const std::string_view kind = word.substr(0, colon);
     if (colon == std::string_view::npos || colon + 1 == word.size() ||
-        (kind != "topic" && kind != "group"))
+        (kind != "topic" && kind != "group" && kind != "transaction"))
         return Error{Errc::kInvalidArgument,
                      "'" + std::string(word) +
-                         "' must be topic:NAME, group:NAME, cluster or everything; a name may end "
-                         "in *"};
-    rule.on = kind == "topic" ? Resource::kTopic : Resource::kGroup;
+                         "' must be topic:NAME, group:NAME, transaction:ID, cluster or everything; "
+                         "a name may end in *"};
+    rule.on = kind == "topic"   ? Resource::kTopic
+              : kind == "group" ? Resource::kGroup
+                                : Resource::kTransaction;
     rule.name = word.substr(colon + 1);
     rule.is_prefix = rule.name.back() == '*';
     if (rule.is_prefix) rule.name.pop_back();
@@ -115,12 +115,18 @@ Status set_resource(Rule& rule, std::string_view word) {
 }
 
 Result<Rule> rule_of(const std::vector<std::string>& words) {
+    if (words.size() == 2 && words[0] == "super") {
+        auto rule = rule_of({"allow", words[1], "all", "everything"});
+        if (rule) rule->is_super = true;
+        return rule;
+    }
     const bool has_host = words.size() == 6 && words[4] == "from";
     const bool has_verdict = !words.empty() && (words[0] == "allow" || words[0] == "deny");
     if (!has_verdict || (words.size() != 4 && !has_host))
-        return Error{Errc::kInvalidArgument,
-                     "must be: allow or deny, who, what, on what, such as "
-                     "'allow alice read topic:orders'; and perhaps 'from ADDRESS'"};
+        return Error{
+            Errc::kInvalidArgument,
+            "must be: allow or deny, who, what, on what, such as "
+            "'allow alice read topic:orders'; and perhaps 'from ADDRESS'; or 'super NAME'"};
     Rule rule{.allows = words[0] == "allow", .who = words[1]};
     // As Kafka's tools write it.
     if (rule.who.starts_with("User:")) rule.who.erase(0, 5);
@@ -141,7 +147,19 @@ std::string_view operation_name(Operation operation) {
 
 std::string resource_text(Resource resource, std::string_view name) {
     if (resource == Resource::kCluster) return "the cluster";
+    if (resource == Resource::kTransaction) return "transaction " + std::string(name);
     return (resource == Resource::kTopic ? "topic " : "group ") + std::string(name);
+}
+
+void Rule::add_implied() {
+    for (const auto& [one, also] : kImplied)
+        if (allows && (operations & one) != 0) operations |= also;
+}
+
+std::shared_ptr<const Rules> Rules::with(const std::vector<Rule>& more) const {
+    const auto all = std::make_shared<Rules>(*this);
+    all->rules_.insert(all->rules_.end(), more.begin(), more.end());
+    return all;
 }
 
 bool Rule::has_all_operations() const {

@@ -6,6 +6,7 @@
 //   allow "CN=bob,O=Ours" write          topic:clicks       from 10.0.0.7
 //   deny  *               delete         topic:*            whatever else allows it
 //   allow admin           all            everything
+//   super root                                              everything, whatever denies it
 //
 // What nobody allows is denied.  Operations and what they stand for are Kafka's.
 #pragma once
@@ -36,7 +37,7 @@ enum class Operation : std::uint8_t {
 };
 std::string_view operation_name(Operation operation);  // "describe-configs"
 
-enum class Resource : std::uint8_t { kTopic = 2, kGroup = 3, kCluster = 4 };
+enum class Resource : std::uint8_t { kTopic = 2, kGroup = 3, kCluster = 4, kTransaction = 5 };
 // "topic orders", "the cluster"
 std::string resource_text(Resource resource, std::string_view name);
 
@@ -51,8 +52,11 @@ struct Rule {
     std::string name = {};            // Of the resource; of a cluster "".
     bool is_prefix = false;           // Of its name.
     std::string host = {};            // "": any.
+    bool is_super = false;  // As Kafka's super.users: above the rules, and not listed among them.
 
     bool has_all_operations() const;
+    // Who may change a thing may look at it.
+    void add_implied();
     bool is_about(Operation operation, Resource resource, std::string_view resource_name) const;
 };
 
@@ -67,6 +71,8 @@ public:
                                                       std::string_view text);
 
     const std::vector<Rule>& all() const { return rules_; }
+    // These and more.
+    std::shared_ptr<const Rules> with(const std::vector<Rule>& more) const;
 
 private:
     std::vector<Rule> rules_;

@@ -9,11 +9,11 @@
 #include <utility>
 
 #include "walrus/base/log.h"
-#include "walrus/cluster/log/producer_table.h"
-#include "walrus/cluster_broker/notes.h"
-#include "walrus/cluster_broker/topic_names.h"
+#include "walrus/broker/notes.h"
+#include "walrus/broker/topic_names.h"
+#include "walrus/cluster/store/copy_index.h"
 #include "walrus/net/asio_loop.h"
-#include "walrus/replica_store/copy_index.h"
+#include "walrus/records/producer_table.h"
 #include "walrus/wal/options.h"
 
 namespace walrus::node {
@@ -52,8 +52,7 @@ std::string index_of(const broker::TimeIndex& times, Offset first, Offset end) {
 
 class Builder {
 public:
-    Builder(const LoneNode& node, const cluster_broker::ClusterConfigs& configs,
-            cluster::ReplicaId self)
+    Builder(const LoneNode& node, const broker::ClusterConfigs& configs, cluster::ReplicaId self)
         : node_(node), configs_(configs), self_(self) {
         data().applied_index = 1;
         data().next_topic = std::max<std::uint64_t>(1, node.next_topic_id);
@@ -62,9 +61,8 @@ public:
     member::FirstContent build() {
         for (const LoneTopic& topic : node_.topics) add(topic);
         for (const broker::GroupOffset& offset : node_.offsets) add(offset);
-        note(cluster_broker::kClusterIdNote, node_.cluster_id);
-        for (const auto& [group, image] : node_.groups)
-            note(cluster_broker::group_note(group), image);
+        note(broker::kClusterIdNote, node_.cluster_id);
+        for (const auto& [group, image] : node_.groups) note(broker::group_note(group), image);
         data().next_producer = std::max<std::uint64_t>(1, node_.next_producer_id);
         return std::move(content_);
     }
@@ -106,11 +104,10 @@ private:
             "user_data/" + std::string(wal::durability_class_name(topic.durability));
         for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
             // Clients know a topic by the number of its first partition.
-            cluster::Topic made{
-                .id = i == 0 ? topic.id : data().next_topic++,
-                .name = cluster_broker::cluster_topic_name(topic.name, static_cast<int>(i)),
-                .config = config,
-                .version = 1};
+            cluster::Topic made{.id = i == 0 ? topic.id : data().next_topic++,
+                                .name = broker::cluster_topic_name(topic.name, static_cast<int>(i)),
+                                .config = config,
+                                .version = 1};
             made.trimmed = topic.partitions[i].start;
             add_segments(made, log, topic.partitions[i]);
             data().topic_ids.emplace(made.name, made.id);
@@ -166,8 +163,7 @@ private:
 
     void add(const broker::GroupOffset& offset) {
         const auto& [topic, partition, committed] = offset.commit;
-        const auto found =
-            data().topic_ids.find(cluster_broker::cluster_topic_name(topic, partition));
+        const auto found = data().topic_ids.find(broker::cluster_topic_name(topic, partition));
         if (found == data().topic_ids.end()) return;  // It is of a topic that was deleted.
         data().topics.at(found->second).cursors[offset.group] = {
             .offset = committed.offset,
@@ -178,21 +174,20 @@ private:
     }
 
     const LoneNode& node_;
-    const cluster_broker::ClusterConfigs& configs_;
+    const broker::ClusterConfigs& configs_;
     const cluster::ReplicaId self_;
     member::FirstContent content_;
 };
 
 }  // namespace
 
-member::FirstContent first_content(const LoneNode& node,
-                                   const cluster_broker::ClusterConfigs& configs,
+member::FirstContent first_content(const LoneNode& node, const broker::ClusterConfigs& configs,
                                    cluster::ReplicaId self) {
     return Builder(node, configs, self).build();
 }
 
 Status adopt_lone_node(const StorageParts& parts, const member::MemberOptions& options,
-                       const cluster_broker::ClusterConfigs& configs) {
+                       const broker::ClusterConfigs& configs) {
     log(LogLevel::kInfo,
         "becomes the first member of a new cluster, with everything that it holds");
     const Config& config = parts.config;

@@ -9,20 +9,19 @@
 #pragma once
 
 #include "walrus/base/result.h"
-#include "walrus/cluster_broker/cluster_configs.h"
-#include "walrus/member/first_member.h"
+#include "walrus/broker/cluster_configs.h"
+#include "walrus/cluster/member/first_member.h"
 #include "walrus/node/cluster/lone_node.h"
 #include "walrus/node/storage.h"
 
 namespace walrus::node {
 
 // Pure.
-member::FirstContent first_content(const LoneNode& node,
-                                   const cluster_broker::ClusterConfigs& configs,
+member::FirstContent first_content(const LoneNode& node, const broker::ClusterConfigs& configs,
                                    cluster::ReplicaId self);
 
 // Makes the member; blocks.  Errors are those of read_lone_node() and ClusterMember::bootstrap().
 Status adopt_lone_node(const StorageParts& parts, const member::MemberOptions& options,
-                       const cluster_broker::ClusterConfigs& configs);
+                       const broker::ClusterConfigs& configs);
 
 }  // namespace walrus::node

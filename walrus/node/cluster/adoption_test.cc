@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "walrus/cluster/cluster_state.h"
-#include "walrus/cluster/log/producer_table.h"
-#include "walrus/cluster/snapshot_codec.h"
-#include "walrus/replica_store/copy_index.h"
+#include "walrus/cluster/metadata/cluster_state.h"
+#include "walrus/cluster/metadata/snapshot_codec.h"
+#include "walrus/cluster/store/copy_index.h"
+#include "walrus/records/producer_table.h"
 
 namespace walrus::node {
 namespace {
@@ -36,8 +36,7 @@ protected:
         return node_.topics.back().partitions.back();
     }
     member::FirstContent content() const {
-        return first_content(node_, *cluster_broker::ClusterConfigs::make({1 << 20, 4 << 20}, {}),
-                             kSelf);
+        return first_content(node_, *broker::ClusterConfigs::make({1 << 20, 4 << 20}, {}), kSelf);
     }
     // As the member will have it: a state that no commands lead to is refused.
     cluster::ClusterState state() const {

@@ -5,8 +5,8 @@
 #include <map>
 #include <string_view>
 
-#include "walrus/cluster/metadata.h"
-#include "walrus/member/member.h"
+#include "walrus/cluster/member/member.h"
+#include "walrus/cluster/metadata/metadata.h"
 
 namespace walrus::node {
 

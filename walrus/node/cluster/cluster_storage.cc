@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "walrus/base/log.h"
+#include "walrus/broker/cluster_broker.h"
 #include "walrus/broker/worker_pool.h"
-#include "walrus/cluster_broker/cluster_broker.h"
-#include "walrus/member/member.h"
+#include "walrus/cluster/member/member.h"
 #include "walrus/net/peers/peer_transport.h"
 #include "walrus/node/cluster/adoption.h"
 #include "walrus/node/cluster/member_admin.h"
@@ -19,8 +19,8 @@
 namespace walrus::node {
 namespace {
 
-cluster_broker::ClusterBrokerOptions broker_options(const Config& config) {
-    cluster_broker::ClusterBrokerOptions options;
+broker::ClusterBrokerOptions broker_options(const Config& config) {
+    broker::ClusterBrokerOptions options;
     options.topic_defaults = {
         {.name = "walrus.durability",
          .value = std::string(wal::durability_class_name(config.durability))},
@@ -28,7 +28,9 @@ cluster_broker::ClusterBrokerOptions broker_options(const Config& config) {
     for (const broker::ConfigEntry& entry : config.topic_defaults)
         options.topic_defaults.push_back(entry);
     options.max_topics = config.max_topics;
-    options.most_batch_bytes = config.ring_size_bytes / 8;  // As member::SegmentHost has it.
+    options.compaction_interval_ms =
+        std::min(options.compaction_interval_ms, config.retention_check_interval_ms);
+    options.most_batch_bytes = config.ring_size_bytes / 4 - 256;  // As member::SegmentHost has it.
     return options;
 }
 
@@ -40,6 +42,7 @@ public:
           begins_(begins),
           workers_(config_.workers) {}
     ~ClusterStorage() override {
+        parts_.loop.cancel(linger_);
         workers_.stop();
         member_.reset();
     }
@@ -64,6 +67,7 @@ private:
     Status check_port() const;
     Status make_member();
     Status join();
+    void linger(std::uint64_t until_ms, std::function<void()> done);
     void on_peer_event(const net::PeerEvent& event);
     member::MemberOptions make_options();
 
@@ -71,10 +75,11 @@ private:
     const Config& config_;
     const bool begins_;  // A cluster, with this start.
     broker::WorkerPool workers_;
+    net::TimerId linger_ = 0;
     // Each stands on those above it, but the member tells the broker.
     std::unique_ptr<net::PeerTransport> transport_;
     std::optional<Error> port_taken_;  // It listens at another one.
-    std::unique_ptr<cluster_broker::ClusterBroker> broker_;
+    std::unique_ptr<broker::ClusterBroker> broker_;
     std::unique_ptr<member::ClusterMember> member_;
     std::optional<MemberAdmin> admin_;
 };
@@ -89,10 +94,10 @@ Status ClusterStorage::open() {
     if (!identity) return identity.error();
     transport_->set_identity((*identity)->cluster, (*identity)->node);
 
-    cluster_broker::ClusterBrokerOptions for_broker = broker_options(config_);
+    broker::ClusterBrokerOptions for_broker = broker_options(config_);
     for_broker.coordinator_changed = parts_.coordinator_changed;
     for_broker.failed = parts_.failed;
-    auto broker = cluster_broker::ClusterBroker::open(std::move(for_broker), parts_.loop);
+    auto broker = broker::ClusterBroker::open(std::move(for_broker), parts_.loop);
     if (!broker) return broker.error();
     broker_ = *std::move(broker);
     auto member =
@@ -117,7 +122,7 @@ Status ClusterStorage::open() {
 
 Status ClusterStorage::check() {
     WALRUS_RETURN_IF_ERROR(listen());
-    const auto broker = cluster_broker::ClusterBroker::open(broker_options(config_), parts_.loop);
+    const auto broker = broker::ClusterBroker::open(broker_options(config_), parts_.loop);
     return broker ? Status{} : Status{broker.error()};
 }
 
@@ -151,8 +156,8 @@ member::MemberOptions ClusterStorage::make_options() {
     member::MemberOptions options = member_options(parts_, transport_->address());
     options.run_elsewhere = [this](std::function<void()> work) { workers_.run(std::move(work)); };
     options.is_new = begins_ && !holds_lone_data(config_, parts_.disk);
-    options.latest_ms = &cluster_broker::latest_ms;
-    options.stamp_of = &cluster_broker::stamp_of;
+    options.latest_ms = &broker::latest_ms;
+    options.stamp_of = &broker::stamp_of;
     return options;
 }
 
@@ -168,7 +173,7 @@ Status ClusterStorage::make_member() {
         return {};
     }
     if (begins_ && holds_lone_data(config_, parts_.disk)) {
-        const auto configs = cluster_broker::configs_of(broker_options(config_));
+        const auto configs = broker::configs_of(broker_options(config_));
         return configs ? adopt_lone_node(parts_, options, *configs) : Status(configs.error());
     }
     if (begins_) return member::ClusterMember::bootstrap(options);
@@ -229,10 +234,28 @@ std::string ClusterStorage::not_ready() const {
 }
 
 void ClusterStorage::step_aside(std::uint64_t timeout_ms, std::function<void()> done) {
-    member_->step_aside(timeout_ms, [done = std::move(done)](const Status& status) {
-        if (!status)
-            log(LogLevel::kWarn, "not everything was handed over: " + status.error().message);
-        done();
+    constexpr std::uint64_t kLingerMs = 1'000;
+    const std::uint64_t deadline_ms = parts_.loop.now_ms() + timeout_ms;
+    member_->step_aside(
+        timeout_ms, [this, deadline_ms, done = std::move(done)](const Status& status) {
+            if (!status)
+                log(LogLevel::kWarn, "not everything was handed over: " + status.error().message);
+            const cluster::Node* const self = member_->state().node(member_->self().node);
+            if (self == nullptr || self->state != cluster::NodeState::kDraining) return done();
+            linger(std::min(deadline_ms, parts_.loop.now_ms() + kLingerMs), done);
+        });
+}
+
+// Until producers have gone to the new leaders.
+void ClusterStorage::linger(std::uint64_t until_ms, std::function<void()> done) {
+    constexpr std::uint64_t kQuietMs = 200;  // Longer than clients wait before they send again.
+    if (parts_.loop.now_ms() + kQuietMs > until_ms) return done();
+    const auto appends = [this] {
+        const broker::BrokerCounters counters = broker_->counters();
+        return counters.appends + counters.refused;
+    };
+    linger_ = parts_.loop.after_ms(kQuietMs, [=, this, before = appends()] {
+        appends() == before ? done() : linger(until_ms, done);
     });
 }
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <variant>
 
-#include "walrus/cluster/log/wire.h"
+#include "walrus/base/wire.h"
 
 namespace walrus::node {
 
@@ -22,23 +22,23 @@ using CatalogueChange = std::variant<ClusterNamed, StoredTopic, TopicRemoved, Id
 
 // Found by the codec through the types' namespace.
 template <class Io>
-void fields(Io& io, cluster::wire::Like<Io, StoredConfig>& v) {
+void fields(Io& io, wire::Like<Io, StoredConfig>& v) {
     io(v.name, v.value);
 }
 template <class Io>
-void fields(Io& io, cluster::wire::Like<Io, StoredTopic>& v) {
+void fields(Io& io, wire::Like<Io, StoredTopic>& v) {
     io(v.id, v.name, v.partitions, v.configs);
 }
 template <class Io>
-void fields(Io& io, cluster::wire::Like<Io, ClusterNamed>& v) {
+void fields(Io& io, wire::Like<Io, ClusterNamed>& v) {
     io(v.id);
 }
 template <class Io>
-void fields(Io& io, cluster::wire::Like<Io, TopicRemoved>& v) {
+void fields(Io& io, wire::Like<Io, TopicRemoved>& v) {
     io(v.id);
 }
 template <class Io>
-void fields(Io& io, cluster::wire::Like<Io, IdsUsed>& v) {
+void fields(Io& io, wire::Like<Io, IdsUsed>& v) {
     io(v.next_topic_id, v.next_producer_id);
 }
 
@@ -73,7 +73,7 @@ Result<LoneCatalogue> read_catalogue(wal::Wal& log) {
         if (!batch) return batch.error();
         for (const wal::Record& record : *batch) {
             const auto change =
-                cluster::wire::decode<CatalogueChange>(kVersion, record.data, "catalogue record");
+                wire::decode<CatalogueChange>(kVersion, record.data, "catalogue record");
             if (!change) return change.error();
             apply(*change, catalogue);
         }

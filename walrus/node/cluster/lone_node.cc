@@ -7,11 +7,11 @@
 #include <utility>
 
 #include "walrus/base/log.h"
-#include "walrus/broker/batch_check.h"
 #include "walrus/broker/group_offsets.h"
 #include "walrus/node/cluster/lone_catalogue.h"
 #include "walrus/node/cluster/lone_producers.h"
-#include "walrus/protocol/record_batch.h"
+#include "walrus/records/batch_check.h"
+#include "walrus/records/record_batch.h"
 #include "walrus/wal/wal.h"
 
 namespace walrus::node {
@@ -214,9 +214,9 @@ private:
                 return {};
             }
             for (const wal::Record& record : *batch) {
-                const auto view = protocol::RecordBatchView::parse(record.data);
+                const auto view = records::RecordBatchView::parse(record.data);
                 if (!view) continue;
-                producers.record(broker::stamp_of(*view), record.count, record.offset);
+                producers.record(records::stamp_of(*view), record.count, record.offset);
                 partition.times.add(record.offset, record.offset + record.count, record.data.size(),
                                     view->max_timestamp());
             }
@@ -237,10 +237,10 @@ private:
         if (!log) return std::move(log).error();
         broker::GroupOffsets offsets;
         WALRUS_RETURN_IF_ERROR(replay_offsets(**log, directory, offsets));
-        std::optional<std::string> at;
-        while (offsets.next(at, node.offsets)) {
-        }
-        node.groups.insert(offsets.images().begin(), offsets.images().end());
+        for (const auto& [group, positions] : offsets.groups)
+            for (const auto& [place, committed] : positions)
+                node.offsets.push_back({group, {place.first, place.second, committed}});
+        node.groups.insert(offsets.images.begin(), offsets.images.end());
         return (*log)->close();
     }
 

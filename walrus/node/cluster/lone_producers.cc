@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "walrus/base/crc32c.h"
+#include "walrus/env/whole_file.h"
 
 namespace walrus::node {
 namespace {
@@ -44,16 +45,8 @@ std::optional<LoneProducers> decode(Bytes bytes) {
 }
 
 std::optional<LoneProducers> read(env::Env& env, const std::string& path) {
-    env::OpenFlags flags;
-    flags.read_only = true;
-    const Result<std::unique_ptr<env::File>> file = env.open(path, flags);
-    if (!file) return std::nullopt;
-    const Result<std::uint64_t> size = (*file)->size();
-    if (!size || *size > kMaxFile) return std::nullopt;
-    std::vector<std::byte> bytes(*size);
-    const Result<std::size_t> got = (*file)->read_at(bytes, 0);
-    if (!got) return std::nullopt;
-    return decode(Bytes{bytes}.first(*got));
+    const auto bytes = env::read_whole(env, path, kMaxFile);
+    return bytes ? decode(as_bytes(*bytes)) : std::nullopt;
 }
 
 }  // namespace

@@ -16,8 +16,8 @@
 #include <string>
 
 #include "walrus/broker/time_index.h"
-#include "walrus/cluster/log/producer_table.h"
 #include "walrus/env/env.h"
+#include "walrus/records/producer_table.h"
 
 namespace walrus::node {
 

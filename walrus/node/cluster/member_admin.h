@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "walrus/broker/broker.h"
-#include "walrus/member/member.h"
+#include "walrus/cluster/member/member.h"
 #include "walrus/net/peers/peer_transport.h"
 #include "walrus/node/cluster/cluster_facts.h"
 #include "walrus/node/cluster_admin.h"
@@ -24,6 +24,7 @@ public:
     AdminPagePtr page(ClusterPage which) const override;
     std::vector<broker::LogStats> logs() const override;
     AdminPagePtr stop_page(std::optional<std::uint32_t> node, SharedFlag may_stop) const override;
+    std::string trace_json(std::size_t most, bool slowest, bool stops) override;
     void operate(const OperationRequest& request, JsonCallback done) override;
 
 private:

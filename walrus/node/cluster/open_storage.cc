@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "walrus/base/log.h"
-#include "walrus/member/claims.h"
-#include "walrus/member/member.h"
+#include "walrus/cluster/member/claims.h"
+#include "walrus/cluster/member/member.h"
 #include "walrus/net/asio_loop.h"
 #include "walrus/node/cluster/cluster_storage.h"
 #include "walrus/node/cluster/peer_options.h"

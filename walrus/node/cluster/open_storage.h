@@ -10,8 +10,9 @@ namespace walrus::node {
 
 // Goes on as the member that the directory holds, joins the cluster that the configuration names,
 // or begins one.  Who begins on an empty disk and can be reached from other machines first listens
-// for a cluster that misses it (member/claims.h).  Errors are those of open_cluster_storage();
-// kAlreadyExists also: a cluster takes this server for a node that it is not.
+// for a cluster that misses it (cluster/member/claims.h).  Errors are those of
+// open_cluster_storage(); kAlreadyExists also: a cluster takes this server for a node that it is
+// not.
 Result<std::unique_ptr<Storage>> open_storage(StorageParts parts);
 
 }  // namespace walrus::node

@@ -1,30 +1,22 @@
 #include "walrus/node/cluster/operations.h"
 
-#include <charconv>
 #include <optional>
 #include <utility>
 
-#include "walrus/cluster_broker/topic_names.h"
+#include "walrus/base/text.h"
+#include "walrus/broker/topic_names.h"
 
 namespace walrus::node {
 namespace {
 
 using member::OperationKind;
 
-template <class Number>
-std::optional<Number> number_of(std::string_view text) {
-    Number value = 0;
-    const auto [end, fault] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (fault != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-    return value;
-}
-
 Error wrong(std::string text) {
     return {Errc::kInvalidArgument, std::move(text)};
 }
 
 Result<member::Operation> parse_node_operation(const OperationRequest& request) {
-    const auto node = number_of<cluster::NodeId>(request.node);
+    const auto node = parse_number<cluster::NodeId>(request.node);
     if (!node || *node == cluster::kNobody)
         return wrong("\"" + request.node + "\" is no node id: a number from 1 on");
     if (request.verb == "drain")
@@ -37,16 +29,16 @@ Result<member::Operation> parse_node_operation(const OperationRequest& request) 
 }
 
 Result<member::Operation> parse_transfer(const OperationRequest& request, OperationKind kind) {
-    const auto to = number_of<cluster::NodeId>(request.to);
+    const auto to = parse_number<cluster::NodeId>(request.to);
     if (!to || *to == cluster::kNobody) return wrong("transfer needs ?to=NODE");
     return member::Operation{.kind = kind, .node = *to};
 }
 
 Result<member::Operation> parse_topic_operation(const OperationRequest& request) {
     const auto partition =
-        number_of<std::int32_t>(request.partition.empty() ? "0" : request.partition);
+        parse_number<std::int32_t>(request.partition.empty() ? "0" : request.partition);
     if (!partition || *partition < 0) return wrong("partition must be a number from 0 on");
-    const std::string topic = cluster_broker::cluster_topic_name(request.topic, *partition);
+    const std::string topic = broker::cluster_topic_name(request.topic, *partition);
     if (request.verb == "transfer") {
         auto operation = parse_transfer(request, OperationKind::kTransferTopic);
         if (operation) operation->topic = topic;

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "walrus/base/result.h"
-#include "walrus/member/member.h"
+#include "walrus/cluster/member/member.h"
 #include "walrus/node/cluster_admin.h"
 
 namespace walrus::node {

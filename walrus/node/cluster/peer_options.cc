@@ -57,11 +57,6 @@ std::string configured_peer_address(const Config& config) {
     return OpenPort{config.advertised_raft_host(), port}.text();
 }
 
-bool has_no_peer_address(const Config& config) {
-    const std::string host = config.advertised_raft_host();
-    return host == "0.0.0.0" || host == "::";
-}
-
 std::string unreachable_reason(const Config& config) {
     const std::string advertised = configured_peer_address(config);
     const bool is_told_loopback = is_loopback(config.advertised_raft_host());

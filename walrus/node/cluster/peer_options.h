@@ -4,7 +4,7 @@
 #include <functional>
 #include <string>
 
-#include "walrus/member/member.h"
+#include "walrus/cluster/member/member.h"
 #include "walrus/net/peers/peer_transport.h"
 #include "walrus/node/storage.h"
 
@@ -17,8 +17,6 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
 
 // The same from the configuration alone; it differs where any free port is asked for.
 std::string configured_peer_address(const Config& config);
-// It listens at every address, and the configuration does not say at which one others find it.
-bool has_no_peer_address(const Config& config);
 // Why other machines cannot reach this member, as far as the configuration tells; "": they can.
 std::string unreachable_reason(const Config& config);
 // Only this machine can connect to what listens there.

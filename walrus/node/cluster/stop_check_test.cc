@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "walrus/cluster/cluster_state.h"
+#include "walrus/cluster/metadata/cluster_state.h"
 
 namespace walrus::node {
 namespace {

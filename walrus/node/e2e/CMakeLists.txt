@@ -13,6 +13,7 @@ add_dependencies(walrus_rdkafka_test walrusd)
 find_program(WALRUS_SYSTEM_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
 find_program(WALRUS_SYSTEM_PYTHON python3 REQUIRED)
 set(programs
+  access_test
   admin_token_test
   backup_test
   bad_client_test
@@ -20,6 +21,7 @@ set(programs
   client_tls_test
   configs_test
   containers_test
+  doors_test
   groups_test
   growth_test
   kafka_python_test
@@ -31,7 +33,9 @@ set(programs
   power_cut_test
   producers_test
   released_test
+  released_transactions_test
   times_test
+  transactions_test
   watching_test
 )
 foreach(name IN LISTS programs)
@@ -43,6 +47,8 @@ endforeach()
 
 set_property(TEST e2e.admin_token_test e2e.backup_test e2e.client_login_test e2e.client_tls_test
                   e2e.containers_test e2e.growth_test e2e.operations_test e2e.released_test
+                  e2e.access_test e2e.released_transactions_test e2e.transactions_test
+                  e2e.doors_test
              APPEND PROPERTY
              ENVIRONMENT "WALRUS_CLI=$<TARGET_FILE:walrus-cli>")
 

@@ -20,10 +20,10 @@ class Authority:
         subprocess.run(["openssl", *arguments], cwd=self.directory, check=True,
                        capture_output=True)
 
-    def issue(self, name: str) -> tuple[Path, Path]:
+    def issue(self, name: str, address: str = "127.0.0.1") -> tuple[Path, Path]:
         """A certificate of this machine and its key."""
         self.openssl("req", "-new", *KEY, "-subj", f"/CN={name}", "-addext",
-                     "subjectAltName=IP:127.0.0.1", "-keyout", f"{name}.key", "-out", "csr")
+                     f"subjectAltName=IP:{address}", "-keyout", f"{name}.key", "-out", "csr")
         self.openssl("x509", "-req", "-in", "csr", "-CA", "ca.pem", "-CAkey", "ca.key",
                      "-CAcreateserial", "-copy_extensions", "copy", "-days", "2",
                      "-out", f"{name}.pem")

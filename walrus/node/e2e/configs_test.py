@@ -12,6 +12,7 @@ MESSAGE_TOO_LARGE, INVALID_CONFIG = 10, 40
 SET, APPEND = 0, 2
 OF_THE_TOPIC, DEFAULT = 1, 5
 LONG, LIST = 5, 7
+BROKER, GROUP = 4, 32
 
 # Every name that Kafka 4.1 has, with a value that create scripts give it.
 KAFKAS = {
@@ -53,9 +54,9 @@ KAFKAS = {
 
 @on_one_and_three
 class Configs:
-    def configs(self, topic: str, *names: str) -> dict[str, tuple[str, int, int]]:
+    def configs(self, topic: str, *names: str, kind: int = 2) -> dict[str, tuple[str, int, int]]:
         """Value, who set it, and type, of DescribeConfigs version 3."""
-        body = (struct.pack(">ib", 1, 2) + text(topic) + struct.pack(">i", len(names)) +
+        body = (struct.pack(">ib", 1, kind) + text(topic) + struct.pack(">i", len(names)) +
                 b"".join(text(name) for name in names) + b"\0\0")
         with Wire(self.servers[0].kafka) as client:
             answer = Answer(client.ask(DESCRIBE_CONFIGS, 3, body))
@@ -72,8 +73,8 @@ class Configs:
             answer.text()
         return found
 
-    def alter(self, topic: str, name: str, value: str, operation: int = SET) -> int:
-        body = (struct.pack(">ib", 1, 2) + text(topic) + struct.pack(">i", 1) + text(name) +
+    def alter(self, topic: str, name: str, value: str, operation: int = SET, kind: int = 2) -> int:
+        body = (struct.pack(">ib", 1, kind) + text(topic) + struct.pack(">i", 1) + text(name) +
                 struct.pack(">b", operation) + text(value) + b"\0")
         with Wire(self.servers[0].kafka) as client:
             return struct.unpack_from(">h", client.ask(INCREMENTAL_ALTER, 0, body), 8)[0]
@@ -89,6 +90,35 @@ class Configs:
                 topic, error, message = self.create({name: value})
                 self.assertEqual(error, 0, message)
                 self.assertEqual(self.configs(topic)[name][:2], (value, OF_THE_TOPIC))
+
+    def test_a_group_keeps_times_that_fit_together(self) -> None:
+        session = "consumer.session.timeout.ms"
+        self.assertEqual(self.alter("g", session, "9000", kind=GROUP), 0)
+        for name, value in (("consumer.heartbeat.interval.ms", "9000"), (session, "x"), ("y", "1")):
+            self.assertEqual(self.alter("g", name, value, kind=GROUP), INVALID_CONFIG)
+        self.assertEqual(self.configs("g", kind=GROUP)[session][0], "9000")
+        self.assertEqual(self.configs("h", kind=GROUP)[session][:2], ("45000", DEFAULT))
+
+    def test_a_broker_keeps_only_what_does_no_harm_without_effect(self) -> None:
+        self.assertEqual(self.alter("1", "num.io.threads", "9", kind=BROKER), 0)
+        self.assertEqual(self.configs("1", kind=BROKER)["num.io.threads"][0], "9")
+        self.assertIn("num.io.threads is kept and has no effect", self.servers[0].log())
+        self.assertNotEqual(self.alter("1", "log.retention.ms", "-1", kind=BROKER), 0)
+
+    def test_a_broker_tells_what_new_topics_get(self) -> None:
+        told, got = self.configs("1", kind=BROKER), self.configs(self.topic())
+        for of_broker, of_topic in (("log.retention.ms", "retention.ms"),
+                                    ("message.max.bytes", "max.message.bytes"),
+                                    ("default.replication.factor", "walrus.replication.factor")):
+            self.assertEqual(told[of_broker][0], got[of_topic][0], of_broker)
+
+    def test_a_batch_may_take_a_quarter_of_the_ring(self) -> None:
+        topic = self.topic()
+        largest = batch(b"x" * ((1 << 20) - 256 - 72))
+        with self.wire(topic) as client:
+            for offset in range(6):
+                self.assertEqual(client.produce(topic, largest), (0, offset))
+            self.assertEqual(client.produce(topic, batch(b"x" * (1 << 20)))[0], MESSAGE_TOO_LARGE)
 
     def test_no_override_shows_that_nobody_set(self) -> None:
         shown = self.configs(self.topic())
@@ -108,11 +138,11 @@ class Configs:
         self.assertNotIn("retention.ms", message)
         self.assertIn(message, "".join(server.log() for server in self.servers))
 
-    def test_who_wants_compaction_is_told_that_everything_stays(self) -> None:
+    def test_compaction_is_taken_without_a_warning(self) -> None:
         for policy in ("compact", "compact,delete"):
             _, error, message = self.create({"cleanup.policy": policy})
             self.assertEqual(error, 0)
-            self.assertIn("the topic grows", message)
+            self.assertIsNone(message)
         topic = self.topic()
         self.assertEqual(self.alter(topic, "cleanup.policy", "keep", APPEND), INVALID_CONFIG)
         self.assertEqual(self.alter(topic, "cleanup.policy", "compact", APPEND), 0)

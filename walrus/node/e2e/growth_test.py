@@ -7,21 +7,27 @@ import subprocess
 import threading
 import unittest
 import urllib.request
+from pathlib import Path
 
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
+from committed import committed_offset
 from one_and_three import SMALL, Served, free_port, start_cluster
 from walrusd_process import PATIENCE_S, Walrusd
 
-TOPIC = "orders"
+TOPIC = "numbers"
 
 
 class Load:
-    """Writes numbers for as long as it is wanted, and knows which were acknowledged."""
+    """Writes numbers for as long as it is wanted, and knows which were acknowledged.  kcat writes
+    them too, to a topic of its own; its exit code says whether all were."""
 
     def __init__(self, bootstrap: str):
         self.producer = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True,
                                   "linger.ms": 1, "message.timeout.ms": PATIENCE_S * 1000})
+        self.kcat = subprocess.Popen(
+            ["kcat", "-P", "-E", "-b", bootstrap, "-t", "kcat", "-Xenable.idempotence=true",
+             "-Xtopic.metadata.refresh.interval.ms=50"], stdin=subprocess.PIPE, text=True)
         self.acknowledged: list[int] = []
         self.errors: list[str] = []
         self.is_over = threading.Event()
@@ -32,8 +38,10 @@ class Load:
         number = 0
         while not self.is_over.is_set():
             self.producer.produce(TOPIC, str(number), on_delivery=self.delivered)
+            print(str(number).ljust(200), file=self.kcat.stdin, flush=True)
             self.producer.poll(0.002)
             number += 1
+        self.kcat.communicate(timeout=PATIENCE_S)
         self.producer.flush(PATIENCE_S)
 
     def delivered(self, error, message) -> None:
@@ -50,16 +58,19 @@ class Load:
 class Growth(Served):
     """The first server is started as anybody would, and later found by the others."""
 
+    found: Path | None = None
+    flags = SMALL
+
     @classmethod
     def setUpClass(cls) -> None:
         cls.peers = [free_port() for _ in range(3)]
         cls.servers = [Walrusd(os.environ["WALRUSD"], "--node-id=1",
-                               f"--raft-port={cls.peers[0]}", *SMALL)]
+                               f"--raft-port={cls.peers[0]}", *cls.flags, found=cls.found)]
 
     def join(self, number: int) -> None:
         self.servers.append(Walrusd(os.environ["WALRUSD"], f"--node-id={number}",
                                     f"--raft-port={self.peers[number - 1]}",
-                                    f"--join=127.0.0.1:{self.peers[0]}", *SMALL))
+                                    f"--join=127.0.0.1:{self.peers[0]}", *self.flags))
 
     def cli(self, server: Walrusd, *words: str) -> str:
         done = subprocess.run([os.environ["WALRUS_CLI"], "--yes", "--kafka", server.kafka, "--admin",
@@ -119,15 +130,28 @@ class UnderLoad(Growth):
         read = self.until("a record", lambda: reader.poll(1))
         reader.commit(read, asynchronous=False)
 
-        self.grow([load.producer, reader], TOPIC)
+        self.until("kcat's topic", lambda: self.leader("kcat"))
+        self.grow([load.producer, reader], TOPIC, "kcat")
         so_far = len(load.acknowledged)
         self.until("records without the first node", lambda: len(load.acknowledged) > so_far + 200)
         load.end()
         self.assertEqual(load.errors, [])
         self.assertEqual([int(each) for each in self.read_all(self.servers[1], TOPIC)],
                          sorted(load.acknowledged))
-        committed = reader.committed([TopicPartition(TOPIC, 0)], PATIENCE_S)
-        self.assertEqual(committed[0].offset, read.offset() + 1)
+        self.assertEqual(committed_offset(self.servers[1].kafka, "readers", TOPIC), read.offset() + 1)
+        self.assertEqual(load.kcat.returncode, 0)
+        self.assertEqual([int(each) for each in self.read_all(self.servers[1], "kcat")],
+                         sorted(load.acknowledged))
+        unread = set(load.acknowledged) - {int(read.value())}
+        while unread:
+            record = self.until("the group's next record", lambda: reader.poll(1))
+            if not record.error():
+                unread.discard(int(record.value()))
+
+
+class UnderLoadFromTheFirstRelease(UnderLoad):
+    found = Path(__file__).parent / "released" / "1631aec" / "node-killed.tar.xz"
+    flags = ("--ring-size-bytes=1048576", "--log-file-bytes=1048576")  # As it was written.
 
 
 class BackToOne(Growth):
@@ -140,7 +164,8 @@ class BackToOne(Growth):
         load = Load(self.bootstrap)
         self.addCleanup(load.end)
         self.until("records", lambda: len(load.acknowledged) > 200)
-        self.cli(last, "topics", "alter", TOPIC, "--replicas", "1")
+        self.until("kcat's topic", lambda: self.leader("kcat"))
+        self.cli(last, "topics", "alter", TOPIC, "kcat", "--replicas", "1")
         for number in (3, 2):
             self.cli(last, "cluster", "remove", str(number))
             self.servers[number - 1].end()

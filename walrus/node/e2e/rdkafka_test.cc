@@ -269,14 +269,15 @@ TEST_F(RdKafkaTest, MembersComeAndGoAndEveryPartitionHasOneReader) {
     EXPECT_TRUE(settle()) << "after the server came back";
 }
 
-TEST_F(RdKafkaTest, ATransactionalProducerIsToldAtOnce) {
-    auto conf = conf_of(server_.kafka(), {{"transactional.id", "tx"}});
+TEST_F(RdKafkaTest, AProducerWhoseTransactionsMayTakeTooLongIsToldAtOnce) {
+    auto conf = conf_of(server_.kafka(),
+                        {{"transactional.id", "tx"}, {"transaction.timeout.ms", "900001"}});
     std::string error;
     std::unique_ptr<RdKafka::Producer> producer(RdKafka::Producer::create(conf.get(), error));
     ASSERT_TRUE(producer) << error;
     std::unique_ptr<RdKafka::Error> refused(producer->init_transactions(30'000));
     ASSERT_TRUE(refused);
-    EXPECT_NE(refused->code(), RdKafka::ERR__TIMED_OUT) << refused->str();
+    EXPECT_EQ(refused->code(), RdKafka::ERR_INVALID_TRANSACTION_TIMEOUT) << refused->str();
 }
 
 // Every record that was acknowledged is there once, though the server died under load, and in the

@@ -1,9 +1,12 @@
 walrus_room(node_kafka
-  HEADERS service.h users.h
-  SOURCES access_requests.cc cluster_requests.cc config_requests.cc errors.cc fetch.cc
-          fetch_reply.cc group_requests.cc offset_requests.cc produce.cc resends.cc sasl.cc
-          service.cc topic_requests.cc users.cc
+  HEADERS listener.h service.h users.h
+  SOURCES access_requests.cc cluster_requests.cc config_requests.cc consumer_group_requests.cc
+          errors.cc fetch.cc fetch_reply.cc fetch_session.cc group_requests.cc listener.cc
+          offset_requests.cc placement_requests.cc produce.cc resends.cc sasl.cc service.cc
+          topic_requests.cc transaction_requests.cc user_requests.cc users.cc kept_configs.cc
+          layout_requests.cc
   DEPS    walrus::base walrus::broker walrus::net walrus::node_access walrus::protocol
+  PRIVATE_DEPS PkgConfig::re2
   TESTS   access_test.cc admin_requests_test.cc errors_test.cc fetch_test.cc golden_requests_test.cc
           ordering_test.cc produce_test.cc requests_test.cc sasl_test.cc users_test.cc
           versions_test.cc

@@ -1,8 +1,10 @@
-// DescribeAcls, CreateAcls, DeleteAcls: the rules of the file, as Kafka's tools show them.  They
-// are changed there.
+// DescribeAcls, CreateAcls, DeleteAcls: all rules as Kafka's tools show them.  Those of the file
+// are changed there; the others are the cluster's (access/book.h).
 #include <algorithm>
 #include <array>
+#include <set>
 
+#include "walrus/node/kafka/book_edit.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/protocol/kafka/access_messages.h"
 
@@ -13,10 +15,12 @@ using namespace protocol::kafka;
 namespace {
 
 constexpr const char* kWhereRulesAre =
-    "rules are lines of the file that client_rules names; change it on each node and reload";
-constexpr const char* kNoRules = "there are no rules: client_rules names no file";
+    "this is a line of the file that client_rules names; change it on each node and reload";
+constexpr const char* kNoRules =
+    "there are no rules: client_rules names no file; begin one with 'allow ADMIN all everything'";
 
-constexpr std::array kResources = {Resource::kTopic, Resource::kGroup, Resource::kCluster};
+constexpr std::array kResources = {Resource::kTopic, Resource::kGroup, Resource::kCluster,
+                                   Resource::kTransaction};
 
 // Of a rule, what it is about, without the entries.
 AclResource resource_of(const Rule& rule, Resource type) {
@@ -68,6 +72,7 @@ bool passes(const AclFilter& filter, const AclEntry& entry) {
 }
 
 void add(const Rule& rule, const AclFilter& filter, std::vector<AclResource>& all) {
+    if (rule.is_super) return;
     std::vector<AclEntry> entries = entries_of(rule);
     std::erase_if(entries, [&](const AclEntry& entry) { return !passes(filter, entry); });
     if (entries.empty()) return;
@@ -84,39 +89,139 @@ void add(const Rule& rule, const AclFilter& filter, std::vector<AclResource>& al
     }
 }
 
-// Why rules cannot be changed by a request.
-AclCreationResult refusal(const Call& call) {
-    if (!call.asker.may(Operation::kAlter, Resource::kCluster))
-        return {ErrorCode::kClusterAuthorizationFailed, "no rule lets you change rules"};
-    if (call.asker.rules() == nullptr) return {ErrorCode::kSecurityDisabled, kNoRules};
-    return {ErrorCode::kPolicyViolation, kWhereRulesAre};
+AclCreation shown(const Acl& acl) {
+    return {static_cast<std::int8_t>(acl.resource),
+            acl.name,
+            acl.is_prefix ? PatternType::kPrefixed : PatternType::kLiteral,
+            {"User:" + acl.who, acl.host, static_cast<std::int8_t>(acl.operation),
+             acl.allows ? Permission::kAllow : Permission::kDeny}};
+}
+
+bool passes(const AclFilter& filter, const AclCreation& acl) {
+    return passes(filter, acl.entry) &&
+           passes(filter, AclResource{acl.resource_type, acl.resource_name, acl.pattern_type});
+}
+
+// Why it is no rule, or null.
+const char* fault_of(const AclCreation& acl) {
+    constexpr std::size_t kLongest = 1024;
+    const AclEntry& entry = acl.entry;
+    const auto resource = static_cast<Resource>(acl.resource_type);
+    if (std::ranges::find(kResources, resource) == kResources.end())
+        return "rules are about topics, groups, transactional ids and the cluster";
+    if (resource == Resource::kCluster && acl.resource_name != "kafka-cluster")
+        return "the cluster is named kafka-cluster";
+    if (acl.pattern_type != PatternType::kLiteral && acl.pattern_type != PatternType::kPrefixed)
+        return "a name is literal or a prefix";
+    if (entry.permission != Permission::kAllow && entry.permission != Permission::kDeny)
+        return "a rule allows or denies";
+    if (entry.operation != kAllOperations &&
+        operation_name(static_cast<Operation>(entry.operation)).empty())
+        return "there is no such operation";
+    if (!entry.principal.starts_with("User:")) return "a principal is User:NAME";
+    for (const std::size_t size :
+         {acl.resource_name.size(), entry.principal.size() - 5, entry.host.size()})
+        if (size == 0 || size > kLongest) return "names and hosts have 1 to 1,024 bytes";
+    return nullptr;
+}
+
+std::shared_ptr<const Rules> file_rules(const Context& context) {
+    return context.guard == nullptr ? nullptr : context.guard->file_rules();
+}
+
+// Nothing, where the filter also means what cannot be taken back from here.
+AclDeletionResult delete_acls(const AclFilter& filter, const Rules& file,
+                              const std::vector<Acl>& acls, std::set<Acl>& deleted) {
+    std::vector<AclResource> lines;
+    for (const Rule& rule : file.all()) add(rule, filter, lines);
+    if (!lines.empty()) return {ErrorCode::kPolicyViolation, kWhereRulesAre};
+    AclDeletionResult result;
+    for (const Acl& acl : acls)
+        if (passes(filter, shown(acl)) && deleted.insert(acl).second)
+            result.deleted.push_back({.acl = shown(acl)});
+    return result;
 }
 
 }  // namespace
 
-void handle(const Context&, DescribeAclsRequest request, Call call) {
+std::int32_t Asker::operations_on(Resource resource, std::string_view name) const {
+    using enum Operation;
+    std::vector all = {kDescribe, kDescribeConfigs, kAlterConfigs};
+    if (resource == Resource::kGroup) all.insert(all.end(), {kRead, kDelete});
+    if (resource == Resource::kTopic)
+        all.insert(all.end(), {kRead, kWrite, kCreate, kDelete, kAlter});
+    if (resource == Resource::kCluster)
+        all.insert(all.end(), {kCreate, kAlter, kClusterAction, kIdempotentWrite});
+    std::int32_t bits = 0;
+    for (const Operation operation : all)
+        if (caller_ == nullptr || caller_->may(operation, resource, name))
+            bits |= 1 << static_cast<int>(operation);
+    return bits;
+}
+
+void handle(const Context& context, DescribeAclsRequest request, Call call) {
     if (!call.asker.may(Operation::kDescribe, Resource::kCluster))
         return call.answer(DescribeAclsResponse{.error = ErrorCode::kClusterAuthorizationFailed});
-    const auto rules = call.asker.rules();
+    const auto rules = file_rules(context);
     if (rules == nullptr)
         return call.answer(
             DescribeAclsResponse{.error = ErrorCode::kSecurityDisabled, .error_message = kNoRules});
     DescribeAclsResponse response;
     for (const Rule& rule : rules->all()) add(rule, request.filter, response.resources);
+    for (const Acl& kept : context.guard->book()->acls)
+        if (const AclCreation acl = shown(kept); passes(request.filter, acl))
+            response.resources.push_back(
+                {acl.resource_type, acl.resource_name, acl.pattern_type, {acl.entry}});
     call.answer(response);
 }
 
-void handle(const Context&, CreateAclsRequest request, Call call) {
-    call.answer(CreateAclsResponse{
-        .results = std::vector<AclCreationResult>(request.creations.size(), refusal(call))});
+void handle(const Context& context, CreateAclsRequest request, Call call) {
+    if (file_rules(context) == nullptr)
+        return call.answer(CreateAclsResponse{
+            .results = std::vector<AclCreationResult>(request.creations.size(),
+                                                      {ErrorCode::kSecurityDisabled, kNoRules})});
+    edit_book(context, std::move(call), Operation::kAlter,
+              [request = std::move(request)](AccessBook& book) {
+                  CreateAclsResponse response;
+                  std::set<Acl> all(book.acls.begin(), book.acls.end());
+                  for (const AclCreation& acl : request.creations) {
+                      const char* const fault = fault_of(acl);
+                      response.results.push_back(
+                          fault == nullptr ? AclCreationResult()
+                                           : AclCreationResult{ErrorCode::kInvalidRequest, fault});
+                      if (fault != nullptr) continue;
+                      all.insert({acl.entry.permission == Permission::kAllow,
+                                  acl.entry.principal.substr(5), acl.entry.host,
+                                  static_cast<std::uint8_t>(acl.entry.operation),
+                                  static_cast<std::uint8_t>(acl.resource_type), acl.resource_name,
+                                  acl.pattern_type == PatternType::kPrefixed});
+                  }
+                  book.acls.assign(all.begin(), all.end());
+                  return response;
+              });
 }
 
-void handle(const Context&, DeleteAclsRequest request, Call call) {
-    const AclCreationResult refused = refusal(call);
-    call.answer(
-        DeleteAclsResponse{.results = std::vector<AclDeletionResult>(
-                               request.filters.size(),
-                               {.error = refused.error, .error_message = refused.error_message})});
+void handle(const Context& context, DeleteAclsRequest request, Call call) {
+    constexpr std::size_t kMostFilters = 1'000;  // Each is held against every rule.
+    const auto refuse = [&](const AclDeletionResult& why) {
+        call.answer(DeleteAclsResponse{.results = std::vector(request.filters.size(), why)});
+    };
+    // Without a file no rule holds, which is the way back for who has locked himself out.
+    auto file = file_rules(context);
+    if (file == nullptr && book_of(context)->acls.empty())
+        return refuse({ErrorCode::kSecurityDisabled, kNoRules});
+    if (file == nullptr) file = std::make_shared<Rules>();
+    if (request.filters.size() > kMostFilters)
+        return refuse({ErrorCode::kInvalidRequest, "1,000 filters at most"});
+    edit_book(context, std::move(call), Operation::kAlter,
+              [file, request = std::move(request)](AccessBook& book) {
+                  DeleteAclsResponse response;
+                  std::set<Acl> deleted;
+                  for (const AclFilter& filter : request.filters)
+                      response.results.push_back(delete_acls(filter, *file, book.acls, deleted));
+                  std::erase_if(book.acls, [&](const Acl& acl) { return deleted.contains(acl); });
+                  return response;
+              });
 }
 
 }  // namespace walrus::node::kafka

@@ -29,7 +29,100 @@ ErrorCode of_topic(KafkaFixture& kafka, std::int16_t version, const Request& req
     return kafka.call<Response>(version, request).topics.at(0).partitions.at(0).error;
 }
 
+constexpr ErrorCode kTransactionDenied = ErrorCode::kTransactionalIdAuthorizationFailed;
+
 const AskedApi kAskedApis[] = {
+    {ApiKey::kDescribeQuorum, kClusterDenied, "allow * describe cluster",
+     [](KafkaFixture& kafka) {
+         return kafka.call<DescribeQuorumResponse>(2, DescribeQuorumRequest{}).error;
+     }},
+    {ApiKey::kListConfigResources, kClusterDenied, "allow * describe-configs cluster",
+     [](KafkaFixture& kafka) {
+         return kafka.call<ListConfigResourcesResponse>(1, ListConfigResourcesRequest{}).error;
+     }},
+    {ApiKey::kDescribeTopicPartitions, kTopicDenied, "allow * describe topic:t",
+     [](KafkaFixture& kafka) {
+         const DescribeTopicPartitionsRequest request{{{"t"}}};
+         return kafka.call<DescribeTopicPartitionsResponse>(0, request).topics.at(0).error;
+     }},
+    {ApiKey::kAlterReplicaLogDirs, kClusterDenied, "allow * alter cluster",
+     [](KafkaFixture& kafka) {
+         const AlterReplicaLogDirsRequest request{{{"/", {{"t", {0}}}}}};
+         return of_topic<AlterReplicaLogDirsResponse>(kafka, 2, request);
+     }},
+    {ApiKey::kDescribeUserScramCredentials, kClusterDenied, "allow * describe cluster",
+     [](KafkaFixture& kafka) {
+         const DescribeUserScramCredentialsRequest request;
+         return kafka.call<DescribeUserScramCredentialsResponse>(0, request).error;
+     }},
+    {ApiKey::kAlterUserScramCredentials, kClusterDenied, "allow * alter cluster",
+     [](KafkaFixture& kafka) {
+         const AlterUserScramCredentialsRequest request{{{"alice", 1}}};
+         return kafka.call<AlterUserScramCredentialsResponse>(0, request).results.at(0).error;
+     }},
+    {ApiKey::kDescribeClientQuotas, kClusterDenied, "allow * describe-configs cluster",
+     [](KafkaFixture& kafka) {
+         return kafka.call<DescribeClientQuotasResponse>(1, DescribeClientQuotasRequest{}).error;
+     }},
+    {ApiKey::kAlterClientQuotas, kClusterDenied, "allow * alter-configs cluster",
+     [](KafkaFixture& kafka) {
+         const AlterClientQuotasRequest request{{{.entity = {{"user"}}}}};
+         return kafka.call<AlterClientQuotasResponse>(1, request).results.at(0).error;
+     }},
+    {ApiKey::kAddPartitionsToTxn, kTransactionDenied, "allow * write transaction:x",
+     [](KafkaFixture& kafka) {
+         const AddPartitionsToTxnRequest request{{.transactional_id = "x", .topics = {{"t", {0}}}}};
+         return of_topic<AddPartitionsToTxnResponse>(kafka, 3, request);
+     }},
+    {ApiKey::kAddOffsetsToTxn, kTransactionDenied,
+     "allow * write transaction:x\nallow * read group:g",
+     [](KafkaFixture& kafka) {
+         return kafka.call<AddOffsetsToTxnResponse>(3, AddOffsetsToTxnRequest{"x", 1, 0, "g"})
+             .error;
+     }},
+    {ApiKey::kTxnOffsetCommit, kTransactionDenied,
+     "allow * write transaction:x\nallow * read group:g",
+     [](KafkaFixture& kafka) {
+         const TxnOffsetCommitRequest request{
+             .transactional_id = "x", .group_id = "g", .topics = {{"t", {{.index = 0}}}}};
+         return of_topic<TxnOffsetCommitResponse>(kafka, 3, request);
+     }},
+    {ApiKey::kEndTxn, kTransactionDenied, "allow * write transaction:x",
+     [](KafkaFixture& kafka) { return kafka.call<EndTxnResponse>(3, EndTxnRequest{"x"}).error; }},
+    {ApiKey::kDescribeTransactions, kTransactionDenied, "allow * describe transaction:x",
+     [](KafkaFixture& kafka) {
+         const DescribeTransactionsRequest request{{"x"}};
+         return kafka.call<DescribeTransactionsResponse>(0, request).transactions.at(0).error;
+     }},
+    {ApiKey::kDescribeProducers, kTopicDenied, "allow * read topic:t",
+     [](KafkaFixture& kafka) {
+         return of_topic<DescribeProducersResponse>(kafka, 0,
+                                                    DescribeProducersRequest{{{"t", {0}}}});
+     }},
+    {ApiKey::kConsumerGroupHeartbeat, kGroupDenied, "allow * read group:g",
+     [](KafkaFixture& kafka) {
+         const ConsumerGroupHeartbeatRequest request{"g"};
+         return kafka.call<ConsumerGroupHeartbeatResponse>(1, request).error;
+     }},
+    {ApiKey::kConsumerGroupDescribe, kGroupDenied, "allow * describe group:g",
+     [](KafkaFixture& kafka) {
+         const ConsumerGroupDescribeRequest request{{"g"}};
+         return kafka.call<ConsumerGroupDescribeResponse>(1, request).groups.at(0).error;
+     }},
+    {ApiKey::kElectLeaders, kClusterDenied, "allow * alter cluster",
+     [](KafkaFixture& kafka) {
+         return kafka.call<ElectLeadersResponse>(2, ElectLeadersRequest{}).error;
+     }},
+    {ApiKey::kAlterPartitionReassignments, kClusterDenied, "allow * alter cluster",
+     [](KafkaFixture& kafka) {
+         const AlterPartitionReassignmentsRequest request;
+         return kafka.call<AlterPartitionReassignmentsResponse>(0, request).error;
+     }},
+    {ApiKey::kListPartitionReassignments, kClusterDenied, "allow * describe cluster",
+     [](KafkaFixture& kafka) {
+         const ListPartitionReassignmentsRequest request;
+         return kafka.call<ListPartitionReassignmentsResponse>(0, request).error;
+     }},
     {ApiKey::kProduce, kTopicDenied, "allow * write topic:t",
      [](KafkaFixture& kafka) {
          const std::string batch = batch_of({"a"});
@@ -165,9 +258,9 @@ const AskedApi kAskedApis[] = {
 
 // These tell nothing that a client does not need to be refused; ListGroups leaves out what he may
 // not see.
-constexpr std::array kFree = {ApiKey::kApiVersions, ApiKey::kSaslHandshake,
+constexpr std::array kFree = {ApiKey::kApiVersions,      ApiKey::kSaslHandshake,
                               ApiKey::kSaslAuthenticate, ApiKey::kDescribeCluster,
-                              ApiKey::kListGroups};
+                              ApiKey::kListGroups,       ApiKey::kListTransactions};
 
 class AccessTest : public ::testing::Test, protected KafkaFixture {
 protected:
@@ -201,7 +294,8 @@ TEST_F(AccessTest, WhoMayNothingIsRefusedAndOneRuleIsEnough) {
         EXPECT_EQ(row.ask(kafka), row.denial);
         let(row.rules);
         const ErrorCode error = row.ask(kafka);
-        for (const ErrorCode denial : {kTopicDenied, kGroupDenied, kClusterDenied})
+        for (const ErrorCode denial :
+             {kTopicDenied, kGroupDenied, kClusterDenied, kTransactionDenied})
             EXPECT_NE(error, denial);
     }
 }
@@ -258,7 +352,8 @@ TEST_F(AccessTest, RulesAreListedAsAcls) {
               "2 orders User:alice 10.0.0.9 8 allow\n"
               "3 b... User:bob * 3 deny\n"
               "2 * User:root * 2 allow\n"
-              "3 * User:root * 2 allow\n");
+              "3 * User:root * 2 allow\n"
+              "5 * User:root * 2 allow\n");
     AclFilter filter = all;
     filter.principal = "User:bob";
     EXPECT_EQ(list(filter), "3 b... User:bob * 3 deny\n");

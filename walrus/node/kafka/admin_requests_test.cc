@@ -148,5 +148,23 @@ TEST_F(AdminRequestsTest, AGroupWithMembersStays) {
     EXPECT_TRUE(offsets->committed("g", "t", 1));
 }
 
+TEST_F(AdminRequestsTest, PagesOfAnySizeHaveEachPartitionOnce) {
+    create("u", 3);
+    for (std::int32_t most = 0; most < 7; ++most) {
+        DescribeTopicPartitionsRequest request{.most_partitions = most};
+        std::string seen;
+        int pages = 0;
+        do {
+            const auto page = call<DescribeTopicPartitionsResponse>(0, request);
+            for (const PagedTopic& topic : page.topics)
+                for (const PagedPartition& each : topic.partitions)
+                    seen += *topic.name + std::to_string(each.index);
+            request.cursor = page.next;
+        } while (++pages < 9 && request.cursor);
+        EXPECT_EQ(seen, "t0t1u0u1u2") << most;
+        EXPECT_EQ(pages, 4 / std::max(most, 1) + 1);
+    }
+}
+
 }  // namespace
 }  // namespace walrus::node::kafka

@@ -20,7 +20,9 @@ std::vector<ApiVersionRange> all_versions() {
 }
 
 MetadataTopicResponse describe_topic(const Context& context, const std::string& name) {
-    MetadataTopicResponse topic{.name = name, .id = context.broker.topic_uuid(name)};
+    MetadataTopicResponse topic{.name = name,
+                                .id = context.broker.topic_uuid(name),
+                                .is_internal = name == broker::kOffsetsTopic};
     // A whole description has every config, too.
     for (std::int32_t i = 0;; ++i) {
         const broker::Partition* const partition = context.broker.find(name, i);
@@ -41,7 +43,7 @@ MetadataTopicResponse describe_topic(const Context& context, const std::string& 
 }
 
 void describe_cluster(const Context& context, MetadataResponse& response) {
-    broker::ClusterDescription cluster = context.broker.cluster();
+    broker::ClusterDescription cluster = cluster_at(context.broker, context.listener);
     response.cluster_id = std::move(cluster.cluster_id);
     response.controller_id = cluster.controller;
     for (broker::BrokerAddress& address : cluster.brokers)
@@ -76,7 +78,11 @@ void look_again(const Context& context, const MetadataAnswer& answer, std::uint6
         if (context.alive.expired()) return;
         std::vector<MetadataTopicResponse>& topics = answer->response.topics;
         for (MetadataTopicResponse& topic : topics)
-            if (!topic.partitions.empty()) topic = describe_topic(context, topic.name);
+            if (!topic.partitions.empty()) {
+                MetadataTopicResponse now = describe_topic(context, topic.name);
+                now.authorized_operations = topic.authorized_operations;
+                topic = std::move(now);
+            }
         if (std::ranges::any_of(topics, has_no_leader) && context.loop.now_ms() < until_ms)
             look_again(context, answer, kLookMs, until_ms);
     });
@@ -103,7 +109,8 @@ AskedTopics asked_topics(const Context& context, const MetadataRequest& request,
     for (const MetadataTopic& topic : *request.topics) {
         const bool has_id = topic.id != Uuid{};
         const std::string* const known = has_id ? context.broker.topic_name(topic.id) : &topic.name;
-        if (known == nullptr)
+        // An id tells nobody the name of what he may not see.
+        if (known == nullptr || (has_id && !call.asker.sees(Resource::kTopic, *known)))
             strangers.insert(topic.id);
         else
             names.insert(*known);
@@ -115,22 +122,19 @@ Coordinator find_coordinator(const broker::ClusterDescription& cluster, const As
                              std::int8_t key_type, std::string key) {
     constexpr std::int8_t kTransaction = 1;
     Coordinator found{.key = std::move(key)};
-    if (key_type == kTransaction) {
-        // The code that a transactional producer takes for final.
-        found.error = ErrorCode::kTransactionalIdAuthorizationFailed;
-        found.error_message = "transactions are not supported; set no transactional.id";
-        return found;
-    }
-    if (key_type != 0) {
+    if (key_type != 0 && key_type != kTransaction) {
         found.error = ErrorCode::kInvalidRequest;
-        found.error_message = "groups (0) have coordinators";
+        found.error_message = "groups (0) and transactions (1) have coordinators";
         return found;
     }
-    if (!asker.may(Operation::kDescribe, Resource::kGroup, found.key)) {
-        found.error = ErrorCode::kGroupAuthorizationFailed;
+    const bool is_group = key_type != kTransaction;
+    if (!asker.may(Operation::kDescribe, is_group ? Resource::kGroup : Resource::kTransaction,
+                   found.key)) {
+        found.error = is_group ? ErrorCode::kGroupAuthorizationFailed
+                               : ErrorCode::kTransactionalIdAuthorizationFailed;
         return found;
     }
-    // Of all groups: who leads the metadata, which has their offsets.
+    // Of them all: who leads the metadata, which has their offsets.
     const auto coordinator =
         std::ranges::find(cluster.brokers, cluster.controller, &broker::BrokerAddress::id);
     if (coordinator == cluster.brokers.end()) {
@@ -162,6 +166,8 @@ void handle(const Context& context, MetadataRequest request, Call call) {
     describe_cluster(context, answer->response);
     answer->response.topics.resize(names.size());
     const Asker& asker = answer->asker();
+    if (request.include_cluster_authorized_operations)
+        answer->response.cluster_authorized_operations = asker.operations_on(Resource::kCluster);
     for (std::size_t i = 0; i < names.size(); ++i) {
         if (request.topics && !asker.may(Operation::kDescribe, Resource::kTopic, names[i])) {
             answer->response.topics[i] = {.error = ErrorCode::kTopicAuthorizationFailed,
@@ -169,6 +175,9 @@ void handle(const Context& context, MetadataRequest request, Call call) {
             continue;
         }
         answer->response.topics[i] = describe_topic(context, names[i]);
+        if (request.include_topic_authorized_operations)
+            answer->response.topics[i].authorized_operations =
+                asker.operations_on(Resource::kTopic, names[i]);
         const bool missing =
             answer->response.topics[i].error == ErrorCode::kUnknownTopicOrPartition;
         if (!missing || !may_create || !request.topics) continue;
@@ -208,6 +217,8 @@ void handle(const Context& context, DescribeClusterRequest request, Call call) {
     describe_cluster(context, known);
     DescribeClusterResponse response{.cluster_id = std::move(known.cluster_id).value_or(""),
                                      .controller_id = known.controller_id};
+    if (request.include_authorized_operations)
+        response.authorized_operations = call.asker.operations_on(Resource::kCluster);
     for (MetadataBroker& broker : known.brokers)
         response.brokers.push_back(
             {.id = broker.node_id, .host = std::move(broker.host), .port = broker.port});
@@ -216,7 +227,7 @@ void handle(const Context& context, DescribeClusterRequest request, Call call) {
 
 void handle(const Context& context, FindCoordinatorRequest request, Call call) {
     constexpr std::int16_t kSeveralKeys = 4;
-    const broker::ClusterDescription cluster = context.broker.cluster();
+    const broker::ClusterDescription cluster = cluster_at(context.broker, context.listener);
     FindCoordinatorResponse response;
     if (call.version < kSeveralKeys) {
         Coordinator found =
@@ -236,8 +247,7 @@ void handle(const Context& context, FindCoordinatorRequest request, Call call) {
 
 void handle(const Context& context, InitProducerIdRequest request, Call call) {
     if (request.transactional_id)
-        return call.answer(
-            InitProducerIdResponse{.error = ErrorCode::kTransactionalIdAuthorizationFailed});
+        return init_transactions(context, std::move(request), std::move(call));
     // Who may write at all may do it without duplicates.
     if (!call.asker.may_write_somewhere() &&
         !call.asker.may(Operation::kIdempotentWrite, Resource::kCluster))

@@ -1,9 +1,11 @@
-// DescribeConfigs, AlterConfigs, IncrementalAlterConfigs.
+// DescribeConfigs, AlterConfigs, IncrementalAlterConfigs, ListConfigResources.
 #include <algorithm>
 #include <set>
 #include <utility>
 
+#include "walrus/broker/notes.h"
 #include "walrus/broker/topic_config_table.h"
+#include "walrus/node/kafka/kept_configs.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/waiting_answer.h"
 
@@ -13,8 +15,12 @@ using namespace protocol::kafka;
 
 namespace {
 
-constexpr std::int8_t kTopicResource = 2;
-constexpr std::int8_t kBrokerResource = 4;
+// Who set a config that the cluster keeps, as Kafka counts.
+constexpr std::int8_t kSetForBroker = 2;
+constexpr std::int8_t kSetForAllBrokers = 3;
+constexpr std::int8_t kSetForGroup = 8;
+
+constexpr const char* kWhoHasConfigs = "topics (2), brokers (4) and groups (32) have configs";
 
 // Of an incremental change.
 constexpr std::int8_t kSet = 0;
@@ -39,14 +45,28 @@ DescribedConfig described(const broker::ConfigEntry& entry, std::int8_t set_by, 
             .type = static_cast<std::int8_t>(kind_of(entry))};
 }
 
-// Of a topic or of this broker, which stands for the cluster.
+// Of a topic, a group or this broker, which stands for the cluster.
 ErrorCode denial(const Asker& asker, Operation operation, std::int8_t type,
                  const std::string& name) {
     if (type == kTopicResource)
         return asker.may(operation, Resource::kTopic, name) ? ErrorCode::kNone
                                                             : ErrorCode::kTopicAuthorizationFailed;
+    if (type == kGroupResource)
+        return asker.may(operation, Resource::kGroup, name) ? ErrorCode::kNone
+                                                            : ErrorCode::kGroupAuthorizationFailed;
     return asker.may(operation, Resource::kCluster) ? ErrorCode::kNone
                                                     : ErrorCode::kClusterAuthorizationFailed;
+}
+
+// Where nobody has set it, the number of copies follows the number of nodes.
+std::vector<broker::ConfigEntry> configs_of_broker(const Context& context) {
+    std::vector<broker::ConfigEntry> all = context.options.broker_configs;
+    const std::string name(broker::kDefaultReplicationConfig);
+    const auto log = context.broker.cluster().metadata;
+    if (log && std::ranges::count(all, name, &broker::ConfigEntry::name) == 0)
+        all.push_back(
+            {name, std::to_string(std::min<std::size_t>(3, log->addresses.size())), true});
+    return all;
 }
 
 DescribedResource describe_resource(const Context& context, const Asker& asker,
@@ -58,6 +78,11 @@ DescribedResource describe_resource(const Context& context, const Asker& asker,
         return !asked.config_names || asked.config_names->empty() ||
                std::find(asked.config_names->begin(), asked.config_names->end(), entry.name) !=
                    asked.config_names->end();
+    };
+    const auto add_kept = [&](std::int8_t set_by) {
+        for (const broker::ConfigEntry& entry :
+             kept_configs(context.broker, asked.type, asked.name))
+            if (wanted(entry)) resource.configs.push_back(described(entry, set_by, false));
     };
     if (asked.type == kTopicResource) {
         const Result<broker::TopicDescription> topic = context.broker.describe(asked.name);
@@ -75,11 +100,14 @@ DescribedResource describe_resource(const Context& context, const Asker& asker,
             resource.error_message = "this is broker " + self + "; ask the one that is meant";
             return resource;
         }
-        for (const broker::ConfigEntry& entry : context.options.broker_configs)
+        for (const broker::ConfigEntry& entry : configs_of_broker(context))
             if (wanted(entry)) resource.configs.push_back(described(entry, kBrokerConfig, true));
+        add_kept(asked.name.empty() ? kSetForAllBrokers : kSetForBroker);
+    } else if (asked.type == kGroupResource) {
+        add_kept(kSetForGroup);
     } else {
         resource.error = ErrorCode::kInvalidRequest;
-        resource.error_message = "topics (2) and brokers (4) have configs";
+        resource.error_message = kWhoHasConfigs;
     }
     return resource;
 }
@@ -100,9 +128,11 @@ Alteration alter(const Context& context, const AlterConfigsResource& asked) {
             {config.name, config.value.value_or(""), !config.value.has_value()});
     }
     const Result<broker::TopicDescription> topic = context.broker.describe(asked.name);
-    if (!topic) return alteration;
+    const bool is_topic = asked.type == kTopicResource;
+    if (is_topic && !topic) return alteration;
     // Names of our own stay: a client that has never heard of them cannot mean to drop them.
-    for (const broker::ConfigEntry& entry : topic->spec.configs)
+    for (const broker::ConfigEntry& entry :
+         is_topic ? topic->spec.configs : kept_configs(context.broker, asked.type, asked.name))
         if (!entry.is_default && !named.contains(entry.name) && !entry.name.starts_with("walrus."))
             alteration.configs.push_back({entry.name, "", true});
     return alteration;
@@ -160,16 +190,19 @@ Alteration alter(const Context& context, const IncrementalAlterConfigsResource& 
 template <class Resource>
 Alteration checked(const Context& context, const std::vector<Resource>& all,
                    const Resource& asked) {
-    if (asked.type == kBrokerResource)
-        return {ErrorCode::kInvalidRequest,
-                "what a broker has is in its configuration; change that and start it again"};
-    if (asked.type != kTopicResource)
-        return {ErrorCode::kInvalidRequest, "topics (2) have configs that can be changed"};
+    if (asked.type != kTopicResource && asked.type != kBrokerResource &&
+        asked.type != kGroupResource)
+        return {ErrorCode::kInvalidRequest, kWhoHasConfigs};
+    if (asked.type == kBrokerResource && !asked.name.empty() && !broker::config_number(asked.name))
+        return {ErrorCode::kInvalidRequest, "a broker is named by its number"};
+    if (asked.type == kGroupResource &&
+        (asked.name.empty() || asked.name.size() > context.options.groups.max_id_bytes))
+        return {ErrorCode::kInvalidRequest, "no group can have this name"};
     const auto same = [&](const Resource& other) {
         return other.type == asked.type && other.name == asked.name;
     };
     if (std::ranges::count_if(all, same) > 1)
-        return {ErrorCode::kInvalidRequest, "the topic is named twice in one request"};
+        return {ErrorCode::kInvalidRequest, "it is named twice in one request"};
     std::set<std::string_view> names;
     for (const auto& config : asked.configs)
         if (!names.insert(config.name).second)
@@ -196,16 +229,24 @@ void alter_all(const Context& context, const Request& request, Call call) {
             continue;
         }
         result.error = ErrorCode::kRequestTimedOut;  // Should nobody ever say.
-        std::string warning = context.broker.config_warning(alteration.configs);
-        context.broker.change_topic(
-            asked.name,
-            {.configs = std::move(alteration.configs), .validate_only = request.validate_only},
-            [answer, i, warning = std::move(warning)](const Status& status) {
-                AlteredResource& done = answer->response.responses[i];
-                done.error = admin_error(status);
-                done.error_message = status ? warn("topic " + done.name, warning)
-                                            : status.error().message.substr(0, kMaxMessage);
-            });
+        const bool is_topic = asked.type == kTopicResource;
+        const std::string warning = is_topic ? context.broker.config_warning(alteration.configs)
+                                             : kept_configs_warning(asked.type, alteration.configs);
+        broker::TopicChange change{.configs = std::move(alteration.configs),
+                                   .validate_only = request.validate_only};
+        const auto tell = [answer, i, is_topic, warning](const Status& status) {
+            AlteredResource& done = answer->response.responses[i];
+            done.error = admin_error(status);
+            if (done.error == ErrorCode::kInvalidConfig && done.type == kBrokerResource)
+                done.error = ErrorCode::kInvalidRequest;  // As Kafka, of what takes a restart.
+            done.error_message = status
+                                     ? warn((is_topic ? "topic " : "broker ") + done.name, warning)
+                                     : status.error().message.substr(0, kMaxMessage);
+        };
+        if (is_topic)
+            context.broker.change_topic(asked.name, std::move(change), tell);
+        else
+            change_kept_configs(context.broker, asked.type, asked.name, std::move(change), tell);
     }
 }
 
@@ -224,6 +265,23 @@ void handle(const Context& context, AlterConfigsRequest request, Call call) {
 
 void handle(const Context& context, IncrementalAlterConfigsRequest request, Call call) {
     alter_all<IncrementalAlterConfigsResponse>(context, request, std::move(call));
+}
+
+void handle(const Context& context, ListConfigResourcesRequest request, Call call) {
+    if (!call.asker.may(Operation::kDescribeConfigs, Resource::kCluster))
+        return call.answer(
+            ListConfigResourcesResponse{.error = ErrorCode::kClusterAuthorizationFailed});
+    ListConfigResourcesResponse response;
+    const auto add = [&](std::int8_t type, const std::vector<std::string>& names) {
+        if (request.types.empty() ? call.version > 0 : std::ranges::count(request.types, type) > 0)
+            for (const std::string& name : names) response.resources.push_back({name, type});
+    };
+    add(kTopicResource, context.broker.topic_names());
+    for (const broker::BrokerAddress& node : context.broker.cluster().brokers)
+        add(kBrokerResource, {std::to_string(node.id)});
+    if (const broker::Notebook* notebook = context.broker.notebook())
+        add(kGroupResource, notebook->names(broker::configs_note(kGroupResource, "")));
+    call.answer(response);
 }
 
 }  // namespace walrus::node::kafka

@@ -21,6 +21,8 @@ struct Context {
     net::Loop& loop;
     const KafkaOptions& options;
     std::weak_ptr<const void> alive = {};  // For timers: the service, and so the rest, is there.
+    Guard* guard = nullptr;
+    const Listener* listener = nullptr;  // Null: kafka_port.
 };
 
 // Who asks.
@@ -44,10 +46,8 @@ public:
         return caller_ == nullptr || caller_->may(Operation::kCreate, Resource::kCluster);
     }
 
-    // Null: there are none.
-    std::shared_ptr<const Rules> rules() const {
-        return caller_ == nullptr ? nullptr : caller_->rules();
-    }
+    // Kafka's "authorized operations": a bit for each of the resource's that he may do.
+    std::int32_t operations_on(Resource resource, std::string_view name = {}) const;
 
 private:
     std::shared_ptr<const Caller> caller_;

@@ -39,6 +39,7 @@ ErrorCode append_error(const broker::AppendResult& result) {
         case AppendOutcome::kOutOfOrderSequence: return ErrorCode::kOutOfOrderSequenceNumber;
         case AppendOutcome::kUnknownProducer: return ErrorCode::kUnknownProducerId;
         case AppendOutcome::kProducerFenced: return ErrorCode::kInvalidProducerEpoch;
+        case AppendOutcome::kNotInTransaction: return ErrorCode::kInvalidTxnState;
         case AppendOutcome::kFailed:
             return result.status ? ErrorCode::kUnknownServerError
                                  : write_error(result.status.error().code);

@@ -65,6 +65,7 @@ struct Fetches::Pending {
     Source source = nullptr;
     FetchRequest request;
     std::int16_t request_version = 0;
+    ErrorCode session_error = ErrorCode::kNone;
     std::vector<Part> parts;
     std::vector<std::uint32_t> round;  // Parts to be read.
     std::vector<std::uint32_t> woken;  // Parts that have more since they were read.
@@ -118,6 +119,8 @@ Status Fetches::handle(const RequestFrame& frame, Call& call, Source source) {
         release(pending);
         return decoded;
     }
+    pending.session_error =
+        source->complete(pending.request, context_.options.max_request_elements);
     name_topics(context_.broker, frame.version, pending.request.topics);
     pending.call = std::move(call);
     pending.source = source;
@@ -126,8 +129,6 @@ Status Fetches::handle(const RequestFrame& frame, Call& call, Source source) {
 }
 
 void Fetches::start(Pending& pending) {
-    // We keep no sessions; one that was given out elsewhere is not known here.
-    if (pending.request.session_id != 0) pending.request.topics.clear();
     const FetchRequest& request = pending.request;
     const std::uint64_t wait_ms =
         std::min(not_negative(request.max_wait_ms), context_.options.max_fetch_wait_ms);
@@ -225,6 +226,8 @@ bool Fetches::read_one(Pending& pending, std::size_t& work) {
         if (!room && part.next >= info.log_start_offset && part.next <= info.high_watermark) {
             part.found.high_watermark = wire_offset(info.high_watermark);
             part.found.log_start_offset = wire_offset(info.log_start_offset);
+            part.found.last_stable_offset =
+                wire_offset(info.last_stable_offset.value_or(info.high_watermark));
             part.seen = info.high_watermark;
             ++pending.next;
             return true;
@@ -232,7 +235,9 @@ bool Fetches::read_one(Pending& pending, std::size_t& work) {
     }
     pending.read_ended = pending.stays = false;
     const std::uint64_t found_before = pending.bytes_found;
-    part.source->fetch_for(
+    const auto fetch = pending.request.isolation_level == 0 ? &broker::Partition::fetch_for
+                                                            : &broker::Partition::fetch_committed;
+    (part.source->*fetch)(
         pending.alive, part.next, std::min(room_for(pending, part), kMostAtOnce),
         [this, &pending](broker::FetchedBatches batches) { on_read(pending, std::move(batches)); });
     if (pending.bytes_found > found_before)
@@ -253,10 +258,15 @@ void Fetches::on_read(Pending& pending, broker::FetchedBatches batches) {
     if (batches.status) {
         part.found.high_watermark = wire_offset(batches.high_watermark);
         part.found.log_start_offset = wire_offset(batches.log_start_offset);
+        part.found.last_stable_offset =
+            wire_offset(batches.last_stable_offset.value_or(batches.high_watermark));
         take(pending, std::move(batches));
         if (!pending.stays) ++pending.next;
     } else {
-        refuse(pending, part, read_error(batches.status));
+        // Java's consumer throws when a fetch has timed out; with this code all come again.
+        const ErrorCode error = read_error(batches.status);
+        refuse(pending, part,
+               error == ErrorCode::kRequestTimedOut ? ErrorCode::kNotLeaderOrFollower : error);
     }
     go_on(pending);
 }
@@ -268,12 +278,15 @@ void Fetches::take(Pending& pending, broker::FetchedBatches batches) {
     part.seen = batches.high_watermark;
     if (batches.size_bytes == 0) return;
     const std::uint64_t room = room_for(pending, part);
-    if (found.size_bytes > 0 && batches.size_bytes > room) {
+    // A reader would wait in vain for the markers of what it was told is aborted.
+    const bool lacks_markers = batches.is_compacted && !found.aborted.empty();
+    if (found.size_bytes > 0 && (batches.size_bytes > room || lacks_markers)) {
         part.is_full = true;
         pending.bytes_ready += room;
         return;
     }
     part.next = part.seen = batches.end;
+    found.aborted.insert(found.aborted.end(), batches.aborted.begin(), batches.aborted.end());
     pending.bytes_found += batches.size_bytes;
     pending.bytes_ready += batches.size_bytes;
     pending.bytes_left -= std::min(pending.bytes_left, batches.size_bytes);
@@ -310,10 +323,28 @@ void Fetches::end_reading(Pending& pending) {
     pending.next = pending.topics = 0;
     pending.stage = is_over ? Pending::Stage::kAnswering : Pending::Stage::kWatching;
     if (!is_over) return;
-    const ErrorCode error =
-        pending.request.session_id != 0 ? ErrorCode::kFetchSessionIdNotFound : ErrorCode::kNone;
-    pending.reply.begin(pending.call.version, pending.call.correlation_id, error,
-                        pending.request.topics.size());
+    if (pending.source->id() != 0) keep_news(pending);
+    pending.reply.begin(pending.call.version, pending.call.correlation_id, pending.session_error,
+                        pending.request.topics.size(), pending.source->id());
+}
+
+// As if the client had asked for no other partitions.
+void Fetches::keep_news(Pending& pending) {
+    stop_waiting(pending);
+    std::vector<FetchTopic> topics;
+    std::vector<Part> parts;
+    std::optional<std::uint32_t> last_topic;
+    for (Part& part : pending.parts) {
+        const FetchTopic& topic = pending.request.topics[part.topic];
+        if (!pending.source->is_news(topic, part.found)) continue;
+        if (std::exchange(last_topic, part.topic) != part.topic)
+            topics.push_back({.name = topic.name, .id = topic.id});
+        topics.back().partitions.push_back(pending.asked(part));
+        parts.push_back({.topic = static_cast<std::uint32_t>(topics.size() - 1),
+                         .found = std::move(part.found)});
+    }
+    pending.request.topics = std::move(topics);
+    pending.parts = std::move(parts);
 }
 
 // --- waiting ---

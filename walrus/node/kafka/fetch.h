@@ -19,6 +19,7 @@
 
 #include "walrus/broker/turns.h"
 #include "walrus/node/kafka/context.h"
+#include "walrus/node/kafka/fetch_session.h"
 #include "walrus/protocol/kafka/fetch_messages.h"
 
 namespace walrus::node::kafka {
@@ -29,7 +30,7 @@ public:
     ~Fetches();
 
     // Names the connection whose requests wait.
-    using Source = const void*;
+    using Source = FetchSession*;
 
     // kInvalidArgument: malformed; the call was not used.
     Status handle(const protocol::kafka::RequestFrame& frame, Call& call, Source source);
@@ -51,6 +52,7 @@ private:
     void watch_one(Pending& pending);
     void answer_one(Pending& pending);
     void end_reading(Pending& pending);
+    void keep_news(Pending& pending);
     bool end_watching(Pending& pending);
     bool is_worth_an_answer(const Pending& pending) const;
     bool refuse(Pending& pending, Part& part, protocol::kafka::ErrorCode error);

@@ -1,5 +1,6 @@
 #include "walrus/node/kafka/fetch_reply.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "walrus/base/result.h"
@@ -10,7 +11,7 @@ namespace walrus::node::kafka {
 using namespace protocol::kafka;
 
 void FetchReply::begin(std::int16_t version, std::int32_t correlation_id, ErrorCode error,
-                       std::size_t topics) {
+                       std::size_t topics, std::int32_t session_id) {
     version_ = version;
     is_flexible_ = api_of(ApiKey::kFetch).is_flexible(version);
     has_topic_ = false;
@@ -18,7 +19,7 @@ void FetchReply::begin(std::int16_t version, std::int32_t correlation_id, ErrorC
     records_.clear();
     record_bytes_ = 0;
     Writer out = writer();
-    const FetchResponse head{.error = error};
+    const FetchResponse head{.error = error, .session_id = session_id};
     FetchResponse::fields_before_topics(out, head);
     out.length(topics);
 }
@@ -37,11 +38,24 @@ void FetchReply::end_topic() {
 
 void FetchReply::add(FetchPart& part) {
     Writer out = writer();
-    const FetchPartitionResponse head{.index = part.index,
-                                      .error = part.error,
-                                      .high_watermark = part.high_watermark,
-                                      .last_stable_offset = part.high_watermark,
-                                      .log_start_offset = part.log_start_offset};
+    FetchPartitionResponse head{
+        .index = part.index,
+        .error = part.error,
+        .high_watermark = part.high_watermark,
+        .last_stable_offset = part.last_stable_offset.value_or(part.high_watermark),
+        .log_start_offset = part.log_start_offset};
+    if (!part.aborted.empty()) {
+        // One that reaches over several reads was told by each, the soonest beginning first.
+        std::ranges::stable_sort(part.aborted, {}, &records::AbortedRange::marker);
+        part.aborted.erase(
+            std::ranges::unique(part.aborted, {}, &records::AbortedRange::marker).begin(),
+            part.aborted.end());
+        std::ranges::sort(part.aborted, {}, &records::AbortedRange::first);
+        head.aborted_transactions.emplace();
+        for (const records::AbortedRange& range : part.aborted)
+            head.aborted_transactions->push_back({static_cast<std::int64_t>(range.producer),
+                                                  static_cast<std::int64_t>(range.first.value)});
+    }
     FetchPartitionResponse::fields_before_records(out, head);
     out.length(part.size_bytes);
     if (part.size_bytes > 0 && records_.size() >= kFewParts && part.size_bytes < kSmallBytes) {

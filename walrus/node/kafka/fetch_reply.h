@@ -9,6 +9,7 @@
 #include "walrus/broker/types.h"
 #include "walrus/net/connection_handler.h"
 #include "walrus/protocol/kafka/fetch_messages.h"
+#include "walrus/records/transaction_ledger.h"
 
 namespace walrus::node::kafka {
 
@@ -21,6 +22,8 @@ struct FetchPart {
     std::vector<Bytes> pieces = {};
     std::shared_ptr<const void> owner = {};
     std::uint64_t size_bytes = 0;
+    std::optional<std::int64_t> last_stable_offset = {};  // Nothing: the high watermark.
+    std::vector<records::AbortedRange> aborted = {};
 };
 
 // Makes the same bytes as encode_response() of a whole FetchResponse.  Records are not copied,
@@ -30,7 +33,7 @@ struct FetchPart {
 class FetchReply {
 public:
     void begin(std::int16_t version, std::int32_t correlation_id, protocol::kafka::ErrorCode error,
-               std::size_t topics);
+               std::size_t topics, std::int32_t session_id = 0);
     // As it was asked for, with that many partitions.
     void add_topic(const protocol::kafka::FetchTopic& asked);
     // The topic's next partition; what the part holds is taken.

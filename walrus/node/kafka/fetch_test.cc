@@ -6,7 +6,7 @@
 
 #include "walrus/node/kafka/fetch_reply.h"
 #include "walrus/node/kafka/test_kafka.h"
-#include "walrus/protocol/record_reader.h"
+#include "walrus/records/record_reader.h"
 
 namespace walrus::node::kafka {
 namespace {
@@ -28,14 +28,14 @@ protected:
     static std::vector<std::string> values(const FetchPartitionResponse& part) {
         std::vector<std::string> all;
         for (Bytes left = part.records.value_or(Bytes{}); !left.empty();) {
-            const auto batch = protocol::RecordBatchView::parse(left);
+            const auto batch = records::RecordBatchView::parse(left);
             if (!batch || !batch->verify()) {
                 ADD_FAILURE() << "no batch";
                 break;
             }
             left = left.subspan(batch->size_bytes());
-            auto reader = protocol::RecordReader::open(*batch);
-            protocol::Record record;
+            auto reader = records::RecordReader::open(*batch);
+            records::Record record;
             while (reader->next(record).value_or(false)) all.emplace_back(as_text(*record.value));
         }
         return all;
@@ -429,6 +429,35 @@ TEST(FetchReply, ItsBytesAreThoseOfTheWholeResponse) {
             EXPECT_EQ(bytes, wire::encode_response(version, 42, whole)) << version;
         }
     }
+}
+
+TEST(FetchSessions, RequestsAndAnswersNameOnlyWhatHasMoved) {
+    KafkaFixture kafka;
+    kafka.create("a");
+    kafka.create("b");
+    FetchRequest all = kafka.fetch_request("a", 0);
+    all.topics.push_back(kafka.fetch_request("b", 0).topics[0]);
+    all.session_epoch = 0;
+    const auto first = kafka.call<FetchResponse>(12, all);
+    EXPECT_EQ(first.topics.size(), 2U);
+    FetchRequest next{.max_bytes = 1, .session_id = first.session_id, .session_epoch = 0};
+    const auto served = [&] {
+        ++next.session_epoch;
+        std::string names;
+        for (const auto& topic : kafka.call<FetchResponse>(12, next).topics)
+            names += topic.partitions.at(0).records->empty() ? "-" : topic.name;
+        return names;
+    };
+    EXPECT_EQ(served(), "");
+    kafka.produce("a", {"1"});
+    kafka.produce("b", {"1"});
+    EXPECT_EQ(served(), "a-");
+    EXPECT_EQ(served(), "b") << "it is its turn";
+    next.topics = kafka.fetch_request("a", 1).topics;
+    next.forgotten_topics = {{"b", {0}}};
+    EXPECT_EQ(served(), "");
+    EXPECT_EQ(kafka.call<FetchResponse>(12, next).error, ErrorCode::kInvalidFetchSessionEpoch);
+    EXPECT_EQ(kafka.call<FetchResponse>(12, next).error, ErrorCode::kFetchSessionIdNotFound);
 }
 
 }  // namespace

@@ -29,51 +29,8 @@ bool is_response(std::string_view frame, std::int16_t version, std::int32_t corr
 }
 
 bool can_be_read(ApiKey key, std::string_view frame, std::int16_t version, std::int32_t id) {
-    switch (key) {
-        case ApiKey::kProduce: return is_response<ProduceResponse>(frame, version, id);
-        case ApiKey::kFetch: return is_response<FetchResponse>(frame, version, id);
-        case ApiKey::kListOffsets: return is_response<ListOffsetsResponse>(frame, version, id);
-        case ApiKey::kMetadata: return is_response<MetadataResponse>(frame, version, id);
-        case ApiKey::kOffsetCommit: return is_response<OffsetCommitResponse>(frame, version, id);
-        case ApiKey::kOffsetFetch: return is_response<OffsetFetchResponse>(frame, version, id);
-        case ApiKey::kFindCoordinator:
-            return is_response<FindCoordinatorResponse>(frame, version, id);
-        case ApiKey::kJoinGroup: return is_response<JoinGroupResponse>(frame, version, id);
-        case ApiKey::kHeartbeat: return is_response<HeartbeatResponse>(frame, version, id);
-        case ApiKey::kLeaveGroup: return is_response<LeaveGroupResponse>(frame, version, id);
-        case ApiKey::kSyncGroup: return is_response<SyncGroupResponse>(frame, version, id);
-        case ApiKey::kDescribeGroups:
-            return is_response<DescribeGroupsResponse>(frame, version, id);
-        case ApiKey::kListGroups: return is_response<ListGroupsResponse>(frame, version, id);
-        case ApiKey::kApiVersions: return is_response<ApiVersionsResponse>(frame, version, id);
-        case ApiKey::kCreateTopics: return is_response<CreateTopicsResponse>(frame, version, id);
-        case ApiKey::kDeleteTopics: return is_response<DeleteTopicsResponse>(frame, version, id);
-        case ApiKey::kDeleteRecords: return is_response<DeleteRecordsResponse>(frame, version, id);
-        case ApiKey::kInitProducerId:
-            return is_response<InitProducerIdResponse>(frame, version, id);
-        case ApiKey::kOffsetForLeaderEpoch:
-            return is_response<OffsetForLeaderEpochResponse>(frame, version, id);
-        case ApiKey::kDescribeAcls: return is_response<DescribeAclsResponse>(frame, version, id);
-        case ApiKey::kCreateAcls: return is_response<CreateAclsResponse>(frame, version, id);
-        case ApiKey::kDeleteAcls: return is_response<DeleteAclsResponse>(frame, version, id);
-        case ApiKey::kDescribeConfigs:
-            return is_response<DescribeConfigsResponse>(frame, version, id);
-        case ApiKey::kAlterConfigs: return is_response<AlterConfigsResponse>(frame, version, id);
-        case ApiKey::kCreatePartitions:
-            return is_response<CreatePartitionsResponse>(frame, version, id);
-        case ApiKey::kDescribeLogDirs:
-            return is_response<DescribeLogDirsResponse>(frame, version, id);
-        case ApiKey::kDescribeCluster:
-            return is_response<DescribeClusterResponse>(frame, version, id);
-        case ApiKey::kDeleteGroups: return is_response<DeleteGroupsResponse>(frame, version, id);
-        case ApiKey::kOffsetDelete: return is_response<OffsetDeleteResponse>(frame, version, id);
-        case ApiKey::kSaslHandshake: return is_response<SaslHandshakeResponse>(frame, version, id);
-        case ApiKey::kSaslAuthenticate:
-            return is_response<SaslAuthenticateResponse>(frame, version, id);
-        case ApiKey::kIncrementalAlterConfigs:
-            return is_response<IncrementalAlterConfigsResponse>(frame, version, id);
-    }
-    return false;
+    return with_types(
+        key, [&]<class, class Response>() { return is_response<Response>(frame, version, id); });
 }
 
 TEST(GoldenRequests, EachIsAnsweredWithAResponseOfItsVersion) {

@@ -4,6 +4,8 @@
 #include <cctype>
 #include <set>
 
+#include "walrus/broker/transactions.h"
+#include "walrus/node/kafka/commits.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/waiting_answer.h"
 
@@ -25,7 +27,6 @@ constexpr std::int16_t kSkipsAssignment = 9;
 constexpr std::int16_t kOffsetsOfGroups = 8;
 // From this version on a group that is not known is an error.
 constexpr std::int16_t kUnknownGroupIsError = 6;
-constexpr std::string_view kGroupType = "classic";  // Members assign partitions themselves.
 
 std::string text(Bytes bytes) {
     return std::string(as_text(bytes));
@@ -33,13 +34,6 @@ std::string text(Bytes bytes) {
 
 std::uint64_t milliseconds(std::int32_t value) {
     return value < 0 ? 0 : static_cast<std::uint64_t>(value);
-}
-
-broker::MemberIdentity identity(auto& request) {
-    return {.group = std::move(request.group_id),
-            .generation = request.generation_id,
-            .member_id = std::move(request.member_id),
-            .instance_id = std::move(request.group_instance_id)};
 }
 
 DescribedGroup described(const broker::GroupDescription& group) {
@@ -164,41 +158,14 @@ void handle(const Context& context, LeaveGroupRequest request, Call call) {
 
 void handle(const Context& context, OffsetCommitRequest request, Call call) {
     OffsetCommitResponse response;
-    std::vector<broker::OffsetCommit> offsets;
     const bool may_commit = may_use(call, request.group_id);
-    for (OffsetCommitTopic& asked : request.topics) {
-        OffsetCommitTopicResponse& topic = response.topics.emplace_back();
-        const bool may_read = call.asker.may(Operation::kRead, Resource::kTopic, asked.name);
-        for (OffsetCommitPartition& part : asked.partitions) {
-            ErrorCode error = ErrorCode::kNone;
-            std::string metadata = std::move(part.metadata).value_or("");
-            if (!may_commit)
-                error = ErrorCode::kGroupAuthorizationFailed;
-            else if (!may_read)
-                error = ErrorCode::kTopicAuthorizationFailed;
-            else if (context.broker.find(asked.name, part.index) == nullptr)
-                error = ErrorCode::kUnknownTopicOrPartition;
-            else if (metadata.size() > context.options.max_offset_metadata_bytes)
-                error = ErrorCode::kOffsetMetadataTooLarge;
-            topic.partitions.push_back({part.index, error});
-            if (error != ErrorCode::kNone) continue;
-            offsets.push_back(
-                {.topic = asked.name,
-                 .partition = part.index,
-                 .committed = {.offset = Offset{static_cast<std::uint64_t>(part.committed_offset)},
-                               .leader_epoch = part.leader_epoch,
-                               .metadata = std::move(metadata),
-                               .commit_time_ms = context.loop.wall_ms()}});
-        }
-        topic.name = std::move(asked.name);
-    }
+    const ErrorCode refusal = may_commit ? ErrorCode::kNone : ErrorCode::kGroupAuthorizationFailed;
+    auto offsets = check_offsets(context, call.asker, refusal, request.topics, response.topics);
     if (!may_commit) return call.answer(response);
     context.groups.commit(
         identity(request), std::move(offsets),
         [call = share(std::move(call)), response = std::move(response)](ErrorCode error) mutable {
-            for (OffsetCommitTopicResponse& topic : response.topics)
-                for (OffsetCommitPartitionResponse& part : topic.partitions)
-                    if (part.error == ErrorCode::kNone) part.error = error;
+            set_errors(response.topics, error);
             call->answer(response);
         });
 }
@@ -206,19 +173,31 @@ void handle(const Context& context, OffsetCommitRequest request, Call call) {
 namespace {
 
 OffsetFetchGroupResponse committed_of(const Context& context, const Asker& asker,
-                                      const OffsetFetchGroup& asked) {
+                                      const OffsetFetchGroup& asked, bool needs_stable) {
     OffsetFetchGroupResponse response{.group_id = asked.group_id};
     // The group "" is the shared cursor of the text protocol.
     response.error = asked.group_id.empty() ? ErrorCode::kInvalidGroupId : context.groups.refusal();
     if (!asker.may(Operation::kDescribe, Resource::kGroup, asked.group_id))
         response.error = ErrorCode::kGroupAuthorizationFailed;
+    if (response.error == ErrorCode::kNone && asked.member_id && asked.member_epoch >= 0)
+        if (const broker::ConsumerGroup* group = context.groups.consumer_group(asked.group_id))
+            response.error = group->check_commit(
+                {.generation = asked.member_epoch, .member_id = *asked.member_id});
+    std::optional<broker::Transactions::Places> unstable;
+    if (needs_stable && response.error == ErrorCode::kNone &&
+        context.broker.transactions() != nullptr) {
+        unstable = context.broker.transactions()->unstable(asked.group_id);
+        if (!unstable) response.error = ErrorCode::kCoordinatorLoadInProgress;
+    }
     const auto fill = [&](OffsetFetchTopicResponse& topic, std::int32_t index,
                           std::optional<broker::CommittedOffset> found) {
         OffsetFetchPartitionResponse& part = topic.partitions.emplace_back();
         part.index = index;
         part.metadata = "";
         part.error = response.error;
-        if (!found || response.error != ErrorCode::kNone) return;
+        if (unstable && unstable->contains({topic.name, index}))
+            part.error = ErrorCode::kUnstableOffsetCommit;
+        if (!found || part.error != ErrorCode::kNone) return;
         part.committed_offset = broker::client_offset(found->offset);
         part.leader_epoch = found->leader_epoch;
         part.metadata = std::move(found->metadata);
@@ -255,12 +234,14 @@ void handle(const Context& context, OffsetFetchRequest request, Call call) {
     if (call.version < kOffsetsOfGroups) {
         OffsetFetchGroupResponse group = committed_of(
             context, call.asker,
-            {.group_id = std::move(request.group_id), .topics = std::move(request.topics)});
+            {.group_id = std::move(request.group_id), .topics = std::move(request.topics)},
+            request.require_stable);
         response.topics = std::move(group.topics);
         response.error = group.error;
     } else {
         for (const OffsetFetchGroup& asked : request.groups)
-            response.groups.push_back(committed_of(context, call.asker, asked));
+            response.groups.push_back(
+                committed_of(context, call.asker, asked, request.require_stable));
     }
     call.answer(response);
 }
@@ -297,6 +278,9 @@ void handle(const Context& context, DescribeGroupsRequest request, Call call) {
         }
         groups.push_back(*std::move(group));
         response.groups.push_back(described(groups.back()));
+        if (request.include_authorized_operations)
+            response.groups.back().authorized_operations =
+                call.asker.operations_on(Resource::kGroup, name);
     }
     call.answer(response);
 }
@@ -348,13 +332,15 @@ void handle(const Context& context, ListGroupsRequest request, Call call) {
     ListGroupsResponse response{.error = context.groups.refusal()};
     if (response.error == ErrorCode::kNotCoordinator)
         response.error = ErrorCode::kNone;
-    else if (response.error == ErrorCode::kNone && passes(request.types_filter, kGroupType))
-        for (broker::GroupSummary& group : context.groups.list())
-            if (passes(request.states_filter, broker::group_state_name(group.state)) &&
+    else if (response.error == ErrorCode::kNone)
+        for (broker::GroupSummary& group : context.groups.list()) {
+            const std::string state(broker::group_state_name(group.state));
+            const std::string type = group.is_consumer_group ? "consumer" : "classic";
+            if (passes(request.states_filter, state) && passes(request.types_filter, type) &&
                 may_list(call.asker, group.group))
-                response.groups.push_back({std::move(group.group), std::move(group.protocol_type),
-                                           std::string(broker::group_state_name(group.state)),
-                                           std::string(kGroupType)});
+                response.groups.push_back(
+                    {std::move(group.group), std::move(group.protocol_type), state, type});
+        }
     call.answer(response);
 }
 

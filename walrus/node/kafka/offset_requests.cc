@@ -45,6 +45,8 @@ struct ListedPlace {
     std::int16_t version;
     std::size_t topic;
     std::size_t partition;
+    bool is_committed_only;
+    Offset limit = Offset{UINT64_MAX};  // No record from here on is found by its time.
 
     void refuse(ErrorCode error) const { fill(error, -1, -1); }
     void fill(ErrorCode error, std::int64_t offset, std::int64_t timestamp_ms) const {
@@ -60,7 +62,8 @@ void find_time(broker::Partition& partition, std::int64_t time, const ListedPlac
     partition.offset_at(time, [place](const Result<broker::TimedOffset>& found) {
         if (!found) return place.refuse(read_error(found.error()));
         // The end of the log is no record; Kafka says that there is none.
-        if (!found->timestamp_ms) return place.refuse(ErrorCode::kNone);
+        if (!found->timestamp_ms || found->offset >= place.limit)
+            return place.refuse(ErrorCode::kNone);
         place.fill(ErrorCode::kNone, number(found->offset), *found->timestamp_ms);
     });
 }
@@ -77,7 +80,7 @@ struct LatestTime {
         partition->offset_at(
             time_ms, [search = *this, time_ms](const Result<broker::TimedOffset>& found) mutable {
                 if (!found) return search.place.refuse(read_error(found.error()));
-                if (found->timestamp_ms)
+                if (found->timestamp_ms && found->offset < search.place.limit)
                     search.best = *found;
                 else
                     search.none_from = time_ms;
@@ -107,18 +110,26 @@ void list_one(const Context& context, const std::string& topic, const ListOffset
         info.client_epoch;
     if (asked.timestamp == kLatest) {
         place.refuse(ErrorCode::kRequestTimedOut);  // Should nobody ever say.
-        return partition->end_offset([place](const Result<Offset>& end) {
+        const auto tell = [place](const Result<Offset>& end) {
             if (!end) return place.refuse(read_error(end.error()));
             place.fill(ErrorCode::kNone, number(*end), -1);
-        });
+        };
+        return place.is_committed_only ? partition->stable_offset(tell)
+                                       : partition->end_offset(tell);
     }
     if (asked.timestamp == kEarliest || asked.timestamp == kEarliestHere)
         return place.fill(ErrorCode::kNone, number(info.log_start_offset), -1);
     if (asked.timestamp == kLatestThere) return place.refuse(ErrorCode::kNone);
     if (asked.timestamp < kLatestTime) return place.refuse(ErrorCode::kInvalidRequest);
     place.refuse(ErrorCode::kRequestTimedOut);  // Should nobody ever say.
-    if (asked.timestamp != kLatestTime) return find_time(*partition, asked.timestamp, place);
-    LatestTime{.partition = partition->shared_from_this(), .place = place}.look(0);
+    auto search = [kept = partition->shared_from_this(), place = place,
+                   time = asked.timestamp](const Result<Offset>& limit) mutable {
+        if (!limit) return place.refuse(read_error(limit.error()));
+        place.limit = *limit;
+        if (time != kLatestTime) return find_time(*kept, time, place);
+        LatestTime{.partition = kept, .place = place}.look(0);
+    };
+    place.is_committed_only ? partition->stable_offset(search) : search(place.limit);
 }
 
 }  // namespace
@@ -135,7 +146,8 @@ void handle(const Context& context, ListOffsetsRequest request, Call call) {
         for (std::size_t p = 0; p < asked.partitions.size(); ++p)
             topic.partitions[p].index = asked.partitions[p].index;
         for (std::size_t p = 0; p < asked.partitions.size(); ++p)
-            list_one(context, asked.name, asked.partitions[p], {answer, version, t, p});
+            list_one(context, asked.name, asked.partitions[p],
+                     {answer, version, t, p, request.isolation_level != 0});
     }
 }
 
@@ -251,16 +263,6 @@ void add_sizes(const broker::Broker& broker, broker::BrokerId self, LogDirTopic 
             {.index = index, .size_bytes = static_cast<std::int64_t>(info.size_bytes)});
     }
     if (!topic.partitions.empty()) all.push_back(std::move(topic));
-}
-
-std::vector<LogDirTopic> all_partitions(const broker::Broker& broker) {
-    std::vector<LogDirTopic> topics;
-    for (std::string& name : broker.topic_names()) {
-        LogDirTopic& topic = topics.emplace_back(std::move(name));
-        for (std::int32_t i = 0; broker.find(topic.name, i) != nullptr; ++i)
-            topic.partitions.push_back(i);
-    }
-    return topics;
 }
 
 }  // namespace

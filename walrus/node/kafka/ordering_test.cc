@@ -42,7 +42,7 @@ protected:
         broker.find("t", 0)->next_status = Error{code, "for the moment"};
     }
     static std::string numbered(std::int32_t sequence, std::int64_t producer = 7) {
-        protocol::RecordBatchBuilder builder(
+        records::RecordBatchBuilder builder(
             {.id = producer, .epoch = 0, .base_sequence = sequence});
         builder.add({.timestamp_ms = 1000, .value = as_bytes("x")});
         return std::move(builder).finish();

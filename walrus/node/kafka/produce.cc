@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "walrus/broker/transactions.h"
+
 namespace walrus::node::kafka {
 
 using namespace protocol::kafka;
@@ -121,8 +123,14 @@ ErrorCode Produces::check(const Append& append, const ProducePartition& asked,
     if (pending.call.version < kFirstProduceVersion) return ErrorCode::kUnsupportedVersion;
     if (request.acks < kAcksAll || request.acks > kAcksLeader)
         return ErrorCode::kInvalidRequiredAcks;
-    // Who has transactions would take them for done.
-    if (request.transactional_id) return ErrorCode::kTransactionalIdAuthorizationFailed;
+    if (append.stamp.is_transactional) {
+        const std::optional<std::string>& name = request.transactional_id;
+        if (!name || !pending.call.asker.may(Operation::kWrite, Resource::kTransaction, *name))
+            return ErrorCode::kTransactionalIdAuthorizationFailed;
+        const broker::Transactions* const all = context_.broker.transactions();
+        const std::string_view owner = all == nullptr ? "" : all->name_of(append.stamp.producer);
+        if (!owner.empty() && owner != *name) return ErrorCode::kInvalidProducerIdMapping;
+    }
     const std::string& topic = request.topics[append.topic].name;
     if (!topic.empty() && !pending.call.asker.may(Operation::kWrite, Resource::kTopic, topic))
         return ErrorCode::kTopicAuthorizationFailed;
@@ -143,6 +151,11 @@ void Produces::append(Append& append, const ProducePartition& asked,
         context_.broker.find(request.topics[append.topic].name, asked.index);
     if (partition == nullptr) {
         note_error(append, unknown_topic(pending.call.version));
+        return done_one(pending);
+    }
+    if (pending.resends->may_be_moving() && pending.resends->is_moving(context_.loop.now_ms()) &&
+        append.stamp.producer >= 0 && !partition->is_led_here()) {
+        note_error(append, ErrorCode::kNotLeaderOrFollower);
         return done_one(pending);
     }
     // Who wants no answer gets none, but what he sends next has to find the records.
@@ -175,6 +188,8 @@ void Produces::on_append(void* context, const broker::AppendResult& result) {
             part.log_append_time_ms = result.append_time_ms;
         } else {
             note_error(append, error);
+            for (const std::int32_t index : result.refused_records)
+                part.record_errors.push_back({index, "it has no key"});
             if (!result.status)
                 part.error_message = result.status.error().message.substr(0, kMaxMessage);
         }

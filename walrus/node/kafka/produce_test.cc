@@ -123,7 +123,10 @@ TEST_F(ProduceTest, WhatWeDoNotHaveIsRefused) {
     asked.acks = 2;
     EXPECT_EQ(error_of(call<ProduceResponse>(7, asked)), ErrorCode::kInvalidRequiredAcks);
     asked = request();
-    asked.transactional_id = "tx";
+    records::RecordBatchBuilder of_no_transaction({1, 0, 0, true});
+    of_no_transaction.add({});
+    const std::string nameless = std::move(of_no_transaction).finish();
+    asked.topics[0].partitions[0].records = as_bytes(nameless);
     EXPECT_EQ(error_of(call<ProduceResponse>(7, asked)),
               ErrorCode::kTransactionalIdAuthorizationFailed);
     for (std::int16_t old = 0; old <= 2; ++old)

@@ -4,16 +4,7 @@
 #pragma once
 
 #include "walrus/node/kafka/context.h"
-#include "walrus/protocol/kafka/access_messages.h"
-#include "walrus/protocol/kafka/admin_messages.h"
-#include "walrus/protocol/kafka/cluster_messages.h"
-#include "walrus/protocol/kafka/config_messages.h"
-#include "walrus/protocol/kafka/fetch_messages.h"
-#include "walrus/protocol/kafka/group_admin_messages.h"
-#include "walrus/protocol/kafka/group_messages.h"
-#include "walrus/protocol/kafka/log_messages.h"
-#include "walrus/protocol/kafka/offset_messages.h"
-#include "walrus/protocol/kafka/produce_messages.h"
+#include "walrus/protocol/kafka/messages.h"
 
 namespace walrus::node::kafka {
 
@@ -43,6 +34,12 @@ void handle(const Context& context, wire::CreatePartitionsRequest request, Call 
 void handle(const Context& context, wire::DescribeConfigsRequest request, Call call);
 void handle(const Context& context, wire::AlterConfigsRequest request, Call call);
 void handle(const Context& context, wire::IncrementalAlterConfigsRequest request, Call call);
+void handle(const Context& context, wire::ListConfigResourcesRequest request, Call call);
+
+// layout_requests.cc
+void handle(const Context& context, wire::DescribeTopicPartitionsRequest request, Call call);
+void handle(const Context& context, wire::DescribeQuorumRequest request, Call call);
+void handle(const Context& context, wire::AlterReplicaLogDirsRequest request, Call call);
 
 // access_requests.cc
 void handle(const Context& context, wire::DescribeAclsRequest request, Call call);
@@ -62,6 +59,33 @@ void handle(const Context& context, wire::DescribeGroupsRequest request, Call ca
 void handle(const Context& context, wire::ListGroupsRequest request, Call call);
 void handle(const Context& context, wire::DeleteGroupsRequest request, Call call);
 void handle(const Context& context, wire::OffsetDeleteRequest request, Call call);
+
+// user_requests.cc
+void handle(const Context& context, wire::DescribeUserScramCredentialsRequest request, Call call);
+void handle(const Context& context, wire::AlterUserScramCredentialsRequest request, Call call);
+void handle(const Context& context, wire::DescribeClientQuotasRequest request, Call call);
+void handle(const Context& context, wire::AlterClientQuotasRequest request, Call call);
+
+// consumer_group_requests.cc
+void handle(const Context& context, const Client& client,
+            wire::ConsumerGroupHeartbeatRequest request, Call call);
+void handle(const Context& context, wire::ConsumerGroupDescribeRequest request, Call call);
+
+// transaction_requests.cc
+void init_transactions(const Context& context, wire::InitProducerIdRequest request, Call call);
+void handle(const Context& context, wire::AddPartitionsToTxnRequest request, Call call);
+void handle(const Context& context, wire::AddOffsetsToTxnRequest request, Call call);
+void handle(const Context& context, wire::TxnOffsetCommitRequest request, Call call);
+void handle(const Context& context, wire::EndTxnRequest request, Call call);
+void handle(const Context& context, wire::DescribeTransactionsRequest request, Call call);
+void handle(const Context& context, wire::ListTransactionsRequest request, Call call);
+void handle(const Context& context, wire::DescribeProducersRequest request, Call call);
+
+// placement_requests.cc
+void handle(const Context& context, wire::ElectLeadersRequest request, Call call);
+void handle(const Context& context, wire::AlterPartitionReassignmentsRequest request, Call call);
+void handle(const Context& context, wire::ListPartitionReassignmentsRequest request, Call call);
+std::vector<wire::TopicPartitions> all_partitions(const broker::Broker& broker);
 
 // Who set a config, as Kafka counts.
 inline constexpr std::int8_t kTopicConfig = 1;

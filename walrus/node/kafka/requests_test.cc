@@ -141,19 +141,16 @@ TEST(Requests, NoTopicIsMadeWhenThatIsSwitchedOff) {
               ErrorCode::kUnknownTopicOrPartition);
 }
 
-TEST_F(RequestsTest, ProducersGetNumbersAndTransactionsAreRefusedForGood) {
+TEST_F(RequestsTest, ProducersGetNumbersAndFindTheCoordinatorOfTransactions) {
     const auto first = call<InitProducerIdResponse>(1, InitProducerIdRequest{});
     const auto second = call<InitProducerIdResponse>(0, InitProducerIdRequest{});
     EXPECT_EQ(first.error, ErrorCode::kNone);
     EXPECT_EQ(first.producer_epoch, 0);
     EXPECT_NE(first.producer_id, second.producer_id);
-    EXPECT_EQ(
-        call<InitProducerIdResponse>(1, InitProducerIdRequest{.transactional_id = "tx"}).error,
-        ErrorCode::kTransactionalIdAuthorizationFailed);
     const auto found =
         call<FindCoordinatorResponse>(2, FindCoordinatorRequest{.key = "tx", .key_type = 1});
-    EXPECT_EQ(found.error, ErrorCode::kTransactionalIdAuthorizationFailed);
-    EXPECT_TRUE(found.error_message);
+    EXPECT_EQ(found.error, ErrorCode::kNone);
+    EXPECT_EQ(found.node_id, broker.cluster().controller);
 }
 
 TEST_F(RequestsTest, TheCoordinatorOfAGroupIsThisBroker) {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "walrus/protocol/record_batch.h"
+#include "walrus/records/record_batch.h"
 
 namespace walrus::node::kafka {
 namespace {
@@ -30,9 +30,10 @@ bool is_behind(const Resends::Stamp& stamp, const Resends::Stamp& first) {
 }  // namespace
 
 Resends::Stamp Resends::stamp_of(Bytes batch) {
-    const auto view = protocol::RecordBatchView::parse(batch);
+    const auto view = records::RecordBatchView::parse(batch);
     if (!view) return {};
-    return {view->producer_id(), view->producer_epoch(), view->base_sequence()};
+    return {view->producer_id(), view->producer_epoch(), view->base_sequence(),
+            view->is_transactional()};
 }
 
 std::vector<Resends::Awaited>::iterator Resends::find(const Place& place) {

@@ -22,6 +22,7 @@ public:
         std::int64_t producer = -1;
         std::int16_t epoch = -1;
         std::int32_t sequence = -1;
+        bool is_transactional = false;
     };
     // Of what may be a batch.
     static Stamp stamp_of(Bytes batch);
@@ -37,6 +38,15 @@ public:
     ErrorCode check(const Place& place, const Stamp& stamp, std::uint64_t now_ms);
     bool empty() const { return awaited_.empty(); }
 
+    // The client has asked who leads, so for a moment it is on its way there.  librdkafka sleeps
+    // for a second when a batch is acknowledged meanwhile by a node that has only passed it on.
+    void asks_for_leaders(std::uint64_t now_ms) { moving_until_ms_ = now_ms + kMovingMs; }
+    bool may_be_moving() const { return moving_until_ms_ != 0; }
+    bool is_moving(std::uint64_t now_ms) {
+        if (now_ms >= moving_until_ms_) moving_until_ms_ = 0;
+        return may_be_moving();
+    }
+
 private:
     struct Awaited {
         std::string topic;
@@ -50,6 +60,8 @@ private:
     std::vector<Awaited>::iterator find(const Place& place);
 
     std::vector<Awaited> awaited_;  // One for each partition; nearly always none.
+    static constexpr std::uint64_t kMovingMs = 150;
+    std::uint64_t moving_until_ms_ = 0;
 };
 
 }  // namespace walrus::node::kafka

@@ -29,10 +29,13 @@ public:
                                                  std::int16_t version,
                                                  const std::string& mechanism);
     // After a handshake of version 0 the next frames are for step(), without any header.
-    bool takes_bare_frames() const { return is_bare_ && login_.has_value(); }
+    bool takes_bare_frames() const { return is_bare_ && (login_ || plain_); }
     Step step(Bytes message);
 
 private:
+    Step check_password(std::string_view message);
+
+    std::optional<Admission> plain_;             // A password comes next.
     std::optional<protocol::ScramLogin> login_;  // Under way.
     bool has_begun_ = false;                     // Its first message was answered.
     bool is_bare_ = false;

@@ -6,7 +6,9 @@
 #include <utility>
 #include <vector>
 
+#include "walrus/base/big_endian.h"
 #include "walrus/base/log.h"
+#include "walrus/node/access/pace.h"
 #include "walrus/node/kafka/fetch.h"
 #include "walrus/node/kafka/produce.h"
 #include "walrus/node/kafka/requests.h"
@@ -36,9 +38,11 @@ constexpr std::uint64_t kRefusedLoginMs = 100;
 constexpr std::uint32_t kMostOfStrangers = 64 << 10;
 
 // By the api key, which a frame begins with.
-bool is_produce(Bytes frame) {
-    static_assert(static_cast<int>(ApiKey::kProduce) == 0);
-    return frame.size() >= 2 && frame[0] == std::byte{0} && frame[1] == std::byte{0};
+Pace::Kind kind_of_frame(Bytes frame) {
+    if (frame.size() < 2) return Pace::Kind::kOther;
+    const auto key = static_cast<ApiKey>(load_be<std::int16_t>(frame.data()));
+    if (key == ApiKey::kProduce) return Pace::Kind::kWrites;
+    return key == ApiKey::kFetch ? Pace::Kind::kReads : Pace::Kind::kOther;
 }
 
 }  // namespace
@@ -46,13 +50,14 @@ bool is_produce(Bytes frame) {
 class KafkaService::Handler final : public net::ConnectionHandler,
                                     private broker::WaitingRoom::Guest {
 public:
-    Handler(KafkaService& service, std::string_view peer)
-        : service_(service), context_(service.context()), peer_(peer) {
-        if (service.parts_.guard != nullptr)
-            caller_ = std::make_shared<Caller>(*service.parts_.guard, peer);
+    Handler(KafkaService& service, std::string_view peer, const Listener* listener)
+        : service_(service), context_(service.context(listener)), peer_(peer) {
+        if (context_.guard == nullptr) return;
+        caller_ = std::make_shared<Caller>(*context_.guard, peer);
+        pace_.emplace(*context_.guard, [this] { ask_again(); });
     }
     ~Handler() override {
-        service_.fetches_->forget(this);
+        service_.fetches_->forget(&fetch_session_);
         service_.produces_->forget(resends_);
         context_.broker.room().forget(*this);
     }
@@ -67,13 +72,16 @@ public:
                (is_stranger() ? " before it has logged in" : ""));
         return {};
     }
+    void on_reply(std::uint64_t bytes) override {
+        if (pace_) pace_->replied(bytes);
+    }
     void on_input_end() override {
         ended_ = true;
         hurry();
     }
     void on_client_gone() override {
         gone_ = true;
-        service_.fetches_->forget(this);
+        service_.fetches_->forget(&fetch_session_);
     }
 
 private:
@@ -87,7 +95,7 @@ private:
     void on_room() override { ask_again(); }
     // Nothing waits any longer for records, or for other members of a group.
     void hurry() {
-        service_.fetches_->answer_now(this);
+        service_.fetches_->answer_now(&fetch_session_);
         answer_members_now();
     }
 
@@ -96,7 +104,9 @@ private:
     Status dispatch(const RequestFrame& frame, Call& call);
     // Who he is: sasl.h.
     bool is_stranger() const {
-        return service_.admission_.is_required && !sasl_.has_logged_in() && !is_certified();
+        const bool is_required = context_.listener == nullptr ? service_.admission_.is_required
+                                                              : context_.listener->needs_login;
+        return is_required && !sasl_.has_logged_in() && !is_certified();
     }
     bool may_ask(ApiKey key) const;
     Asker asker();
@@ -114,8 +124,10 @@ private:
     const std::string peer_;
     std::vector<Waiting> members_;
     Resends resends_;
+    FetchSession fetch_session_;
     Sasl sasl_;
     std::shared_ptr<Caller> caller_;  // Null: nobody asks what he may do.
+    std::optional<Pace> pace_;
     NamedBy named_by_ = NamedBy::kNobody;
     bool appends_ = false;  // The last request is a Produce.
     bool ended_ = false;
@@ -132,19 +144,26 @@ KafkaService::KafkaService(Parts parts, KafkaOptions options)
 
 KafkaService::~KafkaService() = default;
 
-Context KafkaService::context() const {
-    return {parts_.broker, *groups_, parts_.offsets, parts_.loop, options_, alive_};
+Context KafkaService::context(const Listener* listener) const {
+    return {parts_.broker, *groups_, parts_.offsets, parts_.loop,
+            options_,      alive_,   parts_.guard,   listener};
 }
 
-std::unique_ptr<net::ConnectionHandler> KafkaService::make_handler(std::string_view peer) {
-    return std::make_unique<Handler>(*this, peer);
+std::unique_ptr<net::ConnectionHandler> KafkaService::make_handler(std::string_view peer,
+                                                                   const Listener* listener) {
+    return std::make_unique<Handler>(*this, peer, listener);
 }
 
 // Kafka's clients rely on it that a request finds done what those before it asked for.  A Produce
 // need not wait for another one: their appends are begun, and so done, in their order.
 bool KafkaService::Handler::may_take(Bytes frame, std::size_t unanswered) {
-    const bool appends = is_produce(frame);
+    const Pace::Kind kind = kind_of_frame(frame);
+    const bool appends = kind == Pace::Kind::kWrites;
     if (unanswered > 0 && !(appends && appends_)) return false;
+    if (pace_ && !pace_->may_take(kind)) {
+        context_.broker.room().forget(*this);  // Others go first.
+        return false;
+    }
     if (appends && !context_.broker.room().enter(*this)) return false;
     appends_ = appends;
     return true;
@@ -166,8 +185,12 @@ void KafkaService::Handler::on_frame(Bytes frame, net::ReplySlot slot) {
         return call.slot.close();
     }
     call.asker = asker();
+    if (pace_ && !Sasl::is_open_to_strangers(request->key()) &&
+        !pace_->take(caller_->name(), kind_of_frame(frame), frame.size()))
+        return call.slot.close();
     ++service_.counters_.requests[static_cast<std::size_t>(request->api_key)];
     if (gone_ && only_reads(request->key())) return call.slot.skip();
+    if (request->key() == ApiKey::kMetadata) resends_.asks_for_leaders(context_.loop.now_ms());
     const Status status = dispatch(*request, call);
     if (ended_) hurry();
     if (status) return;
@@ -220,8 +243,10 @@ Asker KafkaService::Handler::asker() {
 Status KafkaService::Handler::begin_login(const RequestFrame& frame, Call& call) {
     const auto request = decode_request<SaslHandshakeRequest>(frame);
     if (!request) return request.error();
-    call.answer(sasl_.begin(service_.admission_, service_.parts_.random, frame.version,
-                            request->mechanism));
+    Admission admission = service_.admission_;
+    admission.guard = context_.guard;
+    admission.takes_passwords = is_encrypted();
+    call.answer(sasl_.begin(admission, service_.parts_.random, frame.version, request->mechanism));
     return {};
 }
 
@@ -295,6 +320,9 @@ Status KafkaService::Handler::decode_and_handle(const RequestFrame& frame, Call&
         const SharedCall shared = share(std::move(call));
         remember({{}, shared});
         handle(context_, std::move(request), shared);
+    } else if constexpr (std::is_same_v<Request, ConsumerGroupHeartbeatRequest>) {
+        handle(context_, {frame.client_id.value_or(""), host_of(peer_)}, std::move(request),
+               std::move(call));
     } else {
         handle(context_, std::move(request), std::move(call));
     }
@@ -302,48 +330,18 @@ Status KafkaService::Handler::decode_and_handle(const RequestFrame& frame, Call&
 }
 
 Status KafkaService::Handler::dispatch(const RequestFrame& frame, Call& call) {
-    switch (frame.key()) {
-        case ApiKey::kProduce: return service_.produces_->handle(frame, call, resends_);
-        case ApiKey::kFetch: return service_.fetches_->handle(frame, call, this);
-        case ApiKey::kHeartbeat: return decode_and_handle<HeartbeatRequest>(frame, call);
-        case ApiKey::kDescribeAcls: return decode_and_handle<DescribeAclsRequest>(frame, call);
-        case ApiKey::kCreateAcls: return decode_and_handle<CreateAclsRequest>(frame, call);
-        case ApiKey::kDeleteAcls: return decode_and_handle<DeleteAclsRequest>(frame, call);
-        case ApiKey::kOffsetCommit: return decode_and_handle<OffsetCommitRequest>(frame, call);
-        case ApiKey::kOffsetFetch: return decode_and_handle<OffsetFetchRequest>(frame, call);
-        case ApiKey::kListOffsets: return decode_and_handle<ListOffsetsRequest>(frame, call);
-        case ApiKey::kMetadata: return decode_and_handle<MetadataRequest>(frame, call);
-        case ApiKey::kFindCoordinator:
-            return decode_and_handle<FindCoordinatorRequest>(frame, call);
-        case ApiKey::kJoinGroup: return decode_and_handle<JoinGroupRequest>(frame, call);
-        case ApiKey::kLeaveGroup: return decode_and_handle<LeaveGroupRequest>(frame, call);
-        case ApiKey::kSyncGroup: return decode_and_handle<SyncGroupRequest>(frame, call);
-        case ApiKey::kDescribeGroups: return decode_and_handle<DescribeGroupsRequest>(frame, call);
-        case ApiKey::kListGroups: return decode_and_handle<ListGroupsRequest>(frame, call);
-        case ApiKey::kApiVersions: return decode_and_handle<ApiVersionsRequest>(frame, call);
-        case ApiKey::kCreateTopics: return decode_and_handle<CreateTopicsRequest>(frame, call);
-        case ApiKey::kDeleteTopics: return decode_and_handle<DeleteTopicsRequest>(frame, call);
-        case ApiKey::kDeleteRecords: return decode_and_handle<DeleteRecordsRequest>(frame, call);
-        case ApiKey::kInitProducerId: return decode_and_handle<InitProducerIdRequest>(frame, call);
-        case ApiKey::kOffsetForLeaderEpoch:
-            return decode_and_handle<OffsetForLeaderEpochRequest>(frame, call);
-        case ApiKey::kDescribeConfigs:
-            return decode_and_handle<DescribeConfigsRequest>(frame, call);
-        case ApiKey::kAlterConfigs: return decode_and_handle<AlterConfigsRequest>(frame, call);
-        case ApiKey::kCreatePartitions:
-            return decode_and_handle<CreatePartitionsRequest>(frame, call);
-        case ApiKey::kOffsetDelete: return decode_and_handle<OffsetDeleteRequest>(frame, call);
-        case ApiKey::kDescribeLogDirs:
-            return decode_and_handle<DescribeLogDirsRequest>(frame, call);
-        case ApiKey::kDescribeCluster:
-            return decode_and_handle<DescribeClusterRequest>(frame, call);
-        case ApiKey::kDeleteGroups: return decode_and_handle<DeleteGroupsRequest>(frame, call);
-        case ApiKey::kSaslHandshake: return begin_login(frame, call);
-        case ApiKey::kSaslAuthenticate: return go_on_with_login(frame, call);
-        case ApiKey::kIncrementalAlterConfigs:
-            return decode_and_handle<IncrementalAlterConfigsRequest>(frame, call);
-    }
-    return Error{Errc::kUnsupported, "an unknown api"};
+    return with_types(frame.key(), [&]<class Request, class>() -> Status {
+        if constexpr (Request::kKey == ApiKey::kProduce)
+            return service_.produces_->handle(frame, call, resends_);
+        else if constexpr (Request::kKey == ApiKey::kFetch)
+            return service_.fetches_->handle(frame, call, &fetch_session_);
+        else if constexpr (Request::kKey == ApiKey::kSaslHandshake)
+            return begin_login(frame, call);
+        else if constexpr (Request::kKey == ApiKey::kSaslAuthenticate)
+            return go_on_with_login(frame, call);
+        else
+            return decode_and_handle<Request>(frame, call);
+    });
 }
 
 }  // namespace walrus::node::kafka

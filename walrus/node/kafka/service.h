@@ -20,7 +20,9 @@
 #include "walrus/net/loop.h"
 #include "walrus/net/seldom.h"
 #include "walrus/node/access/caller.h"
+#include "walrus/node/kafka/listener.h"
 #include "walrus/node/kafka/users.h"
+#include "walrus/protocol/kafka/api.h"
 
 namespace walrus::node::kafka {
 
@@ -40,7 +42,8 @@ struct KafkaOptions {
 
 // Since the start.
 struct KafkaCounters {
-    std::array<std::uint64_t, 64> requests = {};  // By api key.
+    std::array<std::uint64_t, static_cast<std::size_t>(protocol::kafka::kApis.back().key) + 1>
+        requests = {};                  // By api key.
     std::uint64_t malformed = 0;        // Connections that were closed for what they sent.
     std::uint64_t unsupported = 0;      // An api or version that we do not have.
     std::uint64_t waiting_fetches = 0;  // Now.
@@ -66,8 +69,9 @@ public:
     KafkaService(Parts parts, KafkaOptions options);
     ~KafkaService();
 
-    // For a FrameServer with big-endian lengths.
-    std::unique_ptr<net::ConnectionHandler> make_handler(std::string_view peer);
+    // For a FrameServer with big-endian lengths.  `listener` outlives the service.
+    std::unique_ptr<net::ConnectionHandler> make_handler(std::string_view peer,
+                                                         const Listener* listener = nullptr);
 
     // For everybody who has not logged in yet.
     void admit(Admission admission) { admission_ = std::move(admission); }
@@ -78,7 +82,7 @@ public:
 private:
     class Handler;
 
-    Context context() const;
+    Context context(const Listener* listener = nullptr) const;
     void tell_refused(const std::string& peer, const std::string& why);
 
     const Parts parts_;

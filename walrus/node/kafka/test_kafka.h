@@ -13,7 +13,7 @@
 #include "walrus/broker/test_offset_store.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/test_memory_broker.h"
-#include "walrus/protocol/record_batch_builder.h"
+#include "walrus/records/record_batch_builder.h"
 #include "walrus/testing/manual_loop.h"
 
 namespace walrus::node::kafka {
@@ -43,7 +43,7 @@ public:
 
 // A batch of one record for each value.
 inline std::string batch_of(const std::vector<std::string>& values, std::int64_t time_ms = 1000) {
-    protocol::RecordBatchBuilder builder;
+    records::RecordBatchBuilder builder;
     for (const std::string& value : values)
         builder.add({.timestamp_ms = time_ms++, .value = as_bytes(value)});
     return std::move(builder).finish();

@@ -15,8 +15,8 @@
 #include "walrus/broker/broker.h"
 #include "walrus/broker/topic_uuids.h"
 #include "walrus/node/kafka/requests.h"
-#include "walrus/protocol/record_batch.h"
-#include "walrus/protocol/record_scan.h"
+#include "walrus/records/record_batch.h"
+#include "walrus/records/record_scan.h"
 
 namespace walrus::node::kafka {
 
@@ -60,9 +60,9 @@ public:
 
     void offset_at(std::int64_t timestamp_ms, broker::TimeCallback done) override {
         for (const auto& [base, bytes] : batches_) {
-            const auto batch = protocol::RecordBatchView::parse(as_bytes(*bytes));
-            const auto found = protocol::find_record(
-                *batch, static_cast<std::int64_t>(start_.value), timestamp_ms);
+            const auto batch = records::RecordBatchView::parse(as_bytes(*bytes));
+            const auto found =
+                records::find_record(*batch, static_cast<std::int64_t>(start_.value), timestamp_ms);
             if (!found) return done(found.error());
             if (*found)
                 return done(broker::TimedOffset{
@@ -104,7 +104,7 @@ public:
 private:
     broker::AppendResult check(Bytes bytes) {
         broker::AppendResult result;
-        const auto batch = protocol::RecordBatchView::parse_only(bytes);
+        const auto batch = records::RecordBatchView::parse_only(bytes);
         result.status = is_gone ? Error{Errc::kNotFound, "deleted"}
                                 : (batch ? batch->verify() : Status{batch.error()});
         if (!result.status) return result;
@@ -112,8 +112,8 @@ private:
         result.status = next_status;
         if (result.outcome != broker::AppendOutcome::kAppended) return result;
         auto copy = std::make_shared<std::string>(as_text(bytes));
-        protocol::place_batch(std::as_writable_bytes(std::span(*copy)),
-                              static_cast<std::int64_t>(written_.value), epoch);
+        records::place_batch(std::as_writable_bytes(std::span(*copy)),
+                             static_cast<std::int64_t>(written_.value), epoch);
         result.base_offset = written_;
         result.log_start_offset = start_;
         batches_.emplace(written_.value, std::move(copy));

@@ -17,17 +17,27 @@ struct Refusal {
     std::string message = {};
 };
 
-// Partitions by hand: each on this broker, numbered from 0.  A cluster chooses by itself.
+// Of a partition that is placed by hand.
+Refusal check_nodes(const broker::ClusterDescription& cluster,
+                    const std::vector<std::int32_t>& nodes, std::size_t copies) {
+    for (const std::int32_t node : nodes)
+        if (std::ranges::find(cluster.brokers, node, &broker::BrokerAddress::id) ==
+            cluster.brokers.end())
+            return {ErrorCode::kInvalidReplicaAssignment,
+                    "no broker " + std::to_string(node) + " is there"};
+    if (!nodes.empty() && nodes.size() == copies &&
+        std::set(nodes.begin(), nodes.end()).size() == copies)
+        return {};
+    return {ErrorCode::kInvalidReplicaAssignment,
+            "all partitions need as many brokers, each of them once"};
+}
+
 Refusal check_assignments(const broker::ClusterDescription& cluster, const CreatableTopic& topic) {
-    const std::int32_t self = cluster.self;
-    if (cluster.brokers.size() > 1)
-        return {ErrorCode::kInvalidReplicaAssignment,
-                "this cluster places partitions by itself; give numbers instead"};
     std::set<std::int32_t> seen;
     for (const CreateTopicAssignment& assignment : topic.assignments) {
-        if (assignment.broker_ids != std::vector{self})
-            return {ErrorCode::kInvalidReplicaAssignment,
-                    "every partition must be on broker " + std::to_string(self) + " alone"};
+        Refusal refusal = check_nodes(cluster, assignment.broker_ids,
+                                      topic.assignments.front().broker_ids.size());
+        if (refusal.error != ErrorCode::kNone) return refusal;
         seen.insert(assignment.partition_index);
     }
     const auto count = static_cast<std::int32_t>(topic.assignments.size());
@@ -51,7 +61,13 @@ Refusal make_spec(const Context& context, const broker::ClusterDescription& clus
         if (config.value) spec.configs.push_back({config.name, *config.value});
     if (!topic.assignments.empty()) {
         spec.partitions = static_cast<std::uint32_t>(topic.assignments.size());
-        return check_assignments(cluster, topic);
+        Refusal refusal = check_assignments(cluster, topic);
+        if (refusal.error != ErrorCode::kNone) return refusal;
+        spec.assignments.resize(spec.partitions);
+        for (const auto& [index, nodes] : topic.assignments)
+            spec.assignments[static_cast<std::size_t>(index)] = nodes;
+        spec.replication_factor = static_cast<std::uint32_t>(spec.assignments.front().size());
+        return {};
     }
     if (topic.num_partitions == 0 || topic.num_partitions < -1)
         return {ErrorCode::kInvalidPartitions, "there must be a partition"};
@@ -147,12 +163,13 @@ void handle(const Context& context, CreateTopicsRequest request, Call call) {
 namespace {
 
 // By their names, whichever way they were named; "": the id is of none.
-std::vector<DeletableTopic> topics_to_delete(const Context& context, DeleteTopicsRequest request) {
+std::vector<DeletableTopic> topics_to_delete(const Context& context, const Asker& asker,
+                                             DeleteTopicsRequest request) {
     for (std::string& name : request.topic_names) request.topics.push_back({std::move(name)});
     for (DeletableTopic& topic : request.topics) {
         if (!topic.name.empty() || topic.id == Uuid{}) continue;
         const std::string* const name = context.broker.topic_name(topic.id);
-        if (name != nullptr) topic.name = *name;
+        if (name != nullptr && asker.sees(Resource::kTopic, *name)) topic.name = *name;
     }
     return std::move(request.topics);
 }
@@ -160,7 +177,8 @@ std::vector<DeletableTopic> topics_to_delete(const Context& context, DeleteTopic
 }  // namespace
 
 void handle(const Context& context, DeleteTopicsRequest request, Call call) {
-    const std::vector<DeletableTopic> topics = topics_to_delete(context, std::move(request));
+    const std::vector<DeletableTopic> topics =
+        topics_to_delete(context, call.asker, std::move(request));
     auto answer = make_waiting_answer<DeleteTopicsResponse>(std::move(call));
     answer->response.topics.resize(topics.size());
     for (std::size_t i = 0; i < topics.size(); ++i) {
@@ -194,7 +212,6 @@ void handle(const Context& context, DeleteTopicsRequest request, Call call) {
 
 namespace {
 
-// What is asked for by hand can only be what happens anyway.
 Refusal check_growth(const Context& context, const CreatePartitionsTopic& topic) {
     const Result<broker::TopicDescription> known = context.broker.describe(topic.name);
     if (!known) return {ErrorCode::kUnknownTopicOrPartition, "no such topic"};
@@ -204,17 +221,13 @@ Refusal check_growth(const Context& context, const CreatePartitionsTopic& topic)
                 "the topic has " + std::to_string(present) + " partitions, and never fewer"};
     if (!topic.assignments) return {};
     const broker::ClusterDescription cluster = context.broker.cluster();
-    if (cluster.brokers.size() > 1)
-        return {ErrorCode::kInvalidReplicaAssignment,
-                "this cluster places partitions by itself; give a number instead"};
-    const bool all_here =
-        std::ranges::all_of(*topic.assignments, [&](const CreatePartitionsAssignment& assignment) {
-            return assignment.broker_ids == std::vector{cluster.self};
-        });
-    if (all_here && topic.assignments->size() == static_cast<std::size_t>(topic.count - present))
-        return {};
-    return {ErrorCode::kInvalidReplicaAssignment,
-            "every new partition must be on broker " + std::to_string(cluster.self) + " alone"};
+    for (const CreatePartitionsAssignment& assignment : *topic.assignments) {
+        Refusal refusal = check_nodes(cluster, assignment.broker_ids,
+                                      std::max(known->spec.replication_factor, 1U));
+        if (refusal.error != ErrorCode::kNone) return refusal;
+    }
+    if (topic.assignments->size() == static_cast<std::size_t>(topic.count - present)) return {};
+    return {ErrorCode::kInvalidReplicaAssignment, "give brokers for every new partition"};
 }
 
 }  // namespace
@@ -239,18 +252,19 @@ void handle(const Context& context, CreatePartitionsRequest request, Call call) 
             continue;
         }
         result.error = ErrorCode::kRequestTimedOut;  // Should nobody ever say.
-        context.broker.change_topic(topic.name,
-                                    {.partitions = static_cast<std::uint32_t>(topic.count),
-                                     .validate_only = request.validate_only},
-                                    [answer, i](const Status& status) {
-                                        CreatePartitionsResult& done = answer->response.results[i];
-                                        done.error = admin_error(status);
-                                        if (done.error == ErrorCode::kInvalidConfig)
-                                            done.error = ErrorCode::kInvalidPartitions;
-                                        if (!status)
-                                            done.error_message =
-                                                status.error().message.substr(0, 1000);
-                                    });
+        broker::TopicChange change{.partitions = static_cast<std::uint32_t>(topic.count),
+                                   .validate_only = request.validate_only};
+        if (topic.assignments)
+            for (const CreatePartitionsAssignment& assignment : *topic.assignments)
+                change.assignments.push_back(assignment.broker_ids);
+        context.broker.change_topic(
+            topic.name, std::move(change), [answer, i](const Status& status) {
+                CreatePartitionsResult& done = answer->response.results[i];
+                done.error = admin_error(status);
+                if (done.error == ErrorCode::kInvalidConfig)
+                    done.error = ErrorCode::kInvalidPartitions;
+                if (!status) done.error_message = status.error().message.substr(0, 1000);
+            });
     }
 }
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "walrus/base/bytes.h"
+#include "walrus/base/text.h"
 
 namespace walrus::node::kafka {
 namespace {
@@ -20,14 +21,6 @@ std::string random_bytes(Random& random, std::size_t count) {
     }
     bytes.resize(count);
     return bytes;
-}
-
-// What stands between spaces and tabs.
-std::vector<std::string> words_of(const std::string& line) {
-    std::istringstream in(line);
-    std::vector<std::string> words;
-    for (std::string word; in >> word;) words.push_back(word);
-    return words;
 }
 
 }  // namespace
@@ -51,7 +44,7 @@ Result<std::shared_ptr<const Users>> Users::parse(const std::string& path, std::
     std::string line;
     for (std::size_t number = 1; std::getline(lines, line); ++number) {
         if (number == 1 && line.starts_with("\xEF\xBB\xBF")) line.erase(0, 3);
-        const std::vector<std::string> words = words_of(line);
+        const std::vector<std::string> words = split_words(line);
         if (words.empty() || words[0].starts_with('#')) continue;
         const auto refuse = [&](const std::string& why) {
             problems += (problems.empty() ? "" : "\n") + std::string("client_users: ") + path +
@@ -86,6 +79,15 @@ protocol::ScramSecret Users::secret_of(const std::string& user, protocol::ScramH
     secret.stored_key.assign(secret.stored_key.size(), '\0');  // No key has this hash.
     secret.rounds = secrets_.empty() ? protocol::kFewestRounds : secrets_.begin()->second.rounds;
     return secret;
+}
+
+std::optional<protocol::ScramSecret> Admission::secret(const std::string& user,
+                                                       protocol::ScramHash hash) const {
+    const auto& all = users->all();
+    if (const auto found = all.find({user, hash}); found != all.end()) return found->second;
+    const auto first = all.lower_bound({user, {}});
+    const bool is_in_file = first != all.end() && first->first.first == user;
+    return is_in_file || guard == nullptr ? std::nullopt : guard->book()->secret(user, hash);
 }
 
 }  // namespace walrus::node::kafka

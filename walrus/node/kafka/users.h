@@ -13,6 +13,7 @@
 
 #include "walrus/base/random.h"
 #include "walrus/base/result.h"
+#include "walrus/node/access/caller.h"
 #include "walrus/protocol/scram.h"
 
 namespace walrus::node::kafka {
@@ -28,6 +29,10 @@ public:
                                                       std::string_view text, Random& random);
 
     std::size_t count() const { return secrets_.size(); }
+    const std::map<std::pair<std::string, protocol::ScramHash>, protocol::ScramSecret>& all()
+        const {
+        return secrets_;
+    }
     // For a stranger one that looks like the others, is the same each time, and fits no password.
     protocol::ScramSecret secret_of(const std::string& user, protocol::ScramHash hash) const;
 
@@ -39,7 +44,13 @@ private:
 // Who is served.
 struct Admission {
     std::shared_ptr<const Users> users = {};  // Null: nobody can log in.
-    bool is_required = false;  // Only who has logged in, or shown a certificate, is served.
+    bool is_required = false;      // Only who has logged in, or shown a certificate, is served.
+    const Guard* guard = nullptr;  // Has the users that the cluster keeps.
+    bool takes_passwords = false;  // PLAIN: nobody can listen in.
+
+    // Who is in the file has its secrets alone.  Nothing: he has none of this kind.
+    std::optional<protocol::ScramSecret> secret(const std::string& user,
+                                                protocol::ScramHash hash) const;
 };
 
 }  // namespace walrus::node::kafka

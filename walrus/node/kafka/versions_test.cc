@@ -167,8 +167,7 @@ TEST_F(VersionsTest, SeveralCoordinatorsAreFoundAtOnce) {
     EXPECT_EQ(found[1].key, "h");
     EXPECT_EQ(found[1].node_id, 1);
     request.key_type = 1;
-    EXPECT_EQ(call<FindCoordinatorResponse>(6, request).coordinators.at(0).error,
-              ErrorCode::kTransactionalIdAuthorizationFailed);
+    EXPECT_EQ(call<FindCoordinatorResponse>(6, request).coordinators.at(0).error, ErrorCode::kNone);
     request.key_type = 2;
     EXPECT_EQ(call<FindCoordinatorResponse>(6, request).coordinators.at(0).error,
               ErrorCode::kInvalidRequest);

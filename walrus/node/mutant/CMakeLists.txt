@@ -6,16 +6,15 @@
 if(WALRUS_BUILD_TESTS)
   set(walrus ${PROJECT_SOURCE_DIR}/walrus)
   set(wal_sources ${walrus}/wal/log_writer_commit.cc)
-  set(broker_sources ${walrus}/broker/placed_batches.cc)
-  set(cluster_broker_sources ${walrus}/cluster_broker/partition.cc
-                             ${walrus}/cluster_broker/partition_read.cc)
-  foreach(room wal broker cluster_broker)
+  set(broker_sources ${walrus}/broker/partition.cc ${walrus}/broker/partition_read.cc
+                     ${walrus}/broker/partition_transactions.cc ${walrus}/broker/placed_batches.cc)
+  foreach(room wal broker)
     set_source_files_properties(${${room}_sources} TARGET_DIRECTORY walrus_${room}
                                 PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   endforeach()
 
   add_executable(walrusd-mutant mutant_main.cc defects.cc ${walrus}/node/main.cc ${wal_sources}
-                 ${broker_sources} ${cluster_broker_sources})
+                 ${broker_sources})
   walrus_target(walrusd-mutant)
   set_target_properties(walrusd-mutant PROPERTIES WALRUS_BATCH_SIZE 0
                         RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/walrus/node)

@@ -1,7 +1,7 @@
 #include "walrus/node/mutant/defects.h"
 
 #include "walrus/base/defect.h"
-#include "walrus/cluster/mutants.h"
+#include "walrus/cluster/metadata/mutants.h"
 
 namespace walrus {
 namespace {
@@ -39,6 +39,7 @@ constexpr KnownDefect kDefects[] = {
     {"duplicate-on-retry", server<Defect::kDuplicateOnRetry>},
     {"stale-read", server<Defect::kStaleRead>},
     {"silent-flip", server<Defect::kSilentFlip>},
+    {"dirty-read", server<Defect::kDirtyRead>},
     {"drop-at-rollover", protocol<Mutant::kRolloverBeforeDrain>},
     {"serve-after-fencing", protocol<Mutant::kServesAfterFence>},
     {"fence-without-read", protocol<Mutant::kFenceWithoutRead>},

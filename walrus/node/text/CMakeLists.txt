@@ -1,5 +1,5 @@
 walrus_room(node_text
-  HEADERS text_handler.h text_reply.h
+  HEADERS text_handler.h
   SOURCES text_handler.cc text_reply.cc
   DEPS         walrus::base walrus::broker walrus::net walrus::node_access
                walrus::protocol

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "walrus/broker/broker.h"
-#include "walrus/protocol/record_batch.h"
+#include "walrus/records/record_batch.h"
 
 namespace walrus::node {
 
@@ -60,7 +60,7 @@ public:
         broker::FetchedBatches fetched;
         fetched.status = next_status;
         for (const auto& [base, batch] : batches_) {
-            const auto view = protocol::RecordBatchView::parse(as_bytes(*batch));
+            const auto view = records::RecordBatchView::parse(as_bytes(*batch));
             if (view->last_offset() < static_cast<std::int64_t>(from.value)) continue;
             const Bytes whole = as_bytes(*batch);
             for (std::size_t at = 0; at < whole.size(); at += piece_bytes)
@@ -85,9 +85,9 @@ public:
 
     Offset add(std::string batch) {
         const Offset base{end_};
-        protocol::place_batch({reinterpret_cast<std::byte*>(batch.data()), batch.size()},
-                              static_cast<std::int64_t>(end_), 1);
-        const auto view = protocol::RecordBatchView::parse(as_bytes(batch));
+        records::place_batch({reinterpret_cast<std::byte*>(batch.data()), batch.size()},
+                             static_cast<std::int64_t>(end_), 1);
+        const auto view = records::RecordBatchView::parse(as_bytes(batch));
         end_ += static_cast<std::uint64_t>(view->record_count());
         batches_[base.value] = std::make_shared<const std::string>(std::move(batch));
         return base;

@@ -4,9 +4,10 @@
 #include <optional>
 #include <utility>
 
+#include "walrus/node/access/pace.h"
 #include "walrus/node/text/text_reply.h"
-#include "walrus/protocol/record_batch_builder.h"
 #include "walrus/protocol/text_error.h"
+#include "walrus/records/record_batch_builder.h"
 
 namespace walrus::node {
 
@@ -26,7 +27,9 @@ class TextService::Handler final : public net::ConnectionHandler,
                                    private broker::WaitingRoom::Guest {
 public:
     Handler(TextService& service, std::string_view peer) : service_(service) {
-        if (service.options_.guard != nullptr) caller_.emplace(*service.options_.guard, peer);
+        if (service.options_.guard == nullptr) return;
+        caller_.emplace(*service.options_.guard, peer);
+        pace_.emplace(*service.options_.guard, [this] { ask_again(); });
     }
     ~Handler() override { service_.broker_.room().forget(*this); }
 
@@ -37,6 +40,10 @@ public:
         const bool puts = word == "PUT ";
         const bool gets = word == "GET ";
         if (unanswered > 0 && !(puts && puts_) && !(gets && gets_)) return false;
+        if (pace_ && !pace_->may_take(kind_of(puts, gets))) {
+            service_.broker_.room().forget(*this);  // Others go first.
+            return false;
+        }
         if (puts && !service_.broker_.room().enter(*this)) return false;
         puts_ = puts;
         gets_ = gets;
@@ -49,6 +56,11 @@ public:
             return slot.close({.head = protocol::encode_text_error(
                                    "this port serves clients with a certificate only")});
         }
+        if (caller_ && !std::exchange(is_named_, true) && is_certified())
+            caller_->set_name(certified_name());
+        if (pace_ && !pace_->take(caller_->name(), kind_of(puts_, gets_), frame.size()))
+            return slot.close(
+                {.head = protocol::encode_text_error("too many connections, try again later")});
         const auto request = protocol::parse_text_request(frame);
         // It would take a record that nobody gets.
         if (gone_ && request && request->command == protocol::TextCommand::kGet) return slot.skip();
@@ -64,17 +76,22 @@ public:
     }
 
     void on_client_gone() override { gone_ = true; }
+    void on_reply(std::uint64_t bytes) override {
+        if (pace_) pace_->replied(bytes);
+    }
 
 private:
     void on_room() override { ask_again(); }
     bool may(const protocol::TextRequest& request) {
-        if (!caller_) return true;
-        if (!std::exchange(is_named_, true) && is_certified()) caller_->set_name(certified_name());
-        return service_.may(*caller_, request);
+        return !caller_ || service_.may(*caller_, request);
+    }
+    static Pace::Kind kind_of(bool puts, bool gets) {
+        return puts ? Pace::Kind::kWrites : gets ? Pace::Kind::kReads : Pace::Kind::kOther;
     }
 
     TextService& service_;
     std::optional<Caller> caller_;  // Nothing: nobody asks what he may do.
+    std::optional<Pace> pace_;
     bool is_named_ = false;
     bool puts_ = false;  // The last command is a PUT,
     bool gets_ = false;  // or a GET.
@@ -149,8 +166,8 @@ void TextService::put(const protocol::TextRequest& request, net::ReplySlot slot)
     free_puts_.pop_back();
     put->slot = std::move(slot);
     put->topic = request.topic;
-    const std::string batch = protocol::one_record_batch(
-        as_bytes(request.payload), static_cast<std::int64_t>(loop_.wall_ms()));
+    const std::string batch = records::one_record_batch(as_bytes(request.payload),
+                                                        static_cast<std::int64_t>(loop_.wall_ms()));
     partition->append(as_bytes(batch), broker::Acks::kAll, {&Put::on_append, put});
 }
 

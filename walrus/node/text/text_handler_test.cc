@@ -13,7 +13,7 @@
 
 #include "walrus/node/text/test_broker.h"
 #include "walrus/node/text/text_reply.h"
-#include "walrus/protocol/record_batch_builder.h"
+#include "walrus/records/record_batch_builder.h"
 #include "walrus/testing/manual_loop.h"
 
 namespace walrus::node {
@@ -51,7 +51,7 @@ protected:
 
     // Appends a batch of such records, as a Kafka client would.
     void produce(const std::string& topic, const std::vector<std::string>& values) {
-        protocol::RecordBatchBuilder builder;
+        records::RecordBatchBuilder builder;
         for (const std::string& value : values) builder.add({.value = as_bytes(value)});
         broker_.topics.at(topic)->add(std::move(builder).finish());
     }
@@ -406,7 +406,7 @@ TEST_F(TextHandlerTest, ANewTopicOfAnOldNameHasNothingOfTheOld) {
 
 TEST_F(TextHandlerTest, ATombstoneIsAnEmptyRecord) {
     ask("REGISTER logs");
-    protocol::RecordBatchBuilder builder;
+    records::RecordBatchBuilder builder;
     builder.add({});
     partition("logs").add(std::move(builder).finish());
     EXPECT_EQ(ask("GET logs"), "OK ");
@@ -431,7 +431,7 @@ TEST_F(TextHandlerTest, ManyTopicsAreReadInTurn) {
 std::string packed(const std::string& batch) {
     constexpr std::size_t kBlock = 128 << 10;
     constexpr char kZstd = 4;
-    const std::string_view plain = std::string_view(batch).substr(protocol::kBatchHeaderBytes);
+    const std::string_view plain = std::string_view(batch).substr(records::kBatchHeaderBytes);
     std::string frame("\x28\xb5\x2f\xfd\x00\x38", 6);  // Magic, no options, a window of 128 KiB.
     for (std::size_t at = 0; at < plain.size(); at += kBlock) {
         const std::string_view block = plain.substr(at, kBlock);
@@ -441,7 +441,7 @@ std::string packed(const std::string& batch) {
         for (int shift = 0; shift < 24; shift += 8) frame += static_cast<char>(head >> shift);
         frame += is_run ? block.substr(0, 1) : block;
     }
-    std::string made = batch.substr(0, protocol::kBatchHeaderBytes) + frame;
+    std::string made = batch.substr(0, records::kBatchHeaderBytes) + frame;
     const std::size_t length = made.size() - 12;  // See record_batch.h.
     for (std::size_t i = 0; i < 4; ++i) made[8 + i] = static_cast<char>(length >> (24 - 8 * i));
     made[22] = kZstd;
@@ -450,13 +450,13 @@ std::string packed(const std::string& batch) {
 
 // Makes the CRC right.
 std::string sealed(std::string batch) {
-    protocol::set_create_time(std::as_writable_bytes(std::span(batch)), 0);
+    records::set_create_time(std::as_writable_bytes(std::span(batch)), 0);
     return batch;
 }
 
 TEST_F(TextHandlerTest, ARecordThatExpandsTooFarIsNamedAndPassedOver) {
     ask("REGISTER logs");
-    protocol::RecordBatchBuilder builder;
+    records::RecordBatchBuilder builder;
     const std::string large(70 << 20, '.');
     builder.add({.value = as_bytes("before")});
     builder.add({.value = as_bytes(large)});
@@ -475,7 +475,7 @@ TEST_F(TextHandlerTest, ARecordThatExpandsTooFarIsNamedAndPassedOver) {
 // What a client has sealed like that is so in every copy.
 TEST_F(TextHandlerTest, ABatchOfRubbishIsNamedAndPassedOver) {
     ask("REGISTER logs");
-    std::string batch = protocol::one_record_batch(as_bytes("a"), 0);
+    std::string batch = records::one_record_batch(as_bytes("a"), 0);
     batch.back() = '\x7f';  // One header, which is not there.
     partition("logs").add(sealed(batch));
     produce("logs", {"b"});
@@ -553,7 +553,7 @@ TEST_F(TextHandlerTest, AReadThatFailedIsToldToEveryoneWhoWaits) {
 
 TEST_F(TextHandlerTest, ADamagedBatchIsNotHandedOut) {
     ask("REGISTER logs");
-    std::string batch = protocol::one_record_batch(as_bytes("a"), 0);
+    std::string batch = records::one_record_batch(as_bytes("a"), 0);
     batch.back() = '\x7f';  // One header, which is not there.
     partition("logs").add(batch);
     EXPECT_TRUE(ask("GET logs").starts_with("ERR read failed for logs: corruption: "));

@@ -150,4 +150,33 @@ struct IncrementalAlterConfigsResponse {
     static void fields(auto& io, auto& m) { io(m.throttle_time_ms, m.responses); }
 };
 
+struct ListedResource {
+    std::string name = {};
+    std::int8_t type = 0;
+
+    static void fields(auto& io, auto& m) {
+        io(m.name);
+        if (io.version() >= 1) io(m.type);
+    }
+};
+
+// No types: all.  Version 0 asks for subscriptions to metrics of clients.
+struct ListConfigResourcesRequest {
+    static constexpr ApiKey kKey = ApiKey::kListConfigResources;
+    std::vector<std::int8_t> types = {};
+
+    static void fields(auto& io, auto& m) {
+        if (io.version() >= 1) io(m.types);
+    }
+};
+
+struct ListConfigResourcesResponse {
+    static constexpr ApiKey kKey = ApiKey::kListConfigResources;
+    std::int32_t throttle_time_ms = 0;
+    ErrorCode error = ErrorCode::kNone;
+    std::vector<ListedResource> resources = {};
+
+    static void fields(auto& io, auto& m) { io(m.throttle_time_ms, m.error, m.resources); }
+};
+
 }  // namespace walrus::protocol::kafka

@@ -3,7 +3,7 @@
 #include <limits>
 
 #include "walrus/base/assert.h"
-#include "walrus/protocol/big_endian.h"
+#include "walrus/base/big_endian.h"
 
 namespace walrus::protocol::kafka {
 namespace {

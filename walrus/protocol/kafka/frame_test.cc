@@ -2,10 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include "walrus/base/test_hex.h"
 #include "walrus/protocol/kafka/cluster_messages.h"
 #include "walrus/protocol/kafka/error_code.h"
 #include "walrus/protocol/kafka/group_messages.h"
-#include "walrus/protocol/test_hex.h"
 
 namespace walrus::protocol::kafka {
 namespace {

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <cstdlib>
 
-#include "walrus/protocol/kafka/test_messages.h"
+#include "walrus/protocol/kafka/messages.h"
 
 namespace walrus::protocol::kafka {
 namespace {

@@ -186,12 +186,7 @@ struct DeleteRecordsResponse {
     static void fields(auto& io, auto& m) { io(m.throttle_time_ms, m.topics); }
 };
 
-struct LogDirTopic {
-    std::string name = {};
-    std::vector<std::int32_t> partitions = {};
-
-    static void fields(auto& io, auto& m) { io(m.name, m.partitions); }
-};
+using LogDirTopic = TopicPartitions;
 
 struct DescribeLogDirsRequest {
     static constexpr ApiKey kKey = ApiKey::kDescribeLogDirs;

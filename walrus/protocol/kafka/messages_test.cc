@@ -1,12 +1,13 @@
 // Every request and response in every version, against bytes of Kafka's own client library
 // (testdata/kafka_clients.txt says how they were made).
+#include "walrus/protocol/kafka/messages.h"
+
 #include <gtest/gtest.h>
 
 #include <fstream>
 #include <sstream>
 
-#include "walrus/protocol/kafka/test_messages.h"
-#include "walrus/protocol/test_hex.h"
+#include "walrus/base/test_hex.h"
 
 namespace walrus::protocol::kafka {
 namespace {

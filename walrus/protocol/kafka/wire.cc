@@ -3,8 +3,8 @@
 #include <limits>
 
 #include "walrus/base/assert.h"
-#include "walrus/protocol/big_endian.h"
-#include "walrus/protocol/varint.h"
+#include "walrus/base/big_endian.h"
+#include "walrus/base/varint.h"
 
 namespace walrus::protocol::kafka {
 namespace {

@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -30,6 +31,14 @@ using Uuid = std::array<std::byte, 16>;
 
 // Nobody asked for the operations that a client may do, or they are not known.
 inline constexpr std::int32_t kNoAuthorizedOperations = INT32_MIN;
+
+// Some partitions of a topic, as many messages name them.
+struct TopicPartitions {
+    std::string name = {};
+    std::vector<std::int32_t> partitions = {};
+
+    static void fields(auto& io, auto& m) { io(m.name, m.partitions); }
+};
 
 enum class WireFault { kNone, kTruncated, kNull, kLength, kNumber, kTrailing };
 
@@ -89,6 +98,22 @@ private:
     void field(Bytes& value);
     void field(std::optional<std::string>& value);
     void field(std::optional<Bytes>& value);
+    void field(double& value) {
+        std::int64_t bits = 0;
+        integer(bits);
+        value = std::bit_cast<double>(bits);
+    }
+    // A struct that may be null stands behind a byte that says so.
+    template <class T>
+    [[gnu::noinline]] void field(std::optional<T>& value) {
+        std::int8_t presence = 0;
+        integer(presence);
+        T read;
+        value.reset();
+        if (presence < 0) return;
+        field(read);
+        value = std::move(read);
+    }
 
     template <class T>
     void field(std::vector<T>& value) {
@@ -173,6 +198,12 @@ private:
     void field(const Bytes& value) { sized(4, value); }
     void field(const std::optional<std::string>& value);
     void field(const std::optional<Bytes>& value);
+    void field(const double& value) { integer(std::bit_cast<std::int64_t>(value)); }
+    template <class T>
+    void field(const std::optional<T>& value) {
+        integer(static_cast<std::int8_t>(value ? 1 : -1));
+        if (value) field(*value);
+    }
 
     template <class T>
     void field(const std::vector<T>& value) {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "walrus/protocol/test_hex.h"
+#include "walrus/base/test_hex.h"
 
 namespace walrus::protocol::kafka {
 namespace {

@@ -12,6 +12,9 @@ import java.util.HexFormat;
 import java.util.TreeMap;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.protocol.ApiKeys;
+import org.apache.kafka.common.protocol.ApiMessage;
+import org.apache.kafka.common.protocol.ByteBufferAccessor;
+import org.apache.kafka.common.protocol.ObjectSerializationCache;
 import org.apache.kafka.common.protocol.types.BoundField;
 import org.apache.kafka.common.protocol.types.Schema;
 import org.apache.kafka.common.protocol.types.Struct;
@@ -47,6 +50,7 @@ public final class KafkaVectors {
             case "UINT16" -> n;
             case "INT32" -> n;
             case "INT64" -> (long) n;
+            case "FLOAT64" -> (double) n;
             case "UUID" -> new Uuid(0, n);
             default -> throw new IllegalArgumentException(name);
         };
@@ -65,11 +69,33 @@ public final class KafkaVectors {
         return struct;
     }
 
+    // Schemas do not know that the struct at the end of these messages may be null.  Its mark is
+    // put in here; the message's own class reads that, and writes the line.
+    private static ByteBuffer withNullable(Struct struct, ByteBuffer plain, boolean full,
+                                           ApiMessage message, short version) {
+        Struct last = (Struct) struct.get(struct.schema().get(struct.schema().numFields() - 2));
+        ByteBuffer marked = ByteBuffer.allocate(plain.capacity() + 1);
+        marked.put(plain.array(), 0, plain.capacity() - 1 - last.sizeOf());
+        marked.put((byte) (full ? 1 : -1));
+        if (full) last.writeTo(marked);
+        message.read(new ByteBufferAccessor(marked.put((byte) 0).flip()), version);
+        var sizes = new ObjectSerializationCache();
+        ByteBuffer buffer = ByteBuffer.allocate(message.size(sizes, version));
+        message.write(new ByteBufferAccessor(buffer), sizes, version);
+        return buffer;
+    }
+
     private static void print(String direction, ApiKeys api, int version, Schema[] schemas) {
         for (boolean full : new boolean[] {true, false}) {
             Struct struct = new KafkaVectors(full).struct(schemas[version]);
             ByteBuffer buffer = ByteBuffer.allocate(struct.sizeOf());
             struct.writeTo(buffer);
+            boolean asks = direction.equals("request");
+            if (api == ApiKeys.DESCRIBE_TOPIC_PARTITIONS
+                || api == ApiKeys.CONSUMER_GROUP_HEARTBEAT && !asks) {
+                var message = asks ? api.messageType.newRequest() : api.messageType.newResponse();
+                buffer = withNullable(struct, buffer, full, message, (short) version);
+            }
             String hex = HexFormat.of().formatHex(buffer.array());
             System.out.printf("%s %d %d %s %s%n", direction, api.id, version,
                               full ? "full" : "sparse", hex.isEmpty() ? "-" : hex);

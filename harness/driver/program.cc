@@ -1,0 +1,71 @@
+#include "harness/driver/program.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <csignal>
+#include <utility>
+
+#include "harness/driver/file_descriptor.h"
+
+namespace walrus::harness {
+namespace {
+
+// A file in memory: what is written to it never blocks, whatever the other side does.
+Result<FileDescriptor> memory_file(const std::string& content) {
+    FileDescriptor file(::memfd_create("walrus-harness", MFD_CLOEXEC));
+    if (!file.valid()) return os_error("make", "a file in memory", errno);
+    WALRUS_RETURN_IF_ERROR(write_all_at(
+        file.get(), std::as_bytes(std::span(content.data(), content.size())), 0, "memory"));
+    return file;
+}
+
+std::string content_of(const FileDescriptor& file) {
+    return read_whole_file(fmt::format("/proc/self/fd/{}", file.get())).value_or("");
+}
+
+}  // namespace
+
+Result<std::string> find_tool(const std::string& name) {
+    for (const char* directory : {"/usr/sbin/", "/sbin/", "/usr/bin/", "/bin/"}) {
+        const std::string path = directory + name;
+        if (::access(path.c_str(), X_OK) == 0) return path;
+    }
+    return Error{Errc::kUnsupported,
+                 fmt::format("{} is not installed (scripts/setup.sh does that)", name)};
+}
+
+Result<std::string> run_program(const std::vector<std::string>& arguments,
+                                const std::string& input) {
+    const auto path = find_tool(arguments.front());
+    if (!path) return path.error();
+    const auto in = memory_file(input);
+    const auto out = memory_file("");
+    const auto err = memory_file("");
+    if (!in || !out || !err) return Error{Errc::kIo, "cannot make files in memory"};
+    std::vector<char*> words;
+    for (const std::string& argument : arguments)
+        words.push_back(const_cast<char*>(argument.data()));
+    words.push_back(nullptr);
+    const pid_t pid = ::fork();
+    if (pid < 0) return os_error("start", *path, errno);
+    if (pid == 0) {
+        ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+        ::dup2(in->get(), STDIN_FILENO);
+        ::dup2(out->get(), STDOUT_FILENO);
+        ::dup2(err->get(), STDERR_FILENO);
+        ::execv(path->c_str(), words.data());
+        ::_exit(127);
+    }
+    int status = 0;
+    while (::waitpid(pid, &status, 0) < 0 && errno == EINTR) continue;
+    if (WIFEXITED(status) && WEXITSTATUS(status) == 0) return content_of(*out);
+    return Error{Errc::kIo, fmt::format("{}: {}", fmt::join(arguments, " "), content_of(*err))};
+}
+
+}  // namespace walrus::harness

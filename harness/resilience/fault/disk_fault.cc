@@ -1,0 +1,133 @@
+#include "harness/resilience/fault/disk_fault.h"
+
+#include <fmt/format.h>
+
+#include <string>
+#include <utility>
+
+#include "harness/driver/settings.h"
+#include "harness/metrics/paced_clock.h"
+#include "harness/resilience/fault/node_fault.h"
+#include "harness/resilience/fault/process_control.h"
+
+namespace walrus::harness {
+namespace {
+
+constexpr std::uint64_t kPatienceNs = 20'000'000'000;  // For the load to meet the fault.
+constexpr std::uint64_t kLookNs = 1'000'000;
+constexpr std::uint64_t kOnItsWayNs = 100'000'000;
+
+class DiskFault : public NodeFault {
+public:
+    DiskFault(const FaultPlan& plan, const FaultTools& tools, std::uint32_t node)
+        : NodeFault(tools, node), plan_(plan) {}
+
+    Result<std::string> inject() final {
+        if (tools_.disk == nullptr)
+            return Error{Errc::kUnsupported, "there is no fault disk under the nodes"};
+        return inject_on(*tools_.disk);
+    }
+
+protected:
+    virtual Result<std::string> inject_on(FaultDisk& disk) = 0;
+
+    // Kills the node, unless it ended by itself, and cuts its power.
+    Result<std::string> cut_power(FaultDisk& disk) {
+        const auto killed = kill_process(facts().pid);
+        if (!killed && killed.error().code != Errc::kNotFound) return killed;
+        // What it had given to the kernel may still be on its way, and would overtake the cut.
+        machine_clock().wait_until(machine_clock().monotonic_ns() + kOnItsWayNs);
+        const auto lost = disk.cut_power({.directory = facts().data,
+                                          .torn_bytes = plan_.torn_bytes,
+                                          .seed = tools_.random.next()});
+        if (!lost) return lost;
+        return (killed ? *killed : killed.error().message) + "; " + *lost;
+    }
+
+    // Waits until the load has met the fault; returns where it did last.
+    Result<std::string> await_hit(FaultDisk& disk, std::uint64_t hits_before) {
+        PacedClock& clock = machine_clock();
+        const std::uint64_t deadline_ns = clock.monotonic_ns() + kPatienceNs;
+        while (clock.monotonic_ns() < deadline_ns) {
+            const auto now = disk.facts();
+            if (!now) return now.error();
+            if (now->hits > hits_before) return now->last_hit;
+            clock.wait_until(clock.monotonic_ns() + kLookNs);
+        }
+        return Error{Errc::kTimeout, "nothing was written meanwhile"};
+    }
+
+    const FaultPlan plan_;
+};
+
+class PowerLossFault final : public DiskFault {
+public:
+    using DiskFault::DiskFault;
+    Result<std::string> inject_on(FaultDisk& disk) override { return cut_power(disk); }
+};
+
+// What that sync was for is gone: the node may have acknowledged nothing that depends on it, then
+// or later, and it is brought back without it.
+class EioOnSyncFault final : public DiskFault {
+public:
+    using DiskFault::DiskFault;
+    Result<std::string> inject_on(FaultDisk& disk) override {
+        const auto before = disk.facts();
+        if (!before) return before.error();
+        WALRUS_RETURN_IF_ERROR(disk.fail_syncs(facts().data, 1));
+        const auto hit = await_hit(disk, before->hits);
+        if (!hit) return hit;
+        return *hit + ": failed with EIO";
+    }
+    Result<std::string> heal() override {
+        WALRUS_RETURN_IF_ERROR(tools_.disk->heal(facts().data));
+        const auto lost = cut_power(*tools_.disk);
+        if (!lost) return lost;
+        const auto started = DiskFault::heal();
+        if (!started) return started;
+        return *lost + "; " + *started;
+    }
+};
+
+class SlowDiskFault final : public DiskFault {
+public:
+    using DiskFault::DiskFault;
+    Result<std::string> inject_on(FaultDisk& disk) override {
+        const auto before = disk.facts();
+        if (!before) return before.error();
+        WALRUS_RETURN_IF_ERROR(disk.slow_down(facts().data, plan_.delay_ns / 1'000'000));
+        const auto hit = await_hit(disk, before->hits);
+        if (!hit) return hit;
+        return fmt::format("{}: took {} longer", *hit, format_duration(plan_.delay_ns));
+    }
+    Result<std::string> heal() override {
+        const auto slow = tools_.disk->facts();
+        WALRUS_RETURN_IF_ERROR(tools_.disk->heal(facts().data));
+        const std::uint64_t hits = slow ? slow->hits : 0;
+        const char state = process_state(facts().pid);
+        ended_ = state == 0 || state == 'Z';
+        if (!ended_) return fmt::format("{} operations were slow", hits);
+        const auto started = DiskFault::heal();
+        if (!started) return started;
+        return "it had ended by itself; " + *started;
+    }
+    Result<std::string> await_healed() override {
+        return ended_ ? DiskFault::await_healed() : std::string();
+    }
+
+private:
+    bool ended_ = false;  // The server, meanwhile.
+};
+
+}  // namespace
+
+std::unique_ptr<Fault> make_disk_fault(const FaultPlan& plan, const FaultTools& tools,
+                                       std::uint32_t node) {
+    switch (plan.kind) {
+        case FaultKind::kEioOnSync: return std::make_unique<EioOnSyncFault>(plan, tools, node);
+        case FaultKind::kSlowDisk: return std::make_unique<SlowDiskFault>(plan, tools, node);
+        default: return std::make_unique<PowerLossFault>(plan, tools, node);
+    }
+}
+
+}  // namespace walrus::harness

@@ -1,0 +1,117 @@
+#include "harness/resilience/fault/membership_fault.h"
+
+#include <fmt/format.h>
+
+#include <string>
+
+#include "harness/resilience/fault/data_fault.h"
+#include "harness/resilience/fault/node_fault.h"
+#include "harness/resilience/fault/process_control.h"
+
+namespace walrus::harness {
+namespace {
+
+constexpr std::uint64_t kLookMs = 1;
+
+// The node comes back as another member, as its operators would have it: who it was is taken out
+// first.  Where members cannot change, it comes back as itself.
+class ReplacedFault : public NodeFault {
+public:
+    using NodeFault::NodeFault;
+
+    Result<std::string> heal() override {
+        if (members() == nullptr) return NodeFault::heal();
+        const auto removed = members()->remove(node_);
+        if (!removed) return removed;
+        const auto joined = members()->join(node_);
+        if (!joined) return joined;
+        return *removed + "; " + *joined;
+    }
+    Result<std::string> await_healed() override {
+        const auto ready = NodeFault::await_healed();
+        if (!ready || members() == nullptr) return ready;
+        const auto whole = members()->await_whole(node_, kNodeReadyMs);
+        if (!whole) return whole;
+        return *ready + "; " + *whole;
+    }
+
+protected:
+    Membership* members() const { return tools_.nodes.membership(); }
+};
+
+class WipeFault final : public ReplacedFault {
+public:
+    using ReplacedFault::ReplacedFault;
+    Result<std::string> inject() override {
+        const auto killed = kill_process(facts().pid);
+        if (!killed) return killed;
+        const auto wiped = wipe_directory(facts().data);
+        if (!wiped) return wiped;
+        return *killed + "; " + *wiped;
+    }
+};
+
+// Who has nothing and is alone must neither serve nor begin a system of its own.
+class WipedFirstFault final : public ReplacedFault {
+public:
+    using ReplacedFault::ReplacedFault;
+
+    Result<std::string> inject() override {
+        std::string seen;
+        for (std::uint32_t node = 0; node < tools_.nodes.count(); ++node) {
+            const auto killed = kill_process(tools_.nodes.facts(node).pid);
+            if (!killed) return killed;
+            seen += *killed + "; ";
+        }
+        const auto wiped = wipe_directory(facts().data);
+        if (!wiped) return wiped;
+        WALRUS_RETURN_IF_ERROR(tools_.nodes.start(node_));
+        return fmt::format("{}{}; started alone as pid {}", seen, *wiped, facts().pid);
+    }
+    Result<std::string> heal() override {
+        const Status early = tools_.nodes.wait_ready(node_, kLookMs);
+        for (std::uint32_t node = 0; node < tools_.nodes.count(); ++node) {
+            if (node != node_) WALRUS_RETURN_IF_ERROR(tools_.nodes.start(node));
+        }
+        for (std::uint32_t node = 0; node < tools_.nodes.count(); ++node) {
+            if (node == node_) continue;
+            WALRUS_RETURN_IF_ERROR(tools_.nodes.wait_ready(node, kNodeReadyMs));
+        }
+        auto healed = ReplacedFault::heal();
+        if (!healed) return healed;
+        if (early) {
+            return Error{Errc::kAlreadyExists,
+                         facts().name + " served clients while it was alone and empty"};
+        }
+        return "alone: " + early.error().message + "; " + *healed;
+    }
+};
+
+class RecycleFault final : public ReplacedFault {
+public:
+    using ReplacedFault::ReplacedFault;
+
+    Result<std::string> inject() override {
+        if (members() == nullptr) {
+            return Error{Errc::kUnsupported, "who is a member of this system cannot change"};
+        }
+        return members()->remove(node_);
+    }
+    Result<std::string> heal() override {
+        if (members() == nullptr) return std::string("nothing was done");
+        return members()->join(node_);
+    }
+};
+
+}  // namespace
+
+std::unique_ptr<Fault> make_membership_fault(const FaultPlan& plan, const FaultTools& tools,
+                                             std::uint32_t node) {
+    switch (plan.kind) {
+        case FaultKind::kRecycle: return std::make_unique<RecycleFault>(tools, node);
+        case FaultKind::kWipedFirst: return std::make_unique<WipedFirstFault>(tools, node);
+        default: return std::make_unique<WipeFault>(tools, node);
+    }
+}
+
+}  // namespace walrus::harness

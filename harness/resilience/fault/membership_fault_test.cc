@@ -1,0 +1,184 @@
+// Nodes that come back as other members: three real processes, and a record of who was asked what.
+#include "harness/resilience/fault/membership_fault.h"
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "harness/driver/file_descriptor.h"
+#include "harness/driver/scratch_directory.h"
+#include "harness/resilience/fault/process_control.h"
+
+namespace walrus::harness {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+// A node is ready when its process runs and it has data, or what it needs to get some: the others.
+class ThreeNodes final : public Nodes, private Membership {
+public:
+    explicit ThreeNodes(std::string directory) : directory_(std::move(directory)) {
+        for (std::uint32_t node = 0; node < count(); ++node) {
+            std::filesystem::create_directories(facts(node).data);
+            EXPECT_TRUE(write_whole_file(facts(node).data + "/log", "records"));
+            EXPECT_TRUE(start(node));
+        }
+        done.clear();
+    }
+    ~ThreeNodes() override {
+        for (std::uint32_t node = 0; node < count(); ++node) end(node);
+    }
+
+    std::uint32_t count() const override { return 3; }
+    NodeFacts facts(std::uint32_t node) const override {
+        return {.name = fmt::format("n{}", node + 1),
+                .pid = pids_[node],
+                .data = fmt::format("{}/n{}", directory_, node + 1),
+                .log = "",
+                .address = "nowhere"};
+    }
+    Status start(std::uint32_t node) override {
+        end(node);
+        done.push_back(fmt::format("start n{}", node + 1));
+        pids_[node] = ::fork();
+        if (pids_[node] != 0) return {};
+        ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+        for (;;) ::pause();
+    }
+    Status wait_ready(std::uint32_t node, std::uint64_t) override {
+        std::uint32_t running = 0;
+        for (const pid_t pid : pids_) running += process_state(pid) != 'Z' ? 1U : 0U;
+        if (running > 1 || serves_alone) return {};
+        return Error{Errc::kTimeout, fmt::format("n{} looks for the others", node + 1)};
+    }
+    Result<std::vector<std::uint32_t>> find(Role) override { return std::vector<std::uint32_t>{0}; }
+    Result<std::unique_ptr<Reader>> reader(std::uint32_t, std::uint32_t) override {
+        return Error{Errc::kUnsupported, "a process that sleeps"};
+    }
+    Result<CopyComparison> compare_copies() override {
+        return Error{Errc::kUnsupported, "a process that sleeps"};
+    }
+    Membership* membership() override { return members_change ? this : nullptr; }
+
+    bool members_change = true;
+    bool serves_alone = false;
+    std::vector<std::string> done;  // In order.
+
+private:
+    Result<std::string> remove(std::uint32_t node) override {
+        done.push_back(fmt::format("remove n{}", node + 1));
+        end(node);
+        return std::string("it was removed");
+    }
+    Result<std::string> join(std::uint32_t node) override {
+        done.push_back(fmt::format("join n{}", node + 1));
+        WALRUS_RETURN_IF_ERROR(start(node));
+        return std::string("it joins");
+    }
+    Result<std::string> await_whole(std::uint32_t node, std::uint64_t) override {
+        done.push_back(fmt::format("whole n{}", node + 1));
+        return std::string("all copies are there");
+    }
+
+    void end(std::uint32_t node) {
+        if (pids_[node] == 0) return;
+        ::kill(pids_[node], SIGKILL);
+        ::waitpid(pids_[node], nullptr, 0);
+        pids_[node] = 0;
+    }
+
+    const std::string directory_;
+    pid_t pids_[3] = {};
+};
+
+class MembershipFaultTest : public ::testing::Test {
+protected:
+    std::unique_ptr<Fault> fault_of(FaultKind kind) {
+        return make_fault({.kind = kind}, {.nodes = nodes_, .random = random_}, 1);
+    }
+
+    ScratchDirectory directory_;
+    SeededRandom random_{1};
+    ThreeNodes nodes_{directory_.path()};
+};
+
+TEST_F(MembershipFaultTest, AWipedMemberIsTakenOutAndJoinsAsAnother) {
+    const auto fault = fault_of(FaultKind::kWipe);
+    const auto seen = fault->inject();
+    ASSERT_TRUE(seen) << seen.error().message;
+    EXPECT_THAT(*seen, HasSubstr("1 files with 7 B are gone"));
+    EXPECT_THAT(nodes_.done, IsEmpty());
+    ASSERT_TRUE(fault->heal());
+    const auto healed = fault->await_healed();
+    ASSERT_TRUE(healed) << healed.error().message;
+    EXPECT_THAT(*healed, HasSubstr("all copies are there"));
+    EXPECT_THAT(nodes_.done, ElementsAre("remove n2", "join n2", "start n2", "whole n2"));
+}
+
+TEST_F(MembershipFaultTest, WhereMembersCannotChangeAWipedNodeComesBackAsItself) {
+    nodes_.members_change = false;
+    const auto fault = fault_of(FaultKind::kWipe);
+    ASSERT_TRUE(fault->inject());
+    ASSERT_TRUE(fault->heal());
+    ASSERT_TRUE(fault->await_healed());
+    EXPECT_THAT(nodes_.done, ElementsAre("start n2"));
+}
+
+TEST_F(MembershipFaultTest, ARecycledMemberIsTakenOutWhileItServes) {
+    const auto fault = fault_of(FaultKind::kRecycle);
+    const auto seen = fault->inject();
+    ASSERT_TRUE(seen) << seen.error().message;
+    EXPECT_EQ(*seen, "it was removed");
+    ASSERT_TRUE(fault->heal());
+    ASSERT_TRUE(fault->await_healed());
+    EXPECT_THAT(nodes_.done, ElementsAre("remove n2", "join n2", "start n2", "whole n2"));
+}
+
+TEST_F(MembershipFaultTest, AWipedNodeIsAloneAtFirstAndTheOthersComeBackAsTheyWere) {
+    const auto fault = fault_of(FaultKind::kWipedFirst);
+    const auto seen = fault->inject();
+    ASSERT_TRUE(seen) << seen.error().message;
+    EXPECT_THAT(nodes_.done, ElementsAre("start n2"));
+    const auto healed = fault->heal();
+    ASSERT_TRUE(healed) << healed.error().message;
+    EXPECT_THAT(*healed, HasSubstr("alone: n2 looks for the others"));
+    ASSERT_TRUE(fault->await_healed());
+    EXPECT_THAT(nodes_.done, ElementsAre("start n2", "start n1", "start n3", "remove n2", "join n2",
+                                         "start n2", "whole n2"));
+    EXPECT_TRUE(std::filesystem::exists(nodes_.facts(0).data + "/log"));
+    EXPECT_FALSE(std::filesystem::exists(nodes_.facts(1).data + "/log"));
+}
+
+// --- error paths ---
+
+TEST_F(MembershipFaultTest, AWipedNodeThatServesAloneIsToldAndTheOthersAreBackAllTheSame) {
+    nodes_.serves_alone = true;
+    const auto fault = fault_of(FaultKind::kWipedFirst);
+    ASSERT_TRUE(fault->inject());
+    const auto healed = fault->heal();
+    ASSERT_FALSE(healed);
+    EXPECT_THAT(healed.error().message, HasSubstr("n2 served clients while it was alone"));
+    EXPECT_THAT(nodes_.done, ElementsAre("start n2", "start n1", "start n3", "remove n2", "join n2",
+                                         "start n2"));
+}
+
+TEST_F(MembershipFaultTest, NobodyIsRecycledWhereMembersCannotChange) {
+    nodes_.members_change = false;
+    const auto seen = fault_of(FaultKind::kRecycle)->inject();
+    ASSERT_FALSE(seen);
+    EXPECT_THAT(seen.error().message, HasSubstr("cannot change"));
+    EXPECT_NE(process_state(nodes_.facts(1).pid), 'Z');
+}
+
+}  // namespace
+}  // namespace walrus::harness

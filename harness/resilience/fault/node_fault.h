@@ -1,0 +1,36 @@
+// NodeFault: what faults of one node have in common.  Only for this folder.
+#pragma once
+
+#include <fmt/format.h>
+
+#include <cstdint>
+#include <string>
+
+#include "harness/resilience/fault/fault.h"
+
+namespace walrus::harness {
+
+inline constexpr std::uint64_t kNodeReadyMs = 60'000;
+
+// The node is started again, or was never down.
+class NodeFault : public Fault {
+public:
+    NodeFault(const FaultTools& tools, std::uint32_t node) : tools_(tools), node_(node) {}
+
+    Result<std::string> heal() override {
+        WALRUS_RETURN_IF_ERROR(tools_.nodes.start(node_));
+        return fmt::format("started as pid {}", facts().pid);
+    }
+    Result<std::string> await_healed() override {
+        WALRUS_RETURN_IF_ERROR(tools_.nodes.wait_ready(node_, kNodeReadyMs));
+        return fmt::format("pid {} answers at {}", facts().pid, facts().address);
+    }
+
+protected:
+    NodeFacts facts() const { return tools_.nodes.facts(node_); }
+
+    const FaultTools tools_;
+    const std::uint32_t node_;
+};
+
+}  // namespace walrus::harness

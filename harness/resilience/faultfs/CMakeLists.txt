@@ -1,0 +1,29 @@
+walrus_room(harness_faultfs
+  HEADERS fault_disk.h private_mounts.h
+  SOURCES fault_disk.cc fault_rules.cc private_mounts.cc undo_log.cc
+  DEPS         walrus::base walrus::harness_driver
+  PRIVATE_DEPS fmt::fmt walrus::harness_network
+  LABEL        system
+  TESTS        fault_disk_test.cc
+)
+
+# --- walrus-faultfs: the file system itself ---
+pkg_check_modules(fuse3 QUIET IMPORTED_TARGET fuse3)
+if(fuse3_FOUND)
+  add_executable(walrus-faultfs fault_fs.cc fault_fs_calls.cc faultfs_main.cc)
+  walrus_target(walrus-faultfs)
+  target_compile_definitions(walrus-faultfs PRIVATE FUSE_USE_VERSION=312)
+  target_link_libraries(walrus-faultfs PRIVATE walrus::harness_faultfs PkgConfig::fuse3 fmt::fmt)
+  target_compile_definitions(walrus_harness_faultfs PRIVATE
+    WALRUS_FAULTFS_PATH="$<TARGET_FILE:walrus-faultfs>")
+  if(WALRUS_INSTALL)
+    include(GNUInstallDirs)
+    install(TARGETS walrus-faultfs RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/walrus)
+  endif()
+  if(WALRUS_BUILD_TESTS)
+    add_dependencies(walrus_harness_faultfs_test walrus-faultfs)
+  endif()
+else()
+  message(STATUS "libfuse3 was not found: walrus-harness is built without power cuts")
+  target_compile_definitions(walrus_harness_faultfs PRIVATE WALRUS_FAULTFS_PATH="")
+endif()

@@ -1,0 +1,190 @@
+#include "harness/resilience/faultfs/fault_disk.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <filesystem>
+#include <sstream>
+#include <utility>
+
+#include "harness/driver/settings.h"
+#include "harness/driver/shipped_files.h"
+#include "harness/resilience/faultfs/private_mounts.h"
+
+namespace walrus::harness {
+namespace {
+
+constexpr int kAnswerMs = 60'000;
+
+// What was written through a mapping may still be with the kernel, which would write it after the
+// power cut.  Not a sync: nothing becomes durable.
+void flush_mappings(const std::string& directory) {
+    std::error_code error;
+    for (const auto& entry : std::filesystem::recursive_directory_iterator(directory, error)) {
+        if (!entry.is_regular_file(error)) continue;
+        const auto file = open_file(entry.path(), O_RDWR);
+        if (!file) continue;
+        ::sync_file_range(
+            file->get(), 0, 0,
+            SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
+    }
+}
+
+struct Pipe {
+    FileDescriptor read;
+    FileDescriptor write;
+};
+
+Result<Pipe> make_pipe() {
+    std::array<int, 2> ends{};
+    if (::pipe2(ends.data(), O_CLOEXEC) != 0) return os_error("make", "a pipe", errno);
+    return Pipe{FileDescriptor(ends[0]), FileDescriptor(ends[1])};
+}
+
+std::string faultfs_program() {
+    return find_shipped_program("walrus-faultfs", WALRUS_FAULTFS_PATH, "");
+}
+
+// In the new process, before exec: only async-signal-safe calls.
+[[noreturn]] void become_faultfs(char* const* arguments, int in, int out) {
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    ::dup2(in, STDIN_FILENO);
+    ::dup2(out, STDOUT_FILENO);
+    ::execv(arguments[0], arguments);
+    ::_exit(127);
+}
+
+}  // namespace
+
+FaultDisk::FaultDisk(std::string directory, pid_t pid, FileDescriptor to, FileDescriptor from)
+    : directory_(std::move(directory)), pid_(pid), to_(std::move(to)), from_(std::move(from)) {}
+
+Status FaultDisk::check_present() {
+    const std::string program = faultfs_program();
+    if (program.empty())
+        return Error{Errc::kUnsupported, "power cuts: built without libfuse3 (libfuse3-dev)"};
+    if (::access(program.c_str(), X_OK) != 0)
+        return Error{Errc::kUnsupported,
+                     "power cuts: " + program + " is not there: build target walrus-faultfs"};
+    if (::access("/dev/fuse", R_OK | W_OK) == 0) return {};
+    return Error{Errc::kUnsupported,
+                 "power cuts: " + os_error("open", "/dev/fuse", errno).message +
+                     " (modprobe fuse; in a container: --device /dev/fuse --privileged)"};
+}
+
+Result<std::unique_ptr<FaultDisk>> FaultDisk::mount(const std::string& directory) {
+    std::error_code error;
+    std::string where = std::filesystem::canonical(directory, error);
+    if (error) return os_error("find", directory, error.value());
+    WALRUS_RETURN_IF_ERROR(check_present());
+    std::string program = faultfs_program();
+    WALRUS_RETURN_IF_ERROR(enter_private_mounts());
+    auto in = make_pipe();
+    auto out = make_pipe();
+    if (!in || !out) return os_error("make", "a pipe", EMFILE);
+    std::array<char*, 3> arguments = {program.data(), where.data(), nullptr};
+    const pid_t pid = ::fork();
+    if (pid < 0) return os_error("start", program, errno);
+    if (pid == 0) become_faultfs(arguments.data(), in->read.get(), out->write.get());
+    std::unique_ptr<FaultDisk> disk(
+        new FaultDisk(where, pid, std::move(in->write), std::move(out->read)));
+    out->write.reset();
+    const auto line = disk->read_line();
+    if (!line) return line.error();
+    if (*line == "ready") return disk;
+    return Error{Errc::kUnsupported, line->substr(line->find(' ') + 1)};
+}
+
+FaultDisk::~FaultDisk() {
+    to_.reset();
+    // It unmounts and ends; a mount in use is let go.
+    pollfd gone{.fd = from_.get(), .events = POLLIN, .revents = 0};
+    if (::poll(&gone, 1, kAnswerMs) <= 0) ::kill(pid_, SIGKILL);
+    while (::waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) continue;
+}
+
+Result<std::string> FaultDisk::read_line() {
+    std::string line;
+    for (;;) {
+        pollfd ready{.fd = from_.get(), .events = POLLIN, .revents = 0};
+        if (::poll(&ready, 1, kAnswerMs) <= 0)
+            return Error{Errc::kTimeout, "walrus-faultfs does not answer"};
+        char c = 0;
+        const ssize_t got = ::read(from_.get(), &c, 1);
+        if (got <= 0) return Error{Errc::kClosed, "walrus-faultfs has ended"};
+        if (c == '\n') return line;
+        line += c;
+    }
+}
+
+Result<std::string> FaultDisk::ask(const std::string& line) {
+    const std::string text = line + "\n";
+    if (::write(to_.get(), text.data(), text.size()) != static_cast<ssize_t>(text.size()))
+        return os_error("tell", "walrus-faultfs", errno);
+    auto answer = read_line();
+    if (!answer) return answer;
+    if (*answer == "ok") return std::string();
+    if (answer->starts_with("ok ")) return answer->substr(3);
+    return Error{Errc::kIo, "walrus-faultfs: " + *answer};
+}
+
+// As the file system names it; "." for its root.
+std::string FaultDisk::inside(const std::string& path) const {
+    std::error_code error;
+    return std::filesystem::relative(path, directory_, error);
+}
+
+Result<std::string> FaultDisk::cut_power(const PowerLoss& loss) {
+    flush_mappings(loss.directory);
+    const auto answer =
+        ask(fmt::format("power-loss {} {} {}", loss.seed, loss.torn_bytes, inside(loss.directory)));
+    if (!answer) return answer.error();
+    std::uint64_t files = 0;
+    std::uint64_t bytes = 0;
+    std::uint64_t kept = 0;
+    std::uint64_t entries = 0;
+    std::istringstream(*answer) >> files >> bytes >> kept >> entries;
+    return fmt::format("{} files lost {} that were not synced{}, {} names are as they were", files,
+                       format_bytes(bytes),
+                       loss.torn_bytes == 0 ? ""
+                                            : fmt::format(" ({} more survived, in sectors of {})",
+                                                          format_bytes(kept), loss.torn_bytes),
+                       entries);
+}
+
+Status FaultDisk::fail_syncs(const std::string& directory, std::uint64_t times) {
+    const auto answer = ask(fmt::format("fail sync eio {} {}", times, inside(directory)));
+    return answer ? Status() : answer.error();
+}
+
+Status FaultDisk::slow_down(const std::string& directory, std::uint64_t delay_ms) {
+    for (const char* op : {"write", "sync"}) {
+        const auto answer = ask(fmt::format("delay {} {} {}", op, delay_ms, inside(directory)));
+        if (!answer) return answer.error();
+    }
+    return {};
+}
+
+Status FaultDisk::heal(const std::string& directory) {
+    const auto answer = ask("clear " + inside(directory));
+    return answer ? Status() : answer.error();
+}
+
+Result<DiskFacts> FaultDisk::facts() {
+    const auto answer = ask("stats");
+    if (!answer) return answer.error();
+    DiskFacts facts;
+    std::istringstream words(*answer);
+    words >> facts.hits >> facts.unsynced_bytes;
+    std::getline(words >> std::ws, facts.last_hit);
+    return facts;
+}
+
+}  // namespace walrus::harness

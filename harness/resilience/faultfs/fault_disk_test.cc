@@ -1,0 +1,270 @@
+// The real thing: a FUSE mount.  Where that is not allowed, every test says so and is skipped.
+#include "harness/resilience/faultfs/fault_disk.h"
+
+#include <fcntl.h>
+#include <gtest/gtest.h>
+#include <sys/mman.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <set>
+#include <string>
+
+#include "harness/driver/scratch_directory.h"
+
+namespace walrus::harness {
+namespace {
+
+namespace fs = std::filesystem;
+
+class FaultDiskTest : public ::testing::Test {
+protected:
+    void SetUp() override {
+        auto disk = FaultDisk::mount(scratch_.path());
+        if (!disk && disk.error().code == Errc::kUnsupported)
+            GTEST_SKIP() << "NO FAULT DISK HERE: " << disk.error().message;
+        ASSERT_TRUE(disk) << disk.error().message;
+        disk_ = std::move(*disk);
+        ASSERT_TRUE(fs::create_directory(data()));
+    }
+
+    std::string data() const { return scratch_.path() + "/data"; }
+    std::string path(const std::string& name) const { return data() + "/" + name; }
+
+    // A file with a durable name and durable content.
+    void make_durable(const std::string& name, const std::string& content) {
+        const FileDescriptor file = open(name, O_RDWR | O_CREAT);
+        write(file, content, 0);
+        ASSERT_EQ(::fsync(file.get()), 0);
+        sync_names();
+    }
+    void sync_names() {
+        const FileDescriptor directory(::open(data().c_str(), O_RDONLY | O_DIRECTORY));
+        ASSERT_EQ(::fsync(directory.get()), 0);
+    }
+    FileDescriptor open(const std::string& name, int flags) {
+        FileDescriptor file(::open(path(name).c_str(), flags, 0644));
+        EXPECT_TRUE(file.valid()) << std::strerror(errno);
+        return file;
+    }
+    static void write(const FileDescriptor& file, const std::string& text, off_t at) {
+        ASSERT_EQ(::pwrite(file.get(), text.data(), text.size(), at),
+                  static_cast<ssize_t>(text.size()));
+    }
+    std::string content(const std::string& name) {
+        return read_whole_file(path(name)).value_or("(not there)");
+    }
+    void lose_power(std::uint64_t torn_bytes = 0) {
+        const auto lost =
+            disk_->cut_power({.directory = data(), .torn_bytes = torn_bytes, .seed = 7});
+        ASSERT_TRUE(lost) << lost.error().message;
+    }
+
+    ScratchDirectory scratch_;
+    std::unique_ptr<FaultDisk> disk_;
+};
+
+TEST_F(FaultDiskTest, WhatIsWrittenIsReadWhetherSyncedOrNot) {
+    make_durable("a", "durable");
+    write(open("a", O_RDWR), "changed", 0);
+    EXPECT_EQ(content("a"), "changed");
+}
+
+TEST_F(FaultDiskTest, DirectoriesListWhatIsInThem) {
+    make_durable("a", "1");
+    make_durable("b", "2");
+    ASSERT_TRUE(fs::create_directory(path("sub")));
+    ASSERT_EQ(::unlink(path("a").c_str()), 0);
+    std::set<std::string> names;
+    for (const auto& entry : fs::directory_iterator(data())) names.insert(entry.path().filename());
+    EXPECT_EQ(names, (std::set<std::string>{"b", "sub"}));
+    names.clear();
+    for (const auto& entry : fs::directory_iterator(scratch_.path()))
+        names.insert(entry.path().filename());
+    EXPECT_EQ(names, std::set<std::string>{"data"}) << "removed files wait where nobody sees them";
+}
+
+TEST_F(FaultDiskTest, AWriteWithoutASyncIsLostAndOneWithItIsNot) {
+    make_durable("synced", "old");
+    make_durable("unsynced", "old");
+    {
+        const FileDescriptor synced = open("synced", O_RDWR);
+        write(synced, "newer", 0);
+        ASSERT_EQ(::fdatasync(synced.get()), 0);
+        write(open("unsynced", O_RDWR), "newer", 0);
+    }
+    lose_power();
+    EXPECT_EQ(content("synced"), "newer");
+    EXPECT_EQ(content("unsynced"), "old");
+}
+
+TEST_F(FaultDiskTest, AWriteThatAsksForDurabilityIsDurable) {
+    make_durable("dsync", "----");
+    make_durable("rwf", "----");
+    write(open("dsync", O_RDWR | O_DSYNC), "sync", 0);
+    {
+        const FileDescriptor file = open("rwf", O_RDWR);
+        iovec piece{.iov_base = const_cast<char*>("sync"), .iov_len = 4};
+        ASSERT_EQ(::pwritev2(file.get(), &piece, 1, 0, RWF_DSYNC), 4);
+    }
+    lose_power();
+    EXPECT_EQ(content("dsync"), "sync");
+    EXPECT_EQ(content("rwf"), "sync");
+}
+
+// How the engine writes.
+TEST_F(FaultDiskTest, ADirectWriteIsDurableOnlyIfItAsksForIt) {
+    constexpr std::size_t kBlock = 4096;
+    make_durable("direct", std::string(2 * kBlock, '-'));
+    void* memory = nullptr;
+    ASSERT_EQ(::posix_memalign(&memory, kBlock, kBlock), 0);
+    std::memset(memory, 'x', kBlock);
+    {
+        const FileDescriptor file = open("direct", O_RDWR | O_DIRECT);
+        iovec piece{.iov_base = memory, .iov_len = kBlock};
+        EXPECT_EQ(::pwritev2(file.get(), &piece, 1, 0, RWF_DSYNC), ssize_t{kBlock});
+        EXPECT_EQ(::pwritev2(file.get(), &piece, 1, kBlock, 0), ssize_t{kBlock});
+    }
+    std::free(memory);
+    // The second one is part of the first one's file, and not of its sync.
+    lose_power();
+    EXPECT_EQ(content("direct"), std::string(kBlock, 'x') + std::string(kBlock, '-'));
+}
+
+TEST_F(FaultDiskTest, AMappingIsAFileLikeAnyOther) {
+    make_durable("ring", std::string(4096, '-'));
+    {
+        const FileDescriptor file = open("ring", O_RDWR);
+        void* at = ::mmap(nullptr, 4096, PROT_READ | PROT_WRITE, MAP_SHARED, file.get(), 0);
+        ASSERT_NE(at, MAP_FAILED) << std::strerror(errno);
+        std::memset(at, 'x', 4096);
+        ::munmap(at, 4096);
+    }
+    EXPECT_EQ(content("ring"), std::string(4096, 'x'));
+    lose_power();
+    EXPECT_EQ(content("ring"), std::string(4096, '-'));
+}
+
+TEST_F(FaultDiskTest, ASizeThatWasNotSyncedComesBack) {
+    make_durable("longer", "abc");
+    make_durable("shorter", "abcdef");
+    write(open("longer", O_RDWR), "defghi", 3);
+    ASSERT_EQ(::truncate(path("shorter").c_str(), 2), 0);
+    write(open("shorter", O_RDWR), "xyz", 1);
+    EXPECT_EQ(content("shorter"), "axyz");
+    lose_power();
+    EXPECT_EQ(content("longer"), "abc");
+    EXPECT_EQ(content("shorter"), "abcdef");
+}
+
+TEST_F(FaultDiskTest, NamesAreDurableWhenTheirDirectoryWasSynced) {
+    make_durable("kept", "1");
+    make_durable("renamed", "2");
+    make_durable("replaced", "3");
+    make_durable("removed", "4");
+    {
+        const FileDescriptor fresh = open("fresh", O_RDWR | O_CREAT);
+        write(fresh, "5", 0);
+        ASSERT_EQ(::fsync(fresh.get()), 0);
+    }
+    fs::rename(path("renamed"), path("replaced"));
+    fs::remove(path("removed"));
+    lose_power();
+    EXPECT_EQ(content("kept"), "1");
+    EXPECT_EQ(content("renamed"), "2");
+    EXPECT_EQ(content("replaced"), "3");
+    EXPECT_EQ(content("removed"), "4");
+    EXPECT_FALSE(fs::exists(path("fresh"))) << "its content was synced, its name was not";
+
+    fs::rename(path("renamed"), path("replaced"));
+    fs::remove(path("removed"));
+    sync_names();
+    lose_power();
+    EXPECT_EQ(content("replaced"), "2");
+    EXPECT_FALSE(fs::exists(path("renamed")));
+    EXPECT_FALSE(fs::exists(path("removed")));
+}
+
+TEST_F(FaultDiskTest, ATornWriteSurvivesInSectors) {
+    constexpr std::size_t kSize = 64 << 10;
+    constexpr std::size_t kSector = 512;
+    make_durable("torn", std::string(kSize, '-'));
+    write(open("torn", O_RDWR), std::string(kSize, 'x'), 0);
+    lose_power(kSector);
+    const std::string left = content("torn");
+    ASSERT_EQ(left.size(), kSize);
+    std::size_t survived = 0;
+    for (std::size_t at = 0; at < kSize; at += kSector) {
+        const std::string sector = left.substr(at, kSector);
+        EXPECT_EQ(sector, std::string(kSector, sector.front())) << "a sector is there or not";
+        survived += sector.front() == 'x' ? 1 : 0;
+    }
+    EXPECT_GT(survived, kSize / kSector / 4);
+    EXPECT_LT(survived, kSize / kSector * 3 / 4);
+}
+
+TEST_F(FaultDiskTest, OnlyTheDirectoryThatLosesPowerLosesAnything) {
+    make_durable("a", "old");
+    const std::string other = scratch_.path() + "/other";
+    ASSERT_TRUE(write_whole_file(other, "unsynced"));
+    write(open("a", O_RDWR), "new", 0);
+    lose_power();
+    EXPECT_EQ(content("a"), "old");
+    EXPECT_EQ(read_whole_file(other).value_or(""), "unsynced");
+}
+
+// --- error paths ---
+
+// As disks do it: the pages are clean afterwards, and gone.
+TEST_F(FaultDiskTest, AFailedSyncLosesWhatItWasForAndALaterOneDoesNotBringItBack) {
+    make_durable("a", "old");
+    ASSERT_TRUE(disk_->fail_syncs(data(), 1));
+    {
+        const FileDescriptor file = open("a", O_RDWR);
+        write(file, "new", 0);
+        EXPECT_EQ(::fdatasync(file.get()), -1);
+        EXPECT_EQ(errno, EIO);
+        EXPECT_EQ(::fdatasync(file.get()), 0) << "the next one knows nothing of it";
+    }
+    const auto facts = disk_->facts();
+    ASSERT_TRUE(facts);
+    EXPECT_EQ(facts->hits, 1U);
+    EXPECT_EQ(facts->last_hit, "sync of data/a");
+    lose_power();
+    EXPECT_EQ(content("a"), "old");
+}
+
+TEST_F(FaultDiskTest, ASlowDiskIsSlowUntilItIsHealed) {
+    make_durable("a", "old");
+    ASSERT_TRUE(disk_->slow_down(data(), 1));
+    const FileDescriptor file = open("a", O_RDWR);
+    write(file, "new", 0);
+    ASSERT_EQ(::fdatasync(file.get()), 0);
+    const auto slow = disk_->facts();
+    ASSERT_TRUE(slow);
+    EXPECT_EQ(slow->hits, 2U);
+    ASSERT_TRUE(disk_->heal(data()));
+    ASSERT_EQ(::fdatasync(file.get()), 0);
+    EXPECT_EQ(disk_->facts().value_or(DiskFacts{}).hits, 2U);
+}
+
+TEST_F(FaultDiskTest, TheMountEndsWithItsOwner) {
+    make_durable("a", "old");
+    disk_.reset();
+    EXPECT_EQ(content("a"), "old") << "the backing is what was there all the time";
+    const auto mounts = read_whole_file("/proc/self/mounts");
+    ASSERT_TRUE(mounts);
+    EXPECT_EQ(mounts->find(scratch_.path()), std::string::npos);
+}
+
+TEST(FaultDisk, ADirectoryThatIsNotThereIsRefused) {
+    const auto disk = FaultDisk::mount("/nowhere/at/all");
+    ASSERT_FALSE(disk);
+    EXPECT_EQ(disk.error().code, Errc::kNotFound);
+}
+
+}  // namespace
+}  // namespace walrus::harness

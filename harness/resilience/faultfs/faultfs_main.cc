@@ -1,0 +1,42 @@
+// walrus-faultfs DIRECTORY: mounts a FaultFs over a directory, says "ready", and then answers each
+// line of its input with one.  The mount ends with the input, whatever became of who wrote it.
+#include <signal.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <iostream>
+#include <string>
+
+#include "harness/resilience/faultfs/fault_fs.h"
+
+namespace {
+
+void say(const std::string& line) {
+    std::fputs((line + "\n").c_str(), stdout);
+    std::fflush(stdout);
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+    if (argc != 2) {
+        std::fputs(
+            "usage: walrus-faultfs DIRECTORY (commands: harness/resilience/faultfs/fault_fs.h)\n",
+            stderr);
+        return 2;
+    }
+    // Of the harness's group: it says when it is over.
+    ::signal(SIGINT, SIG_IGN);
+    ::signal(SIGTERM, SIG_IGN);
+    ::signal(SIGPIPE, SIG_IGN);
+    const auto fs = walrus::harness::FaultFs::mount(argv[1]);
+    if (!fs) {
+        say("error " + fs.error().message);
+        return 1;
+    }
+    say("ready");
+    for (std::string line; std::getline(std::cin, line);) say((*fs)->command(line));
+    (*fs)->unmount();
+    // Its threads wait for a mount that may still be in use, and is not served any more.
+    ::_exit(0);
+}

@@ -1,0 +1,10 @@
+walrus_room(harness_network
+  HEADERS links.h network.h user_namespace.h
+  SOURCES links.cc namespace_network.cc network.cc proxy_network.cc proxy_session.cc
+          socket_owner.cc user_namespace.cc
+  DEPS         walrus::base walrus::harness_driver walrus::harness_scenario
+  PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json walrus::asio walrus::harness_metrics
+  LABEL        system
+  TESTS        links_test.cc network_test.cc
+  TEST_DEPS    walrus::harness_driver walrus::testing
+)

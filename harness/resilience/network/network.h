@@ -1,0 +1,60 @@
+// Network: the links between the nodes of a system and its clients, which can be cut and mended.
+//
+// What is cut is silent: nothing is refused, packets (or, of a proxy, bytes) just do not arrive.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "harness/driver/node_place.h"
+#include "harness/resilience/network/links.h"
+#include "harness/scenario/network_kind.h"
+#include "walrus/base/result.h"
+
+namespace walrus::harness {
+
+struct LinkState {
+    bool cut = false;
+    std::uint64_t delay_ns = 0;     // Of every byte; proxy only.
+    std::uint64_t bytes_per_s = 0;  // Of each connection; 0: no limit; proxy only.
+};
+
+// What a probe of such a link carries: enough to show that it is throttled.
+std::uint64_t probe_bytes(const LinkState& state);
+
+// Used by the thread that made it, which outlives it.
+class Network {
+public:
+    virtual ~Network() = default;
+
+    virtual NetworkKind kind() const = 0;
+    virtual std::uint32_t nodes() const = 0;
+    // What is in it is valid as long as the network.
+    virtual NodePlace place(std::uint32_t node) = 0;
+    // All at once, from now on.  kUnsupported: not what this network can do; nothing was changed.
+    virtual Status set(std::span<const Link> links, const LinkState& state) = 0;
+    // Sends something along each link and returns which of it arrived; `false` means that it was
+    // seen to be dropped.  kTimeout: neither was seen.
+    virtual Result<std::vector<bool>> probe(std::span<const Link> links) = 0;
+    // Packets that were dropped (proxy: times that bytes were held back) on these links so far.
+    virtual Result<std::uint64_t> dropped(std::span<const Link> links) = 0;
+};
+
+// kUnsupported, with the reason: not allowed or not installed here.  Of kAuto: a proxy then, with
+// the reason in `warning`.  A network of namespaces takes the calling thread, and all that it
+// starts from now on, to the clients' side.
+Result<std::unique_ptr<Network>> make_network(NetworkKind kind, std::uint32_t nodes,
+                                              std::string& warning);
+
+// Sets `state` on links, and shows it: probes pass before (on those that no other fault has cut);
+// after a cut none passes on these links and all still do on the others that did.  Returns what
+// was seen.
+Result<std::string> break_links(Network& network, std::span<const Link> links,
+                                const LinkState& state);
+// Mends the links and shows it by probes.
+Result<std::string> mend_links(Network& network, std::span<const Link> links);
+
+}  // namespace walrus::harness

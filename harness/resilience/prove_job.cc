@@ -1,0 +1,93 @@
+#include "harness/resilience/prove_job.h"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+#include <utility>
+
+#include "harness/resilience/fault/data_fault.h"
+#include "harness/resilience/faultfs/fault_disk.h"
+#include "harness/resilience/network/network.h"
+#include "harness/resilience/prove.h"
+#include "harness/runner/child.h"
+#include "harness/scenario/resilience.h"
+
+namespace walrus::harness {
+namespace {
+
+// What outlives the system, and it.
+struct Parts {
+    std::unique_ptr<Network> network;
+    std::unique_ptr<FaultDisk> disk;
+    std::unique_ptr<System> system;
+};
+
+// Each place where it is in the network; what stands in it of the disk stays.
+void put_into(Network* network, std::vector<NodePlace>& places) {
+    for (std::uint32_t node = 0; network != nullptr && node < network->nodes(); ++node) {
+        std::string data = std::move(places[node].data);
+        places[node] = network->place(node);
+        if (!data.empty()) places[node].data = std::move(data);
+    }
+}
+
+// A small disk for each node, so that one can be full while the others are not.
+Status give_disks(const std::string& directory, std::uint64_t size_bytes,
+                  std::vector<NodePlace>& places) {
+    for (NodePlace& place : places) {
+        place.data = fmt::format("{}/disk-{}", directory, &place - places.data() + 1);
+        std::error_code error;
+        std::filesystem::create_directories(place.data, error);
+        WALRUS_RETURN_IF_ERROR(mount_private_disk(place.data, size_bytes));
+    }
+    return {};
+}
+
+std::string network_text(const Network* network, const std::string& warning) {
+    if (network == nullptr) return "";
+    if (!warning.empty()) return warning;
+    return std::string(network_name(network->kind()));
+}
+
+}  // namespace
+
+Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& held) {
+    const auto parts = std::make_shared<Parts>();
+    held = parts;
+    auto scenario = parse_resilience(job.proof.text, job.proof.path, job.proof.overrides);
+    if (!scenario) return std::move(scenario).error();
+    scenario->seed = job.proof.seed;
+    std::vector<NodePlace> places(nodes_of(job.system));
+    if (scenario->disk_bytes > 0) {
+        WALRUS_RETURN_IF_ERROR(give_disks(job.directory, scenario->disk_bytes, places));
+    }
+    if (needs_fault_disk(*scenario)) {
+        auto mounted = FaultDisk::mount(job.directory);
+        if (!mounted) return std::move(mounted).error();
+        parts->disk = std::move(*mounted);
+    }
+    job.row.durability = scenario->load.durability;
+    job.row.workload.writers = scenario->load.writers;
+    std::string warning;
+    auto network = make_network(scenario->network, nodes_of(job.system), warning);
+    if (!network) return std::move(network).error();
+    parts->network = std::move(*network);
+    if (!warning.empty()) fmt::print(stderr, "walrus-harness: {}\n", warning);
+    put_into(parts->network.get(), places);
+    auto opened = open_system(registry, job, std::move(places));
+    if (!opened) return std::move(opened).error();
+    parts->system = std::move(*opened);
+    return prove(*parts->system,
+                 {.scenario = *scenario,
+                  .system = job.system.name,
+                  .version = version_of(registry, job),
+                  .run_id = job.run_id,
+                  .history = job.proof.history,
+                  .logs = job.proof.logs,
+                  .network = parts->network.get(),
+                  .network_text = network_text(parts->network.get(), warning),
+                  .disk = parts->disk.get()},
+                 machine_clock());
+}
+
+}  // namespace walrus::harness

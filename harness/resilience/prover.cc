@@ -1,0 +1,148 @@
+#include "harness/resilience/prover.h"
+
+#include <fmt/format.h>
+#include <signal.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <filesystem>
+#include <mutex>
+#include <nlohmann/json.hpp>
+
+#include "harness/driver/file_descriptor.h"
+#include "harness/resilience/matrix.h"
+#include "harness/resilience/proof_bundle.h"
+#include "harness/resilience/proof_runner.h"
+#include "harness/resilience/prove_job.h"
+#include "harness/runner/child_process.h"
+#include "walrus/base/random.h"
+
+namespace walrus::harness {
+namespace {
+
+void print(const ProofResult& result, Output output) {
+    if (output == Output::kJson) {
+        fmt::print("{}\n", nlohmann::json{{"schema", kResilienceSchema},
+                                          {"scenario", result.scenario},
+                                          {"complete", !result.interrupted},
+                                          {"skipped", result.skipped},
+                                          {"runs", runs_json(result)}}
+                               .dump(1));
+    } else {
+        fmt::print("{}", result_text(result));
+    }
+}
+
+Result<ProofResult> judge_path(const std::string& path, const std::string& scenario) {
+    if (std::filesystem::is_directory(path)) return judge_bundle(path);
+    auto history = read_history(path);
+    if (!history) return std::move(history).error();
+    ResilienceCheck check;
+    if (!scenario.empty()) {
+        const auto task = load_resilience(scenario, {});
+        if (!task) return task.error();
+        check = task->scenario.check;
+    }
+    const std::string name = history->header.scenario;
+    const std::string system = history->header.system;
+    ProofResult result{.scenario = name, .runs = {}, .skipped = {}};
+    result.runs.push_back(judge_run(system, std::move(*history), check));
+    return result;
+}
+
+// The worst of its runs: 20, 21, 11 (proves nothing), 22 (could not be set up), 12 (nothing was run
+// for want of what --require names), 0; 130 and 143 when a signal ended it.
+ExitCode exit_code_of(const ProofResult& result) {
+    if (result.interrupted) {
+        return noted_signal() == SIGTERM ? ExitCode::kTerminated : ExitCode::kInterrupted;
+    }
+    const auto any = [&](ProofOutcome outcome) {
+        return std::ranges::any_of(result.runs, [&](const ProofRun& run) {
+            return run.history.header.begin_ns != 0 && run.judgement.outcome == outcome;
+        });
+    };
+    const auto without_history = [](const ProofRun& run) {
+        return run.history.header.begin_ns == 0;
+    };
+    if (any(ProofOutcome::kSafety)) return ExitCode::kSafetyViolation;
+    if (any(ProofOutcome::kLiveness)) return ExitCode::kLivenessViolation;
+    if (std::ranges::any_of(result.runs, without_history)) return ExitCode::kSetupFailed;
+    if (any(ProofOutcome::kTooBusy) || any(ProofOutcome::kInvalid)) return ExitCode::kInconclusive;
+    // Zero runs are no success.
+    if (!result.runs.empty()) return ExitCode::kOk;
+    return result.skipped.empty() ? ExitCode::kFailure : ExitCode::kInconclusive;
+}
+
+class ProverImpl final : public Prover {
+public:
+    ProofEnd run(const ProofTask& task, const Registry& registry, const RunOptions& options,
+                 const Terminal& terminal) override {
+        SystemRandom random;
+        const auto on_progress = [&](const std::string& system) {
+            if (terminal.progress) {
+                fmt::print(stderr, "\r\033[K{} / {} ...", task.scenario.name, system);
+                std::fflush(stderr);
+            }
+        };
+        const auto result = run_resilience(task, registry, options, random, on_progress);
+        const std::lock_guard lock(one_at_a_time_);
+        if (terminal.progress) fmt::print(stderr, "\r\033[K");
+        if (!result) {
+            complain(result.error());
+            return {};
+        }
+        ProofEnd end{.code = exit_code_of(*result),
+                     .skipped = result->runs.empty() && !result->skipped.empty()};
+        if (is_mutant_scenario(task.scenario) && !result->interrupted) {
+            end.row = matrix_row(task.scenario, *result, options.bundle_directory);
+        }
+        print(*result, terminal.output);
+        if (terminal.output == Output::kText) {
+            fmt::print("report: {}/report.html\n", options.bundle_directory);
+        }
+        std::fflush(stdout);
+        return end;
+    }
+
+    Status report_matrix(const std::vector<MatrixRow>& rows, const std::string& directory,
+                         Output output) override {
+        fmt::print("{}",
+                   output == Output::kJson ? matrix_json(rows).dump(1) + "\n" : matrix_text(rows));
+        if (rows.size() < 2) return {};
+        std::error_code error;
+        std::filesystem::create_directories(directory, error);
+        WALRUS_RETURN_IF_ERROR(
+            write_whole_file(directory + "/matrix.json", matrix_json(rows).dump(1) + "\n"));
+        const std::string page = directory + "/matrix.html";
+        WALRUS_RETURN_IF_ERROR(write_whole_file(page, matrix_page(rows, directory)));
+        if (output == Output::kText) fmt::print("matrix: {}\n", page);
+        return {};
+    }
+
+    ExitCode judge(const std::string& path, const std::string& scenario, Output output) override {
+        const auto result = judge_path(path, scenario);
+        if (!result) {
+            complain(result.error());
+            return result.error().code == Errc::kNotFound ? ExitCode::kUsage : ExitCode::kFailure;
+        }
+        print(*result, output);
+        return exit_code_of(*result);
+    }
+
+    Status do_job(const Registry& registry, const Job& job, std::shared_ptr<void>& held) override {
+        return do_prove_job(registry, job, held);
+    }
+    bool is_bundle(const std::string& path) override { return is_proof_bundle(path); }
+    Result<Verification> verify(const std::string& bundle) override { return verify_proof(bundle); }
+
+private:
+    std::mutex one_at_a_time_;  // Of what is printed.
+};
+
+}  // namespace
+
+std::unique_ptr<Prover> make_prover() {
+    return std::make_unique<ProverImpl>();
+}
+
+}  // namespace walrus::harness

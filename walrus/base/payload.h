@@ -1,0 +1,59 @@
+// Payload: immutable bytes, shared by messages in flight, disk writes and windows.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "walrus/base/bytes.h"
+#include "walrus/base/crc32c.h"
+
+namespace walrus {
+
+// Copies are cheap and may cross threads.
+class Payload {
+public:
+    Payload() = default;
+    explicit Payload(std::string bytes) : size_(bytes.size()) {
+        if (size_ == 0) return;
+        auto owner = std::make_shared<const std::string>(std::move(bytes));
+        const char* const data = owner->data();
+        data_ = {std::move(owner), data};
+    }
+    // A copy that `change` may change yet.  Allocates once.
+    template <class Change>
+    static Payload copy_of(std::string_view bytes, const Change& change) {
+        if (bytes.empty()) return {};
+        const auto copy = std::make_shared_for_overwrite<char[]>(bytes.size());
+        std::ranges::copy(bytes, copy.get());
+        change(std::span(copy.get(), bytes.size()));
+        return {copy, {copy.get(), bytes.size()}};
+    }
+    // Bytes that `owner` keeps, and that never change; and their CRC-32C, if that is known.
+    Payload(const std::shared_ptr<const void>& owner, std::string_view bytes,
+            std::optional<std::uint32_t> crc = {})
+        : data_(owner, bytes.data()), size_(bytes.size()), crc_(crc) {}
+
+    std::string_view text() const { return {data_.get(), size_}; }
+    std::size_t size() const { return size_; }
+    std::optional<std::uint32_t> crc() const { return crc_; }
+    // Its CRC-32C, and from now on crc() and those of copies have it.
+    std::uint32_t sum() {
+        if (!crc_) crc_ = crc32c(as_bytes(text()));
+        return *crc_;
+    }
+    bool operator==(const Payload& other) const { return text() == other.text(); }
+
+private:
+    std::shared_ptr<const char> data_;
+    std::size_t size_ = 0;
+    std::optional<std::uint32_t> crc_ = {};
+};
+
+}  // namespace walrus

@@ -1,0 +1,301 @@
+#include "walrus/broker/cluster_broker.h"
+
+#include <algorithm>
+#include <charconv>
+#include <limits>
+#include <utility>
+
+#include "walrus/broker/cluster_broker_impl.h"
+#include "walrus/broker/notes.h"
+#include "walrus/broker/offsets_feed.h"
+#include "walrus/broker/topic_names.h"
+#include "walrus/records/batch_check.h"
+#include "walrus/records/record_batch.h"
+
+namespace walrus::broker {
+
+namespace {
+
+// Of a node that is down.
+constexpr std::uint64_t kListedDownMs = 60'000;
+
+std::string hex(std::uint64_t value) {
+    constexpr std::string_view kDigits = "0123456789abcdef";
+    std::string text(16, '0');
+    for (std::size_t i = text.size(); i-- > 0; value >>= 4) text[i] = kDigits[value & 15];
+    return text;
+}
+
+// "host:port" or "[::1]:port"; a port that cannot be read is 0.
+BrokerAddress address_of(cluster::NodeId id, std::string_view text) {
+    BrokerAddress address{.id = static_cast<BrokerId>(id)};
+    const std::size_t colon = text.rfind(':');
+    std::string_view host = text.substr(0, colon);
+    if (host.size() >= 2 && host.front() == '[' && host.back() == ']')
+        host = host.substr(1, host.size() - 2);
+    address.kafka_host = host;
+    if (colon == std::string_view::npos) return address;
+    const std::string_view port = text.substr(colon + 1);
+    std::from_chars(port.data(), port.data() + port.size(), address.kafka_port);
+    return address;
+}
+
+std::vector<BrokerId> broker_ids(const std::vector<cluster::NodeId>& nodes) {
+    std::vector<BrokerId> ids;
+    for (const cluster::NodeId node : nodes) ids.push_back(static_cast<BrokerId>(node));
+    return ids;
+}
+
+}  // namespace
+
+std::int64_t latest_ms(std::string_view batch) {
+    const auto view = records::RecordBatchView::parse(as_bytes(batch));
+    return view ? view->max_timestamp() : std::numeric_limits<std::int64_t>::max();
+}
+
+cluster::ProducerStamp stamp_of(std::string_view batch) {
+    const auto view = records::RecordBatchView::parse(as_bytes(batch));
+    return view ? records::stamp_of(*view) : cluster::ProducerStamp();
+}
+
+Result<ClusterConfigs> configs_of(const ClusterBrokerOptions& options) {
+    return ClusterConfigs::make({options.max_batch_bytes, options.most_batch_bytes},
+                                options.topic_defaults);
+}
+
+Result<std::unique_ptr<ClusterBroker>> ClusterBroker::open(ClusterBrokerOptions options,
+                                                           net::Loop& loop) {
+    auto configs = configs_of(options);
+    if (!configs) return configs.error();
+    return std::unique_ptr<ClusterBroker>(
+        std::make_unique<ClusterBrokerImpl>(std::move(options), loop, *std::move(configs)));
+}
+
+ClusterBrokerImpl::ClusterBrokerImpl(ClusterBrokerOptions options, net::Loop& loop,
+                                     ClusterConfigs configs)
+    : core_{.options = std::move(options), .loop = loop, .configs = std::move(configs)},
+      proposer_(core_),
+      offsets_(core_),
+      trims_(core_),
+      records_(core_, offsets_, [this](cluster::TopicId id) {
+          const auto found = partitions_.find(id);
+          return found == partitions_.end() ? nullptr : found->second.get();
+      }) {
+    core_.trims = &trims_;
+}
+
+ClusterBrokerImpl::~ClusterBrokerImpl() {
+    core_.loop.cancel(retired_timer_);
+}
+
+void ClusterBrokerImpl::start(member::ClusterMember& member) {
+    core_.member = &member;
+    spread_ = core_.self();  // Not all nodes begin with the same.
+    member.set_call_handler(
+        [this](cluster::NodeId, std::string_view request, std::function<void(std::string)> answer) {
+            records_.on_call(request, std::move(answer));
+        });
+    state_replaced();
+    controller_changed();
+    compactor_.wait();
+}
+
+void ClusterBrokerImpl::close() {
+    if (core_.member == nullptr) return;
+    core_.member->set_call_handler(
+        [](cluster::NodeId, std::string_view, const std::function<void(std::string)>&) {});
+    core_.member = nullptr;
+    compactor_.close();
+    transactions_.reset();
+    core_.reads.close();
+    proposer_.close();
+    records_.close();
+    offsets_.close();
+    trims_.close();
+    for (const auto& [id, partition] : partitions_) partition->close();
+    for (const auto& partition : retired_) partition->close();
+}
+
+// --- what the member tells ---
+
+void ClusterBrokerImpl::topic_changed(cluster::TopicId id) {
+    if (core_.member == nullptr) return;
+    const cluster::Topic* topic = core_.topic(id);
+    const auto found = partitions_.find(id);
+    if (topic != nullptr && found == partitions_.end()) add_partition(*topic);
+    if (topic != nullptr && found != partitions_.end()) found->second->changed();
+    if (topic == nullptr && found != partitions_.end()) remove_partition(id);
+    records_.topic_changed(id);
+}
+
+void ClusterBrokerImpl::add_partition(const cluster::Topic& topic) {
+    const auto place = parse_cluster_topic(topic.name);
+    if (!place) return;  // Made by something else than a broker.
+    auto partition = std::make_shared<ClusterPartition>(
+        core_, PartitionPlace{topic.id, std::string(place->topic), place->partition});
+    topics_[std::string(place->topic)].put(static_cast<std::size_t>(place->partition),
+                                           partition.get());
+    if (place->topic == kOffsetsTopic && place->partition == 0)
+        std::make_shared<OffsetsFeed>(core_, offsets_, partition)->wait();
+    partitions_.emplace(topic.id, std::move(partition));
+}
+
+void ClusterBrokerImpl::remove_partition(cluster::TopicId id) {
+    constexpr std::uint64_t kFreeMs = 1'000;
+    auto removed = partitions_.extract(id);
+    ClusterPartition* const partition = removed.mapped().get();
+    retired_.push_back(std::move(removed.mapped()));
+    if (const auto topic = topics_.find(partition->place().name); topic != topics_.end()) {
+        topic->second.put(static_cast<std::size_t>(partition->place().index), nullptr);
+        if (topic->second.by_index.empty()) topics_.erase(topic);
+    }
+    partition->changed();
+    if (retired_timer_ == 0)
+        retired_timer_ = core_.loop.after_ms(kFreeMs, [this] { free_retired(); });
+}
+
+// Those that are idle go; the others are looked at again when the next topic is deleted.
+void ClusterBrokerImpl::free_retired() {
+    retired_timer_ = 0;
+    records_.free_retired();  // It holds partitions.
+    std::erase_if(retired_, [](const auto& partition) { return partition->is_idle(); });
+}
+
+void ClusterBrokerImpl::state_replaced() {
+    if (core_.member == nullptr) return;
+    std::vector<cluster::TopicId> ids;
+    for (const auto& [id, partition] : partitions_) ids.push_back(id);
+    for (const auto& [id, topic] : core_.state().data().topics)
+        if (!partitions_.contains(id)) ids.push_back(id);
+    for (const cluster::TopicId id : ids) topic_changed(id);
+}
+
+void ClusterBrokerImpl::space_is_gone() {
+    // An answer may lead to other topics.
+    const std::map<cluster::TopicId, std::shared_ptr<ClusterPartition>> all = partitions_;
+    for (const auto& [id, partition] : all) partition->space_is_gone();
+}
+
+void ClusterBrokerImpl::readable(const cluster::SegmentKey& key) {
+    const auto found = partitions_.find(key.topic);
+    if (core_.member != nullptr && found != partitions_.end()) found->second->grown();
+}
+
+void ClusterBrokerImpl::controller_changed() {
+    if (core_.member == nullptr) return;
+    offsets_.controller_changed();
+    transactions_.reset();
+    if (core_.options.coordinator_changed) core_.options.coordinator_changed();
+}
+
+void ClusterBrokerImpl::failed(const Error& error) {
+    if (core_.options.failed) core_.options.failed(error);
+}
+
+// --- looking ---
+
+void ClusterBrokerImpl::Partitions::put(std::size_t index, ClusterPartition* partition) {
+    if (by_index.size() <= index) by_index.resize(index + 1);
+    by_index[index] = partition;
+    if (partition == nullptr) count = std::min(count, index);
+    while (!by_index.empty() && by_index.back() == nullptr) by_index.pop_back();
+    while (count < by_index.size() && by_index[count] != nullptr) ++count;
+}
+
+// librdkafka that is told of a new leader and of the old one's disappearance in one answer forgets
+// the leader again, and asks a second later: so a node that went stays listed for a while.
+bool ClusterBrokerImpl::went_lately(cluster::NodeId node) const {
+    const std::uint64_t now = core_.loop.now_ms();
+    return now - down_since_ms_.try_emplace(node, now).first->second < kListedDownMs;
+}
+
+ClusterDescription ClusterBrokerImpl::cluster() const {
+    ClusterDescription cluster;
+    if (core_.member == nullptr) return cluster;
+    cluster.cluster_id = cluster_id();
+    cluster.self = static_cast<BrokerId>(core_.self());
+    const cluster::NodeId controller = core_.member->controller();
+    cluster.controller = controller == cluster::kNobody ? -1 : static_cast<BrokerId>(controller);
+    const member::ClusterMember::MetadataFacts facts = core_.member->metadata_facts();
+    MetadataLogInfo log{.term = facts.term,
+                        .commit_index = facts.commit_index,
+                        .applied_index = facts.applied_index,
+                        .voters = broker_ids(facts.voters),
+                        .learners = broker_ids(facts.learners)};
+    for (const auto& [id, index] : facts.replicated)
+        log.replicated.emplace_back(static_cast<BrokerId>(id), index);
+    for (const auto& [id, node] : core_.state().data().nodes) {
+        if (node.state == cluster::NodeState::kRemoved) continue;
+        log.addresses.emplace_back(static_cast<BrokerId>(id), node.peer_address);
+        if (node.serves() || went_lately(id))
+            cluster.brokers.push_back(address_of(id, node.kafka_address));
+        if (node.serves()) down_since_ms_.erase(id);
+    }
+    cluster.metadata = std::move(log);
+    return cluster;
+}
+
+std::vector<std::string> ClusterBrokerImpl::topic_names() const {
+    std::vector<std::string> names;
+    for (const auto& [name, partitions] : topics_)
+        if (partitions.count > 0) names.push_back(name);
+    return names;
+}
+
+Result<TopicDescription> ClusterBrokerImpl::describe(std::string_view name) const {
+    const auto found = topics_.find(name);
+    if (found == topics_.end() || found->second.count == 0) return no_topic(name);
+    const Partitions& partitions = found->second;
+    const cluster::Topic* first = core_.topic(partitions.by_index.front()->place().topic);
+    if (first == nullptr) return no_topic(name);
+    TopicDescription description;
+    description.spec.name = found->first;
+    description.spec.partitions = static_cast<std::uint32_t>(partitions.count);
+    description.spec.replication_factor = first->config.replication_factor;
+    description.spec.configs = core_.configs.describe(first->config);
+    for (std::size_t i = 0; i < partitions.count; ++i)
+        description.partitions.push_back(partitions.by_index[i]->describe());
+    return description;
+}
+
+Partition* ClusterBrokerImpl::find(std::string_view name, std::int32_t partition) const {
+    const auto found = topics_.find(name);
+    if (found == topics_.end() || partition < 0) return nullptr;
+    const auto index = static_cast<std::size_t>(partition);
+    return index < found->second.count ? found->second.by_index[index] : nullptr;
+}
+
+BrokerCounters ClusterBrokerImpl::counters() const {
+    BrokerCounters counters = core_.counters;
+    if (core_.member != nullptr) counters.cold_fetches = core_.member->cold_reads();
+    for (const auto& [name, partitions] : topics_) {
+        if (partitions.count == 0) continue;
+        ++counters.topics;
+        counters.partitions += partitions.count;
+    }
+    return counters;
+}
+
+// A joiner hears of the note a moment after its start.
+std::string ClusterBrokerImpl::cluster_id() const {
+    const std::string& kept = core_.state().note(kClusterIdNote).text;
+    return kept.empty() ? hex(core_.member->identity().cluster) : kept;
+}
+
+TopicUuids ClusterBrokerImpl::uuids() const {
+    return core_.member == nullptr ? TopicUuids() : TopicUuids(cluster_id());
+}
+
+TopicUuid ClusterBrokerImpl::topic_uuid(std::string_view name) const {
+    const auto found = topics_.find(name);
+    if (found == topics_.end() || found->second.count == 0) return {};
+    return uuids().uuid_of(found->second.by_index.front()->place().topic);
+}
+
+const std::string* ClusterBrokerImpl::topic_name(const TopicUuid& uuid) const {
+    const auto found = partitions_.find(uuids().number_of(uuid));
+    if (found == partitions_.end() || found->second->place().index != 0) return nullptr;
+    return &found->second->place().name;
+}
+
+}  // namespace walrus::broker

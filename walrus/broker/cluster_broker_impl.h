@@ -1,0 +1,124 @@
+// What is behind ClusterBroker.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "walrus/broker/cluster_broker.h"
+#include "walrus/broker/cluster_notebook.h"
+#include "walrus/broker/compactor.h"
+#include "walrus/broker/core.h"
+#include "walrus/broker/offsets.h"
+#include "walrus/broker/partition.h"
+#include "walrus/broker/partition_trim.h"
+#include "walrus/broker/proposer.h"
+#include "walrus/broker/records.h"
+#include "walrus/broker/topic_uuids.h"
+#include "walrus/broker/transaction_coordinator.h"
+#include "walrus/cluster/metadata/placement.h"
+
+namespace walrus::broker {
+
+class ClusterBrokerImpl final : public ClusterBroker, private member::MemberWatcher {
+public:
+    ClusterBrokerImpl(ClusterBrokerOptions options, net::Loop& loop, ClusterConfigs configs);
+    ~ClusterBrokerImpl() override;
+
+    // --- ClusterBroker ---
+    member::MemberWatcher& watcher() override { return *this; }
+    void start(member::ClusterMember& member) override;
+    void close() override;
+    OffsetStore& offsets() override { return offsets_; }
+
+    // --- Broker ---
+    ClusterDescription cluster() const override;
+    std::vector<std::string> topic_names() const override;
+    Result<TopicDescription> describe(std::string_view topic) const override;
+    Partition* find(std::string_view topic, std::int32_t partition) const override;
+    TopicUuid topic_uuid(std::string_view topic) const override;
+    const std::string* topic_name(const TopicUuid& uuid) const override;
+    void create_topic(TopicSpec spec, bool validate_only, StatusCallback done) override;
+    void delete_topic(std::string_view topic, StatusCallback done) override;
+    std::string config_warning(const std::vector<ConfigEntry>& configs) const override {
+        return core_.configs.warning(configs);
+    }
+    void change_topic(std::string_view topic, TopicChange asked, StatusCallback done) override;
+    WaitingRoom& room() override { return core_.room; }
+    BrokerCounters counters() const override;
+    void new_producer_id(std::function<void(Result<std::int64_t>)> done) override;
+    Transactions* transactions() override { return &transactions_; }
+    Notebook* notebook() override { return &notebook_; }
+    void assign(const TopicPartition& place, std::vector<BrokerId> nodes,
+                StatusCallback done) override;
+    void elect_preferred(const TopicPartition& place, StatusCallback done) override;
+
+    // --- RecordService ---
+    void put(std::string_view topic, Bytes value, StatusCallback done) override {
+        records_.put(topic, value, std::move(done));
+    }
+    void get(std::string_view topic, RecordCallback done) override {
+        records_.get(topic, std::move(done));
+    }
+
+private:
+    // --- MemberWatcher ---
+    void topic_changed(cluster::TopicId topic) override;
+    void state_replaced() override;
+    void readable(const cluster::SegmentKey& key) override;
+    void controller_changed() override;
+    void space_is_gone() override;
+    void failed(const Error& error) override;
+
+    struct Partitions {
+        std::vector<ClusterPartition*> by_index;  // Null: there is none.
+        std::size_t count = 0;                    // As clients see them: up to the first gap.
+
+        void put(std::size_t index, ClusterPartition* partition);
+    };
+    bool went_lately(cluster::NodeId node) const;
+    // Only while there is a member.
+    std::string cluster_id() const;
+    TopicUuids uuids() const;  // Of a topic's partition 0.
+
+    void add_partition(const cluster::Topic& topic);
+    void remove_partition(cluster::TopicId id);
+    void free_retired();
+
+    // --- changes of topics (topics.cc) ---
+    struct Change;
+    Result<cluster::TopicConfig> check_new(const TopicSpec& spec) const;
+    std::uint32_t node_count() const;
+    Result<cluster::NextSegment> place(const Change& change, const cluster::TopicConfig& config);
+    Result<cluster::TopicConfig> assigned_to(cluster::TopicConfig config,
+                                             const std::vector<BrokerId>& nodes) const;
+    Status check_change(const Partitions& partitions, const std::string& name,
+                        const TopicChange& asked) const;
+    void configure(const std::shared_ptr<Change>& change, const std::vector<ConfigEntry>& configs);
+    void make_partitions(const std::shared_ptr<Change>& change);
+    void make_partition(const std::shared_ptr<Change>& change, std::int32_t index);
+    void drop_partition(const std::shared_ptr<Change>& change, cluster::TopicId id);
+    void adopt_partition(const std::shared_ptr<Change>& change, cluster::TopicId id);
+
+    Core core_;
+    Proposer proposer_;
+    ClusterOffsets offsets_;
+    TrimQueue trims_;
+    TransactionCoordinator transactions_{core_};
+    Compactor compactor_{core_};
+    ClusterNotebook notebook_{core_, proposer_};
+    std::map<cluster::TopicId, std::shared_ptr<ClusterPartition>> partitions_;
+    std::map<std::string, Partitions, std::less<>> topics_;   // Also such as do not exist yet.
+    std::vector<std::shared_ptr<ClusterPartition>> retired_;  // Somebody may still be answered.
+    net::TimerId retired_timer_ = 0;
+    ClusterRecords records_;
+    // Nodes that are down, and when that was seen first.
+    mutable std::map<cluster::NodeId, std::uint64_t> down_since_ms_;
+    std::uint64_t spread_ = 0;  // Says who is the first to lead the next partition that is made.
+    // What the nodes hold, counted now and then, and what was placed here since.
+    cluster::KnownLoads loads_;
+};
+
+}  // namespace walrus::broker

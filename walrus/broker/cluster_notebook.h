@@ -1,0 +1,61 @@
+// ClusterNotebook: a Notebook whose texts are notes of the metadata.
+#pragma once
+
+#include "walrus/broker/outcomes.h"
+#include "walrus/broker/proposer.h"
+
+namespace walrus::broker {
+
+// On the loop.  Both outlive it.
+class ClusterNotebook final : public Notebook {
+public:
+    ClusterNotebook(Core& core, Proposer& proposer) : core_(core), proposer_(proposer) {}
+
+    // Its own registration stands behind all that was agreed on before this run.
+    std::uint64_t edition() const override {
+        const cluster::Node* const self =
+            core_.member == nullptr ? nullptr : core_.state().node(core_.self());
+        return self != nullptr && self->boot == core_.member->self().boot
+                   ? core_.state().applied_index()
+                   : 0;
+    }
+
+    std::string_view read(std::string_view name) const override {
+        return core_.member == nullptr ? std::string_view() : core_.state().note(name).text;
+    }
+
+    std::vector<std::string> names(const std::string& prefix) const override {
+        std::vector<std::string> found;
+        if (core_.member == nullptr) return found;
+        const auto& notes = core_.state().data().notes;
+        for (auto at = notes.lower_bound(prefix);
+             at != notes.end() && at->first.starts_with(prefix); ++at)
+            found.push_back(at->first.substr(prefix.size()));
+        return found;
+    }
+
+    void write(std::string name, Edit edit, StatusCallback done) override {
+        auto make = [this, name, edit = std::move(edit)]() -> Result<cluster::CommandBody> {
+            const cluster::KeptNote& before = core_.state().note(name);
+            Result<std::string> text = edit(before.text);
+            if (!text) return text.error();
+            if (text->size() > cluster::kMaxNoteBytes)
+                return Error{Errc::kTooLarge, name + ": the cluster keeps " +
+                                                  std::to_string(cluster::kMaxNoteBytes) +
+                                                  " bytes of it at most"};
+            return cluster::CommandBody(
+                cluster::SetNotes{{{name, *std::move(text), before.version}}});
+        };
+        proposer_.propose(std::move(make), [name, done = std::move(done)](
+                                               const Result<cluster::CommandResult>& result) {
+            if (!result) return done(result.error());
+            done(result->applied() ? Status() : command_error(name, result->outcome));
+        });
+    }
+
+private:
+    Core& core_;
+    Proposer& proposer_;
+};
+
+}  // namespace walrus::broker

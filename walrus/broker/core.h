@@ -1,0 +1,121 @@
+// What the parts of a ClusterBroker share.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "walrus/base/clock.h"
+#include "walrus/broker/cluster_broker.h"
+#include "walrus/broker/cluster_configs.h"
+#include "walrus/broker/counters.h"
+#include "walrus/broker/local_reads.h"
+#include "walrus/broker/topic_names.h"
+#include "walrus/broker/waiting_room.h"
+
+namespace walrus::broker {
+
+class TrimQueue;
+
+inline constexpr std::uint64_t kClientsAskMs = 330'000;
+
+struct Core {
+    const ClusterBrokerOptions options;
+    net::Loop& loop;
+    const ClusterConfigs configs;
+    member::ClusterMember* member = nullptr;  // Null: not started yet, or closed.
+    TrimQueue* trims = nullptr;               // Of this broker.
+    // Appends that partitions hold back or pass on to their leaders, and PUTs.
+    WaitingRoom room{options.max_waiting_bytes};
+    LocalReads reads = {};
+    BrokerCounters counters = {};
+
+    // When a node was heard of first that has joined since this one runs.
+    mutable std::map<cluster::NodeId, std::uint64_t> joined_ms = {};
+    const std::shared_ptr<const void> alive = std::make_shared<int>();
+
+    // In another turn of the loop, unless the broker is gone by then.
+    void later(std::function<void()> step, std::uint64_t after_ms = 0) const {
+        auto guarded = [there = std::weak_ptr(alive), step = std::move(step)] {
+            if (!there.expired()) step();
+        };
+        if (after_ms == 0) return loop.post(std::move(guarded));
+        loop.after_ms(after_ms, std::move(guarded));
+    }
+
+    // Clients ask for the nodes every five minutes (metadata.max.age.ms), and those that have not
+    // since then do not know it.
+    bool is_newcomer(cluster::NodeId node) const {
+        if (node == cluster::kNobody || member->knew_at_start(node)) return false;
+        const std::uint64_t now = loop.now_ms();
+        return now - joined_ms.try_emplace(node, now).first->second < kClientsAskMs;
+    }
+
+    bool is_draining() const {
+        const cluster::Node* const node = state().node(self());
+        return node != nullptr && node->state == cluster::NodeState::kDraining;
+    }
+
+    std::uint64_t now_ns() const {
+        return (options.clock == nullptr ? system_clock() : *options.clock).monotonic_ns();
+    }
+    // Somebody looks at the way of batches (cluster/member/trace.h).
+    bool traces() const { return member != nullptr && member->trace().is_on(); }
+    // Only while there is a member.
+    const cluster::ClusterState& state() const { return member->state(); }
+    const cluster::Topic* topic(cluster::TopicId id) const {
+        return member == nullptr ? nullptr : state().topic(id);
+    }
+    const cluster::Topic* find(std::string_view name, std::int32_t partition) const {
+        if (member == nullptr) return nullptr;
+        if (partition == 0) return state().find_topic(name);
+        return state().find_topic(cluster_topic_name(name, partition));
+    }
+    // What follows `prefix` in the names of notes.
+    std::vector<std::string> notes_under(std::string_view prefix) const {
+        std::vector<std::string> names;
+        if (member == nullptr) return names;
+        const auto& notes = state().data().notes;
+        for (auto at = notes.lower_bound(std::string(prefix));
+             at != notes.end() && at->first.starts_with(prefix); ++at)
+            names.push_back(at->first.substr(prefix.size()));
+        return names;
+    }
+    cluster::NodeId self() const { return member->self().node; }
+    std::uint64_t max_batch_bytes(const cluster::Topic* found) const {
+        const bool says_it = found != nullptr && found->config.max_message_bytes != 0;
+        return says_it ? found->config.max_message_bytes : options.max_batch_bytes;
+    }
+
+    // Who may append to the topic at present; kNobody: no one.
+    cluster::NodeId leader_of(const cluster::Topic& topic) const {
+        const cluster::Segment& last = topic.last();
+        if (last.state != cluster::SegmentState::kOpen) return cluster::kNobody;
+        const cluster::Node* node = state().node(last.leader.node);
+        return node != nullptr && node->serves() ? last.leader.node : cluster::kNobody;
+    }
+    bool leads(const cluster::Topic& topic) const {
+        return topic.last().state == cluster::SegmentState::kOpen &&
+               topic.last().leader == member->self();
+    }
+};
+
+inline cluster::CommitNote note_of(const CommittedOffset& committed) {
+    return {.leader_epoch = static_cast<std::uint32_t>(committed.leader_epoch),
+            .commit_time_ms = committed.commit_time_ms,
+            .metadata = committed.metadata};
+}
+
+inline Error broker_closed() {
+    return {Errc::kClosed, "cluster: this node is starting or shutting down"};
+}
+inline Error not_leader(std::string_view topic) {
+    return {Errc::kNotLeader, "topic " + std::string(topic) + ": another node leads it"};
+}
+inline Error no_topic(std::string_view topic) {
+    return {Errc::kNotFound, "topic " + std::string(topic) + ": there is none"};
+}
+
+}  // namespace walrus::broker

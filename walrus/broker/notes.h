@@ -1,0 +1,46 @@
+// The names of what brokers keep as notes of the metadata (cluster/metadata/command.h).
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace walrus::broker {
+
+// What clients are told as the cluster's id; without it that is the number of the cluster.
+inline constexpr const char* kClusterIdNote = "cluster/id";
+
+// The image of a group (broker/group_image.h).
+inline constexpr std::string_view kGroupNotes = "group/";
+inline std::string group_note(std::string_view group) {
+    return std::string(kGroupNotes).append(group);
+}
+
+// A transactional id and what it is doing (broker/transaction.h).
+inline constexpr std::string_view kTransactionNotes = "transaction/";
+inline std::string transaction_note(std::string_view name) {
+    return std::string(kTransactionNotes).append(name);
+}
+
+// The transactional id that has this producer id.
+inline std::string producer_note(std::uint64_t producer) {
+    return "producer/" + std::to_string(producer);
+}
+
+// Written by each node that begins to coordinate transactions; its version fences the one before.
+inline constexpr const char* kTransactionReignNote = "cluster/transactions";
+
+// Users, rules and limits (node/access/book.h).
+inline constexpr const char* kAccessNote = "cluster/access";
+
+// What a node advertises at its further listeners: a line "NAME HOST:PORT" for each.
+inline std::string listeners_note(std::int32_t node) {
+    return "listeners/" + std::to_string(node);
+}
+
+// What was set for a broker or a group (node/kafka/kept_configs.h); `type` is Kafka's number.
+inline std::string configs_note(int type, std::string_view name) {
+    return "configs/" + std::to_string(type) + "/" + std::string(name);
+}
+
+}  // namespace walrus::broker

@@ -1,0 +1,30 @@
+// Batches of a topic, from this node's copies or from another's.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "walrus/broker/core.h"
+
+namespace walrus::broker {
+
+using Batches = std::vector<member::ReadBatch>;
+
+struct Reading {
+    cluster::TopicId topic = 0;
+    Offset from = {};
+    std::uint64_t max_bytes = 0;
+    std::weak_ptr<const void> reader = {};  // Who is gone need not be answered.
+};
+
+// Whole batches from the one that holds `from`, or, where offsets were given up, from the next one.
+// One segment at most.  kNotFound; kOutOfRange: not kept, or not readable yet; kTimeout: no node
+// that has the segment can be reached; kCorruption, kIo: every copy that was tried fails.
+void read_batches(Core& core, Reading reading, member::ReadCallback done);
+
+// Such a batch is of no segment of its topic.
+inline bool is_compacted(const member::ReadBatch& batch) {
+    return batch.segment == 0;
+}
+
+}  // namespace walrus::broker

@@ -1,0 +1,76 @@
+#include "walrus/client/backup/committed_batches.h"
+
+#include <algorithm>
+#include <set>
+
+#include "walrus/records/batch_copy.h"
+#include "walrus/records/sparse_writer.h"
+
+namespace walrus::client::backup {
+namespace {
+
+// Producer and first offset of aborted transactions whose markers are still to come.
+using Aborted = std::set<std::pair<std::int64_t, std::int64_t>>;
+
+bool counts(const records::RecordBatchView& batch, Aborted& aborted) {
+    if (!batch.is_transactional()) return true;
+    const auto oldest = aborted.lower_bound({batch.producer_id(), INT64_MIN});
+    const bool is_aborted =
+        oldest != aborted.end() && *oldest <= std::pair(batch.producer_id(), batch.last_offset());
+    if (is_aborted && batch.is_control()) aborted.erase(oldest);
+    return !is_aborted && !batch.is_control();
+}
+
+void leave_out(CommittedBatches& kept, std::int64_t end) {
+    while (kept.end_offset < end) {
+        const std::int64_t count =
+            std::min(end - kept.end_offset, records::SparseWriter::kMostOffsets);
+        kept.bytes += records::gap_batch(kept.end_offset, static_cast<std::int32_t>(count));
+        kept.end_offset += count;
+    }
+}
+
+}  // namespace
+
+Result<CommittedBatches> committed_batches(const protocol::kafka::FetchPartitionResponse& fetched,
+                                           std::int64_t next, std::int64_t end,
+                                           bool may_begin_sooner) {
+    Aborted aborted;
+    if (fetched.aborted_transactions)
+        for (const auto& each : *fetched.aborted_transactions)
+            aborted.emplace(each.producer_id, each.first_offset);
+    CommittedBatches kept{.base_offset = next, .end_offset = next};
+    for (Bytes rest = fetched.records.value_or(Bytes()); next < end;) {
+        const std::uint64_t size = records::batch_size_bytes(rest);
+        if (size == 0 || size > rest.size()) break;  // The last one may be cut short.
+        const auto batch = records::RecordBatchView::parse_only(rest.first(size));
+        if (!batch) return batch.error();
+        WALRUS_RETURN_IF_ERROR(batch->verify(records::Gaps::kTaken));
+        if (batch->last_offset() < next) return Error{Errc::kCorruption, "offsets go back"};
+        rest = rest.subspan(size);
+        kept.last_base_offset = batch->base_offset();
+        kept.last_crc = records::stored_crc(*batch);
+        const std::int64_t from = std::exchange(next, batch->last_offset() + 1);
+        if (!counts(*batch, aborted)) continue;
+
+        leave_out(kept, std::max(from, batch->base_offset()));
+        if (may_begin_sooner && kept.bytes.empty())
+            kept.base_offset = kept.end_offset = batch->base_offset();
+        if (batch->base_offset() == kept.end_offset) {
+            kept.bytes += as_text(batch->bytes());
+        } else {
+            // Compaction has packed it anew since the one before it was read.
+            const auto cut = records::batch_from(*batch, from);
+            if (!cut) return cut.error();
+            kept.bytes += *cut;
+        }
+        kept.records +=
+            static_cast<std::uint64_t>(std::min<std::int64_t>(batch->record_count(), next - from));
+        kept.end_offset = next;
+    }
+    leave_out(kept, next);
+    if (kept.bytes.empty()) return Error{Errc::kCorruption, "not even one batch is whole"};
+    return kept;
+}
+
+}  // namespace walrus::client::backup

@@ -1,0 +1,29 @@
+// From a fetch to what a backup keeps: batches that follow each other without a gap, and hold
+// nothing but records that count.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "walrus/protocol/kafka/fetch_messages.h"
+
+namespace walrus::client::backup {
+
+struct CommittedBatches {
+    std::string bytes = {};
+    std::int64_t base_offset = -1;
+    std::int64_t end_offset = 0;
+    std::uint64_t records = 0;
+    // Of the last batch as the server gave it.
+    std::int64_t last_base_offset = -1;
+    std::uint32_t last_crc = 0;
+};
+
+// Whole batches for the offsets from `next` on, until `end` is reached.  Markers, what was aborted
+// and offsets that were given up become batches without records.  With `may_begin_sooner` a first
+// batch that holds `next` stays whole.  kCorruption.
+Result<CommittedBatches> committed_batches(const protocol::kafka::FetchPartitionResponse& fetched,
+                                           std::int64_t next, std::int64_t end,
+                                           bool may_begin_sooner);
+
+}  // namespace walrus::client::backup

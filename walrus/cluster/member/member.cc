@@ -1,0 +1,176 @@
+#include "walrus/cluster/member/member.h"
+
+#include <utility>
+
+#include "walrus/cluster/member/member_impl.h"
+#include "walrus/cluster/member/settings.h"
+
+namespace walrus::member {
+
+ClusterMember::ClusterMember(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+ClusterMember::~ClusterMember() = default;
+
+Result<std::unique_ptr<ClusterMember>> ClusterMember::open(const MemberOptions& given,
+                                                           net::Loop& loop,
+                                                           net::Transport& transport,
+                                                           MemberWatcher& watcher) {
+    MemberOptions options = with_real_seams(given);
+    WALRUS_RETURN_IF_ERROR(check(options));
+    Result<MemberFile> file = read_made_member(options);
+    if (!file) return std::move(file).error();
+    if (std::exchange(file->of_older_build, false)) {
+        WALRUS_RETURN_IF_ERROR(write_member_file(*options.env, options.directory, *file));
+    }
+    auto impl = std::make_unique<Impl>(std::move(options), loop, transport, watcher);
+    WALRUS_RETURN_IF_ERROR(impl->open(*std::move(file)));
+    return std::unique_ptr<ClusterMember>(new ClusterMember(std::move(impl)));
+}
+
+void ClusterMember::step_aside(std::uint64_t timeout_ms, std::function<void(Status)> done) {
+    impl_->departure_->begin(impl_->loop_.now_ms() + timeout_ms, std::move(done));
+}
+
+Status ClusterMember::close() {
+    return impl_->close();
+}
+
+// --- metadata ---
+
+MemberIdentity ClusterMember::identity() const {
+    return {impl_->file_.cluster, impl_->options_.id};
+}
+
+cluster::LeaderId ClusterMember::self() const {
+    return {impl_->options_.id, impl_->boot_};
+}
+
+const cluster::ClusterState& ClusterMember::state() const {
+    return impl_->state_;
+}
+
+cluster::NodeId ClusterMember::controller() const {
+    return impl_->raft_->raft().leader();
+}
+
+bool ClusterMember::was_alone_at_start() const {
+    return impl_->peers_at_start_.empty();
+}
+
+bool ClusterMember::knew_at_start(cluster::NodeId node) const {
+    return impl_->peers_at_start_.contains(node);
+}
+
+void ClusterMember::propose(cluster::CommandBody body, ProposeCallback done) {
+    impl_->proposals_->add(std::move(body),
+                           impl_->loop_.now_ms() + impl_->options_.propose_timeout_ms,
+                           std::move(done));
+    (*impl_->wake_)();
+}
+
+void ClusterMember::read_barrier(std::function<void(Status)> done) {
+    Impl& impl = *impl_;
+    impl.raft_->read_barrier([&impl, done = std::move(done)](Status status) {
+        impl.answers_.push_back([done, status = std::move(status)] { done(status); });
+    });
+    (*impl.wake_)();
+}
+
+// --- records ---
+
+void ClusterMember::append(cluster::TopicId topic, cluster::Batch batch, AppendCallback done) {
+    impl_->segments_->append(topic, std::move(batch), std::move(done));
+    (*impl_->wake_)();
+}
+
+void ClusterMember::confirm_read(cluster::TopicId topic, ConfirmCallback done) {
+    impl_->segments_->confirm_read(topic, std::move(done));
+    (*impl_->wake_)();
+}
+
+void ClusterMember::roll_over(cluster::TopicId topic) {
+    impl_->segments_->transfer(topic, self().node);
+    (*impl_->wake_)();
+}
+
+const cluster::ProducerTable* ClusterMember::producers(cluster::TopicId topic) const {
+    const cluster::SegmentLeader* const leader = impl_->segments_->node().leader(topic);
+    return leader == nullptr ? nullptr : &leader->producers();
+}
+
+Offset ClusterMember::readable_end(cluster::TopicId topic) const {
+    return impl_->segments_->readable_end(topic);
+}
+
+void ClusterMember::read(cluster::TopicId topic, Offset from, std::uint64_t max_bytes,
+                         ReadCallback done) {
+    impl_->segments_->read(topic, from, max_bytes, std::move(done));
+}
+
+std::vector<TimedStretch> ClusterMember::times(cluster::TopicId topic) const {
+    return impl_->segments_->times(topic);
+}
+
+// --- between nodes ---
+
+void ClusterMember::call(cluster::NodeId to, std::string request, std::uint64_t timeout_ms,
+                         CallCallback done) {
+    impl_->calls_->call(to, std::move(request), impl_->loop_.now_ms() + timeout_ms,
+                        std::move(done));
+}
+
+void ClusterMember::set_call_handler(CallHandler handler) {
+    impl_->calls_->set_handler(std::move(handler));
+}
+
+// --- operators ---
+
+void ClusterMember::operate(Operation operation, std::uint64_t timeout_ms, OperationCallback done) {
+    impl_->operators_->ask(std::move(operation), timeout_ms, std::move(done));
+    (*impl_->wake_)();
+}
+
+void ClusterMember::remove_member(cluster::NodeId node, std::function<void(Status)> done) {
+    impl_->admission_->remove(node, impl_->loop_.now_ms(), std::move(done));
+    (*impl_->wake_)();
+}
+
+ClusterMember::MetadataFacts ClusterMember::metadata_facts() const {
+    const raft::Raft& raft = impl_->raft_->raft();
+    MetadataFacts facts{.term = raft.term(),
+                        .commit_index = raft.log().commit_index(),
+                        .applied_index = impl_->raft_->applied_index(),
+                        .voters = raft.conf().voters,
+                        .learners = raft.conf().learners};
+    if (impl_->raft_->leads()) {
+        facts.replicated[impl_->options_.id] = facts.commit_index;
+        for (const auto& [node, progress] : raft.progress())
+            facts.replicated[node] = progress.match();
+    }
+    return facts;
+}
+
+bool ClusterMember::out_of_space() const {
+    return impl_->raft_->out_of_space() || impl_->segments_->out_of_space();
+}
+
+Trace& ClusterMember::trace() {
+    return impl_->trace_;
+}
+
+std::size_t ClusterMember::damaged_copies() const {
+    return impl_->segments_->node().damaged_copies();
+}
+
+std::vector<std::pair<std::string, wal::Stats>> ClusterMember::logs() const {
+    std::vector<std::pair<std::string, wal::Stats>> all = {
+        {"meta", impl_->raft_->store().log_stats()}};
+    for (auto& log : impl_->segments_->log_stats()) all.push_back(std::move(log));
+    return all;
+}
+
+std::uint64_t ClusterMember::cold_reads() const {
+    return impl_->segments_->cold_reads();
+}
+
+}  // namespace walrus::member

@@ -1,0 +1,123 @@
+// ClusterMember::Impl: the parts of a member and the turn of its loop.
+//
+// Calls and frames only feed the machines; one turn for all that came does the rest: Raft, then
+// segments, until both are at rest, then whoever waits is told.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "walrus/base/plausible_time.h"
+#include "walrus/cluster/member/admission.h"
+#include "walrus/cluster/member/calls.h"
+#include "walrus/cluster/member/claims.h"
+#include "walrus/cluster/member/departure.h"
+#include "walrus/cluster/member/jobs.h"
+#include "walrus/cluster/member/member.h"
+#include "walrus/cluster/member/member_file.h"
+#include "walrus/cluster/member/operators.h"
+#include "walrus/cluster/member/proposals.h"
+#include "walrus/cluster/member/raft_host.h"
+#include "walrus/cluster/member/segment_host.h"
+#include "walrus/cluster/member/wake.h"
+
+namespace walrus::member {
+
+class ClusterMember::Impl final : public StateMachine {
+public:
+    Impl(MemberOptions options, net::Loop& loop, net::Transport& transport, MemberWatcher& watcher);
+    ~Impl() override;
+
+    Status open(MemberFile file);
+    Status close();
+
+    // --- StateMachine ---
+    void apply(const raft::Entry& command) override;
+    std::string snapshot() const override { return state_.snapshot(); }
+    Status restore(Bytes snapshot) override;
+
+private:
+    friend class ClusterMember;
+
+    bool running() const { return !closed_ && !failed_; }
+    Status open_hosts();
+    void make_parts();
+    void stop_listening();
+    // The loop writes the log of records itself, where it can.
+    void start_driving();
+    void unwatch_disk();
+    void stop_driving();
+    void start_timer();
+    void tick();
+    void turn();
+    Status work(SegmentEffects& effects);
+    void tell(SegmentEffects& effects);
+    void notice_leader();
+    void tell_of_segment(const cluster::CommandResult& result) const;
+    void receive(net::PeerId from, std::uint8_t channel, std::string_view frame);
+    void lost(net::PeerId peer);
+    void claimed(const net::PeerClaim& claim);
+    void register_self();
+    void fail(const Error& error);
+
+    // Peers: what the state says about the nodes, for the transport and the file.
+    void notice_nodes();
+    void drop_departed();
+    void write_file();
+
+    const MemberOptions options_;
+    net::Loop& loop_;
+    PlausibleTime calendar_;  // Retention goes by it.
+    net::Transport& transport_;
+    MemberWatcher& watcher_;
+    MemberFile file_;
+    std::map<cluster::NodeId, std::string> peers_at_start_;
+    cluster::BootId boot_ = 0;
+    cluster::ClusterState state_;
+    Trace trace_;
+    const std::shared_ptr<Wake> wake_;
+    Jobs jobs_;
+    std::unique_ptr<RaftHost> raft_;
+    std::unique_ptr<SegmentHost> segments_;
+    std::optional<Calls> calls_;
+    std::optional<Proposals> proposals_;
+    std::optional<Admission> admission_;
+    std::optional<Departure> departure_;
+    std::optional<Calls> operator_calls_;
+    std::optional<Operators> operators_;
+    std::optional<Claims> claims_;
+
+    int watched_fd_ = -1;  // Of the log that the loop writes.
+    net::TimerId timer_ = 0;
+    net::TimerId room_timer_ = 0;
+    std::uint64_t ticks_ = 0;
+    bool closed_ = false;
+    bool failed_ = false;
+    bool registered_ = false;   // This run, as far as applied here.
+    bool registering_ = false;  // Proposed.
+    bool leads_ = false;
+    raft::NodeId leader_ = raft::kNobody;
+    raft::Term leader_term_ = 0;
+    std::map<cluster::NodeId, std::uint64_t> departing_;  // Removed ones, since which tick.
+    bool nodes_changed_ = true;
+    bool file_busy_ = false;
+    bool file_stale_ = false;
+
+    // To be told at the end of the turn.
+    std::set<cluster::TopicId> changed_topics_;
+    bool state_replaced_ = false;
+    bool controller_changed_ = false;
+    std::vector<std::function<void()>> answers_;
+    bool has_space_ = true;         // When last looked at.
+    SegmentEffects spare_effects_;  // Memory for the next turn.
+
+    std::set<net::PeerId> accused_;  // Peers whose bad frames were logged.
+};
+
+}  // namespace walrus::member

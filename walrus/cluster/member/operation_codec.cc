@@ -1,0 +1,49 @@
+// The bytes of operators.h.
+#include "walrus/cluster/member/field_codec.h"
+#include "walrus/cluster/member/operators.h"
+
+namespace walrus::member {
+
+constexpr std::uint8_t kOperationVersion = 1;
+
+struct OperationAnswer {
+    std::uint8_t code = 0;  // 0: done; else one more than the Errc.
+    std::string text;
+};
+
+constexpr OperationKind last_of(OperationKind) {
+    return OperationKind::kUncleanSeal;
+}
+template <class Io>
+void fields(Io& io, wire::Like<Io, OperationQuestion>& v) {
+    io(v.operation.kind, v.operation.node, v.operation.topic, v.operation.reason, v.timeout_ms);
+}
+template <class Io>
+void fields(Io& io, wire::Like<Io, OperationAnswer>& v) {
+    io(v.code, v.text);
+}
+
+std::string encode(const Operation& operation, std::uint64_t timeout_ms) {
+    return wire::encode(kOperationVersion, OperationQuestion{operation, timeout_ms});
+}
+
+Result<OperationQuestion> decode_operation(std::string_view bytes) {
+    return decode_spoken<OperationQuestion>(kOperationVersion, bytes, "operators");
+}
+
+std::string encode_operation_answer(const Result<std::string>& answer) {
+    if (answer) return wire::encode(kOperationVersion, OperationAnswer{0, *answer});
+    const auto code = static_cast<std::uint8_t>(1 + static_cast<int>(answer.error().code));
+    return wire::encode(kOperationVersion, OperationAnswer{code, answer.error().message});
+}
+
+Result<std::string> decode_operation_answer(std::string_view bytes) {
+    const auto answer = decode_spoken<OperationAnswer>(kOperationVersion, bytes, "operators");
+    if (!answer) return answer.error();
+    if (answer->code == 0) return answer->text;
+    const auto code = static_cast<Errc>(answer->code - 1);
+    if (code > last_of(code)) return Error{Errc::kCorruption, "operators: a malformed answer"};
+    return Error{code, answer->text};
+}
+
+}  // namespace walrus::member

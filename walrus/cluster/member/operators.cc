@@ -1,0 +1,470 @@
+#include "walrus/cluster/member/operators.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "walrus/base/log.h"
+#include "walrus/cluster/metadata/placement.h"
+
+namespace walrus::member {
+namespace {
+
+using cluster::NodeId;
+using cluster::NodeState;
+using cluster::SegmentState;
+
+constexpr std::uint64_t kStepTicks = 2;  // Between two looks at what goes on.
+// How long a seal must have stood still before an operator may give up what it waits for is the
+// controller's `stuck()`.
+constexpr const char* kNoController =
+    "no controller is known: too few nodes of the cluster are up or reachable";
+
+std::string name_of(NodeId node) {
+    return "node " + std::to_string(node);
+}
+
+Error not_leader() {
+    return {Errc::kNotLeader, kNoController};
+}
+
+const cluster::Topic* find_topic(const cluster::ClusterState& state, const std::string& name) {
+    return state.find_topic(name);
+}
+
+}  // namespace
+
+Operators::Operators(Parts parts) : parts_(std::move(parts)) {
+    parts_.calls.set_handler(
+        [this](NodeId, std::string_view request, const std::function<void(std::string)>& answer) {
+            Result<OperationQuestion> question = decode_operation(request);
+            if (!question) return answer(encode_operation_answer(question.error()));
+            begin(std::move(question->operation), parts_.now_ms() + question->timeout_ms,
+                  [answer](const Result<std::string>& result) {
+                      answer(encode_operation_answer(result));
+                  });
+        });
+}
+
+// --- where it was asked for ---
+
+NodeId Operators::responsible(const Operation& operation) const {
+    if (operation.kind != OperationKind::kTransferTopic) return parts_.raft.raft().leader();
+    const cluster::Topic* topic = find_topic(parts_.state, operation.topic);
+    if (topic == nullptr) return parts_.raft.raft().leader();  // Which knows best.
+    const cluster::Segment& last = topic->last();
+    return last.state == SegmentState::kOpen ? last.leader.node : cluster::kNobody;
+}
+
+void Operators::ask(Operation operation, std::uint64_t timeout_ms, OperationCallback done) {
+    auto asked = std::make_shared<Asked>();
+    asked->operation = std::move(operation);
+    asked->deadline_ms = parts_.now_ms() + timeout_ms;
+    asked->done = std::move(done);
+    asked_.push_back(asked);
+    route(asked);
+}
+
+void Operators::route(const std::shared_ptr<Asked>& asked) {
+    const NodeId target = responsible(asked->operation);
+    if (target == cluster::kNobody) {
+        asked->why_not = asked->operation.kind == OperationKind::kTransferTopic
+                             ? "the topic has no leader at present"
+                             : kNoController;
+        return;
+    }
+    asked->sent = true;
+    const std::uint64_t now = parts_.now_ms();
+    const std::uint64_t left = asked->deadline_ms > now ? asked->deadline_ms - now : 1;
+    parts_.calls.call(target, encode(asked->operation, left), asked->deadline_ms,
+                      [this, asked](const Result<std::string>& bytes) {
+                          answered(asked, bytes ? decode_operation_answer(*bytes) : bytes.error());
+                      });
+}
+
+void Operators::answered(const std::shared_ptr<Asked>& asked, Result<std::string> answer) {
+    if (!asked->done) return;
+    const bool elsewhere = !answer && answer.error().code == Errc::kNotLeader;
+    if (elsewhere) {
+        asked->why_not = answer.error().message;
+        asked->sent = false;  // To another one, at the next tick.
+        return;
+    }
+    std::exchange(asked->done, nullptr)(std::move(answer));
+}
+
+void Operators::tick() {
+    ++ticks_;
+    const std::uint64_t now = parts_.now_ms();
+    const auto asked = asked_;
+    for (const auto& each : asked) {
+        if (!each->done || each->sent) continue;
+        if (now < each->deadline_ms) {
+            route(each);
+        } else {
+            answered(each, Error{Errc::kTimeout, "not done in time: " + each->why_not});
+        }
+    }
+    std::erase_if(asked_, [](const auto& each) { return !each->done; });
+
+    if (ticks_ % kStepTicks == 0) {
+        const auto running = running_;
+        for (const RunningPtr& each : running) {
+            if (!each->result) each->result = step(each);
+            const bool late = !each->result && now >= each->deadline_ms;
+            if (late) {
+                each->result = Error{Errc::kTimeout,
+                                     "it was begun and goes on, but is not done yet; ask again to "
+                                     "wait for it"};
+            }
+            if (each->result && each->done) std::exchange(each->done, nullptr)(*each->result);
+        }
+        std::erase_if(running_, [](const RunningPtr& each) { return !each->done; });
+    }
+}
+
+// --- where it is carried out ---
+
+void Operators::begin(Operation operation, std::uint64_t deadline_ms, OperationCallback done) {
+    auto running = std::make_shared<Running>();
+    running->operation = std::move(operation);
+    running->deadline_ms = deadline_ms;
+    running->done = std::move(done);
+    running->begun_tick = ticks_;
+    running_.push_back(running);
+}
+
+Operators::Step Operators::step(const RunningPtr& running) {
+    const OperationKind kind = running->operation.kind;
+    if (kind == OperationKind::kTransferTopic) return transfer_topic(running);
+    if (kind == OperationKind::kTransferController) return transfer_controller(running);
+    if (!parts_.raft.leads()) return not_leader();
+    switch (kind) {
+        case OperationKind::kDrain: return drain(running);
+        case OperationKind::kUndrain: return undrain(running);
+        case OperationKind::kRemove: return remove(running);
+        case OperationKind::kRepair: return repair();
+        case OperationKind::kUncleanSeal: return unclean_seal(running);
+        case OperationKind::kTransferTopic:
+        case OperationKind::kTransferController: break;
+    }
+    return {};
+}
+
+void Operators::propose(const RunningPtr& running, cluster::CommandBody body) {
+    if (std::exchange(running->proposed, true)) return;
+    // What became of it shows in the state.
+    parts_.propose(std::move(body),
+                   [running](const Result<cluster::CommandResult>&) { running->proposed = false; });
+}
+
+void Operators::set_state(const RunningPtr& running, NodeState state) {
+    const NodeId node = running->operation.node;
+    propose(running, cluster::SetNodeState{node, state, parts_.state.node(node)->version});
+}
+
+Operators::Step Operators::need_node(NodeId node) const {
+    const cluster::Node* known = parts_.state.node(node);
+    if (known != nullptr && known->state != NodeState::kRemoved) return {};
+    std::string ids;
+    for (const auto& [id, each] : parts_.state.data().nodes) {
+        if (each.state == NodeState::kRemoved) continue;
+        ids += (ids.empty() ? "" : ", ") + std::to_string(id);
+    }
+    const char* what = known == nullptr ? "there is no " : "was removed: ";
+    return Error{Errc::kNotFound, what + name_of(node) + "; the cluster's nodes are " + ids};
+}
+
+// Without `node` every topic could still be written to.
+Operators::Step Operators::need_others(NodeId node) const {
+    std::uint64_t others = 0;
+    for (const auto& [id, each] : parts_.state.data().nodes) {
+        if (id != node && each.state == NodeState::kLive) ++others;
+    }
+    if (others == 0) {
+        return Error{Errc::kInvalidArgument, name_of(node) +
+                                                 " is the last live one: nobody could take over; "
+                                                 "start or add another node first"};
+    }
+    for (const auto& [id, topic] : parts_.state.data().topics) {
+        if (topic.config.min_ack <= others) continue;
+        return Error{Errc::kInvalidArgument, "without " + name_of(node) + " only " +
+                                                 std::to_string(others) +
+                                                 " live would be left, and topic " + topic.name +
+                                                 " needs " + std::to_string(topic.config.min_ack) +
+                                                 " to be written to; add a node first, or give "
+                                                 "the topic fewer copies: topics alter " +
+                                                 topic.name + " --replicas 1"};
+    }
+    return {};
+}
+
+bool Operators::leads_any(NodeId node) const {
+    return std::ranges::any_of(parts_.state.data().topics, [&](const auto& entry) {
+        const cluster::Segment& last = entry.second.last();
+        return last.state != SegmentState::kSealed && last.leader.node == node;
+    });
+}
+
+// --- nodes ---
+
+Operators::Step Operators::drain(const RunningPtr& running) {
+    const NodeId node = running->operation.node;
+    if (auto wrong = need_node(node)) return wrong;
+    switch (parts_.state.node(node)->state) {
+        case NodeState::kRemoved: break;
+        case NodeState::kDown:
+            return Error{Errc::kBusy,
+                         name_of(node) + " is down, so it leads nothing; start it, or remove it"};
+        case NodeState::kLive:
+            if (auto wrong = need_others(node)) return wrong;
+            set_state(running, NodeState::kDraining);
+            return {};
+        case NodeState::kDraining:
+            if (leads_any(node)) return {};
+            return name_of(node) + " is drained: it leads no topic and gets no new copies";
+    }
+    return {};
+}
+
+Operators::Step Operators::undrain(const RunningPtr& running) {
+    const NodeId node = running->operation.node;
+    if (auto wrong = need_node(node)) return wrong;
+    const NodeState state = parts_.state.node(node)->state;
+    if (state == NodeState::kLive) return name_of(node) + " is live";
+    if (state == NodeState::kDown) {
+        return Error{Errc::kBusy, name_of(node) + " is down; it is live when it is started"};
+    }
+    set_state(running, NodeState::kLive);
+    return {};
+}
+
+Operators::Step Operators::remove(const RunningPtr& running) {
+    const NodeId node = running->operation.node;
+    const cluster::Node* known = parts_.state.node(node);
+    if (known == nullptr) return need_node(node);
+    const bool out = known->state == NodeState::kRemoved;
+    if (out && !parts_.raft.raft().conf().contains(node)) {
+        return name_of(node) + " was removed; its id is never used again";
+    }
+    if (out) return {};  // Admission goes on with it.
+    if (auto wrong = need_others(node)) return wrong;
+    if (node == parts_.self.node) {
+        parts_.raft.hand_over();
+        return Error{Errc::kNotLeader, name_of(node) + " hands the metadata over first"};
+    }
+    if (known->state == NodeState::kLive) {
+        set_state(running, NodeState::kDraining);
+        return {};
+    }
+    std::uint64_t copies = 0;
+    if (auto wrong = evacuate(running, copies)) return wrong;
+    if (copies > 0 || std::exchange(running->proposed, true)) return {};
+    parts_.admission.remove(node, parts_.now_ms(), [running](const Status& status) {
+        running->proposed = false;
+        if (!status && status.error().code == Errc::kInvalidArgument) {
+            running->result = status.error();
+        }
+    });
+    return {};
+}
+
+// Every copy elsewhere first, then away with it.  Counts the copies that are left.
+Operators::Step Operators::evacuate(const RunningPtr& running, std::uint64_t& copies) {
+    constexpr std::uint64_t kMostAtOnce = 256;
+    const NodeId node = running->operation.node;
+    for (const auto& [id, topic] : parts_.state.data().topics) {
+        for (const auto& [number, segment] : topic.segments) {
+            const bool leads = segment.state == SegmentState::kOpen && segment.leader.node == node;
+            if (!leads && !segment.has_replica(node)) continue;
+            if (++copies > kMostAtOnce) continue;
+            if (auto wrong = evacuate_segment(node, topic, segment)) return wrong;
+        }
+    }
+    return {};
+}
+
+Operators::Step Operators::evacuate_segment(NodeId node, const cluster::Topic& topic,
+                                            const cluster::Segment& segment) {
+    const cluster::SegmentKey key{topic.id, segment.number};
+    if (segment.state == SegmentState::kOpen && segment.leader.node != node) {
+        // Its leader begins a segment without the node.
+        const Operation roll{.kind = OperationKind::kTransferTopic, .topic = topic.name};
+        parts_.calls.call(segment.leader.node, encode(roll, 1'000), parts_.now_ms() + 1'000,
+                          [](const Result<std::string>&) {});
+    }
+    if (segment.state == SegmentState::kSealing &&
+        parts_.segments.node().controller().stuck().contains(key)) {
+        return Error{Errc::kInvalidArgument,
+                     "segment " + std::to_string(segment.number) + " of topic " + topic.name +
+                         " waits for copies that are down, and " + name_of(node) +
+                         " has one; start it, or give up what is missing with unclean-seal"};
+    }
+    if (segment.state != SegmentState::kSealed) return {};
+    std::size_t staying = 0;
+    bool serves = false;
+    for (const cluster::ReplicaId& copy : segment.replicas) {
+        const cluster::Node* holder = parts_.state.node(copy.node);
+        const bool is_here = holder != nullptr && holder->disk == copy.disk;
+        serves |= is_here && holder->serves();
+        if (copy.node != node && is_here && holder->state == NodeState::kLive) ++staying;
+    }
+    if (!serves && segment.length > 0) {
+        return Error{Errc::kInvalidArgument,
+                     name_of(node) + " is down and has the last copy of segment " +
+                         std::to_string(segment.number) + " of topic " + topic.name +
+                         "; start it so that it can be copied, or delete the topic"};
+    }
+    const auto live = static_cast<std::size_t>(
+        std::ranges::count_if(parts_.state.data().nodes, [&](const auto& entry) {
+            return entry.first != node && entry.second.state == NodeState::kLive;
+        }));
+    const std::size_t wanted = std::min<std::size_t>(topic.config.replication_factor, live);
+    if (staying < wanted && segment.length > 0) {
+        parts_.segments.ask_for_copy(key);
+        return {};
+    }
+    parts_.propose(
+        cluster::ChangeReplicas{
+            .key = key, .expect_version = segment.version, .remove = {*segment.replica(node)}},
+        [](const Result<cluster::CommandResult>&) {});
+    return {};
+}
+
+// --- leaders ---
+
+Operators::Step Operators::transfer_topic(const RunningPtr& running) {
+    const Operation& operation = running->operation;
+    const cluster::Topic* topic = find_topic(parts_.state, operation.topic);
+    if (topic == nullptr) {
+        return Error{Errc::kNotFound, "there is no topic " + operation.topic};
+    }
+    const cluster::Segment& last = topic->last();
+    const NodeId to = operation.node;
+    const bool begun = running->began_with != 0;
+    const bool moved = begun && last.number > running->began_with;
+    if (last.leader.node == to || (moved && to == cluster::kNobody)) {
+        return name_of(last.leader.node) + " leads topic " + operation.topic;
+    }
+    if (moved) {
+        return Error{Errc::kBusy, name_of(last.leader.node) + " leads topic " + operation.topic +
+                                      " now, for something else moved it; ask again"};
+    }
+    if (last.state != SegmentState::kOpen || last.leader != parts_.self) {
+        if (begun) return {};
+        return Error{Errc::kNotLeader, "the topic has no leader at present"};
+    }
+    if (to != cluster::kNobody) {
+        if (auto wrong = need_node(to)) return wrong;
+        if (parts_.state.node(to)->state != NodeState::kLive) {
+            return Error{Errc::kInvalidArgument,
+                         name_of(to) + " is not live, so it cannot lead; see cluster nodes"};
+        }
+    }
+    if (!cluster::can_place(parts_.state.data(), topic->config)) {
+        return Error{Errc::kBusy, "fewer nodes are live than topic " + operation.topic +
+                                      " needs for another segment"};
+    }
+    running->began_with = last.number;
+    parts_.segments.transfer(topic->id, to);
+    return {};
+}
+
+Operators::Step Operators::transfer_controller(const RunningPtr& running) {
+    const NodeId to = running->operation.node;
+    const raft::Raft& raft = parts_.raft.raft();
+    if (raft.leader() == to) return name_of(to) + " is the controller";
+    if (!parts_.raft.leads()) {
+        if (running->proposed) return {};
+        return not_leader();
+    }
+    if (auto wrong = need_node(to)) return wrong;
+    if (!raft.conf().is_voter(to)) {
+        return Error{Errc::kInvalidArgument,
+                     name_of(to) + " does not vote yet: it has not caught up with the metadata"};
+    }
+    if (parts_.state.node(to)->state == NodeState::kDown) {
+        return Error{Errc::kInvalidArgument, name_of(to) + " is down"};
+    }
+    running->proposed = true;
+    if (!raft.transferring()) static_cast<void>(parts_.raft.raft().transfer_leader(to));
+    return {};
+}
+
+// --- copies ---
+
+Operators::Step Operators::repair() {
+    std::uint64_t segments = 0;
+    std::uint64_t thin = 0;
+    std::uint64_t asked = 0;
+    for (const auto& [id, topic] : parts_.state.data().topics) {
+        for (const auto& [number, segment] : topic.segments) {
+            ++segments;
+            const auto dead = cluster::dead_copies(parts_.state.data(), segment).size();
+            if (segment.replicas.size() - dead >= topic.config.replication_factor) continue;
+            ++thin;
+            const bool sealed = segment.state == SegmentState::kSealed && !segment.replicas.empty();
+            if (sealed && cluster::place_copy(parts_.state.data(), segment, {})) {
+                parts_.segments.ask_for_copy({id, number});
+                ++asked;
+            }
+        }
+    }
+    return std::to_string(thin) + " of " + std::to_string(segments) +
+           " segments have fewer copies than their topics ask for; " + std::to_string(asked) +
+           " copies were asked for";
+}
+
+Operators::Step Operators::unclean_seal(const RunningPtr& running) {
+    const Operation& operation = running->operation;
+    const cluster::Topic* topic = find_topic(parts_.state, operation.topic);
+    if (topic == nullptr) {
+        return Error{Errc::kNotFound, "there is no topic " + operation.topic};
+    }
+    if (operation.reason.empty() || operation.reason.size() > cluster::kMaxReasonBytes) {
+        return Error{Errc::kInvalidArgument,
+                     "an unclean seal needs a short reason, which is "
+                     "recorded with the loss"};
+    }
+    const auto lost = [&](const cluster::Segment& segment) {
+        const Offset end = segment.base + segment.length;
+        return "segment " + std::to_string(segment.number) + " of topic " + topic->name +
+               " was sealed with " + std::to_string(segment.length) + " records; offsets " +
+               std::to_string(end.value) + " to " +
+               std::to_string(end.value + segment.lost_records - 1) + " are given up";
+    };
+    if (running->began_with != 0) {
+        const cluster::Segment* sealed = topic->segment(running->began_with);
+        if (sealed == nullptr) return Error{Errc::kNotFound, "the segment was deleted meanwhile"};
+        if (sealed->state == SegmentState::kSealed) {
+            if (sealed->lost_records > 0) {
+                log(LogLevel::kWarn, lost(*sealed) + " by an operator: " + operation.reason);
+                return lost(*sealed);
+            }
+            return "segment " + std::to_string(sealed->number) +
+                   " was sealed after all, and nothing was lost";
+        }
+    }
+    const cluster::Segment& last = topic->last();
+    if (last.state != SegmentState::kSealing) {
+        const cluster::Node* leader = parts_.state.node(last.leader.node);
+        const bool waits = last.state == SegmentState::kOpen && leader != nullptr &&
+                           (!leader->serves() || leader->boot != last.leader.boot);
+        if (waits) return {};  // Its seal begins in a moment.
+        return Error{Errc::kInvalidArgument, "topic " + topic->name +
+                                                 " does not wait for anything: there is nothing "
+                                                 "to give up"};
+    }
+    const auto stuck = parts_.segments.node().controller().stuck();
+    const auto found = stuck.find({topic->id, last.number});
+    if (found == stuck.end()) return {};  // It may still end well.
+    running->began_with = last.number;
+    propose(running, cluster::UncleanSeal{.key = found->first,
+                                          .expect_epoch = last.epoch,
+                                          .content = found->second.content,
+                                          .holders = found->second.holders,
+                                          .reason = operation.reason,
+                                          .wall_ms = parts_.wall_ms()});
+    return {};
+}
+
+}  // namespace walrus::member

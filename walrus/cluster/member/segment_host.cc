@@ -1,0 +1,335 @@
+#include "walrus/cluster/member/segment_host.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "walrus/base/log.h"
+#include "walrus/cluster/member/channels.h"
+#include "walrus/cluster/segments/message_codec.h"
+
+namespace walrus::member {
+namespace {
+
+constexpr std::uint64_t kMaintainTicks = 50;
+
+// Null: the message is about no segment.
+const cluster::SegmentKey* key_of(const cluster::Message& message) {
+    return std::visit(
+        [](const auto& body) -> const cluster::SegmentKey* {
+            if constexpr (requires { body.key; }) {
+                return &body.key;
+            } else {
+                return nullptr;
+            }
+        },
+        message.body);
+}
+
+const std::vector<cluster::Batch>* batches_of(const cluster::Message& message) {
+    if (const auto* append = std::get_if<cluster::AppendRequest>(&message.body)) {
+        return &append->batches;
+    }
+    const auto* read = std::get_if<cluster::ReadReply>(&message.body);
+    return read != nullptr ? &read->batches : nullptr;
+}
+
+}  // namespace
+
+SegmentHost::SegmentHost(SegmentHostOptions options, const cluster::ClusterState& state,
+                         net::Transport& transport, Jobs& jobs)
+    : options_(std::move(options)), state_(state), transport_(transport), jobs_(jobs) {}
+
+Result<std::unique_ptr<SegmentHost>> SegmentHost::open(SegmentHostOptions options,
+                                                       const cluster::ClusterState& state,
+                                                       net::Transport& transport, Jobs& jobs) {
+    std::unique_ptr<SegmentHost> host(new SegmentHost(std::move(options), state, transport, jobs));
+    WALRUS_RETURN_IF_ERROR(host->open_all());
+    return host;
+}
+
+Status SegmentHost::open_all() {
+    auto store = replica_store::ReplicaStore::open(options_.store);
+    if (!store) return std::move(store).error();
+    store_ = *std::move(store);
+    cluster::SegmentNodeOptions node = options_.node;
+    node.disk = store_->disk();
+    node_ = std::make_unique<cluster::SegmentNode>(node, state_, store_->take_restored());
+    metadata_replaced();
+    return {};
+}
+
+void SegmentHost::tick(std::uint64_t wall_ms) {
+    ++ticks_;
+    if (store_->out_of_space()) store_->retry();
+    node_->tick(wall_ms);
+    write_checkpoint();
+}
+
+Status SegmentHost::receive(net::PeerId from, std::string_view frame) {
+    Result<cluster::Message> message = cluster::decode_message(as_bytes(frame));
+    if (!message) return message.error();
+    if (message->from != from) {
+        return Error{Errc::kCorruption,
+                     "segments: a message in the name of node " + std::to_string(message->from)};
+    }
+    const std::vector<cluster::Batch>* batches = batches_of(*message);
+    if (batches != nullptr &&
+        !std::ranges::all_of(*batches, [&](const auto& b) { return fits(b); })) {
+        return Error{Errc::kTooLarge,
+                     "segments: a batch that this node's log cannot hold; give "
+                     "all nodes the same ring size"};
+    }
+    if (const cluster::SegmentKey* key = key_of(*message)) touched_.push_back(*key);
+    trace_copy(*message);
+    node_->step(*std::move(message));
+    return {};
+}
+
+void SegmentHost::metadata_changed(cluster::TopicId id) {
+    node_->metadata_changed(id);
+    const cluster::Topic* topic = state_.topic(id);
+    if (topic == nullptr) return;
+    // What was sealed, perhaps, and what was opened.
+    auto at = topic->segments.rbegin();
+    for (int i = 0; i < 2 && at != topic->segments.rend(); ++i, ++at) {
+        touched_.push_back({id, at->first});
+    }
+}
+
+void SegmentHost::metadata_replaced() {
+    node_->metadata_replaced();
+    for (const auto& [id, topic] : state_.data().topics) {
+        for (const auto& [number, segment] : topic.segments) touched_.push_back({id, number});
+    }
+}
+
+Status SegmentHost::work(SegmentEffects& effects) {
+    do {
+        WALRUS_RETURN_IF_ERROR(report_durable());
+        while (node_->has_output()) take(node_->take_output(), effects);
+        write_held();
+        store_->drive();
+        sync_promises();
+        WALRUS_RETURN_IF_ERROR(store_->status());
+    } while (node_->has_output() || store_->has_done());
+    if (ticks_ - maintained_tick_ >= kMaintainTicks) {
+        maintained_tick_ = ticks_;
+        WALRUS_RETURN_IF_ERROR(maintain());
+    }
+    give_up_confirms(effects);
+    note_readable(effects);
+    return {};
+}
+
+void SegmentHost::give_up_confirms(SegmentEffects& effects) {
+    while (!confirms_.empty() &&
+           ticks_ - confirms_.begin()->second.tick >= options_.confirm_ticks) {
+        const auto late = confirms_.extract(confirms_.begin());
+        effects.answers.push_back(
+            [done = late.mapped().done,
+             read = cluster::ReadDone{.request = late.key(), .topic = late.mapped().topic}] {
+                done(read);
+            });
+    }
+}
+
+void SegmentHost::take(cluster::Output output, SegmentEffects& effects) {
+    // The disk first: it works while the messages are made.
+    for (cluster::DiskWrite& each : output.writes) write(std::move(each));
+    send(output.messages);
+    for (const cluster::DiskRead& read : output.reads) read_for_peer(read);
+    std::ranges::move(output.proposals, std::back_inserter(effects.proposals));
+    answer(output.appends, effects);
+    answer(output.reads_done, effects);
+    node_->recycle(std::move(output));
+}
+
+void SegmentHost::send(const std::vector<cluster::Message>& messages) {
+    for (const cluster::Message& message : messages) {
+        std::vector<Payload> front;
+        std::string rest = cluster::encode(message, front);
+        transport_.send_shared(message.to, kSegmentsChannel, front, std::move(rest));
+    }
+}
+
+// --- disk ---
+
+void SegmentHost::write(cluster::DiskWrite write) {
+    held_bytes_ += replica_store::cost_bytes(write);
+    held_.push_back(std::move(write));
+    write_held();
+}
+
+void SegmentHost::write_held() {
+    const std::uint64_t most = options_.store.ring_size_bytes / 4;
+    while (!held_.empty() && written_bytes_ < most) {
+        const std::uint64_t size = replica_store::cost_bytes(held_.front());
+        trace_write(held_.front());
+        store_->write(std::move(held_.front()));
+        written_bytes_ += size;
+        held_bytes_ -= size;
+        held_.pop_front();
+    }
+}
+
+Status SegmentHost::report_durable() {
+    for (const replica_store::Done& done : store_->take_done()) {
+        WALRUS_ASSERT(written_bytes_ >= done.cost_bytes);
+        written_bytes_ -= done.cost_bytes;
+        node_->persisted(done.key, done.ticket);
+        const cluster::Replica* const copy = node_->replica(done.key);
+        if (const auto end = traced(done.key, copy == nullptr ? 0 : copy->durable_length()))
+            options_.trace->durable(done.key.topic, options_.node.id, *end);
+        touched_.push_back(done.key);
+    }
+    return store_->status();
+}
+
+// --- for who looks ---
+
+std::optional<Offset> SegmentHost::traced(const cluster::SegmentKey& key,
+                                          std::uint64_t length) const {
+    if (options_.trace == nullptr || !options_.trace->is_on()) return {};
+    const cluster::Segment* const segment = state_.segment(key);
+    if (segment == nullptr) return {};
+    return segment->base + length;
+}
+
+void SegmentHost::trace_write(const cluster::DiskWrite& write) const {
+    const auto* const stored = std::get_if<cluster::StoreBatches>(&write.operation);
+    if (stored == nullptr || stored->ends.empty()) return;
+    if (const auto end = traced(write.key, stored->ends.back().length))
+        options_.trace->staged(write.key.topic, *end);
+}
+
+void SegmentHost::trace_copy(const cluster::Message& message) const {
+    const auto* const reply = std::get_if<cluster::AppendReply>(&message.body);
+    if (reply == nullptr || reply->status != cluster::AppendStatus::kOk) return;
+    if (const auto end = traced(reply->key, reply->durable_length))
+        options_.trace->durable(reply->key.topic, message.from, *end);
+}
+
+// --- promises ---
+
+// Whoever waits for one was promised more than the class of its log does.
+void SegmentHost::sync_promises() {
+    if (options_.store.threading == wal::Threading::kInline) return;  // flush() does it.
+    const auto sync = store_->next_sync();
+    if (!sync) return;
+    jobs_.run([sync = *sync] { return sync.run(); },
+              [this, sync = *sync](const Status& synced) {
+                  sync.end(synced);
+                  // Without space it is tried again with the next tick.
+                  if (synced || synced.error().code != Errc::kNoSpace) options_.wake();
+              });
+}
+
+Status SegmentHost::flush() {
+    const Status flushed = store_->flush();
+    if (!flushed && flushed.error().code == Errc::kNoSpace) return {};
+    return flushed;
+}
+
+Status SegmentHost::maintain() {
+    if (options_.store.threading == wal::Threading::kInline) return store_->maintain();
+    const replica_store::Garbage garbage = store_->take_garbage();
+    if (garbage.empty()) return {};
+    jobs_.run([store = store_.get(), garbage] { return store->drop(garbage); },
+              [this](const replica_store::Dropped& result) { store_->dropped(result); });
+    return {};
+}
+
+void SegmentHost::read_for_peer(const cluster::DiskRead& request) {
+    const auto plan = store_->plan(request.key, request.first, request.max_bytes);
+    if (!plan) return node_->read_done({.request = request});
+    jobs_.run([store = store_.get(), plan = *plan] { return store->read(plan); },
+              [this, request](Result<replica_store::Found> found) {
+                  cluster::DiskReadDone done{.request = request, .ok = found.has_value()};
+                  if (!found) note_damage(request.key, found.error());
+                  if (found) {
+                      done.prev_chain = found->prev_chain;
+                      done.batches = std::move(found->batches);
+                  }
+                  node_->read_done(std::move(done));
+                  touched_.push_back(request.key);
+                  options_.wake();
+              });
+}
+
+void SegmentHost::note_damage(const cluster::SegmentKey& key, const Error& error) {
+    const cluster::Replica* copy = node_->replica(key);
+    if (!replica_store::is_damage(error) || copy == nullptr || copy->damaged()) return;
+    log(LogLevel::kError, "this node's copy of segment " + std::to_string(key.segment) +
+                              " of topic " + std::to_string(key.topic) + " is damaged: " +
+                              error.to_string() + "; another one is made when others have it all");
+    node_->found_damaged(key);
+}
+
+void SegmentHost::write_checkpoint() {
+    auto next = store_->next_checkpoint(replica_store::trusted_by(*node_));
+    if (!next) return;
+    const auto checkpoint = std::make_shared<const replica_store::Checkpoint>(*std::move(next));
+    jobs_.run([store = store_.get(), checkpoint] { return store->write_checkpoint(*checkpoint); },
+              [this, checkpoint](const Status& written) {
+                  store_->checkpoint_written(*checkpoint, written);
+              });
+}
+
+// --- callers ---
+
+// Into one frame of the log, with its heads.
+bool SegmentHost::fits(const cluster::Batch& batch, std::size_t more_bytes) const {
+    constexpr std::size_t kHeadBytes = 256;
+    return batch.data.size() + batch.preamble.size() + more_bytes + kHeadBytes <=
+           options_.store.ring_size_bytes / 4;
+}
+
+void SegmentHost::append(cluster::TopicId topic, cluster::Batch batch, AppendCallback done) {
+    // The first batch of a segment carries the producers' table, too.
+    const bool is_large = batch.data.size() > options_.store.ring_size_bytes / 8;
+    const cluster::SegmentLeader* const leader = is_large ? node_->leader(topic) : nullptr;
+    const bool is_first = leader != nullptr && leader->end().length == 0;
+    if (!fits(batch, is_first ? leader->producers().encode().size() : 0))
+        return done({0, topic, cluster::AppendOutcome::kTooLarge, {}});
+    if (holds_too_much()) return done({0, topic, cluster::AppendOutcome::kBusy, {}});
+    node_->append(appends_.add(std::move(done)), topic, std::move(batch));
+}
+
+void SegmentHost::confirm_read(cluster::TopicId topic, ConfirmCallback done) {
+    confirms_.emplace(++last_confirm_, Confirm{topic, ticks_, std::move(done)});
+    node_->confirm_read(last_confirm_, topic);
+}
+
+void SegmentHost::answer(const std::vector<cluster::AppendDone>& dones, SegmentEffects& effects) {
+    for (const cluster::AppendDone& done : dones) {
+        auto callback = appends_.take(done.request);
+        if (callback) effects.appended.push_back({*std::move(callback), done});
+    }
+}
+
+void SegmentHost::answer(const std::vector<cluster::ReadDone>& dones, SegmentEffects& effects) {
+    for (const cluster::ReadDone& done : dones) {
+        auto found = confirms_.extract(done.request);
+        if (found.empty()) continue;
+        effects.answers.push_back(
+            [callback = std::move(found.mapped().done), done] { callback(done); });
+    }
+}
+
+void SegmentHost::note_readable(SegmentEffects& effects) {
+    std::ranges::sort(touched_);
+    touched_.erase(std::unique(touched_.begin(), touched_.end()), touched_.end());
+    for (const cluster::SegmentKey& key : touched_) {
+        const std::uint64_t length = readable_length(key);
+        if (length == 0) {
+            readable_.erase(key);
+            continue;
+        }
+        std::uint64_t& known = readable_[key];
+        if (length > known) effects.readable.push_back(key);
+        known = length;
+    }
+    touched_.clear();
+}
+
+}  // namespace walrus::member

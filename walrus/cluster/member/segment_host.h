@@ -1,0 +1,162 @@
+// SegmentHost: the records of a node, SegmentNode with its store, driven on the loop.
+//
+// The order of effects is that of cluster/segments/segment_node.h.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "walrus/base/ring_queue.h"
+#include "walrus/base/ticket_table.h"
+#include "walrus/cluster/member/jobs.h"
+#include "walrus/cluster/member/member.h"
+#include "walrus/cluster/member/trace.h"
+#include "walrus/cluster/segments/segment_node.h"
+#include "walrus/cluster/store/store.h"
+#include "walrus/net/peers/transport.h"
+
+namespace walrus::member {
+
+struct SegmentHostOptions {
+    replica_store::Options store;
+    cluster::SegmentNodeOptions node;  // `disk` is the store's.
+    // So long a confirmation is waited for; who is cut off never gets it.
+    std::uint64_t confirm_ticks = 40;
+    std::function<void()> wake;  // A job has left something for work().
+    Trace* trace = nullptr;      // It outlives the host.
+};
+
+// What work() leaves to its caller.
+struct SegmentEffects {
+    struct Appended {
+        AppendCallback done;
+        cluster::AppendDone result;
+    };
+    std::vector<cluster::CommandBody> proposals = {};
+    std::vector<Appended> appended = {};              // To this node's own callers,
+    std::vector<std::function<void()>> answers = {};  // and to those of them that have read.
+    std::vector<cluster::SegmentKey> readable = {};   // Copies of which more can be read.
+
+    // Keeps the memory.
+    void clear() {
+        proposals.clear();
+        appended.clear();
+        answers.clear();
+        readable.clear();
+    }
+};
+
+// All on the loop.  After calls that may cause effects, work() must follow.
+class SegmentHost {
+public:
+    // All references outlive the host.
+    static Result<std::unique_ptr<SegmentHost>> open(SegmentHostOptions options,
+                                                     const cluster::ClusterState& state,
+                                                     net::Transport& transport, Jobs& jobs);
+
+    void tick(std::uint64_t wall_ms);
+    // kCorruption: no message of `from`; it was dropped.
+    Status receive(net::PeerId from, std::string_view frame);
+    void metadata_changed(cluster::TopicId topic);
+    void metadata_replaced();
+    void nodes_changed() { node_->nodes_changed(); }
+    void node_lost(cluster::NodeId node) { node_->node_lost(node); }
+    void transfer(cluster::TopicId topic, cluster::NodeId to) { node_->transfer(topic, to); }
+    void ask_for_copy(const cluster::SegmentKey& key) { node_->ask_for_copy(key); }
+    void set_controller(bool active) { node_->set_controller(active); }
+    // Does all that can be done now.  An error: the node cannot go on.
+    Status work(SegmentEffects& effects);
+
+    void append(cluster::TopicId topic, cluster::Batch batch, AppendCallback done);
+    void confirm_read(cluster::TopicId topic, ConfirmCallback done);
+    Offset readable_end(cluster::TopicId topic) const;
+    void read(cluster::TopicId topic, Offset from, std::uint64_t max_bytes, ReadCallback done);
+    std::vector<TimedStretch> times(cluster::TopicId topic) const;
+
+    cluster::DiskId disk() const { return store_->disk(); }
+    const cluster::SegmentNode& node() const { return *node_; }
+    bool out_of_space() const { return store_->out_of_space(); }
+    std::vector<std::pair<std::string, wal::Stats>> log_stats() const {
+        return store_->log_stats();
+    }
+    std::uint64_t cold_reads() const { return cold_reads_; }
+
+    // ReplicaStore::start_driving() and so on; work() drives it.
+    bool start_driving() { return store_->start_driving(); }
+    void stop_driving() { store_->stop_driving(); }
+    int event_fd() const { return store_->event_fd(); }
+    bool waits_for_room() const { return store_->waits_for_room(); }
+
+    // Something waits for the disk, with Threading::kInline for flush().
+    bool unsynced() const { return written_bytes_ > 0; }
+    // A full disk is no error.
+    Status flush();
+    Status close() { return store_->close(replica_store::trusted_by(*node_)); }
+
+private:
+    SegmentHost(SegmentHostOptions options, const cluster::ClusterState& state,
+                net::Transport& transport, Jobs& jobs);
+
+    Status open_all();
+    void take(cluster::Output output, SegmentEffects& effects);
+    void send(const std::vector<cluster::Message>& messages);
+    void write(cluster::DiskWrite write);
+    void write_held();
+    Status report_durable();
+    // The offset of a length of a segment; nothing: the segment is gone, or nobody looks.
+    std::optional<Offset> traced(const cluster::SegmentKey& key, std::uint64_t length) const;
+    void trace_write(const cluster::DiskWrite& write) const;
+    void trace_copy(const cluster::Message& message) const;
+    void sync_promises();
+    Status maintain();
+    void read_for_peer(const cluster::DiskRead& request);
+    void write_checkpoint();
+    void answer(const std::vector<cluster::AppendDone>& dones, SegmentEffects& effects);
+    void answer(const std::vector<cluster::ReadDone>& dones, SegmentEffects& effects);
+    void give_up_confirms(SegmentEffects& effects);
+    // What a read met; the node repairs it.
+    void note_damage(const cluster::SegmentKey& key, const Error& error);
+    void note_readable(SegmentEffects& effects);
+    // Of this node's copy.  A copy learns late what is committed; its leader knows at once.
+    std::uint64_t readable_length(const cluster::SegmentKey& key) const;
+    const cluster::Segment* segment_at(const cluster::Topic& topic, Offset offset) const;
+    bool fits(const cluster::Batch& batch, std::size_t more_bytes = 0) const;
+    // While the other copies acknowledge, what waits here for space must not fill the memory.
+    bool holds_too_much() const {
+        return store_->out_of_space() && held_bytes_ > options_.store.ring_size_bytes;
+    }
+
+    const SegmentHostOptions options_;
+    const cluster::ClusterState& state_;
+    net::Transport& transport_;
+    Jobs& jobs_;
+    std::unique_ptr<replica_store::ReplicaStore> store_;
+    std::unique_ptr<cluster::SegmentNode> node_;
+    std::uint64_t ticks_ = 0;
+    std::uint64_t maintained_tick_ = 0;
+
+    // The store may wait for the disk when it gets more than its ring holds, and the loop must not:
+    // beyond a part of the ring, writes wait here.
+    RingQueue<cluster::DiskWrite> held_;
+    std::uint64_t held_bytes_ = 0;
+    std::uint64_t written_bytes_ = 0;  // What writes cost that the store has and are not durable.
+    std::uint64_t cold_reads_ = 0;
+
+    TicketTable<AppendCallback> appends_;
+    std::uint64_t last_confirm_ = 0;
+    struct Confirm {
+        cluster::TopicId topic = 0;
+        std::uint64_t tick = 0;
+        ConfirmCallback done = {};
+    };
+    std::map<std::uint64_t, Confirm> confirms_;  // The oldest first.
+
+    std::vector<cluster::SegmentKey> touched_;  // Since note_readable().
+    std::map<cluster::SegmentKey, std::uint64_t> readable_;
+};
+
+}  // namespace walrus::member

@@ -1,0 +1,72 @@
+// Texts that the cluster keeps for those who understand them.
+#include <algorithm>
+
+#include "walrus/cluster/metadata/apply.h"
+
+namespace walrus::cluster {
+namespace {
+
+bool is_possible(const Note& note) {
+    return !note.name.empty() && note.name.size() <= kMaxNoteNameBytes &&
+           note.text.size() <= kMaxNoteBytes;
+}
+
+void forget(ClusterData& data, const std::string& name) {
+    const auto found = data.notes.find(name);
+    if (found == data.notes.end()) return;
+    data.notes_bytes -= note_bytes(found->first, found->second.text);
+    data.notes.erase(found);
+}
+
+}  // namespace
+
+CommandResult apply_body(ClusterData& data, Index index, const SetNotes& command) {
+    if (command.notes.empty() || command.notes.size() > kMaxNotesPerCommand ||
+        !std::ranges::all_of(command.notes, is_possible))
+        return rejected(Outcome::kInvalid);
+    const auto is_expected = [&](const Note& note) {
+        const auto found = data.notes.find(note.name);
+        const Index version = found == data.notes.end() ? 0 : found->second.version;
+        return !note.expect_version || *note.expect_version == version;
+    };
+    if (!std::ranges::all_of(command.notes, is_expected)) return rejected(Outcome::kStaleVersion);
+    std::uint64_t added = 0;
+    for (const Note& note : command.notes)
+        if (!note.text.empty()) added += note_bytes(note.name, note.text);
+    // What is replaced is not counted: who is at the limit has to forget something first.
+    if (added > 0 && data.notes_bytes + added > kMaxNotesBytes) return rejected(Outcome::kLimit);
+    for (const Note& note : command.notes) {
+        forget(data, note.name);
+        if (note.text.empty()) continue;
+        data.notes.emplace(note.name, KeptNote{note.text, index});
+        data.notes_bytes += note_bytes(note.name, note.text);
+    }
+    return {};
+}
+
+// A transaction that was decided has to end, so its cursors are not held to kMaxCursorsPerTopic.
+CommandResult apply_body(ClusterData& data, Index index, const Settle& command) {
+    const auto guard = data.notes.find(command.guard);
+    if (guard == data.notes.end() || guard->second.version != command.expect_version)
+        return rejected(Outcome::kStaleEpoch);
+    const auto is_a_groups = [](const CursorCommit& commit) {
+        return !commit.consumer.empty() && commit.consumer.size() <= kMaxNameBytes &&
+               commit.note.metadata.size() <= kMaxCommitMetadataBytes;
+    };
+    if (!std::ranges::all_of(command.cursors, is_a_groups)) return rejected(Outcome::kInvalid);
+    if (!command.notes.empty()) {
+        CommandResult noted = apply_body(data, index, SetNotes{command.notes});
+        if (!noted.applied()) return noted;
+    }
+    for (const CursorCommit& commit : command.cursors) {
+        Topic* const topic = find_topic(data, commit.topic);
+        if (topic == nullptr) continue;
+        Cursor& cursor =
+            topic->cursors.try_emplace(commit.consumer, Cursor{.generation = index}).first->second;
+        cursor.offset = commit.offset;
+        cursor.note = commit.note;
+    }
+    return {};
+}
+
+}  // namespace walrus::cluster

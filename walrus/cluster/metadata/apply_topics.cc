@@ -1,0 +1,185 @@
+// Topics, their retention, and what a new segment must fulfil.
+#include <algorithm>
+
+#include "walrus/cluster/metadata/apply.h"
+#include "walrus/cluster/metadata/placement.h"
+
+namespace walrus::cluster {
+namespace {
+
+bool distinct_nodes(std::vector<ReplicaId> replicas) {
+    std::ranges::sort(replicas);
+    return std::ranges::adjacent_find(replicas, {}, &ReplicaId::node) == replicas.end();
+}
+
+std::uint32_t ack_quorum(const TopicConfig& config, std::size_t replicas) {
+    return std::min(config.ack_quorum, static_cast<std::uint32_t>(replicas));
+}
+
+// A companion has the copies that its topic has.  Its new version stops a deletion that was
+// proposed while nobody needed it.
+void update_companion(ClusterData& data, Index index, const Topic& topic) {
+    Topic* const companion = find_topic(data, topic.compacted.companion);
+    if (companion == nullptr) return;
+    companion->config.replication_factor = topic.config.replication_factor;
+    companion->config.ack_quorum = topic.config.ack_quorum;
+    companion->config.min_ack = topic.config.min_ack;
+    companion->config.assigned = topic.config.assigned;
+    companion->version = index;
+}
+
+}  // namespace
+
+Topic* find_topic(ClusterData& data, TopicId id) {
+    const auto found = data.topics.find(id);
+    return found == data.topics.end() ? nullptr : &found->second;
+}
+
+Outcome check_next(const ClusterData& data, const TopicConfig& config, const NextSegment& next) {
+    const auto& replicas = next.replicas;
+    if (replicas.size() > config.replication_factor) return Outcome::kInvalid;
+    if (!distinct_nodes(replicas)) return Outcome::kInvalid;
+    const auto is_leader = [&](const ReplicaId& r) { return r.node == next.leader.node; };
+    if (std::ranges::none_of(replicas, is_leader)) return Outcome::kInvalid;
+    if (ack_quorum(config, replicas.size()) < config.min_ack) return Outcome::kNotEnoughReplicas;
+    for (const ReplicaId& replica : replicas) {
+        const auto node = data.nodes.find(replica.node);
+        if (node == data.nodes.end() || node->second.state != NodeState::kLive ||
+            node->second.disk != replica.disk) {
+            return Outcome::kStaleNode;
+        }
+    }
+    if (data.nodes.at(next.leader.node).boot != next.leader.boot) return Outcome::kStaleNode;
+    return Outcome::kApplied;
+}
+
+Segment make_segment(const TopicConfig& config, SegmentNumber number, Offset base,
+                     const NextSegment& next, Index index) {
+    return {.number = number,
+            .epoch = Epoch{index},
+            .state = SegmentState::kOpen,
+            .leader = next.leader,
+            .replicas = next.replicas,
+            .ack_quorum = ack_quorum(config, next.replicas.size()),
+            .durability = config.durability,
+            .max_records = config.limits.max_records,
+            .base = base,
+            .opened_ms = next.wall_ms,
+            .version = index};
+}
+
+CommandResult apply_body(ClusterData& data, Index index, const CreateTopic& command) {
+    if (command.name.empty() || command.name.size() > kMaxNameBytes) {
+        return rejected(Outcome::kInvalid);
+    }
+    if (fault_of(command.config) != nullptr) return rejected(Outcome::kInvalid);
+    if (const auto taken = data.topic_ids.find(command.name); taken != data.topic_ids.end()) {
+        return {.outcome = Outcome::kAlreadyExists, .topic = taken->second};
+    }
+    if (data.topics.size() >= kMaxTopics) return rejected(Outcome::kLimit);
+    const Outcome check = check_next(data, command.config, command.next);
+    if (check != Outcome::kApplied) return rejected(check);
+
+    Topic topic{
+        .id = data.next_topic++, .name = command.name, .config = command.config, .version = index};
+    Segment first = make_segment(command.config, 1, Offset{0}, command.next, index);
+    first.leader_epoch = command.next.counts_leaders ? 0 : 1;
+    topic.segments.emplace(1, std::move(first));
+    const TopicId id = topic.id;
+    data.topics.emplace(id, std::move(topic));
+    data.topic_ids.emplace(command.name, id);
+    return {.topic = id, .segment = 1, .epoch = Epoch{index}};
+}
+
+CommandResult apply_body(ClusterData& data, Index index, const UpdateTopic& command) {
+    Topic* topic = find_topic(data, command.topic);
+    if (topic == nullptr) return rejected(Outcome::kNotFound);
+    CommandResult result{.topic = topic->id};
+    if (fault_of(command.config) != nullptr) {
+        result.outcome = Outcome::kInvalid;
+    } else if (topic->version != command.expect_version) {
+        result.outcome = Outcome::kStaleVersion;
+    } else {
+        topic->config = command.config;
+        topic->version = index;
+        update_companion(data, index, *topic);
+    }
+    return result;
+}
+
+CommandResult apply_body(ClusterData& data, Index, const DeleteTopic& command) {
+    Topic* topic = find_topic(data, command.topic);
+    if (topic == nullptr) return rejected(Outcome::kNotFound);
+    CommandResult result{.topic = topic->id};
+    if (topic->version != command.expect_version) {
+        result.outcome = Outcome::kStaleVersion;
+    } else {
+        data.topic_ids.erase(topic->name);
+        data.topics.erase(command.topic);
+    }
+    return result;
+}
+
+CommandResult apply_body(ClusterData& data, Index, const DropSegments& command) {
+    Topic* topic = find_topic(data, command.topic);
+    if (topic == nullptr) return rejected(Outcome::kNotFound);
+    CommandResult result{.topic = topic->id, .segment = command.first_kept};
+    // The last segment stays: it says where the topic goes on.
+    if (command.first_kept > topic->last().number) {
+        result.outcome = Outcome::kWrongState;
+        return result;
+    }
+    auto& segments = topic->segments;
+    segments.erase(segments.begin(), segments.lower_bound(command.first_kept));
+    // Retention has taken what is younger.
+    if (topic->first().base > topic->compacted.end) topic->compacted = {};
+    result.epoch = topic->first().epoch;
+    return result;
+}
+
+CommandResult apply_body(ClusterData& data, Index, const TrimTopics& command) {
+    if (command.trims.empty() || command.trims.size() > kMaxTrimsPerCommand) {
+        return rejected(Outcome::kInvalid);
+    }
+    CommandResult result;
+    for (const TopicTrim& trim : command.trims) {
+        Topic* topic = find_topic(data, trim.topic);
+        if (topic == nullptr) {
+            result.items.push_back(Outcome::kNotFound);
+        } else if (trim.log_start > offset_limit(*topic)) {
+            result.items.push_back(Outcome::kOutOfRange);
+        } else {
+            topic->trimmed = std::max(topic->trimmed, trim.log_start);
+            result.items.push_back(Outcome::kApplied);
+        }
+    }
+    return result;
+}
+
+bool can_begin(const Topic& topic, const Compacted& compacted) {
+    return compacted.base < compacted.end && compacted.end >= topic.first().base &&
+           compacted.end <= topic.last().base && compacted.tombstones.size() <= kMaxTombstoneAges;
+}
+
+CommandResult apply_body(ClusterData& data, Index index, const SetCompacted& command) {
+    const Compacted& next = command.compacted;
+    Topic* const topic = find_topic(data, command.topic);
+    const Topic* const companion = find_topic(data, next.companion);
+    if (topic == nullptr || companion == nullptr) return rejected(Outcome::kNotFound);
+    if (topic->is_companion() || !companion->is_companion()) return rejected(Outcome::kInvalid);
+    if (topic->compacted.companion != command.expect_companion)
+        return rejected(Outcome::kStaleEpoch);
+    if (!can_begin(*topic, next) || next.end < topic->compacted.end)
+        return rejected(Outcome::kOutOfRange);
+    std::uint64_t sealed = 0;
+    for (const auto& [number, segment] : companion->segments)
+        if (segment.base.value == sealed) sealed += segment.length;
+    if (sealed != next.end - next.base) return rejected(Outcome::kWrongState);
+
+    topic->trimmed = topic->log_start_offset();  // What was deleted meanwhile stays so.
+    topic->compacted = next;
+    update_companion(data, index, *topic);
+    return {.topic = topic->id};
+}
+
+}  // namespace walrus::cluster

@@ -1,0 +1,300 @@
+// The commands of the metadata log.  What comes of them: command_result.h.
+//
+// A proposal that timed out may still be applied, so every command is safe to send again: it
+// carries a client command id that is answered from memory the second time, and what it expects of
+// the state (an epoch, a version, a boot id), so that a late copy changes nothing.  Rules of each:
+// spec/metadata.md.  Bytes: command_codec.h.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "walrus/cluster/metadata/command_result.h"
+#include "walrus/cluster/metadata/metadata.h"
+
+namespace walrus::cluster {
+
+// Registers a node, or a new run of it.  `expect_boot` is the boot id registered before, 0 for
+// none: of two runs only the one that saw the other wins.
+struct UpsertNode {
+    NodeId id = kNobody;
+    BootId boot = 0;
+    DiskId disk = 0;
+    BootId expect_boot = 0;
+    std::string peer_address = {};
+    std::string text_address = {};
+    std::string kafka_address = {};
+
+    bool operator==(const UpsertNode&) const = default;
+};
+
+// Down, up again, draining, removed.
+struct SetNodeState {
+    NodeId id = kNobody;
+    NodeState state = NodeState::kLive;
+    Index expect_version = 0;
+
+    bool operator==(const SetNodeState&) const = default;
+};
+
+// Who gets a new segment.  Must name registered, live incarnations and disks; the leader must be
+// one of the replicas.
+struct NextSegment {
+    LeaderId leader = {};
+    std::vector<ReplicaId> replicas = {};
+    std::uint64_t wall_ms = 0;
+    // False, as in all commands before version 3: the leader epoch rises with every segment.
+    bool counts_leaders = false;
+
+    bool operator==(const NextSegment&) const = default;
+};
+
+struct CreateTopic {
+    std::string name = {};
+    TopicConfig config = {};
+    NextSegment next = {};
+
+    bool operator==(const CreateTopic&) const = default;
+};
+
+// Takes effect with the next segment.
+struct UpdateTopic {
+    TopicId topic = 0;
+    Index expect_version = 0;
+    TopicConfig config = {};
+
+    bool operator==(const UpdateTopic&) const = default;
+};
+
+struct DeleteTopic {
+    TopicId topic = 0;
+    Index expect_version = 0;
+
+    bool operator==(const DeleteTopic&) const = default;
+};
+
+// What a sealed segment holds, for ever.
+struct SealedContent {
+    std::uint64_t length = 0;
+    std::uint64_t bytes = 0;
+    ChainHash chain = {};
+
+    bool operator==(const SealedContent&) const = default;
+};
+
+// Graceful rollover by the leader, which has stopped admitting and has everything committed;
+// `holders` have reported all of it durable.
+struct SealAndOpen {
+    SegmentKey key = {};
+    Epoch expect_epoch = {};
+    SealedContent content = {};
+    std::vector<ReplicaId> holders = {};
+    NextSegment next = {};
+
+    bool operator==(const SealAndOpen&) const = default;
+};
+
+// Takes the segment from its leader, or from another coordinator, for the new epoch.
+struct BeginSeal {
+    SegmentKey key = {};
+    Epoch expect_epoch = {};
+
+    bool operator==(const BeginSeal&) const = default;
+};
+
+// The coordinator of `expect_epoch` has fenced F replicas, and `holders` have all of `content`.
+// Without `next` the topic stays closed until OpenSegment.
+struct Seal {
+    SegmentKey key = {};
+    Epoch expect_epoch = {};
+    SealedContent content = {};
+    std::vector<ReplicaId> holders = {};
+    std::optional<NextSegment> next = {};
+    std::uint64_t wall_ms = 0;
+
+    bool operator==(const Seal&) const = default;
+};
+
+// What unreachable replicas may have is given up, by an operator or by LostEnds: `content` is what
+// is left.  All offsets that the old leader may have given out are skipped and recorded as lost.
+// Also the end of a sealed segment can go, where its copies promise less than the disk.
+struct UncleanSeal {
+    SegmentKey key = {};
+    Epoch expect_epoch = {};
+    SealedContent content = {};
+    std::vector<ReplicaId> holders = {};
+    std::string reason = {};
+    std::uint64_t wall_ms = 0;
+
+    bool operator==(const UncleanSeal&) const = default;
+};
+
+// Opens the segment after a sealed last one.
+struct OpenSegment {
+    TopicId topic = 0;
+    SegmentNumber expect_last = 0;
+    NextSegment next = {};
+
+    bool operator==(const OpenSegment&) const = default;
+};
+
+// Repair of a sealed segment: `add` was verified against length and chain; `remove` goes after.
+struct ChangeReplicas {
+    SegmentKey key = {};
+    Index expect_version = 0;
+    std::vector<ReplicaId> add = {};
+    std::vector<ReplicaId> remove = {};
+    // Who holds what is added: a later run of it may have removed what nobody named.
+    LeaderId holder = {};
+
+    bool operator==(const ChangeReplicas&) const = default;
+};
+
+// Retention: drops the sealed segments below `first_kept`.
+struct DropSegments {
+    TopicId topic = 0;
+    SegmentNumber first_kept = 0;
+
+    bool operator==(const DropSegments&) const = default;
+};
+
+// Makes `owner` the one incarnation that may move the cursor.  A new cursor starts at `reset_to` or
+// at the topic's start; an existing one moves only when `reset_to` is given.
+struct AcquireCursor {
+    TopicId topic = 0;
+    std::string consumer = {};
+    LeaderId owner = {};
+    Index expect_generation = 0;  // 0: there is no such cursor.
+    std::optional<Offset> reset_to = {};
+    bool anywhere = false;  // These two are about `reset_to`, and as in CursorCommit.
+    CommitNote note = {};
+
+    bool operator==(const AcquireCursor&) const = default;
+};
+
+struct CursorCommit {
+    TopicId topic = 0;
+    std::string consumer = {};
+    Index generation = 0;
+    Offset offset = {};
+    // Also back, and where no record can be: a group may commit what it likes.
+    bool anywhere = false;
+    CommitNote note = {};
+
+    bool operator==(const CursorCommit&) const = default;
+};
+
+// Each commit stands alone and has its own outcome; a cursor goes back only when told so.
+struct CommitCursors {
+    std::vector<CursorCommit> commits = {};
+
+    bool operator==(const CommitCursors&) const = default;
+};
+
+struct DeleteCursor {
+    TopicId topic = 0;
+    std::string consumer = {};
+    Index expect_generation = 0;
+
+    bool operator==(const DeleteCursor&) const = default;
+};
+
+// Gives out a producer id.  With a name: the same id with the next epoch, which fences the earlier
+// holder of the name.
+struct InitProducer {
+    std::string name = {};
+
+    bool operator==(const InitProducer&) const = default;
+};
+
+// Forgets names that were last used at or before `unused_since`.
+struct ExpireProducers {
+    Index unused_since = 0;
+
+    bool operator==(const ExpireProducers&) const = default;
+};
+
+// Records below `log_start` are deleted.  It is at most the high watermark, which only the topic's
+// leader knows.
+struct TopicTrim {
+    TopicId topic = 0;
+    Offset log_start = {};
+
+    bool operator==(const TopicTrim&) const = default;
+};
+
+// Each trim stands alone and has its own outcome.  A start never goes back: a lower one changes
+// nothing.  Segments that are all below it are dropped by DropSegments.
+struct TrimTopics {
+    std::vector<TopicTrim> trims = {};
+
+    bool operator==(const TrimTopics&) const = default;
+};
+
+// A text that the cluster keeps under a name, and does not look into.  Names begin with what they
+// are about: "group/readers".
+struct Note {
+    std::string name = {};
+    std::string text = {};  // "": there is none any more.
+    // Of what it replaces; 0: there is none.  Nothing: whatever is there.
+    std::optional<Index> expect_version = {};
+
+    bool operator==(const Note&) const = default;
+};
+
+// All or nothing.
+struct SetNotes {
+    std::vector<Note> notes = {};
+
+    bool operator==(const SetNotes&) const = default;
+};
+
+// Notes and groups' cursors in one step, while the note `guard` is as its proposer left it: who
+// writes that anew fences his predecessor.  Cursors of topics that are gone are left out.
+struct Settle {
+    std::string guard = {};
+    Index expect_version = 0;
+    std::vector<Note> notes = {};
+    std::vector<CursorCommit> cursors = {};
+
+    bool operator==(const Settle&) const = default;
+};
+
+// Readers find the topic's beginning in another companion from now on, which has all of it sealed.
+struct SetCompacted {
+    TopicId topic = 0;
+    TopicId expect_companion = 0;
+    Compacted compacted = {};
+
+    bool operator==(const SetCompacted&) const = default;
+};
+
+using CommandBody =
+    std::variant<UpsertNode, SetNodeState, CreateTopic, UpdateTopic, DeleteTopic, SealAndOpen,
+                 BeginSeal, Seal, UncleanSeal, OpenSegment, ChangeReplicas, DropSegments,
+                 AcquireCursor, CommitCursors, DeleteCursor, InitProducer, ExpireProducers,
+                 TrimTopics, SetNotes, Settle, SetCompacted>;
+// The first so many of them.
+inline constexpr std::size_t kCommandsOfVersion1 = 17;
+inline constexpr std::size_t kCommandsOfVersion2 = 18;
+inline constexpr std::size_t kCommandsOfVersion3 = 19;
+
+// `client` is drawn at random per proposer run; 0: not remembered.  `sequence` is never reused.
+struct CommandId {
+    std::uint64_t client = 0;
+    std::uint64_t sequence = 0;
+
+    auto operator<=>(const CommandId&) const = default;
+};
+
+struct Command {
+    CommandId id = {};
+    CommandBody body = {};
+
+    bool operator==(const Command&) const = default;
+};
+
+}  // namespace walrus::cluster

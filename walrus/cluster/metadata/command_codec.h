@@ -1,0 +1,28 @@
+// Commands and their results as bytes: what the metadata log carries.  Layout: spec/metadata.md.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "walrus/base/bytes.h"
+#include "walrus/base/result.h"
+#include "walrus/cluster/metadata/command.h"
+
+namespace walrus::cluster {
+
+// The first byte of every command.  The log outlives the program: other fields of an existing
+// command are another version, a new command goes to the end of CommandBody, and all versions are
+// read for ever.  A node that does not know a version would make another state of the same log, so
+// whoever raises this raises net::kPeerVersion and the version of the member's file as well.
+inline constexpr std::uint8_t kCommandVersion = 4;
+inline constexpr std::uint8_t kResultVersion = 1;
+
+std::string encode(const Command& command);
+std::string encode(const CommandResult& result);
+
+// kCorruption: not exactly one value of a known version.  What decodes from the newest version
+// encodes to the same bytes.
+Result<Command> decode_command(Bytes bytes);
+Result<CommandResult> decode_command_result(Bytes bytes);
+
+}  // namespace walrus::cluster

@@ -1,0 +1,77 @@
+// Placement: who gets a new segment, or another copy of an old one.
+//
+// Pure: the same state and load give the same answer on every node, so two controllers that race
+// propose the same thing.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "walrus/cluster/metadata/cluster_state.h"
+
+namespace walrus::cluster {
+
+// Copies of unsealed and sealed segments that the state gives to each node.
+struct NodeLoad {
+    std::uint64_t leads = 0;
+    std::uint64_t copies = 0;
+};
+using NodeLoads = std::map<NodeId, NodeLoad>;
+NodeLoads node_loads(const ClusterData& data);
+
+// The next leader is the next live node after `previous_leader` in the order of ids (round robin);
+// the other replicas are preferably those of `previous` that are live (they have the producers'
+// state and warm caches), then the nodes with the fewest copies.  Nothing: fewer live nodes than
+// the configuration's min_ack.
+struct PlacementRequest {
+    const TopicConfig& config;
+    const Segment* previous = nullptr;  // Null for a new topic.
+    // Mixed into the start of the round of a new topic, so that first leaders spread.
+    std::uint64_t spread = 0;
+    // Leads it, if it is live; kNobody: whoever's turn it is.
+    NodeId leader = kNobody;
+    std::uint64_t wall_ms = 0;
+    // node_loads(), for who places many; null: they are counted for this one.
+    const NodeLoads* loads = nullptr;
+};
+// Enough nodes are live for a new segment.
+bool can_place(const ClusterData& data, const TopicConfig& config);
+std::optional<NextSegment> place_segment(const ClusterData& data, const PlacementRequest& request);
+
+// The registered disk of a node that serves: such copies count.
+bool is_live_copy(const ClusterData& data, const ReplicaId& replica);
+
+// The open segment has fewer live copies than its successor would get.
+bool is_thin(const ClusterData& data, const Topic& topic);
+
+// A live node without a copy of the segment, and not in `asked`, with the fewest copies; nothing if
+// there is none.
+std::optional<ReplicaId> place_copy(const ClusterData& data, const Segment& segment,
+                                    const NodeLoads& loads, const std::vector<NodeId>& asked = {});
+
+// node_loads() for who places one after the other.  All segments are looked at now and then only;
+// what was placed since is added.
+class KnownLoads {
+public:
+    const NodeLoads& at(std::uint64_t tick, const ClusterData& data);
+    // Of what at() was asked for.
+    std::optional<NextSegment> count(std::optional<NextSegment> placed);
+    std::optional<ReplicaId> count(std::optional<ReplicaId> placed);
+
+private:
+    NodeLoads loads_;
+    std::optional<std::uint64_t> counted_at_;
+};
+
+// Copies of a sealed segment that do not count: their node is gone, down, or has another disk.
+std::vector<ReplicaId> dead_copies(const ClusterData& data, const Segment& segment);
+
+// Live nodes to which the topic is assigned, and that have no copy of this segment.
+std::vector<NodeId> awaited_nodes(const ClusterData& data, const TopicConfig& config,
+                                  const Segment& segment);
+// Copies on other nodes than those to which the topic is assigned, if it is.
+std::vector<ReplicaId> stray_copies(const TopicConfig& config, const Segment& segment);
+
+}  // namespace walrus::cluster

@@ -1,0 +1,38 @@
+set(cluster_segments_sources
+  balance.cc controller.cc copy_proof.cc read_rounds.cc lost_ends.cc message_codec.cc node_damage.cc
+  node_metadata.cc node_tick.cc replica.cc retention.cc rollover.cc seal_coordinator.cc
+  segment_leader.cc segment_node.cc tail_copier.cc)
+
+walrus_room(cluster_segments
+  HEADERS controller.h copy_proof.h read_rounds.h lost_ends.h message.h message_codec.h output.h
+          replica.h
+          seal_coordinator.h segment_leader.h segment_node.h tail_copier.h
+  SOURCES ${cluster_segments_sources}
+  DEPS    walrus::base walrus::cluster_metadata walrus::records
+  TESTS   balance_test.cc read_rounds_test.cc lost_ends_test.cc message_codec_test.cc
+          rollover_test.cc
+          segment_node_test.cc segment_protocol_test.cc
+          producer_scenario.cc test_nodes.cc
+  TEST_DEPS walrus::testing
+  FUZZERS command_fuzz.cc replica_fuzz.cc
+)
+
+if(WALRUS_BUILD_TESTS)
+  # Every interleaving of the real machines, not a sample of them.
+  walrus_test(walrus_cluster_search_test LABEL sim
+    SOURCES seal_search_test.cc seal_search.cc seal_world.cc
+    DEPS    walrus::cluster_segments)
+
+  # A second copy of both rooms with their known bugs compiled in (metadata/mutants.h).  Never
+  # installed.
+  add_library(walrus_cluster_mutants OBJECT EXCLUDE_FROM_ALL ${cluster_metadata_sources}
+                                                             ${cluster_segments_sources})
+  walrus_target(walrus_cluster_mutants)
+  target_compile_definitions(walrus_cluster_mutants PUBLIC WALRUS_CLUSTER_MUTANTS)
+  target_include_directories(walrus_cluster_mutants PUBLIC ${PROJECT_SOURCE_DIR})
+  target_link_libraries(walrus_cluster_mutants PUBLIC walrus::base walrus::records)
+
+  walrus_test(walrus_cluster_mutants_test LABEL sim
+    SOURCES mutants_test.cc producer_scenario.cc seal_search.cc seal_world.cc test_nodes.cc
+    DEPS    walrus_cluster_mutants)
+endif()

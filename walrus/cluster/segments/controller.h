@@ -1,0 +1,125 @@
+// Controller: keeps the cluster as it should be, on the node that leads the metadata log.
+//
+// It finds nodes that are silent or came back as another incarnation, takes segments from dead
+// leaders and seals them, has missing copies made, and applies retention.  It only proposes
+// comparing commands, so a controller that does not know of its successor yet can do no harm.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "walrus/cluster/metadata/cluster_state.h"
+#include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/segments/lost_ends.h"
+#include "walrus/cluster/segments/output.h"
+#include "walrus/cluster/segments/seal_coordinator.h"
+
+namespace walrus::cluster {
+
+struct ControllerOptions {
+    std::uint32_t suspect_ticks = 10;   // A node that is silent for so long is taken for dead.
+    std::uint32_t grace_ticks = 2;      // So long at least a new controller waits for each node.
+    std::uint32_t propose_ticks = 5;    // An unanswered proposal is made again after so many.
+    std::uint32_t monitor_ticks = 100;  // Repair and retention.
+    std::uint32_t restart_ticks = 200;  // A seal that makes no end begins anew.
+    // So long all nodes must have been as they are before leaders move, and so many move at a time.
+    std::uint32_t balance_ticks = 600;
+    std::uint32_t balance_moves = 16;
+    // So long copies are waited for when those that answer may have lost their ends.
+    std::uint32_t loss_ticks = 1200;
+    CoordinatorOptions coordinator = {};
+};
+
+// One thread at a time.  `state` must outlive it; the driver applies commands to it between calls.
+class Controller {
+public:
+    Controller(const ControllerOptions& options, NodeId self, const ClusterState& state);
+
+    // This node leads the metadata log, or no longer.  A new controller knows who was heard before,
+    // and takes over unfinished seals with an epoch of its own.
+    void set_active(bool active, Output& out);
+    bool active() const { return active_; }
+
+    void heard(NodeId node, const NodeHeartbeat& heartbeat);
+    // The node's process has ended, says the network.  Believed until the node is heard again.
+    void lost(NodeId node, Output& out);
+    // A node registered, or its state changed.
+    void update_nodes(Output& out);
+    // The topic changed.
+    void update(TopicId topic, Output& out);
+    void tick(std::uint64_t wall_ms, Output& out);
+    void on(NodeId from, const FenceReply& reply, Output& out);
+    void on(NodeId from, const AppendReply& reply, Output& out);
+    void on(NodeId from, const ReadReply& reply, Output& out);
+
+    // Who seals this segment here; null when nobody does.
+    const SealCoordinator* coordinator(const SegmentKey& key) const;
+
+    // Segments that cannot be sealed without an operator, for the alarm; and what could be kept.
+    std::map<SegmentKey, SealCoordinator::Found> stuck() const;
+
+private:
+    struct Running {
+        SealCoordinator coordinator;
+        std::uint64_t since;  // Tick.
+    };
+
+    bool due(std::uint64_t every) const { return ticks_ % every == 0; }
+    bool silent(NodeId node) const;
+    bool nodes_changed();
+    void watch(Output& out);
+    void watch_nodes(Output& out);
+    bool watch_segments(Output& out);  // True: every topic has an open one.
+    void watch_open(const Topic& topic, Output& out) const;
+    void run_seal(const Topic& topic, Output& out);
+    void start_seal(const Topic& topic, Output& out);
+    std::size_t serving() const;
+    void propose_seal(const Topic& topic, const SealCoordinator::Found& found, Output& out);
+    std::optional<NextSegment> place_next(const Topic& topic);
+    void repair(const Topic& topic, const Segment& segment, Output& out);
+    void ask_for_copies(const SegmentKey& key, const Segment& segment, std::size_t count,
+                        Output& out);
+    void ask_again(Output& out);
+    void balance(Output& out) const;
+    template <class Reply>
+    void pass_on(NodeId from, const Reply& reply, Output& out);
+
+    ControllerOptions options_;
+    NodeId self_;
+    const ClusterState& state_;
+    bool active_ = false;
+    Index active_since_ = 0;  // Seals that began later are this controller's (or as good as).
+    std::uint64_t ticks_ = 0;
+    std::uint64_t wall_ms_ = 0;  // Of the last tick.
+    struct Heard {
+        BootId boot = 0;
+        std::uint64_t tick = 0;
+        bool lost = false;
+    };
+    std::map<NodeId, Heard> heard_;
+    // What was known of the nodes when segments were looked at.
+    struct Seen {
+        bool silent = false;
+        BootId heard_boot = 0;
+        Index version = 0;
+
+        bool operator==(const Seen&) const = default;
+    };
+    std::map<NodeId, Seen> seen_;
+    std::optional<Index> calm_at_;  // Of the metadata, when watch() found nothing to do.
+    std::uint64_t seen_tick_ = 0;   // Since when.
+    std::map<SegmentKey, Running> seals_;
+    // Nodes that are to make a copy of a segment, and do not have it yet; in ticks.
+    struct Asked {
+        std::vector<NodeId> nodes = {};
+        std::uint64_t since = 0;
+        std::uint64_t wait = 0;
+        std::uint64_t next = 0;
+    };
+    std::map<SegmentKey, Asked> asked_;
+    KnownLoads loads_;
+    LostEnds lost_ends_;
+};
+
+}  // namespace walrus::cluster

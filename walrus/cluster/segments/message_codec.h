@@ -1,0 +1,22 @@
+// Peer messages as bytes.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "walrus/base/bytes.h"
+#include "walrus/base/result.h"
+#include "walrus/cluster/segments/message.h"
+
+namespace walrus::cluster {
+
+// The first byte of every message; peers agree on it by the transport's handshake.
+inline constexpr std::uint8_t kMessageVersion = 2;
+
+std::string encode(const Message& message);
+// The same bytes without a copy of large batches: those of `front`, then what is returned.
+std::string encode(const Message& message, std::vector<Payload>& front);
+// kCorruption: not exactly one sound message of this version.
+Result<Message> decode_message(Bytes bytes);
+
+}  // namespace walrus::cluster

@@ -1,0 +1,69 @@
+// The fields of peer messages, in their order (wire.h).  Private to this room.
+#pragma once
+
+#include "walrus/cluster/metadata/metadata_fields.h"
+#include "walrus/cluster/segments/message.h"
+#include "walrus/records/batch_fields.h"
+
+namespace walrus::cluster {
+
+template <class Io>
+void fields(Io& io, Like<Io, AppendRequest>& v) {
+    io(v.key, v.epoch, v.first, v.prev_chain, v.high_watermark, v.recovery, v.batches);
+}
+template <class Io>
+void fields(Io& io, Like<Io, AppendReply>& v) {
+    io(v.key, v.epoch, v.disk, v.status, v.promised, v.length, v.durable_length);
+    io(v.verified_length);
+}
+template <class Io>
+void fields(Io& io, Like<Io, FenceRequest>& v) {
+    io(v.key, v.epoch);
+}
+template <class Io>
+void fields(Io& io, Like<Io, FenceReply>& v) {
+    io(v.key, v.epoch, v.disk, v.status, v.promised, v.length, v.intact, v.high_watermark);
+    io(v.lossy);
+}
+template <class Io>
+void fields(Io& io, Like<Io, ReadRequest>& v) {
+    io(v.key, v.epoch, v.first, v.max_bytes);
+}
+template <class Io>
+void fields(Io& io, Like<Io, ReadReply>& v) {
+    io(v.key, v.epoch, v.status, v.first, v.prev_chain, v.batches);
+}
+template <class Io>
+void fields(Io& io, Like<Io, ConfirmRequest>& v) {
+    io(v.key, v.epoch, v.round);
+}
+template <class Io>
+void fields(Io& io, Like<Io, ConfirmReply>& v) {
+    io(v.key, v.epoch, v.disk, v.round, v.confirmed);
+}
+template <class Io>
+void fields(Io& io, Like<Io, ProducersRequest>& v) {
+    io(v.key, v.length);
+}
+template <class Io>
+void fields(Io& io, Like<Io, ProducersReply>& v) {
+    io(v.key, v.known, v.table);
+}
+template <class Io>
+void fields(Io& io, Like<Io, NodeHeartbeat>& v) {
+    io(v.boot, v.disk);
+}
+template <class Io>
+void fields(Io& io, Like<Io, CopyRequest>& v) {
+    io(v.key);
+}
+template <class Io>
+void fields(Io& io, Like<Io, HandOver>& v) {
+    io(v.key, v.to);
+}
+template <class Io>
+void fields(Io& io, Like<Io, Message>& v) {
+    io(v.from, v.to, v.body);
+}
+
+}  // namespace walrus::cluster

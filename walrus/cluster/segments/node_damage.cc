@@ -1,0 +1,106 @@
+// What a node does with a copy that it can no longer read whole.
+#include <algorithm>
+
+#include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/segments/segment_node.h"
+
+namespace walrus::cluster {
+
+void SegmentNode::found_damaged(const SegmentKey& key) {
+    if (Replica* replica = find_replica(key)) replica->found_damaged();
+}
+
+std::size_t SegmentNode::damaged_copies() const {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(replicas_, [](const auto& copy) { return copy.second.damaged(); }));
+}
+
+// Others have what is damaged here.  An open segment has to be sealed first; then the copy goes,
+// and the controller has another one made.
+void SegmentNode::heal_damaged() {
+    for (const auto& [key, copy] : replicas_) {
+        const Segment* segment = copy.damaged() ? state_.segment(key) : nullptr;
+        const bool is_open = segment != nullptr && segment->state == SegmentState::kOpen;
+        if (is_open && is_member(*segment)) report_damage(key, *segment);
+    }
+    if (proof_) {
+        proof_->tick(out_);
+        end_proof();
+    } else {
+        begin_proof(replicas_.begin());
+    }
+}
+
+// To its leader, who then rolls over: as from a copy that is not what it should be.
+void SegmentNode::report_damage(const SegmentKey& key, const Segment& segment) {
+    send(segment.leader.node, AppendReply{.key = key,
+                                          .epoch = segment.epoch,
+                                          .disk = self_.disk,
+                                          .status = AppendStatus::kCorrupt});
+}
+
+// One at a time, of the next copy that needs one and that the others can spare: while they are too
+// few, nothing is read, and another one is made where there is a node for it.
+void SegmentNode::begin_proof(std::map<SegmentKey, Replica>::const_iterator at) {
+    bool asked = false;
+    for (; at != replicas_.end() && !proof_; ++at) {
+        const auto& [key, copy] = *at;
+        const Segment* segment = copy.damaged() ? state_.segment(key) : nullptr;
+        const bool is_ill =
+            segment != nullptr && segment->state == SegmentState::kSealed && is_member(*segment);
+        if (is_ill && !can_spare(*segment)) {
+            if (!asked) ask_for_another(key, *segment);
+            asked = true;
+            continue;
+        }
+        const ReplicaId* source = is_ill ? another_holder(*segment) : nullptr;
+        if (source == nullptr) continue;
+        proof_.emplace(CopyProof::Job{.self = self_.node,
+                                      .key = key,
+                                      .epoch = segment->epoch,
+                                      .source = *source,
+                                      .end = {segment->length, segment->bytes, segment->chain}});
+        proof_->read(out_);
+    }
+}
+
+// Not the same one each time, in case one cannot.
+const ReplicaId* SegmentNode::another_holder(const Segment& segment) {
+    const std::size_t holders = segment.replicas.size();
+    for (std::size_t i = 0; i < holders; ++i) {
+        const ReplicaId& holder = segment.replicas[++proofs_ % holders];
+        if (holder != self_ && is_live_copy(state_.data(), holder)) return &holder;
+    }
+    return nullptr;
+}
+
+// If it has come to one; then the next copy's begins.
+void SegmentNode::end_proof() {
+    const SegmentKey key = proof_->job().key;
+    const Segment* segment = state_.segment(key);
+    const bool counts = segment != nullptr && is_member(*segment);
+    if (counts && !proof_->done() && !proof_->failed()) return;
+    if (counts && proof_->done()) give_up_copy(key, *segment);
+    proof_.reset();
+    begin_proof(replicas_.upper_bound(key));
+}
+
+void SegmentNode::give_up_copy(const SegmentKey& key, const Segment& segment) {
+    out_.proposals.emplace_back(
+        ChangeReplicas{.key = key, .expect_version = segment.version, .remove = {self_}});
+}
+
+bool SegmentNode::can_spare(const Segment& segment) const {
+    const auto others = std::ranges::count_if(segment.replicas, [&](const ReplicaId& copy) {
+        return copy != self_ && is_live_copy(state_.data(), copy);
+    });
+    return static_cast<std::size_t>(others) >= segment.ack_quorum;
+}
+
+// Of the same node until it has it: nothing is counted as placed.
+void SegmentNode::ask_for_another(const SegmentKey& key, const Segment& segment) {
+    const auto target = place_copy(state_.data(), segment, loads_.at(ticks_, state_.data()));
+    if (target) send(target->node, CopyRequest{key});
+}
+
+}  // namespace walrus::cluster

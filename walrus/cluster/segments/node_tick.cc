@@ -1,0 +1,247 @@
+// What a node does when time passes.
+#include <algorithm>
+#include <utility>
+
+#include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/segments/rollover.h"
+#include "walrus/cluster/segments/segment_node.h"
+
+namespace walrus::cluster {
+
+void SegmentNode::tick(std::uint64_t wall_ms) {
+    ++ticks_;
+    wall_ms_ = wall_ms;
+    if (ticks_ % options_.heartbeat_ticks == 0) {
+        for (const auto& [id, node] : state_.data().nodes) {
+            if (id == options_.id || node.state == NodeState::kRemoved) continue;
+            send(id, NodeHeartbeat{options_.boot, options_.disk});
+        }
+    }
+    tick_reigns();
+    if (!swept_ && is_up_to_date()) {
+        swept_ = true;
+        metadata_replaced();
+    }
+    tick_copies();
+    controller_.tick(wall_ms, out_);
+    settle();
+}
+
+void SegmentNode::wake(Reign& reign) {
+    if (!std::exchange(reign.is_awake, true)) awake_.push_back(reign.key.topic);
+}
+
+// There may be thousands of topics, and in most of them nothing happens: those are looked at in
+// turns, all of them once a second or so.
+void SegmentNode::tick_reigns() {
+    constexpr std::size_t kRestTicks = 20;
+    for (const TopicId topic : std::exchange(awake_, {})) {
+        const auto found = reigns_.find(topic);
+        if (found == reigns_.end()) continue;
+        found->second.is_awake = false;
+        tick_reign(found->second);
+    }
+    auto at = reigns_.lower_bound(next_look_);
+    for (std::size_t left = reigns_.size() / kRestTicks + 1; left > 0 && at != reigns_.end();
+         --left)
+        tick_reign((at++)->second);
+    next_look_ = at == reigns_.end() ? 0 : at->first;
+}
+
+void SegmentNode::tick_reign(Reign& reign) {
+    const auto ticks = static_cast<std::uint32_t>(ticks_ - std::exchange(reign.seen_at, ticks_));
+    if (ticks == 0) return;
+    look_at(reign, ticks);
+    const bool rests = reign.leader && reign.stopped_at == 0 && reign.leader->is_at_rest();
+    if (!rests) wake(reign);
+}
+
+void SegmentNode::look_at(Reign& reign, std::uint32_t ticks) {
+    const Topic* topic = state_.topic(reign.key.topic);
+    if (topic == nullptr) return;
+    if (!reign.leader) {
+        if (ticks_ % options_.propose_ticks == 0) load_producers(reign, *topic);
+        return;
+    }
+    SegmentLeader& leader = *reign.leader;
+    leader.tick(out_, ticks);
+    if (reign.stopped_at != 0) {
+        const std::uint64_t waited = ticks_ - reign.stopped_at;
+        if (waited > 0 && waited % options_.propose_ticks == 0) propose_rollover(reign, *topic);
+    } else {
+        // Who appends finds dead copies by itself; an idle topic must be looked at.
+        reign.thin_ticks = is_thin(state_.data(), *topic) ? reign.thin_ticks + ticks : 0;
+        const Node* self = state_.node(options_.id);
+        const SegmentUsage usage{
+            .records = leader.full() ? topic->last().max_records : leader.end().length,
+            .bytes = leader.end().bytes,
+            .opened_ms = topic->last().opened_ms,
+            .draining = self != nullptr && self->state == NodeState::kDraining,
+            .replica_trouble = leader.replica_trouble() || reign.thin_ticks >= options_.heal_ticks,
+        };
+        SegmentLimits limits = topic->config.limits;
+        limits.max_records = topic->last().max_records;
+        const auto reason = why_roll_over(limits, usage, wall_ms_);
+        // Whoever sets Kafka's segment.ms or segment.bytes does not expect leaders to move by it.
+        const bool stays = reason == RolloverReason::kAge || reason == RolloverReason::kBytes;
+        if (stays && reign.successor == kNobody && topic->config.assigned.empty() &&
+            can_place(state_.data(), topic->config))
+            reign.successor = options_.id;
+        if (reason) begin_rollover(reign, *topic);
+    }
+}
+
+void SegmentNode::begin_rollover(Reign& reign, const Topic& topic) {
+    // While nobody could go on, this leader does, unless its segment is full.
+    const bool may_go_on =
+        !reign.leader->full() && reign.leader->end().length < topic.last().max_records;
+    if (may_go_on && !can_place(state_.data(), topic.config)) return;
+    reign.leader->stop_admitting();
+    reign.stopped_at = ticks_;
+    wake(reign);
+    hurry_rollover(topic.id);
+}
+
+// Clients wait for it: not until the next tick.  A copy that is only a moment behind is worth
+// waiting for, else it would be made anew; one on a dead node is not.
+void SegmentNode::hurry_rollover(TopicId id) {
+    const auto found = reigns_.find(id);
+    if (found == reigns_.end()) return;
+    Reign& reign = found->second;
+    if (!reign.leader || reign.stopped_at == 0 || reign.proposed) return;
+    const Topic* topic = state_.topic(id);
+    if (topic == nullptr || !reign.leader->drained()) return;
+    const std::vector<ReplicaId> holders = reign.leader->holders();
+    const bool all_live = std::ranges::all_of(topic->last().replicas, [&](const ReplicaId& copy) {
+        return std::ranges::find(holders, copy) != holders.end() ||
+               !is_live_copy(state_.data(), copy);
+    });
+    if (!all_live && !reign.leader->all_hold_it()) return;
+    reign.proposed = true;
+    propose_rollover(reign, *topic);
+}
+
+void SegmentNode::transfer(TopicId id, NodeId to) {
+    const Topic* topic = state_.topic(id);
+    if (topic != nullptr) handle(options_.id, HandOver{{id, topic->last().number}, to});
+    settle();
+}
+
+void SegmentNode::handle(NodeId, const HandOver& body) {
+    const auto found = reigns_.find(body.key.topic);
+    const Topic* topic = state_.topic(body.key.topic);
+    if (topic == nullptr || found == reigns_.end()) return;
+    Reign& reign = found->second;
+    if (!reign.leader || reign.key != body.key) return;
+    reign.successor = body.to;
+    if (reign.stopped_at == 0) begin_rollover(reign, *topic);
+}
+
+void SegmentNode::ask_for_copy(const SegmentKey& key) {
+    const Segment* segment = state_.segment(key);
+    if (segment == nullptr || segment->state != SegmentState::kSealed) return;
+    const auto target =
+        loads_.count(place_copy(state_.data(), *segment, loads_.at(ticks_, state_.data())));
+    if (target) send(target->node, CopyRequest{key});
+    settle();
+}
+
+std::optional<NextSegment> SegmentNode::place_next(const Reign& reign, const Topic& topic) {
+    return loads_.count(place_segment(state_.data(), {.config = topic.config,
+                                                      .previous = &topic.last(),
+                                                      .leader = reign.successor,
+                                                      .wall_ms = wall_ms_,
+                                                      .loads = &loads_.at(ticks_, state_.data())}));
+}
+
+void SegmentNode::propose_rollover(const Reign& reign, const Topic& topic) {
+    const SegmentLeader& leader = *reign.leader;
+    // A copy whose node went for good since it answered would have the command refused for ever.
+    std::vector<ReplicaId> holders = leader.holders();
+    std::erase_if(holders, [&](const ReplicaId& id) { return !is_live_copy(state_.data(), id); });
+    if (leader.drained() && holders.size() >= topic.last().ack_quorum) {
+        const auto next = place_next(reign, topic);
+        if (next) {
+            out_.proposals.emplace_back(
+                SealAndOpen{reign.key, leader.epoch(), leader.content(), holders, *next});
+        }
+        return;
+    }
+    // It was fenced, too few replicas are left to commit what is in flight, or too few of those
+    // that did are left: others must be found, or made.
+    const bool no_end = ticks_ - reign.stopped_at >= options_.drain_ticks;
+    if (no_end) out_.proposals.emplace_back(BeginSeal{reign.key, leader.epoch()});
+}
+
+// The metadata counts this node's copy of a sealed segment, but it is damaged or missing: get it
+// from another holder.
+void SegmentNode::heal_copies() {
+    std::vector<SegmentKey> ill;
+    for (const auto& [key, copy] : replicas_) {
+        const Segment* segment = state_.segment(key);
+        const bool counted =
+            segment != nullptr && segment->state == SegmentState::kSealed && is_member(*segment);
+        if (counted && !copy.complete() && !copy.failed()) ill.push_back(key);
+    }
+    for (const SegmentKey& key : ill) {
+        report_lost_end(key);
+        handle(options_.id, CopyRequest{key});
+    }
+}
+
+// To whoever is the controller: perhaps no other copy has it either.
+void SegmentNode::report_lost_end(const SegmentKey& key) {
+    const Replica& copy = replicas_.at(key);
+    if (!copy.lossy() || copy.corrupt() || copy.damaged()) return;
+    FenceReply reply = copy.fence_reply(state_.segment(key)->epoch);
+    reply.status = FenceStatus::kLacksEnd;
+    for (const auto& [id, node] : state_.data().nodes)
+        if (node.serves()) send(id, reply);
+}
+
+// A source that is gone for good never answers, so waiting for it would keep others from being
+// asked.  Once the copy is there, nothing more is needed from it.
+bool SegmentNode::is_hopeless(const TailCopier& copier, const Segment& segment) const {
+    if (copier.done()) return false;
+    const ReplicaId& source = copier.job().source;
+    const Node* node = state_.node(source.node);
+    const ReplicaId* holder = segment.replica(source.node);
+    return node == nullptr || !node->serves() || holder == nullptr || *holder != source;
+}
+
+void SegmentNode::tick_copies() {
+    if (ticks_ % options_.heal_ticks == 0) {
+        heal_copies();
+        heal_damaged();
+    }
+    if (ticks_ % options_.propose_ticks != 0) return;
+    for (auto at = copies_.begin(); at != copies_.end();) {
+        const SegmentKey key = at->first;
+        TailCopier& copier = at->second;
+        const Segment* segment = state_.segment(key);
+        if (segment == nullptr || copier.failed() || is_hopeless(copier, *segment)) {
+            // The controller asks again, and then another source may be tried.
+            at = copies_.erase(at);
+            continue;
+        }
+        const Replica* copy = replica(key);
+        const bool complete = copier.done() && copy != nullptr && copy->complete();
+        if (complete && is_member(*segment)) {
+            at = copies_.erase(at);
+            continue;
+        }
+        if (complete) {
+            out_.proposals.emplace_back(ChangeReplicas{
+                .key = key,
+                .expect_version = segment->version,
+                .add = {self_},
+                .holder = {options_.id, options_.boot},
+            });
+        } else {
+            copier.start(out_);
+        }
+        ++at;
+    }
+}
+
+}  // namespace walrus::cluster

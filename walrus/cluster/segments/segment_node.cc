@@ -1,0 +1,328 @@
+#include "walrus/cluster/segments/segment_node.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "walrus/cluster/metadata/mutants.h"
+
+namespace walrus::cluster {
+
+SegmentNode::SegmentNode(const SegmentNodeOptions& options, const ClusterState& state,
+                         std::map<SegmentKey, RestoredReplica> restored)
+    : options_(options),
+      self_{options.id, options.disk},
+      state_(state),
+      restored_(std::move(restored)),
+      controller_(options.controller, options.id, state) {}
+
+void SegmentNode::metadata_changed(TopicId topic) {
+    update_topic(topic);
+    settle();
+}
+
+void SegmentNode::metadata_replaced() {
+    std::vector<TopicId> topics;
+    for (const auto& [key, replica] : replicas_) topics.push_back(key.topic);
+    for (const auto& [key, replica] : restored_) topics.push_back(key.topic);
+    for (const auto& [id, reign] : reigns_) topics.push_back(id);
+    for (const auto& [id, topic] : state_.data().topics) topics.push_back(id);
+    std::ranges::sort(topics);
+    topics.erase(std::unique(topics.begin(), topics.end()), topics.end());
+    for (const TopicId id : topics) update_topic(id);
+    settle();
+}
+
+void SegmentNode::nodes_changed() {
+    controller_.update_nodes(out_);
+    const Node* self = state_.node(options_.id);
+    if (self != nullptr && self->state == NodeState::kDraining) {
+        for (auto& [id, reign] : reigns_) {
+            const Topic* topic = state_.topic(id);
+            if (!reign.leader || topic == nullptr) continue;
+            if (reign.stopped_at == 0) begin_rollover(reign, *topic);
+        }
+    }
+    // Those that waited for a copy of a node that went.
+    for (const auto& [id, reign] : reigns_) hurry_rollover(id);
+    settle();
+}
+
+void SegmentNode::set_controller(bool active) {
+    controller_.set_active(active, out_);
+    settle();
+}
+
+void SegmentNode::node_lost(NodeId node) {
+    controller_.lost(node, out_);
+    settle();
+}
+
+void SegmentNode::step(Message message) {
+    if (message.to != options_.id) return;
+    std::visit([&](auto& body) { handle(message.from, std::move(body)); }, message.body);
+    settle();
+}
+
+void SegmentNode::settle() {
+    // A step may add messages to this node; they are taken in the order they were sent.
+    for (;;) {
+        std::vector<Message>& all = out_.messages;
+        auto others = std::ranges::find(all, options_.id, &Message::to);
+        if (others == all.end()) return;
+        std::vector<Message> mine = std::exchange(spare_messages_, {});
+        for (auto at = others; at != all.end(); ++at) {
+            if (at->to == options_.id) {
+                mine.push_back(std::move(*at));
+            } else {
+                *others++ = std::move(*at);
+            }
+        }
+        all.erase(others, all.end());
+        for (Message& message : mine)
+            std::visit([&](auto& body) { handle(message.from, std::move(body)); }, message.body);
+        mine.clear();
+        spare_messages_ = std::move(mine);
+    }
+}
+
+void SegmentNode::recycle(Output used) {
+    if (!out_.empty()) return;
+    used.messages.clear();
+    used.writes.clear();
+    used.reads.clear();
+    used.proposals.clear();
+    used.appends.clear();
+    used.reads_done.clear();
+    out_ = std::move(used);
+}
+
+void SegmentNode::send(NodeId to, MessageBody body) {
+    out_.messages.push_back({options_.id, to, std::move(body)});
+}
+
+Output SegmentNode::take_output() {
+    if (!unsent_.empty()) {
+        for (const TopicId topic : unsent_) {
+            const auto found = reigns_.find(topic);
+            if (found == reigns_.end()) continue;
+            found->second.is_unsent = false;
+            if (found->second.leader) found->second.leader->send_appended(out_);
+        }
+        unsent_.clear();
+        settle();
+    }
+    busy_.clear();
+    return std::exchange(out_, {});
+}
+
+Replica* SegmentNode::find_replica(const SegmentKey& key) {
+    const auto found = replicas_.find(key);
+    return found == replicas_.end() ? nullptr : &found->second;
+}
+
+SegmentLeader* SegmentNode::find_leader(const SegmentKey& key) {
+    const auto found = reigns_.find(key.topic);
+    if (found == reigns_.end() || found->second.key != key || !found->second.leader) return nullptr;
+    return &*found->second.leader;
+}
+
+bool SegmentNode::is_member(const Segment& segment) const {
+    const ReplicaId* member = segment.replica(self_.node);
+    const bool counts = member != nullptr && mutant_on(Mutant::kWipedDiskCounts);
+    return counts || (member != nullptr && *member == self_);
+}
+
+// --- messages ---
+
+void SegmentNode::handle(NodeId from, AppendRequest body) {
+    Replica* replica = find_replica(body.key);
+    const Segment* segment = state_.segment(body.key);
+    // A coordinator makes this node a holder of a segment it was no member of.
+    const bool invited = replica == nullptr && body.recovery && segment != nullptr &&
+                         is_up_to_date() && segment->state == SegmentState::kSealing &&
+                         segment->epoch == body.epoch && !segment->has_replica(self_.node);
+    if (invited) {
+        create_copy(body.key.topic, *segment);
+        replica = find_replica(body.key);
+    }
+    if (replica != nullptr) return replica->on(from, std::move(body), out_);
+    send(from, AppendReply{.key = body.key,
+                           .epoch = body.epoch,
+                           .disk = self_.disk,
+                           .status = AppendStatus::kUnknown});
+}
+
+void SegmentNode::handle(NodeId from, const FenceRequest& body) {
+    if (Replica* replica = find_replica(body.key)) return replica->on(from, body, out_);
+    send(from, FenceReply{.key = body.key,
+                          .epoch = body.epoch,
+                          .disk = self_.disk,
+                          .status = FenceStatus::kUnknown});
+}
+
+void SegmentNode::handle(NodeId from, const ReadRequest& body) {
+    if (Replica* replica = find_replica(body.key)) return replica->on(from, body, out_);
+    send(from, ReadReply{.key = body.key,
+                         .epoch = body.epoch,
+                         .status = ReadStatus::kUnknown,
+                         .first = body.first});
+}
+
+void SegmentNode::handle(NodeId from, const ConfirmRequest& body) {
+    // Without a copy there is no promise to speak of: no answer.
+    if (Replica* replica = find_replica(body.key)) replica->on(from, body, out_);
+}
+
+void SegmentNode::handle(NodeId from, const ProducersRequest& body) {
+    if (Replica* replica = find_replica(body.key)) return replica->on(from, body, out_);
+    send(from, ProducersReply{.key = body.key});
+}
+
+void SegmentNode::handle(NodeId from, const AppendReply& body) {
+    if (SegmentLeader* leader = find_leader(body.key)) {
+        leader->on(from, body, out_);
+        hurry_rollover(body.key.topic);
+    }
+    if (const auto copy = copies_.find(body.key); copy != copies_.end()) {
+        copy->second.on(from, body, out_);
+    }
+    controller_.on(from, body, out_);
+}
+
+void SegmentNode::handle(NodeId from, const ReadReply& body) {
+    if (const auto copy = copies_.find(body.key); copy != copies_.end()) {
+        copy->second.on(from, body, out_);
+    }
+    if (proof_) {
+        proof_->on(from, body, out_);
+        end_proof();
+    }
+    controller_.on(from, body, out_);
+}
+
+void SegmentNode::handle(NodeId from, const FenceReply& body) {
+    controller_.on(from, body, out_);
+}
+
+void SegmentNode::handle(NodeId from, const ConfirmReply& body) {
+    if (SegmentLeader* leader = find_leader(body.key)) leader->on(from, body, out_);
+}
+
+void SegmentNode::handle(NodeId from, const NodeHeartbeat& body) {
+    controller_.heard(from, body);
+}
+
+void SegmentNode::handle(NodeId, const CopyRequest& body) {
+    const Segment* segment = state_.segment(body.key);
+    if (segment == nullptr || segment->state != SegmentState::kSealed) return;
+    if (copies_.contains(body.key)) return;
+    const Replica* own = find_replica(body.key);
+    if (own != nullptr && own->damaged()) return;  // It has to go first.
+    // A source had something else.  The last copy stays, whatever it is.
+    if (own != nullptr && own->corrupt()) {
+        if (another_holder(*segment) == nullptr) return;
+        remove_copy(body.key);
+    }
+    if (find_replica(body.key) == nullptr) create_copy(body.key.topic, *segment);
+    // Another source each time, in case one cannot.
+    const std::size_t holders = segment->replicas.size();
+    for (std::size_t i = 0; i < holders; ++i) {
+        const ReplicaId& source = segment->replicas[(ticks_ + i) % holders];
+        const Node* node = state_.node(source.node);
+        if (node == nullptr || !node->serves() || source == self_) continue;
+        TailCopier copier({.self = self_.node,
+                           .key = body.key,
+                           .epoch = std::max(segment->epoch, find_replica(body.key)->promised()),
+                           .source = source,
+                           .target = self_,
+                           .end = {segment->length, segment->bytes, segment->chain}});
+        copier.start(out_);
+        copies_.emplace(body.key, std::move(copier));
+        return;
+    }
+}
+
+// --- disk ---
+
+void SegmentNode::persisted(const SegmentKey& key, std::uint64_t ticket) {
+    if (Replica* replica = find_replica(key)) replica->persisted(ticket, out_);
+    const auto gone = removing_.find(key);
+    if (gone != removing_.end() && ticket >= gone->second) removing_.erase(gone);
+    settle();
+}
+
+void SegmentNode::write_failed(const SegmentKey& key) {
+    if (Replica* replica = find_replica(key)) replica->write_failed(out_);
+    settle();
+}
+
+void SegmentNode::read_done(DiskReadDone done) {
+    if (done.damaged) found_damaged(done.request.key);
+    ReadReply reply{.key = done.request.key,
+                    .epoch = done.request.epoch,
+                    .status = done.ok ? ReadStatus::kOk : ReadStatus::kFailed,
+                    .first = done.request.first};
+    if (done.ok) {
+        reply.prev_chain = done.prev_chain;
+        reply.batches = std::move(done.batches);
+    }
+    send(done.request.for_node, std::move(reply));
+    settle();
+}
+
+// --- callers ---
+
+void SegmentNode::append(std::uint64_t request, TopicId topic, Batch batch) {
+    const auto found = reigns_.find(topic);
+    if (found == reigns_.end()) {
+        out_.appends.push_back({request, topic, AppendOutcome::kNotLeader, {}});
+        return;
+    }
+    // Who was told to come again has not heard it yet: those behind him must not get in before him.
+    const bool others_wait = std::ranges::find(busy_, topic) != busy_.end();
+    if (!found->second.leader || others_wait) {
+        out_.appends.push_back({request, topic, AppendOutcome::kBusy, {}});
+        if (!others_wait) busy_.push_back(topic);
+        return;
+    }
+    Reign& reign = found->second;
+    wake(reign);
+    const std::size_t answered = out_.appends.size();
+    reign.leader->append(request, std::move(batch), out_);
+    const bool is_answered = out_.appends.size() > answered;
+    if (is_answered && out_.appends.back().outcome == AppendOutcome::kBusy) busy_.push_back(topic);
+    if (!is_answered && !std::exchange(reign.is_unsent, true)) unsent_.push_back(topic);
+    if (reign.leader->full() && reign.stopped_at == 0) {
+        if (const Topic* known = state_.topic(topic)) begin_rollover(reign, *known);
+    }
+    settle();
+}
+
+void SegmentNode::confirm_read(std::uint64_t request, TopicId topic) {
+    const auto found = reigns_.find(topic);
+    if (found == reigns_.end() || !found->second.leader) {
+        out_.reads_done.push_back({.request = request, .topic = topic});
+        return;
+    }
+    wake(found->second);
+    found->second.leader->confirm_read(request, out_);
+    settle();
+}
+
+std::uint64_t SegmentNode::readable_length(const SegmentKey& key) const {
+    const Replica* found = replica(key);
+    return found == nullptr ? 0 : found->readable_length();
+}
+
+const Replica* SegmentNode::replica(const SegmentKey& key) const {
+    const auto found = replicas_.find(key);
+    return found == replicas_.end() ? nullptr : &found->second;
+}
+
+const SegmentLeader* SegmentNode::leader(TopicId topic) const {
+    const auto found = reigns_.find(topic);
+    if (found == reigns_.end() || !found->second.leader) return nullptr;
+    return &*found->second.leader;
+}
+
+}  // namespace walrus::cluster

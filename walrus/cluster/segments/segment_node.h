@@ -1,0 +1,199 @@
+// SegmentNode: everything one node does for segments, as a pure state machine.
+//
+// It owns the copies, the segments this incarnation leads, the copying of repairs, and the
+// controller.  No clock, thread, disk or socket: inputs are calls, effects leave as Output.
+//
+// The driver's loop:
+//
+//   step(message), tick(wall_ms), append(...), persisted(key, ticket), read_done(...), ...
+//   state.apply(index, entry)        the driver's ClusterState, then at once:
+//   metadata_changed(result.topic)   (metadata_replaced() after a snapshot, and once at the start;
+//                                     nodes_changed() when the command was about no topic)
+//   Output out = take_output()
+//       send(out.messages)            at once; losing, delaying, repeating them is allowed
+//       out.writes                    each segment's in order; a crash keeps a prefix;
+//                                     then persisted(key, ticket) or write_failed(key)
+//       out.reads                     then read_done()
+//       out.proposals                 to the metadata log with a fresh CommandId each; may be lost
+//       out.appends, out.reads_done   to who asked
+//
+// Promises this rests on: what persisted() reports survives as its Durability says, a segment's
+// writes survive in order, and a disk id never comes back without what was persisted under it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "walrus/cluster/metadata/cluster_state.h"
+#include "walrus/cluster/segments/controller.h"
+#include "walrus/cluster/segments/copy_proof.h"
+#include "walrus/cluster/segments/output.h"
+#include "walrus/cluster/segments/replica.h"
+#include "walrus/cluster/segments/segment_leader.h"
+
+namespace walrus::cluster {
+
+struct SegmentNodeOptions {
+    NodeId id = kNobody;
+    BootId boot = 0;
+    DiskId disk = 0;
+    std::uint32_t heartbeat_ticks = 1;
+    // Copies that are not what the metadata says are looked for, and open segments with fewer live
+    // copies than there could be are rolled over.
+    std::uint32_t heal_ticks = 50;
+    std::uint32_t propose_ticks = 5;  // An unanswered proposal is made again after so many.
+    // A rollover that does not drain in this time gives the segment up to the controller.
+    std::uint32_t drain_ticks = 50;
+    LeaderOptions leader = {};
+    ControllerOptions controller = {};
+};
+
+// One thread at a time.  `state` must outlive it.
+class SegmentNode {
+public:
+    // `restored`: every copy that the store found.
+    SegmentNode(const SegmentNodeOptions& options, const ClusterState& state,
+                std::map<SegmentKey, RestoredReplica> restored);
+
+    void metadata_changed(TopicId topic);
+    void metadata_replaced();
+    // A node registered, or its state changed.
+    void nodes_changed();
+    // This node leads the metadata log, or no longer.
+    void set_controller(bool active);
+    // The process of another node has ended, says the network.  It may be wrong.
+    void node_lost(NodeId node);
+
+    void step(Message message);
+    // One unit of time passed.
+    void tick(std::uint64_t wall_ms);
+    void persisted(const SegmentKey& key, std::uint64_t ticket);
+    void write_failed(const SegmentKey& key);
+    // Something of this copy that was durable can no longer be read from the disk.
+    void found_damaged(const SegmentKey& key);
+    void read_done(DiskReadDone done);
+
+    // Answered by an AppendDone with `request`.
+    void append(std::uint64_t request, TopicId topic, Batch batch);
+    // Is there anything beyond the high watermark?  Answered by a ReadDone with `request`.
+    void confirm_read(std::uint64_t request, TopicId topic);
+
+    // Leader only: rolls over to a segment that `to` leads, or whoever's turn it is.
+    void transfer(TopicId topic, NodeId to);
+    // Has another copy of a sealed segment made, where there is the most room.
+    void ask_for_copy(const SegmentKey& key);
+
+    bool has_output() const { return !out_.empty() || !unsent_.empty(); }
+    Output take_output();
+    // An output that was dealt with: its memory is used for the next.
+    void recycle(Output used);
+
+    // One past the last record of this copy that consumers may read; 0 without a copy.
+    std::uint64_t readable_length(const SegmentKey& key) const;
+    const Replica* replica(const SegmentKey& key) const;
+    // Copies that cannot be read whole, and are not replaced yet.
+    std::size_t damaged_copies() const;
+    const SegmentLeader* leader(TopicId topic) const;
+    const Controller& controller() const { return controller_; }
+
+private:
+    // A segment that this incarnation leads.
+    struct Reign {
+        SegmentKey key;
+        std::optional<SegmentLeader> leader;  // Nothing until the producers' state is known.
+        std::size_t asked = 0;                // Holders of the predecessor that were asked.
+        std::uint64_t stopped_at = 0;         // Tick; 0: it admits.
+        NodeId successor = kNobody;           // Who shall lead the next segment, if it can.
+        bool proposed = false;                // The rollover, since everybody has everything.
+        std::uint32_t thin_ticks = 0;         // So long the next segment would have more copies.
+        std::uint64_t seen_at = 0;            // Tick of the last look.
+        bool is_awake = false;                // It is among awake_.
+        bool is_unsent = false;               // It is among unsent_.
+    };
+
+    // What a message does, by its type.
+    void handle(NodeId from, AppendRequest body);
+    void handle(NodeId from, const AppendReply& body);
+    void handle(NodeId from, const FenceRequest& body);
+    void handle(NodeId from, const FenceReply& body);
+    void handle(NodeId from, const ReadRequest& body);
+    void handle(NodeId from, const ReadReply& body);
+    void handle(NodeId from, const ConfirmRequest& body);
+    void handle(NodeId from, const ConfirmReply& body);
+    void handle(NodeId from, const ProducersRequest& body);
+    void handle(NodeId from, const ProducersReply& body);
+    void handle(NodeId from, const NodeHeartbeat& body);
+    void handle(NodeId from, const CopyRequest& body);
+    void handle(NodeId from, const HandOver& body);
+
+    // Steps what this node says to itself until it has nothing more to say.
+    void settle();
+    void send(NodeId to, MessageBody body);
+    Replica* find_replica(const SegmentKey& key);
+    SegmentLeader* find_leader(const SegmentKey& key);
+    bool is_member(const Segment& segment) const;
+
+    // node_metadata.cc
+    void update_topic(TopicId id);
+    void update_copy(TopicId topic, const Segment& segment);
+    void create_copy(TopicId topic, const Segment& segment);
+    void remove_copy(const SegmentKey& key);
+    bool is_up_to_date() const;
+    bool is_unwanted(const SegmentKey& key) const;
+    void drop_copies(TopicId topic);
+    void update_reign(const Topic& topic);
+    void load_producers(Reign& reign, const Topic& topic);
+    void begin_reign(Reign& reign, ProducerTable producers);
+    void finish_copies(TopicId topic);
+
+    // node_tick.cc
+    // Something is under way there: it is looked at with every tick.
+    void wake(Reign& reign);
+    void tick_reigns();
+    void tick_reign(Reign& reign);
+    void look_at(Reign& reign, std::uint32_t ticks);
+    void begin_rollover(Reign& reign, const Topic& topic);
+    void hurry_rollover(TopicId topic);
+    void propose_rollover(const Reign& reign, const Topic& topic);
+    std::optional<NextSegment> place_next(const Reign& reign, const Topic& topic);
+    bool is_hopeless(const TailCopier& copier, const Segment& segment) const;
+    void tick_copies();
+    void heal_copies();
+    void report_lost_end(const SegmentKey& key);
+
+    // node_damage.cc
+    void heal_damaged();
+    void report_damage(const SegmentKey& key, const Segment& segment);
+    void begin_proof(std::map<SegmentKey, Replica>::const_iterator at);
+    void end_proof();
+    const ReplicaId* another_holder(const Segment& segment);
+    void give_up_copy(const SegmentKey& key, const Segment& segment);
+    bool can_spare(const Segment& segment) const;
+    void ask_for_another(const SegmentKey& key, const Segment& segment);
+
+    SegmentNodeOptions options_;
+    ReplicaId self_;
+    const ClusterState& state_;
+    std::map<SegmentKey, RestoredReplica> restored_;  // Not yet explained by the metadata.
+    std::map<SegmentKey, Replica> replicas_;
+    std::map<SegmentKey, std::uint64_t> removing_;  // Last tickets of copies that are going.
+    std::map<TopicId, Reign> reigns_;
+    std::vector<TopicId> awake_;
+    TopicId next_look_ = 0;                    // Of those where nothing happens.
+    std::map<SegmentKey, TailCopier> copies_;  // Repairs of this node's own copies.
+    std::optional<CopyProof> proof_;           // Of another node's, before a damaged one here goes.
+    std::size_t proofs_ = 0;
+    KnownLoads loads_;
+    Controller controller_;
+    Output out_;
+    std::vector<Message> spare_messages_;  // Memory for settle().
+    std::vector<TopicId> busy_;            // Told so by out_.
+    std::vector<TopicId> unsent_;          // With batches that came since the last output.
+    std::uint64_t ticks_ = 1;
+    std::uint64_t wall_ms_ = 0;  // Of the last tick.
+    bool swept_ = false;         // Since this run is registered.
+};
+
+}  // namespace walrus::cluster

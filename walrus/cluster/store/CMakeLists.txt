@@ -1,0 +1,32 @@
+set(cluster_store_sources adopted.cc checkpoint.cc checkpoints.cc copy_index.cc copy_log.cc
+                          copy_logs.cc reads.cc record.cc restore.cc run_note.cc store.cc
+                          stream_name.cc)
+
+walrus_room(cluster_store
+  HEADERS adopted.h checkpoint.h copy_index.h copy_log.h copy_logs.h found.h mutants.h record.h
+          run_note.h store.h stream_name.h
+  SOURCES ${cluster_store_sources} copies.cc
+  DEPS    walrus::base walrus::cluster_segments walrus::env walrus::wal
+  TESTS   adopted_test.cc checkpoint_test.cc copies_test.cc driven_test.cc record_test.cc
+          store_checkpoint_test.cc store_classes_test.cc store_test.cc
+  TEST_DEPS walrus::testing
+  FUZZERS replica_record_fuzz.cc
+)
+
+# --- walrus-replicas: whether stopped nodes hold the same ---
+add_executable(walrus-replicas main.cc)
+walrus_target(walrus-replicas COLD)
+target_link_libraries(walrus-replicas PRIVATE walrus::cluster_store fmt::fmt CLI11::CLI11)
+if(WALRUS_INSTALL)
+  include(GNUInstallDirs)
+  install(TARGETS walrus-replicas RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+endif()
+
+if(WALRUS_BUILD_TESTS)
+  # A copy of the room with its known bugs (mutants.h), on top of a protocol that has its own, for
+  # the simulator.  Never installed.
+  add_library(walrus_cluster_store_mutants OBJECT EXCLUDE_FROM_ALL ${cluster_store_sources})
+  walrus_target(walrus_cluster_store_mutants)
+  target_compile_definitions(walrus_cluster_store_mutants PUBLIC WALRUS_REPLICA_STORE_MUTANTS)
+  target_link_libraries(walrus_cluster_store_mutants PUBLIC walrus_cluster_mutants walrus::wal)
+endif()

@@ -1,0 +1,297 @@
+// ReplicaStore: the disk under a node's copies of segments, on the engine's logs.
+//
+//   write(DiskWrite) -> records -> log of its class, one engine topic per copy -> take_done()
+//   plan() + read()  <- the batches behind a boundary, for peers and consumers
+//   open() -> take_restored(): every copy with its promises, after a restart
+//   next_checkpoint() -> write_checkpoint(): so that open() reads the end of the log only
+//
+// Each copy is a stream of records (record.h) that a crash cuts to a prefix.  The stream is never
+// rewritten: a cut is a record too, and readers pass over what it made void.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "walrus/base/result.h"
+#include "walrus/base/ring_queue.h"
+#include "walrus/cluster/segments/output.h"
+#include "walrus/cluster/segments/segment_node.h"
+#include "walrus/cluster/store/adopted.h"
+#include "walrus/cluster/store/checkpoint.h"
+#include "walrus/cluster/store/copy_index.h"
+#include "walrus/cluster/store/copy_log.h"
+#include "walrus/cluster/store/copy_logs.h"
+#include "walrus/cluster/store/found.h"
+#include "walrus/cluster/store/record.h"
+#include "walrus/wal/wal.h"
+
+namespace walrus::replica_store {
+
+struct Options {
+    std::string directory;      // Of this store alone.
+    std::uint64_t cluster = 0;  // Drawn when the cluster was made; never 0.
+    cluster::NodeId node = cluster::kNobody;
+    std::uint64_t file_size_bytes = 256 << 20;
+    std::uint64_t ring_size_bytes = 64 << 20;  // A batch takes at most a quarter of it.
+    std::uint32_t sort_percent = 10;           // As in wal::Options.
+    wal::Backend backend = wal::Backend::kAuto;
+    wal::Threading threading = wal::Threading::kBackground;
+    // So much is written between two checkpoints, and read again after a crash; more when a
+    // checkpoint takes more than a sixteenth of it.
+    std::uint64_t checkpoint_every_bytes = 32 << 20;
+    // open() reads every copy whole and changes no checkpoint: for who wants to see each batch.
+    bool reads_everything = false;
+    // The time of the latest record in a batch's data; null, or kAnyTime: it is not known.
+    std::int64_t (*latest_ms)(std::string_view data) = nullptr;
+    // Where adopted logs are, and who made a batch in them.  "": they are left alone, and what they
+    // hold cannot be read.
+    std::string adopted_directory = {};
+    StampOf stamp_of = nullptr;
+    // Called when take_done() has something or the store failed, and when drive() has something to
+    // do: by the engine's threads, or inside the calls, but for those of a store that is driven.
+    // Must not block or call the store.
+    std::function<void()> on_progress;
+
+    // The seams; null means the real one.  They must outlive the store.
+    env::Env* env = nullptr;
+    Clock* clock = nullptr;
+    Random* random = nullptr;
+};
+
+// Memory that a write takes until it is durable, about.
+std::uint64_t cost_bytes(const cluster::DiskWrite& write);
+
+// Up to where the machine of a copy trusts it (cluster::RestoredReplica), and its producers there.
+struct Trusted {
+    cluster::Mark end = {};
+    const cluster::ProducerTable* producers = nullptr;
+};
+// Nothing: there is no such machine (yet).
+using FindTrusted = std::function<std::optional<Trusted>(const cluster::SegmentKey&)>;
+// Of the node's copies; it outlives the result.
+FindTrusted trusted_by(const cluster::SegmentNode& node);
+
+// One thread, but for the reads, drop() and write_checkpoint().  Nothing waits for the disk but
+// open(), stop_driving(), flush(), close(), maintain(), drop(), read() and write_checkpoint().
+//
+// Failure: after the first failed write status() is an error, nothing more becomes durable and the
+// process must end; the next open() decides what survived.  A full disk is no such failure: writes
+// wait for space, in order, and go on with retry().
+class ReplicaStore {
+public:
+    // Recovers, or makes a new store under a new disk id where there is none.
+    // kInvalidArgument: an option cannot be, or it belongs to another cluster or node.  kBusy: it
+    // is open elsewhere.  kCorruption: what was promised is damaged; replace the node.
+    static Result<std::unique_ptr<ReplicaStore>> open(Options options);
+
+    // Whose store is there.  kNotFound: none.  kCorruption: its identity is damaged.
+    static Result<Identity> identify(const Options& options);
+
+    // Stops; what take_done() has not reported may be lost, as in a crash.
+    ~ReplicaStore();
+    // Makes everything durable, with a checkpoint of it, and stops.
+    Status close(const FindTrusted& find = {});
+
+    cluster::DiskId disk() const { return identity_.disk; }
+    // What open() found, for SegmentNode; once.
+    std::map<cluster::SegmentKey, cluster::RestoredReplica> take_restored();
+    // Bytes of copies that open() read.
+    std::uint64_t restored_bytes() const { return restored_bytes_; }
+
+    // For a store without copies.  Durable when it returns; the copies are there with the next
+    // open(), until when nobody may use the logs.
+    Status adopt(const Adoption& adoption);
+
+    void write(cluster::DiskWrite write);
+    // Writes that became durable since the last call, in the order of each copy's; until the next
+    // call.  Those of weaker classes are there at once.
+    const std::vector<Done>& take_done();
+    bool has_done() const;
+    // What promises in logs of weaker classes wait for, unless flush() is called.
+    std::optional<CopyLog::Sync> next_sync();
+    // Tries again what found no space.
+    void retry() { submit_waiting(); }
+    bool out_of_space() const { return lacks_space_; }
+
+    // From now on the calling thread writes the log itself, which saves waking others: drive() has
+    // to be called after write(), when event_fd() is readable and after on_progress; maintain() and
+    // flush() must not be.  False: this log cannot be written so, and goes on as before.
+    bool start_driving() { return logs_->disk().start_driving(); }
+    // Waits for what is in flight.  Fine when it is not driven.
+    void stop_driving() { logs_->disk().stop_driving(); }
+    int event_fd() const { return logs_->disk().event_fd(); }
+    // Starts writing and notices what is durable.
+    void drive();
+    // A log has no room for the moment, and nothing may tell when it has: drive() again soon.
+    bool waits_for_room() const { return !waiting_.empty() && !lacks_space_; }
+    // By the names of their classes.
+    std::vector<std::pair<std::string, wal::Stats>> log_stats() const { return logs_->stats(); }
+    // Waits until everything submitted is durable.  With Threading::kInline nothing becomes durable
+    // otherwise.
+    Status flush();
+    // Gives the space of removed copies back; dropped(drop(take_garbage())) does it elsewhere.
+    Status maintain();
+    Garbage take_garbage();
+    // Any thread.
+    Dropped drop(const Garbage& garbage) const;
+    void dropped(const Dropped& result);
+    Status status() const;
+
+    // Call it often.  Now and then it takes down what has changed, a little with each call, and
+    // then gives what write_checkpoint() is to write and checkpoint_written() to be told of.
+    std::optional<Checkpoint> next_checkpoint(const FindTrusted& find);
+    // Any thread.  A failure costs time at the next start, and nothing else.
+    Status write_checkpoint(const Checkpoint& checkpoint) const;
+    void checkpoint_written(const Checkpoint& checkpoint, const Status& written);
+
+    // Batches of the copy from `first`, a boundary below its durable length: at least one, at most
+    // `max_bytes` of data unless one alone is more.  kNotFound: there is no such copy.
+    Result<ReadPlan> plan(const cluster::SegmentKey& key, std::uint64_t first,
+                          std::uint64_t max_bytes) const;
+    // Any thread.  kOutOfRange: `first` is no boundary of the copy, or beyond what is durable.
+    Result<Found> read(const ReadPlan& plan) const { return look(plan, false); }
+    // Never waits: kBusy when the first batch is not in memory.
+    Result<Found> read_recent(const ReadPlan& plan) const { return look(plan, true); }
+    // Who reads on from there need not look for it.
+    void note_end(const cluster::SegmentKey& key, const Place& next);
+    // All at once, for SegmentNode::read_done().
+    cluster::DiskReadDone read(const cluster::DiskRead& request) const;
+    // Null: there is no such copy.  Until the next write.
+    const CopyIndex* index(const cluster::SegmentKey& key) const;
+
+private:
+    struct Copy {
+        StreamName stream = {};
+        CopyLog* log = nullptr;
+        std::string topic = {};                              // Its name there.
+        std::shared_ptr<const AdoptedStretch> adopted = {};  // Null: its batches are in the stream.
+        CopyIndex index = {};
+        std::array<Place, 4> ends = {};  // Of late reads.
+        std::size_t next_end = 0;
+
+        // As the stream was sent; for the checkpoint.
+        Offset end = {};  // Of the stream.
+        cluster::Epoch promised = {};
+        cluster::Mark base = {};                      // A boundary, and
+        std::vector<cluster::BatchHeader> tail = {};  // all behind it.
+        std::shared_ptr<const std::string> saved = {};
+        std::uint64_t unsaved_bytes = 0;  // Of the stream, behind what `saved` knows.
+        bool is_listed = false;           // In unsaved_.
+    };
+    struct SentBatch {
+        cluster::BatchHeader header;
+        std::int64_t latest_ms;
+    };
+    // Of the stream: what its frame's heads have up to `head_end`, and the data behind it, which is
+    // where it came to this process.
+    struct Entry {
+        std::size_t head_end = 0;
+        Payload data = {};
+    };
+    struct Frame {
+        Done done;  // Ticket 0: more of the same write follows.
+        cluster::Durability kept = cluster::Durability::kDisk;
+        bool must_last = false;
+        std::string heads = {};
+        std::vector<Entry> records = {};  // At least one.
+        cluster::Mark before = {};
+        std::vector<SentBatch> batches = {};                     // One for each record, or none.
+        decltype(cluster::DiskWrite::operation) operation = {};  // Without batches.
+    };
+    struct Removed {
+        std::uint64_t frame;
+        cluster::SegmentKey key;
+        CopyLog* log;
+        std::string topic;
+        bool was_adopted = false;
+    };
+    // Of a copy that open() finds.
+    struct Restored {
+        Copy copy;
+        cluster::RestoredReplica replica;
+        bool exists = false;
+        std::uint64_t read_bytes = 0;
+
+        cluster::Mark end() const {
+            return replica.tail.empty() ? replica.trusted : replica.tail.back().end;
+        }
+    };
+    enum class CheckpointPhase { kIdle, kTaking, kTaken, kWriting };
+
+    explicit ReplicaStore(Options options) : options_(std::move(options)) {}
+
+    Status open_log();
+    void release_adopted();
+    Status read_identity();
+    Status write_identity(env::Env& env) const;
+    static Error corrupt(const Options& options, const std::string& what);
+    std::int64_t latest_ms(std::string_view data) const;
+
+    // restore.cc
+    Status restore();
+    SavedCopies saved_copies() const;
+    Status restore(CopyLog& log, const wal::TopicInfo& topic, SavedCopies& saved);
+    Result<Restored> restore_copy(CopyLog& log, const StreamName& stream,
+                                  const wal::TopicInfo& topic,
+                                  const SavedCopies::Entry* saved) const;
+    static Status begin_saved(Restored& to, const SavedCopies::Entry& saved);
+    Status replay(Restored& to, Offset at, Record record) const;
+    Status replay(Restored& to, Offset at, const StoredBatch& stored) const;
+    static Status replay(Restored& to, Offset at, const cluster::CutTo& cut);
+    static Status replay(Restored& to, AdoptedStretch stretch);
+    NeededTopics needed_topics() const;
+
+    void split(const cluster::DiskWrite& write, cluster::StoreBatches& store);
+    void submit_waiting();
+    Status submit(const Frame& frame);
+    Result<Copy*> copy_for(const cluster::SegmentKey& key, cluster::Durability kept);
+    void note_sent(Copy& copy, const Frame& frame, Offset at);
+    Result<Found> look(const ReadPlan& plan, bool recent) const;
+
+    // checkpoints.cc
+    void list_unsaved(Copy& copy, std::uint64_t bytes);
+    bool save(Copy& copy, const FindTrusted& find);
+    void take_changes(const FindTrusted& find, std::uint64_t most_bytes);
+    std::uint64_t checkpoint_due_bytes() const;
+    Checkpoint all_saved() const;
+
+    const Options options_;
+    env::Env* env_ = nullptr;
+    Identity identity_;
+    std::map<cluster::SegmentKey, Copy> copies_;
+    std::map<cluster::SegmentKey, cluster::RestoredReplica> restored_;
+    std::uint64_t restored_bytes_ = 0;
+    std::uint64_t last_life_ = 0;  // Of a copy that was made; drawn at random at the start.
+    RingQueue<Frame> waiting_;     // For space, or for room in the log.
+    std::vector<Bytes> heads_;     // Of the frame that is being sent.
+    std::vector<Bytes> rests_;
+    std::vector<std::optional<std::uint32_t>> crcs_;  // Of the rests.
+    bool lacks_space_ = false;
+    std::vector<Done> done_;  // Of the last take_done().
+    std::deque<Removed> garbage_;
+    bool needs_release_ = false;  // Of adopted logs.
+
+    CheckpointPhase phase_ = CheckpointPhase::kIdle;
+    std::vector<cluster::SegmentKey> unsaved_;  // Copies that have changed since they were saved.
+    std::vector<cluster::SegmentKey> taking_;   // Of those, what the next checkpoint wants yet.
+    std::uint64_t unsaved_bytes_ = 0;           // Of all copies,
+    std::uint64_t unwritten_bytes_ = 0;         // and what was saved since the last checkpoint.
+    std::uint64_t taken_frames_ = 0;            // Of the disk's: the next checkpoint knows them.
+    std::uint64_t checkpoint_bytes_ = 0;        // Size of the last one.
+    std::uint32_t patience_ = 0;                // Calls until the next try.
+
+    Status health_;
+    std::unique_ptr<AdoptedLogs> adopted_;
+    std::unique_ptr<CopyLogs> logs_;
+};
+
+}  // namespace walrus::replica_store

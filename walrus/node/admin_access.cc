@@ -1,0 +1,62 @@
+#include "walrus/node/admin_access.h"
+
+namespace walrus::node {
+namespace {
+
+bool is_of_this_machine(const std::string& address) {
+    return address.starts_with("127.") || address.starts_with("::ffff:127.") || address == "::1";
+}
+
+struct Need {
+    Operation operation;
+    Resource resource = Resource::kCluster;
+    std::string name = {};
+};
+
+Need need_of(const AdminVisit& visit) {
+    constexpr std::string_view kTopic = "/v1/topics/";
+    if (visit.changes || visit.path == kAccessPath) return {Operation::kAlter};
+    if (visit.path == "/v1/config") return {Operation::kDescribeConfigs};
+    if (!visit.path.starts_with(kTopic)) return {Operation::kDescribe};
+    const std::string rest = visit.path.substr(kTopic.size());
+    const std::size_t end = rest.find('/');
+    return {end == rest.npos ? Operation::kDescribeConfigs : Operation::kRead, Resource::kTopic,
+            rest.substr(0, end)};
+}
+
+}  // namespace
+
+AdminEntry admin_entry(const AdminAccess& access, const AdminVisit& visit) {
+    using enum AdminEntry;
+    if (visit.path == "/livez" || visit.path == "/readyz" || visit.path == "/healthz") return kFree;
+    const bool is_here = is_of_this_machine(visit.host);
+    const bool is_secret = visit.path == kAccessPath;
+    if (access.is_tls_only && !visit.has_tls && !is_here) return kNeedsTls;
+    if (visit.has_token) return kFree;
+    if (!visit.certified.empty()) {
+        if (access.has_rules) return kByRules;
+        // Without rules that tell them apart, certificates of clients do not stand in for a token.
+        if (access.token.empty() && !is_secret) return kFree;
+    }
+    if (is_here && !is_secret) return kFree;
+    if (access.knows_clients || !access.token.empty()) return kNeedsProof;
+    if (access.has_rules) return kByRules;
+    return is_secret && !is_here ? kNeedsProof : kFree;
+}
+
+Status check_admin_rules(Guard& guard, const AdminVisit& visit) {
+    if (!guard.catch_up())
+        return Error{
+            Errc::kClosed,
+            "this node does not know the cluster's rules yet; try again, or use the token"};
+    Caller caller(guard, visit.host + ":0");
+    if (!visit.certified.empty()) caller.set_name(visit.certified);
+    const Need need = need_of(visit);
+    if (caller.asks(need.operation, need.resource, need.name)) return {};
+    return Error{Errc::kFenced, "no rule lets " + caller.name() + " " +
+                                    std::string(operation_name(need.operation)) + " " +
+                                    resource_text(need.resource, need.name) +
+                                    " (walrus-cli acls add)"};
+}
+
+}  // namespace walrus::node

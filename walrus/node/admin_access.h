@@ -1,0 +1,38 @@
+// Who may ask the admin port for what.  The table: walrus/spec/operations.md, "The admin port".
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "walrus/net/tls_context.h"
+#include "walrus/node/access/caller.h"
+
+namespace walrus::node {
+
+struct AdminAccess {
+    std::string token = {};                           // "": there is none.
+    std::shared_ptr<const net::TlsContext> tls = {};  // Null: plain HTTP only.
+    bool is_tls_only = false;                         // For other machines.
+    bool knows_clients = false;                       // By passwords or certificates.
+    bool has_rules = false;
+};
+
+struct AdminVisit {
+    bool changes = false;  // A POST.
+    std::string path = {};
+    std::string host = {};
+    bool has_tls = false;
+    std::string certified = {};  // "": no certificate.
+    bool has_token = false;      // The right one.
+};
+
+// Has the secrets of users, so being on this machine does not open it.
+inline constexpr const char* kAccessPath = "/v1/access";
+
+enum class AdminEntry : std::uint8_t { kFree, kByRules, kNeedsProof, kNeedsTls };
+AdminEntry admin_entry(const AdminAccess& access, const AdminVisit& visit);
+
+// For kByRules, on the loop.  kFenced: no rule allows it.  kClosed: the rules are not known yet.
+Status check_admin_rules(Guard& guard, const AdminVisit& visit);
+
+}  // namespace walrus::node

@@ -1,0 +1,123 @@
+#include "walrus/node/kafka/kept_configs.h"
+
+#include <map>
+
+#include "walrus/base/wire.h"
+#include "walrus/broker/consumer_group.h"
+#include "walrus/broker/notes.h"
+#include "walrus/broker/topic_config_table.h"
+
+namespace walrus::node::kafka {
+namespace {
+
+using KeptValues = std::map<std::string, std::string>;
+
+constexpr std::uint8_t kKeptVersion = 1;
+constexpr const char* kHeartbeatConfig = "consumer.heartbeat.interval.ms";
+constexpr const char* kSessionConfig = "consumer.session.timeout.ms";
+
+Result<KeptValues> decode_kept(std::string_view bytes) {
+    if (bytes.empty()) return KeptValues();
+    return walrus::wire::decode<KeptValues>(kKeptVersion, as_bytes(bytes), "configs");
+}
+
+KeptValues kept_values(broker::Broker& broker, std::int8_t type, const std::string& name) {
+    if (broker.notebook() == nullptr) return {};
+    return decode_kept(broker.notebook()->read(broker::configs_note(type, name)))
+        .value_or(KeptValues());
+}
+
+GroupTimes times_in(const KeptValues& values) {
+    const auto number = [&](const char* name, std::int64_t standard) {
+        return values.contains(name) ? broker::config_number(values.at(name)).value_or(standard)
+                                     : standard;
+    };
+    return {
+        static_cast<std::int32_t>(number(kHeartbeatConfig, broker::ConsumerGroup::kHeartbeatMs)),
+        static_cast<std::uint64_t>(number(kSessionConfig, broker::ConsumerGroup::kSessionMs))};
+}
+
+// Tools tune parts of Kafka that are not here.  What would change the fate of records, or who gets
+// in, is refused: many clients show no warning.
+bool is_idle_tuning(std::string_view name) {
+    return name.ends_with(".threads") || name.ends_with(".replication.throttled.rate") ||
+           name == "num.replica.fetchers" || name.starts_with("replica.alter.log.dirs.") ||
+           name.starts_with("sasl.kerberos.");
+}
+
+Status check_kept(std::int8_t type, const broker::ConfigEntry& entry) {
+    const auto refuse = [&](const std::string& why) {
+        return Error{Errc::kInvalidArgument, "config " + entry.name + ": " + why};
+    };
+    if (type == kBrokerResource)
+        return is_idle_tuning(entry.name)
+                   ? Status()
+                   : refuse(
+                         "set it for topics, or in walrusd's configuration and start that again");
+    if (entry.name != kHeartbeatConfig && entry.name != kSessionConfig)
+        return refuse(std::string("groups have ") + kHeartbeatConfig + " and " + kSessionConfig);
+    // A coordinator that takes over waits for the default session until it hears from the group.
+    const std::int64_t most = entry.name == kSessionConfig ? 1'800'000 : 15'000;
+    return broker::check_config({.name = entry.name, .least = 100, .most = most}, entry);
+}
+
+}  // namespace
+
+std::vector<broker::ConfigEntry> kept_configs(broker::Broker& broker, std::int8_t type,
+                                              const std::string& name) {
+    const KeptValues values = kept_values(broker, type, name);
+    if (type == kGroupResource) {
+        const GroupTimes times = times_in(values);
+        return {
+            {kHeartbeatConfig, std::to_string(times.heartbeat_ms),
+             !values.contains(kHeartbeatConfig)},
+            {kSessionConfig, std::to_string(times.session_ms), !values.contains(kSessionConfig)}};
+    }
+    std::vector<broker::ConfigEntry> entries;
+    for (const auto& [key, value] : values) entries.push_back({key, value, false});
+    return entries;
+}
+
+void change_kept_configs(broker::Broker& broker, std::int8_t type, const std::string& name,
+                         broker::TopicChange change, broker::StatusCallback done) {
+    const auto edit =
+        [type, configs = std::move(change.configs)](std::string_view bytes) -> Result<std::string> {
+        auto values = decode_kept(bytes);
+        if (!values) return values.error();
+        for (const broker::ConfigEntry& entry : configs) {
+            values->erase(entry.name);
+            if (entry.is_default) continue;
+            WALRUS_RETURN_IF_ERROR(check_kept(type, entry));
+            values->emplace(entry.name, entry.value);
+        }
+        if (const GroupTimes times = times_in(*values);
+            std::cmp_less_equal(times.session_ms, times.heartbeat_ms))
+            return Error{Errc::kInvalidArgument,
+                         std::string(kSessionConfig) + " must be above " + kHeartbeatConfig};
+        return values->empty() ? std::string() : walrus::wire::encode(kKeptVersion, *values);
+    };
+    broker::Notebook* const notebook = broker.notebook();
+    const std::string note = broker::configs_note(type, name);
+    if (notebook != nullptr && !change.validate_only)
+        return notebook->write(note, edit, std::move(done));
+    const auto edited = edit(notebook == nullptr ? "" : notebook->read(note));
+    if (!edited) return done(edited.error());
+    done(change.validate_only || edited->empty()
+             ? Status()
+             : Error{Errc::kUnsupported, "only topics keep configs here"});
+}
+
+std::string kept_configs_warning(std::int8_t type,
+                                 const std::vector<broker::ConfigEntry>& configs) {
+    std::string all;
+    for (const broker::ConfigEntry& entry : configs)
+        if (type == kBrokerResource && !entry.is_default)
+            all += (all.empty() ? "" : "; ") + entry.name + " is kept and has no effect";
+    return all;
+}
+
+GroupTimes group_times(broker::Broker& broker, const std::string& group) {
+    return times_in(kept_values(broker, kGroupResource, group));
+}
+
+}  // namespace walrus::node::kafka

@@ -1,0 +1,29 @@
+// Listener: one more port for Kafka's clients, with a protocol and an advertised address of its
+// own.
+//
+//   NAME=PROTOCOL://HOST:PORT=ADVERTISED_HOST:PORT outside=SASL_SSL://0.0.0.0:9094=a.example:443
+//
+// Its clients are told of each node what that advertises under the same name.
+#pragma once
+
+#include "walrus/broker/broker.h"
+
+namespace walrus::node::kafka {
+
+struct Listener {
+    std::string name = {};
+    bool has_tls = false;
+    bool needs_login = false;
+    std::string host = {};
+    std::uint16_t port = 0;
+    std::string advertised = {};  // "host:port"
+};
+
+// With commas between them.  kInvalidArgument.
+Result<std::vector<Listener>> parse_listeners(std::string_view text);
+// For broker::listeners_note().
+std::string advertised_lines(const std::vector<Listener>& listeners);
+// As the clients of `listener` reach it (null: those of kafka_port): without nodes that lack it.
+broker::ClusterDescription cluster_at(broker::Broker& broker, const Listener* listener);
+
+}  // namespace walrus::node::kafka

@@ -1,0 +1,14 @@
+#include "walrus/records/chain_hash.h"
+
+#include <xxhash.h>
+#ifdef __x86_64__
+#include <xxh_x86dispatch.h>  // Its names below: the same hash, by the best that the processor has.
+#endif
+
+namespace walrus::records {
+
+std::uint64_t hash64(Bytes data, std::uint64_t seed) {
+    return XXH3_64bits_withSeed(data.data(), data.size(), seed);
+}
+
+}  // namespace walrus::records

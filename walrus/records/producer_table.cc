@@ -1,0 +1,133 @@
+#include "walrus/records/producer_table.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "walrus/base/wire.h"
+
+namespace walrus::records {
+namespace {
+
+constexpr std::uint8_t kTableVersion = 1;
+constexpr std::uint8_t kTableWithTransactions = 2;
+constexpr std::uint32_t kSequences = std::uint32_t{1} << 31;
+
+std::uint32_t sequence_after(std::uint32_t first, std::uint32_t records) {
+    return (first + records) % kSequences;
+}
+
+// `sequence` lies in the half circle before `next`.
+bool is_before(std::uint32_t sequence, std::uint32_t next) {
+    const std::uint32_t distance = (next - sequence) % kSequences;
+    return distance != 0 && distance < kSequences / 2;
+}
+
+}  // namespace
+
+// Found by the codec through the types' namespace.
+template <class Io>
+void fields(Io& io, wire::Like<Io, ProducerTable::Remembered>& v) {
+    io(v.first_sequence, v.records, v.offset);
+}
+template <class Io>
+void fields(Io& io, wire::Like<Io, ProducerTable::Producer>& v) {
+    io(v.epoch, v.next_sequence, v.window);
+}
+
+template <class Io>
+void fields(Io& io, wire::Like<Io, AbortedRange>& v) {
+    io(v.producer, v.first, v.marker);
+}
+
+struct StoredTable {
+    std::map<ProducerId, ProducerTable::Producer> producers;
+    TransactionLedger transactions;
+};
+
+template <class Io>
+void fields(Io& io, wire::Like<Io, StoredTable>& v) {
+    io(v.producers);
+    if (io.version() >= kTableWithTransactions)
+        io(v.transactions.open, v.transactions.aborted, v.transactions.known_from);
+}
+
+ProducerTable::Check ProducerTable::check(const ProducerStamp& stamp, std::uint32_t records) const {
+    if (stamp.id == 0 || stamp.is_marker()) return {Verdict::kNew, {}};
+    if (stamp.first_sequence >= kSequences) return {Verdict::kOutOfOrder, {}};
+    const auto found = producers_.find(stamp.id);
+    const bool is_first = stamp.first_sequence == 0;
+    if (found == producers_.end())
+        return {is_first ? Verdict::kNew : Verdict::kUnknownProducer, {}};
+    if (stamp.bare_epoch() > found->second.epoch)
+        return {is_first ? Verdict::kNew : Verdict::kOutOfOrder, {}};
+    const Producer& producer = found->second;
+    if (stamp.bare_epoch() < producer.epoch) return {Verdict::kFenced, {}};
+    if (stamp.first_sequence == producer.next_sequence) return {Verdict::kNew, {}};
+    for (const Remembered& batch : producer.window) {
+        if (batch.first_sequence == stamp.first_sequence && batch.records == records) {
+            return {Verdict::kDuplicate, batch.offset};
+        }
+    }
+    // A window that is not full has forgotten nothing: what is before it was never appended.  So a
+    // first batch that was refused, and overtaken by those in flight with it, is not called one.
+    const bool forgets = producer.window.size() == kWindow;
+    const bool older = is_before(stamp.first_sequence, producer.window.front().first_sequence);
+    return {forgets && older ? Verdict::kForgottenDuplicate : Verdict::kOutOfOrder, {}};
+}
+
+void ProducerTable::record(const ProducerStamp& stamp, std::uint32_t records, Offset offset) {
+    if (stamp.id == 0) return;
+    if (stamp.is_transactional()) {
+        transactions_.record(stamp, offset);
+        if (transactions_.aborted.size() > kMaxAborts)
+            transactions_.forget_before(transactions_.aborted.front().marker + 1);
+        if (stamp.is_marker()) return;
+    }
+    Producer& producer = producers_[stamp.id];
+    if (producer.epoch != stamp.bare_epoch()) producer.window.clear();
+    producer.epoch = stamp.bare_epoch();
+    producer.next_sequence = sequence_after(stamp.first_sequence, records);
+    producer.window.push_back({stamp.first_sequence, records, offset});
+    if (producer.window.size() > kWindow) producer.window.erase(producer.window.begin());
+    oldest_.wrote(offset);
+    if (producers_.size() > kMaxProducers) forget_oldest();
+}
+
+void ProducerTable::forget_oldest() {
+    const auto all = [&] {
+        std::vector<ForgetQueue::LastWrite> writes;
+        writes.reserve(producers_.size());
+        for (const auto& [id, producer] : producers_)
+            writes.emplace_back(producer.window.back().offset, id);
+        return writes;
+    };
+    const auto holds = [&](const ForgetQueue::LastWrite& write) {
+        const auto found = producers_.find(write.second);
+        return found != producers_.end() && found->second.window.back().offset == write.first;
+    };
+    producers_.erase(oldest_.take(all, holds).second);
+}
+
+std::string ProducerTable::encode() const {
+    if (transactions_ == TransactionLedger()) return wire::encode(kTableVersion, producers_);
+    return wire::encode(kTableWithTransactions, StoredTable{producers_, transactions_});
+}
+
+Result<ProducerTable> ProducerTable::decode(Bytes bytes) {
+    auto stored =
+        wire::decode<StoredTable>(kTableVersion, kTableWithTransactions, bytes, "producer table");
+    if (!stored) return std::move(stored).error();
+    if (!std::ranges::is_sorted(stored->transactions.aborted, {}, &AbortedRange::marker))
+        return Error{Errc::kCorruption, "producer table: aborts are out of order"};
+    for (const auto& [id, producer] : stored->producers) {
+        const bool sound = id != 0 && !producer.window.empty() &&
+                           producer.window.size() <= kWindow && producer.next_sequence < kSequences;
+        if (!sound) return Error{Errc::kCorruption, "producer table: impossible entry"};
+    }
+    ProducerTable table;
+    table.producers_ = std::move(stored->producers);
+    table.transactions_ = std::move(stored->transactions);
+    return table;
+}
+
+}  // namespace walrus::records

@@ -1,0 +1,146 @@
+#include "walrus/records/producer_table.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <utility>
+#include <vector>
+
+namespace walrus::records {
+namespace {
+
+using Verdict = ProducerTable::Verdict;
+
+ProducerStamp stamp(std::uint32_t sequence, std::uint16_t epoch = 0) {
+    return {.id = 7, .epoch = epoch, .first_sequence = sequence};
+}
+
+TEST(ProducerTable, AcceptsTheNextSequenceAndRecognisesTheLastFive) {
+    ProducerTable table;
+    for (std::uint32_t i = 0; i < 7; ++i) {
+        ASSERT_EQ(table.check(stamp(2 * i), 2).verdict, Verdict::kNew);
+        table.record(stamp(2 * i), 2, Offset{100 + 2 * i});
+    }
+    EXPECT_EQ(table.check(stamp(4), 2).verdict, Verdict::kDuplicate);
+    EXPECT_EQ(table.check(stamp(4), 2).offset, Offset{104});
+    EXPECT_EQ(table.check(stamp(12), 2).offset, Offset{112});
+    EXPECT_EQ(table.check(stamp(2), 2).verdict, Verdict::kForgottenDuplicate);
+    EXPECT_EQ(table.check(stamp(16), 2).verdict, Verdict::kOutOfOrder);
+    EXPECT_EQ(table.check(stamp(12), 1).verdict, Verdict::kOutOfOrder) << "another batch";
+}
+
+TEST(ProducerTable, ANewEpochFencesTheOldOneAndStartsAtZero) {
+    ProducerTable table;
+    table.record(stamp(0), 1, Offset{0});
+    EXPECT_EQ(table.check(stamp(1, 1), 1).verdict, Verdict::kOutOfOrder);
+    EXPECT_EQ(table.check(stamp(0, 1), 1).verdict, Verdict::kNew);
+    table.record(stamp(0, 1), 1, Offset{1});
+    EXPECT_EQ(table.check(stamp(1, 0), 1).verdict, Verdict::kFenced);
+    EXPECT_EQ(table.check(stamp(0, 1), 1).offset, Offset{1});
+}
+
+// Its topic was deleted and made again, or it was forgotten.
+TEST(ProducerTable, AProducerThatIsNotKnownMayBeginAnywhere) {
+    ProducerTable table;
+    EXPECT_EQ(table.check(stamp(40), 2).verdict, Verdict::kUnknownProducer);
+    table.record(stamp(40), 2, Offset{0});
+    EXPECT_EQ(table.check(stamp(42), 1).verdict, Verdict::kNew);
+    EXPECT_EQ(table.check(stamp(43), 1).verdict, Verdict::kOutOfOrder);
+    EXPECT_EQ(table.check(stamp(40), 2).verdict, Verdict::kDuplicate);
+}
+
+// The first was refused; to call it a duplicate would lose it.
+TEST(ProducerTable, AFirstBatchThatWasOvertakenIsNoDuplicate) {
+    ProducerTable table;
+    for (std::uint32_t i = 1; i < ProducerTable::kWindow; ++i) {
+        table.record(stamp(i), 1, Offset{i});
+        EXPECT_EQ(table.check(stamp(0), 1).verdict, Verdict::kOutOfOrder);
+    }
+}
+
+TEST(ProducerTable, SequencesWrapAroundAtThirtyOneBits) {
+    ProducerTable table;
+    constexpr std::uint32_t kLast = (std::uint32_t{1} << 31) - 1;
+    for (std::uint32_t i = 5; i > 0; --i) table.record(stamp(kLast + 1 - 2 * i), 2, Offset{5});
+    EXPECT_EQ(table.check(stamp(0), 1).verdict, Verdict::kNew);
+    EXPECT_EQ(table.check(stamp(kLast - 11), 1).verdict, Verdict::kForgottenDuplicate);
+    EXPECT_EQ(table.check(stamp(kLast + 1), 1).verdict, Verdict::kOutOfOrder);
+}
+
+TEST(ProducerTable, IsBoundedAndForgetsWhoWroteLongestAgo) {
+    ProducerTable table;
+    for (std::uint64_t i = 0; i <= ProducerTable::kMaxProducers; ++i) {
+        table.record({.id = 1 + i}, 1, Offset{i});
+    }
+    EXPECT_EQ(table.producers().size(), ProducerTable::kMaxProducers);
+    EXPECT_FALSE(table.producers().contains(1));
+    EXPECT_EQ(table.check({.id = 1, .first_sequence = 1}, 1).verdict, Verdict::kUnknownProducer);
+}
+
+// Replicas must forget the same, whatever they went through.
+TEST(ProducerTable, ForgetsInTheOrderOfTheLastWrites) {
+    constexpr std::uint64_t kIds = 19'997;  // A prime: squares go round irregularly.
+    ProducerTable table;
+    std::map<ProducerId, Offset> last;
+    for (std::uint64_t i = 0; i < 200'000; ++i) {
+        const ProducerId id = 1 + (i % 3 == 0 ? i : i * i) % kIds;
+        table.record({.id = id}, 1, Offset{i});
+        last[id] = Offset{i};
+        if (i % 30'000 == 0) table = *ProducerTable::decode(as_bytes(table.encode()));
+    }
+    std::vector<std::pair<Offset, ProducerId>> newest;
+    for (const auto& [id, offset] : last) newest.emplace_back(offset, id);
+    std::ranges::sort(newest, std::greater());
+    ASSERT_GT(newest.size(), ProducerTable::kMaxProducers);
+    ASSERT_EQ(table.producers().size(), ProducerTable::kMaxProducers);
+    for (std::size_t i = 0; i < ProducerTable::kMaxProducers; ++i)
+        ASSERT_TRUE(table.producers().contains(newest[i].second)) << i;
+}
+
+TEST(ForgetQueue, LooksAtTheWholeTableOnceForAsManyAsItHolds) {
+    constexpr std::uint64_t kHeld = 1'000;
+    std::map<ProducerId, Offset> table;
+    ForgetQueue queue;
+    int looks = 0;
+    for (std::uint64_t i = 0; i < 10 * kHeld; ++i) {
+        queue.wrote(Offset{i});
+        table[i] = Offset{i};
+        if (table.size() <= kHeld) continue;
+        const auto all = [&] {
+            ++looks;
+            std::vector<ForgetQueue::LastWrite> writes;
+            for (const auto& [id, offset] : table) writes.emplace_back(offset, id);
+            return writes;
+        };
+        const auto write = queue.take(all, [](const auto&) { return true; });
+        ASSERT_EQ(write.second, i - kHeld);
+        table.erase(write.second);
+    }
+    EXPECT_EQ(looks, 9);
+}
+
+TEST(ForgetQueue, WhoWroteSinceIsPassedOverAndWhatWasWrittenBeforeIsSeen) {
+    ForgetQueue queue;
+    const auto all = [] {
+        return std::vector<ForgetQueue::LastWrite>{{Offset{5}, 1}, {Offset{3}, 2}, {Offset{4}, 3}};
+    };
+    const auto but_two = [](const ForgetQueue::LastWrite& write) { return write.second != 2; };
+    EXPECT_EQ(queue.take(all, but_two).second, 3u);
+    queue.wrote(Offset{5});
+    EXPECT_EQ(queue.take(all, but_two).second, 3u) << "made anew";
+}
+
+TEST(ProducerTable, SurvivesTheRoundTripAndRefusesOtherBytes) {
+    ProducerTable table;
+    table.record(stamp(0), 1, Offset{0});
+    table.record({.id = 9, .epoch = 2, .first_sequence = 4}, 3, Offset{1});
+    const std::string bytes = table.encode();
+    EXPECT_EQ(*ProducerTable::decode(as_bytes(bytes)), table);
+    EXPECT_FALSE(ProducerTable::decode(as_bytes(bytes).first(bytes.size() - 1)));
+    EXPECT_FALSE(ProducerTable::decode(as_bytes("")));
+}
+
+}  // namespace
+}  // namespace walrus::records

@@ -1,0 +1,257 @@
+#include "walrus/records/record_scan.h"
+
+#include <algorithm>
+#include <string>
+
+#include "walrus/records/batch_layout.h"
+
+namespace walrus::records {
+namespace {
+
+struct Deltas {
+    std::int64_t timestamp = 0;
+    std::int32_t offset = 0;
+};
+
+constexpr std::ptrdiff_t kLongestNumber = 10;
+constexpr std::int64_t kShortestRecord = 6;  // Behind its length: a byte of each field.
+constexpr std::ptrdiff_t kRecordsAhead = 4;
+constexpr std::uint64_t kNull = 1;                     // -1, as a length is coded.
+constexpr std::uint64_t kTooLong = ~std::uint64_t{0};  // No number of up to nine bytes is that.
+
+// A number as it is coded (varint.h), without a look at where the bytes end.
+inline const std::byte* take_coded(const std::byte* at, std::uint64_t& coded) {
+    auto byte = static_cast<std::uint64_t>(*at++);
+    coded = byte & 0x7F;
+    if (byte < 0x80) [[likely]]
+        return at;
+    for (unsigned shift = 7; shift < 63; shift += 7) {
+        byte = static_cast<std::uint64_t>(*at++);
+        coded |= (byte & 0x7F) << shift;
+        if (byte < 0x80) return at;
+    }
+    coded = kTooLong;
+    return at;
+}
+
+constexpr std::int64_t decoded(std::uint64_t coded) {
+    return static_cast<std::int64_t>(coded >> 1) ^ -static_cast<std::int64_t>(coded & 1);
+}
+
+// Takes records from bytes that come in one piece or, from a decompressor, in several.
+class Scanner {
+public:
+    explicit Scanner(Bytes bytes) : at_(bytes.data()), end_(at_ + bytes.size()), began_(at_) {}
+    explicit Scanner(Decompressor& pieces) : pieces_(&pieces) {}
+
+    // Takes usual records (below) up to `count` in all, of which `read` were taken.  False: `each`
+    // wants no more.
+    template <class Each>
+    bool take_usual(std::int32_t count, std::int32_t& read, Each& each);
+    // False: it is malformed, or there is none.
+    bool take_one(Deltas& deltas);
+    bool is_at_end() { return at_ == end_ && !refill() && status_.has_value(); }
+    // What the decompressor said.
+    const Status& status() const { return status_; }
+
+private:
+    std::int32_t i32() { return static_cast<std::int32_t>(number(32)); }
+    std::int64_t number(unsigned bits);
+    void skip(std::int64_t count);
+    void skip_text(std::int32_t shortest);
+    unsigned byte();
+    bool refill();
+    void fail() {
+        ok_ = false;
+        at_ = end_;
+    }
+    std::uint64_t position() const { return before_ + static_cast<std::uint64_t>(at_ - began_); }
+
+    const std::byte* at_ = nullptr;
+    const std::byte* end_ = nullptr;
+    const std::byte* began_ = nullptr;  // Of this piece;
+    std::uint64_t before_ = 0;          // so many bytes were before it.
+    Decompressor* pieces_ = nullptr;
+    Status status_;
+    bool ok_ = true;  // Of the record that is being taken.
+};
+
+// A record without headers that lies whole in [at, end).  Returns where it ends; null: it is
+// another kind, or malformed.  Its last byte, the number of its headers, is 0: no number that
+// begins before it reaches past it.
+inline const std::byte* usual_record(const std::byte* at, const std::byte* end, Deltas& deltas) {
+    if (end - at < kLongestNumber) return nullptr;
+    std::uint64_t length = 0;
+    std::uint64_t timestamp = 0;
+    std::uint64_t offset = 0;
+    std::uint64_t key = 0;
+    std::uint64_t value = 0;
+    at = take_coded(at, length);
+    if (decoded(length) < kShortestRecord || decoded(length) > end - at) return nullptr;
+    const std::byte* const last = at + decoded(length) - 1;
+    if (*last != std::byte{0}) return nullptr;
+    at = take_coded(at + 1, timestamp);
+    if (at >= last) return nullptr;
+    at = take_coded(at, offset);
+    if (at >= last) return nullptr;
+    at = take_coded(at, key);
+    // Another negative length than null's would lead out of the batch.
+    if (key != kNull && ((key & 1) != 0 || decoded(key) > last - at)) return nullptr;
+    if (key != kNull) at += decoded(key);
+    if (at >= last) return nullptr;
+    at = take_coded(at, value);
+    if (value != kNull && ((value & 1) != 0 || decoded(value) > last - at)) return nullptr;
+    if (value != kNull) at += decoded(value);
+    const bool is_sound = (offset | key | value) >> 32 == 0 && timestamp != kTooLong;
+    if (!is_sound || at != last) return nullptr;
+    deltas = {decoded(timestamp), static_cast<std::int32_t>(decoded(offset))};
+    return last + 1;
+}
+
+// The tight loop.  Without a look ahead it waits for memory at each record.
+template <class Each>
+bool Scanner::take_usual(std::int32_t count, std::int32_t& read, Each& each) {
+    const std::byte* at = at_;
+    bool goes_on = true;
+    Deltas deltas;
+    while (goes_on && read < count) {
+        const std::byte* const next = usual_record(at, end_, deltas);
+        if (next == nullptr) break;
+        // Records of a batch tend to have one size, so it is known where those to come begin.
+        const std::ptrdiff_t ahead = kRecordsAhead * (next - at);
+        if (ahead < end_ - next) __builtin_prefetch(next + ahead);
+        at = next;
+        ++read;
+        goes_on = each(deltas);
+    }
+    at_ = at;
+    return goes_on;
+}
+
+// A field that reaches past the record's end shows in where the last one ends.
+bool Scanner::take_one(Deltas& deltas) {
+    const std::int32_t length = i32();
+    const std::uint64_t begin = position();
+    skip(1);  // Attributes: no bit of them is in use.
+    deltas.timestamp = number(64);
+    deltas.offset = i32();
+    skip_text(-1);
+    skip_text(-1);
+    const std::int32_t headers = i32();
+    for (std::int32_t i = 0; i < headers && ok_; ++i) {
+        skip_text(0);
+        skip_text(-1);
+    }
+    return ok_ && headers >= 0 && length >= 0 &&
+           position() - begin == static_cast<std::uint64_t>(length);
+}
+
+std::int64_t Scanner::number(unsigned bits) {
+    std::uint64_t coded = 0;
+    for (unsigned shift = 0; shift < bits; shift += 7) {
+        const std::uint64_t next = byte();
+        const std::uint64_t low = next & 0x7F;
+        if (shift + 7 > bits && low >> (bits - shift) != 0) break;
+        coded |= low << shift;
+        if (next < 0x80) return ok_ ? decoded(coded) : 0;
+    }
+    fail();
+    return 0;
+}
+
+void Scanner::skip(std::int64_t count) {
+    while (count > end_ - at_) {
+        count -= end_ - at_;
+        at_ = end_;
+        if (!refill()) return fail();
+    }
+    at_ += count;
+}
+
+// Bytes behind their length; -1 is null.
+void Scanner::skip_text(std::int32_t shortest) {
+    const std::int32_t length = i32();
+    if (length < shortest) return fail();
+    if (length > 0) skip(length);
+}
+
+unsigned Scanner::byte() {
+    if (at_ != end_ || refill()) return static_cast<unsigned>(*at_++);
+    fail();
+    return 0;
+}
+
+bool Scanner::refill() {
+    if (pieces_ == nullptr || !ok_) return false;
+    before_ = position();
+    const Result<Bytes> piece = pieces_->next();
+    if (!piece) status_ = piece.error();
+    at_ = began_ = piece ? piece->data() : nullptr;
+    end_ = piece ? at_ + piece->size() : nullptr;
+    return at_ != end_;
+}
+
+// Calls `each(deltas)` for every record, until it says false.
+template <class Each>
+Status walk(const RecordBatchView& batch, std::size_t max_bytes, Each&& each) {
+    const bool is_plain = batch.compression() == Compression::kNone;
+    const auto pieces =
+        is_plain ? nullptr : Decompressor::open(batch.compression(), batch.records(), max_bytes);
+    Scanner in = is_plain ? Scanner(batch.records()) : Scanner(*pieces);
+    const std::int32_t count = batch.record_count();
+    Deltas deltas;
+    std::int32_t read = 0;
+    while (read < count) {
+        if (!in.take_usual(count, read, each)) return {};
+        if (read == count || !in.take_one(deltas)) break;
+        ++read;
+        if (!each(deltas)) return {};
+    }
+    if (read == count && in.is_at_end()) return {};
+    return in.status() ? malformed_record(batch, read) : in.status();
+}
+
+}  // namespace
+
+Error malformed_record(const RecordBatchView& batch, std::int32_t record) {
+    return {Errc::kCorruption, "record batch: at offset " + std::to_string(batch.base_offset()) +
+                                   ": record " + std::to_string(record) + " is malformed"};
+}
+
+Result<std::int64_t> scan_records(const RecordBatchView& batch, std::size_t max_bytes) {
+    const std::int64_t base = batch.base_timestamp();
+    std::int64_t latest = kNoTimestamp;
+    std::int32_t next = 0;
+    bool is_in_order = true;
+    std::int64_t skipped = 0;  // Offsets without a record, so far.
+    const std::int64_t gaps = batch.offset_count() - batch.record_count();
+    WALRUS_RETURN_IF_ERROR(walk(batch, max_bytes, [&](const Deltas& deltas) {
+        latest = std::max(latest, batch_layout::wrapping_add(base, deltas.timestamp));
+        const std::int64_t ahead = std::int64_t{deltas.offset} - next++;
+        if (ahead == skipped) [[likely]]
+            return true;
+        is_in_order = ahead > skipped && ahead <= gaps;
+        skipped = ahead;
+        return is_in_order;
+    }));
+    if (!is_in_order) return malformed_record(batch, next - 1);
+    return latest;
+}
+
+Result<std::optional<RecordTime>> find_record(const RecordBatchView& batch, std::int64_t from,
+                                              std::int64_t timestamp_ms, std::size_t max_bytes) {
+    std::optional<RecordTime> found;
+    const auto time_of = [&](const Deltas& deltas) {
+        if (batch.has_append_time()) return batch.max_timestamp();
+        return batch_layout::wrapping_add(batch.base_timestamp(), deltas.timestamp);
+    };
+    WALRUS_RETURN_IF_ERROR(walk(batch, max_bytes, [&](const Deltas& deltas) {
+        const std::int64_t offset = batch_layout::wrapping_add(batch.base_offset(), deltas.offset);
+        if (offset >= from && time_of(deltas) >= timestamp_ms)
+            found = RecordTime{offset, time_of(deltas)};
+        return !found;
+    }));
+    return found;
+}
+
+}  // namespace walrus::records

@@ -1,0 +1,51 @@
+set(simulator_sources
+  history_checker.cc linearizability.cc raft_checker.cc segment_checker.cc segment_load.cc
+  segment_load_clients.cc segment_trace.cc sim_cluster.cc sim_faults.cc sim_host.cc sim_raft.cc
+  sim_requests.cc sim_rot.cc sim_segments.cc sim_shrink.cc)
+
+walrus_room(simulator
+  SOURCES ${simulator_sources}
+  DEPS    walrus::testing walrus::raft walrus::raft_storage walrus::cluster_segments
+          walrus::cluster_store
+)
+
+# Simulated nodes allocate all the time, and are thrown away: a quarter more seeds per second than
+# with the C library's allocator.  Sanitizers bring their own.
+set(allocator)
+if(NOT WALRUS_SANITIZE)
+  set(allocator mimalloc)
+endif()
+if(WALRUS_BUILD_TESTS)
+  walrus_test(walrus_sim_cluster_test LABEL sim SOURCES sim_cluster_test.cc sim_commit_test.cc
+              DEPS walrus::simulator ${allocator})
+  walrus_test(walrus_sim_segments_test LABEL sim SOURCES sim_segments_test.cc
+              DEPS walrus::simulator ${allocator})
+
+  # What happened to segments, for spec/TraceSegment.tla: scripts/spec.sh.
+  add_executable(walrus-segment-trace segment_trace_main.cc)
+  walrus_target(walrus-segment-trace COLD)
+  target_link_libraries(walrus-segment-trace PRIVATE walrus::simulator ${allocator})
+
+  walrus_test(walrus_history_checker_test LABEL unit SOURCES history_checker_test.cc
+              DEPS walrus::simulator)
+
+  # The same simulation of a Raft and of segments that have their known bugs (raft/mutants.h,
+  # cluster/metadata/mutants.h).  Never installed.
+  add_library(walrus_simulator_mutants OBJECT EXCLUDE_FROM_ALL ${simulator_sources})
+  walrus_target(walrus_simulator_mutants)
+  target_link_libraries(walrus_simulator_mutants
+                        PUBLIC walrus_raft_mutants walrus_raft_storage_mutants
+                               walrus_cluster_mutants walrus_cluster_store_mutants
+                               walrus::wal walrus::testing)
+  set(mutants walrus_simulator_mutants walrus_raft_storage_mutants walrus_raft_mutants
+              walrus_cluster_store_mutants walrus_cluster_mutants ${allocator})
+  walrus_test(walrus_sim_mutants_test LABEL sim SOURCES sim_mutants_test.cc DEPS ${mutants})
+  walrus_test(walrus_sim_segment_mutants_test LABEL sim SOURCES sim_segment_mutants_test.cc
+              DEPS ${mutants})
+  add_executable(walrus-segment-trace-mutants segment_trace_main.cc)
+  walrus_target(walrus-segment-trace-mutants COLD)
+  target_link_libraries(walrus-segment-trace-mutants PRIVATE ${mutants})
+endif()
+if(WALRUS_BUILD_BENCH)
+  walrus_bench(sim_cluster_bench.cc DEPS walrus::simulator ${allocator})
+endif()

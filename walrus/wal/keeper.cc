@@ -1,0 +1,117 @@
+#include "walrus/wal/keeper.h"
+
+#include "walrus/base/log.h"
+
+namespace walrus::wal {
+namespace {
+
+// Whoever opened the log uses it first; then the keeper makes files ahead.
+constexpr std::uint64_t kSettleMs = 100;
+// Without appends for so long, the rest of a file in use may be filled: the appends between would
+// each pay for the journal.
+constexpr std::uint64_t kIdleMs = 50;
+// A log that was just opened is there for those who opened it; files are sorted for reading later.
+constexpr std::uint64_t kSortMixedAfterMs = 10'000;
+
+}  // namespace
+
+void Keeper::look_at_retention_within(std::uint64_t ms) {
+    next_retention_ms_ = std::min(next_retention_ms_, now_ms() + ms);
+    wake_.notify_all();
+}
+
+void Keeper::stop() {
+    closing_ = true;
+    wake_.notify_all();
+}
+
+void Keeper::join() {
+    if (thread_.joinable()) thread_.join();
+}
+
+void Keeper::run() {
+    MutexLock lock(writer_.mutex());
+    writer_.set_keeper(&wake_);
+    bool refused = false;  // No further file could be had; asked again when somebody needs one.
+    const std::uint64_t settled_ms = now_ms() + (options_.quick_start ? kSettleMs : 0);
+    Lsn seen_end;
+    std::uint64_t idle_ms = settled_ms;  // From then on, unless something is appended.
+    // Looked at before every wait: whatever came up while the lock was released had no one to wake.
+    const auto fill_due = [&] {
+        if (!writer_.can_fill()) return false;
+        if (seen_end != writer_.staging().end()) {
+            seen_end = writer_.staging().end();
+            idle_ms = std::max(settled_ms, now_ms() + kIdleMs);
+        }
+        return writer_.wants_fill() || now_ms() >= idle_ms;
+    };
+    const auto file_due = [&] {
+        const bool early = now_ms() < settled_ms && !writer_.is_file_awaited();
+        return !early && writer_.wants_file(refused ? 0 : options_.prepared_files);
+    };
+    std::uint64_t shrink_ms = 0;  // The next piece of surplus spares goes then.
+    next_sort_ms_ = now_ms() + options_.retention_interval_ms;
+    sort_mixed_from_ms_ = now_ms() + kSortMixedAfterMs;
+    while (!closing_) {
+        if (writer_.wants_flush()) {
+            writer_.flush(lock);
+        } else if (fill_due()) {
+            writer_.fill_chunk(lock);
+        } else if (file_due()) {
+            refused = !writer_.prepare_file(lock).has_value();
+        } else if (chores_.has_index_to_store()) {
+            chores_.store_left_indexes(lock);
+        } else if (files_.has_surplus() && now_ms() >= shrink_ms) {
+            const std::uint64_t began_ms = now_ms();
+            shrink_surplus(lock);
+            shrink_ms = 2 * now_ms() - began_ms;  // As long again, the device is left to others.
+        } else if (now_ms() >= next_retention_ms_) {
+            next_retention_ms_ = now_ms() + options_.retention_interval_ms;
+            refused = false;
+            keep_retention(lock);
+        } else if (now_ms() >= next_sort_ms_) {
+            keep_sorting(lock);
+        } else {
+            std::uint64_t until_ms = std::min(next_retention_ms_, next_sort_ms_);
+            if (now_ms() < settled_ms) until_ms = std::min(until_ms, settled_ms);
+            if (files_.has_surplus()) until_ms = std::min(until_ms, shrink_ms);
+            if (writer_.can_fill()) until_ms = std::min(until_ms, idle_ms);
+            wake_.wait_for(lock, until_ms - std::min(until_ms, now_ms()));
+        }
+    }
+}
+
+void Keeper::keep_retention(MutexLock& lock) {
+    lock.unlock();
+    const Result<std::uint64_t> recycled = chores_.try_retention();
+    lock.lock();
+    if (!recycled && recycled.error().code != Errc::kClosed)
+        log(LogLevel::kWarn, "retention: " + recycled.error().to_string());
+}
+
+void Keeper::shrink_surplus(MutexLock& lock) {
+    lock.unlock();
+    const Status shrunk = files_.shrink_surplus();
+    lock.lock();
+    if (!shrunk) log(LogLevel::kWarn, "spare files: " + shrunk.error().to_string());
+}
+
+void Keeper::keep_sorting(MutexLock& lock) {
+    const auto now_ns = [&] { return options_.clock->monotonic_ns(); };
+    const std::uint64_t began_ns = now_ns();
+    const bool space_only = began_ns / 1'000'000 < sort_mixed_from_ms_;
+    const bool busy = writer_.staging().end() != sort_seen_end_;
+    sort_seen_end_ = writer_.staging().end();
+    lock.unlock();
+    const std::uint64_t share = busy ? options_.sort_percent : 100;
+    const Result<bool> more = share > 0 ? chores_.try_sorting(space_only) : false;
+    lock.lock();
+    const std::uint64_t took_ns = now_ns() - began_ns;
+    std::uint64_t rest_ms = options_.retention_interval_ms;
+    if (more && *more) rest_ms = busy ? (100 - share) * took_ns / share / 1'000'000 + 1 : 0;
+    next_sort_ms_ = now_ns() / 1'000'000 + rest_ms;
+    if (!more && more.error().code != Errc::kClosed && more.error().code != Errc::kNoSpace)
+        log(LogLevel::kWarn, "sorting old files: " + more.error().to_string());
+}
+
+}  // namespace walrus::wal
