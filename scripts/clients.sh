@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# Tries what people run on Kafka against walrusd, on one node and on three that are killed in turn,
+# and prints the table of walrus/spec/protocol.md.  Clients come from Maven, PyPI, npm and Go.
+#   clients.sh [--nodes 1|3] [--only WORD] [--help]
+#     --nodes N    only a cluster of this size
+#     --only WORD  only the rows that have this word
+# WALRUSD names the server (default: it is built).  Needs a JDK, Go and Node 22.22.  Logs are in
+# build/clients/.  The exit code is 0 only when everything works.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+if [[ " $* " == *" --help "* ]]; then
+    sed -n '2,/^set /{/^set /d;s/^# \?//;p}' "${BASH_SOURCE[0]}"
+    exit 0
+fi
+for tool in javac go npm; do
+    command -v "$tool" >/dev/null || { echo "clients.sh: install $tool first" >&2 && exit 2; }
+done
+{
+    scripts/setup.sh --with-kafka --without-checks --without-rust
+    if [[ -z ${WALRUSD:-} ]]; then
+        cmake --preset release -D WALRUS_BUILD_TESTS=OFF -D WALRUS_BUILD_BENCH=OFF
+        cmake --build --preset release -t walrusd
+        WALRUSD=build/release/walrus/node/walrusd
+    fi
+    WALRUSD=$(realpath "$WALRUSD")
+    sources=$PWD/scripts/clients
+    mkdir -p build/clients && cd build/clients
+    cp "$sources"/{*.mjs,package.json} .
+    mvn -q -B -f "$sources/pom.xml" dependency:copy-dependencies -DoutputDirectory="$PWD/libs"
+    javac -proc:none -cp 'libs/*:../kafka/libs/*' -d classes "$sources"/*.java
+    npm install --silent --no-package-lock
+    [[ -d python ]] || python3 -m pip install -q --target python confluent-kafka==2.16.2
+    for wanted in twmb/franz-go@v1.22.3 IBM/sarama@v1.41.3 IBM/sarama@v1.62.0; do
+        name=${wanted#*/}
+        mkdir -p "$name" && cp "$sources/${name%@*}.go" "$name/main.go"
+        (
+            cd "$name"
+            [[ -f go.mod ]] ||
+                printf 'module try\ngo 1.21\nrequire github.com/%s\n' "${wanted/@/ }" >go.mod
+            go build -mod=mod -o try .
+        )
+    done
+} >&2
+exec python3 -B "$sources/try_all.py" "$WALRUSD" "$@"

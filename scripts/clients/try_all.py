@@ -1,0 +1,91 @@
+"""Runs each client against clusters of walrusd and prints a table; scripts/clients.sh calls it."""
+
+import argparse
+import os
+import shutil
+import subprocess
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+from kafka_programs import JAVA, connect, run, tools
+from nodes import Nodes
+
+Trial = Callable[[Nodes], object]
+COPIES = "copies a topic in transactions, some aborted: each record once"
+
+
+def program(*command: str) -> Trial:
+    return lambda nodes: run(nodes, *command, nodes.bootstrap)
+
+
+def calm(trial: Trial) -> Trial:
+    """For what asks once and gives up."""
+    def between_kills(nodes: Nodes) -> None:
+        with nodes.whole:
+            trial(nodes)
+    return between_kills
+
+
+ROWS: list[tuple[str, str, Trial]] = [
+    ("Kafka Streams 4.1.1", "word count, at least once; its store is wiped and restored",
+     program(*JAVA, "CountWords", "at_least_once")),
+    ("Kafka Streams 4.1.1", "the same, `exactly_once_v2`",
+     program(*JAVA, "CountWords", "exactly_once_v2")),
+    ("Kafka Connect 4.1.1", "two workers, file source (exactly once) and sink", connect),
+    ("kafka-clients 4.1.1", "a registry in a compacted topic: register, evolve, delete, restart",
+     program(*JAVA, "Registry")),
+    ("Kafka's tools 4.1.1", "verifiable producer and consumer (both group protocols), "
+     "transactional copier, transactions, groups, reassignment, election (*)", calm(tools)),
+    ("librdkafka 2.16", f"`group.protocol=consumer`, by a pattern; {COPIES}",
+     program(sys.executable, str(Path(__file__).with_name("librdkafka_test.py")))),
+    ("franz-go 1.22.3", COPIES, program("franz-go@v1.22.3/try")),
+    *((f"sarama {version}", "as its newest Kafka: topics, transactions, a group (*)",
+       calm(program(f"sarama@v{version}/try"))) for version in ("1.41.3", "1.62.0")),
+    ("kafkajs 2.2.4", "transactions, a group, `resetOffsets` (*)",
+     calm(program("node", "kafkajs.mjs"))),
+    ("@platformatic/kafka 2.15.0", "topics, transactions, both group protocols (*)",
+     calm(program("node", "platformatic.mjs"))),
+]
+
+
+def verdict(trial: Trial, nodes: Nodes) -> str:
+    kills = nodes.kills
+    try:
+        trial(nodes)
+    except (AssertionError, subprocess.SubprocessError) as error:
+        print(f"{error}; see {nodes.directory}", file=sys.stderr)
+        return "FAILS"
+    return "works" + (f"; kills: {nodes.kills - kills}" if nodes.kills > kills else "")
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="clients.sh")
+    parser.add_argument("walrusd")
+    parser.add_argument("--nodes", type=int, choices=(1, 3))
+    parser.add_argument("--only", default="")
+    asked = parser.parse_args()
+    os.environ["PYTHONPATH"] = "python"
+    rows = [row for row in ROWS if asked.only in row[0] + row[1]]
+    if not rows:
+        parser.error(f"no row has '{asked.only}'")
+    table = [["client", "what was tried"], *([name, what] for name, what, _ in rows)]
+    for count in [asked.nodes] if asked.nodes else [1, 3]:
+        directory = Path(f"on{count}").resolve()
+        shutil.rmtree(directory, ignore_errors=True)
+        directory.mkdir()
+        table[0].append("one node" if count == 1 else "three")
+        nodes = Nodes(asked.walrusd, count, directory)
+        try:
+            for line, (name, _, trial) in zip(table[1:], rows):
+                line.append(verdict(trial, nodes))
+                print(f"{name} on {count}: {line[-1]}", file=sys.stderr)
+        finally:
+            nodes.close()
+    table.insert(1, ["---"] * len(table[0]))
+    print("\n".join(f"| {' | '.join(line)} |" for line in table), "\n\n(*) Between two kills.")
+    return int(any("FAILS" in line for line in table))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
