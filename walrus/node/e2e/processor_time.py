@@ -57,7 +57,7 @@ def send_twice() -> float:
         batch, before = b"x" * 1_000_000, time.thread_time()
         for line in lines * MB:
             line.sendall(batch)
-        return time.thread_time() - before
+    return time.thread_time() - before
 
 
 def main(program: str, older: str = "") -> None:
