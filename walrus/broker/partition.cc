@@ -118,6 +118,7 @@ PartitionInfo ClusterPartition::info() const {
         if (is_live_copy(core_.state(), replica)) info.in_sync.push_back(broker_id(replica.node));
     }
     info.log_start_offset = found->log_start_offset();
+    info.compacted_end = found->compacted.end;
     info.high_watermark = info.log_end_offset = high_watermark(*found);
     if (const auto* known = ledger())
         info.last_stable_offset =

@@ -72,7 +72,27 @@ void TransactionCoordinator::end(Transactor who, bool commits, Done done) {
     const auto rule = [who, commits](Transaction& transaction, cluster::ProducerId) {
         return transaction.end(who, commits);
     };
-    submit(who.name, {.rule = rule, .done = std::move(done)});
+    submit(who.name, {.rule = rule, .done = std::move(done), .commits = commits});
+}
+
+void TransactionCoordinator::hold_commits(std::optional<std::uint64_t> hold_ms, Stamped done) {
+    if (!is_here()) return done(ErrorCode::kNotCoordinator, 0);
+    if (hold_ms) {
+        // No hold is made longer, and who has waited for one does not wait for the next.
+        const std::uint64_t now_ms = core_.loop.now_ms();
+        if (*hold_ms == 0) held_until_ms_ = 0;
+        go_on_with_all();
+        if (held_until_ms_ <= now_ms) held_until_ms_ = now_ms + *hold_ms;
+    }
+    core_.member->read_barrier(
+        [this, alive = std::weak_ptr(alive_), done = std::move(done)](const Status& status) {
+            if (!status || alive.expired() || !is_here() || stage_ == Stage::kLoading)
+                return done(ErrorCode::kNotCoordinator, 0);
+            for (const auto& [name, active] : active_)
+                if (active.kept.state == TransactionState::kCommitting)
+                    return done(ErrorCode::kConcurrentTransactions, 0);
+            done(ErrorCode::kNone, std::max(reign_, last_commit_));
+        });
 }
 
 void TransactionCoordinator::submit(const std::string& name, Request request) {
@@ -128,7 +148,7 @@ void TransactionCoordinator::begin_reign(cluster::Index version) {
     for (auto& [name, early] : std::exchange(active_, {}))
         activate(name).requests = std::move(early.requests);
     for (const std::string& name : names()) activate(name);
-    for (auto at = active_.begin(); at != active_.end();) go_on(std::string((at++)->first));
+    go_on_with_all();
     core_.loop.after_ms(kIdleLookMs, in_reign([this] { forget_idle(); }));
 }
 
@@ -144,6 +164,10 @@ TransactionCoordinator::Active& TransactionCoordinator::activate(const std::stri
 }
 
 // --- one name, one step after the other ---
+
+void TransactionCoordinator::go_on_with_all() {
+    for (auto at = active_.begin(); at != active_.end();) go_on(std::string((at++)->first));
+}
 
 void TransactionCoordinator::go_on(const std::string& name) {
     const auto found = active_.find(name);
@@ -161,6 +185,7 @@ void TransactionCoordinator::go_on(const std::string& name) {
         return;
     }
     if (active.requests.front().is_accepted) return answer_first(name, ErrorCode::kNone);
+    if (active.requests.front().commits && core_.loop.now_ms() < held_until_ms_) return;
     active.is_busy = true;
     if (!active.requests.front().takes_producer || !active.kept.needs_producer())
         return run(name, 0);
@@ -223,6 +248,7 @@ void TransactionCoordinator::keep(const std::string& name, Transaction next,
         if (!active.kept.is_unfinished())
             active.deadline_ms = core_.loop.now_ms() + next.timeout_ms;
         active.kept = next;
+        if (next.state == TransactionState::kCommitting) last_commit_ = result->index;
         then(true);
     };
     core_.member->propose(std::move(command), in_reign(std::move(on_result)));
@@ -290,7 +316,8 @@ void TransactionCoordinator::look_at(const std::string& name) {
                                    : ErrorCode::kConcurrentTransactions);
         return;
     }
-    if (!active.kept.is_unfinished() || now_ms < active.deadline_ms) return;
+    if (!active.kept.is_unfinished() || now_ms < active.deadline_ms)
+        return go_on(name);  // A hold may have run out.
     const auto rule = [this, name](Transaction& transaction, cluster::ProducerId) {
         if (transaction.is_unfinished() && core_.loop.now_ms() >= active_.at(name).deadline_ms) {
             log(LogLevel::kInfo, "transactions: that of producer " +

@@ -27,6 +27,7 @@ public:
     void add_offsets(Transactor who, std::string group, const std::vector<OffsetCommit>& offsets,
                      Done done) override;
     void end(Transactor who, bool commits, Done done) override;
+    void hold_commits(std::optional<std::uint64_t> hold_ms, Stamped done) override;
 
     // transaction_views.cc
     std::optional<Places> unstable(const std::string& group) const override;
@@ -45,6 +46,7 @@ private:
         std::function<ErrorCode(Transaction&, cluster::ProducerId fresh)> rule;
         Done done = [](ErrorCode, const Transactor&) {};
         bool takes_producer = false;
+        bool commits = false;
         std::vector<cluster::CursorCommit> offsets = {};  // That it brings.
         bool is_accepted = false;                         // An end that waits for its markers.
         std::uint64_t came_ms = 0;
@@ -72,6 +74,7 @@ private:
     Active& activate(const std::string& name);
     void submit(const std::string& name, Request request);
     void go_on(const std::string& name);
+    void go_on_with_all();
     void run(const std::string& name, cluster::ProducerId fresh);
     void answer_first(const std::string& name, ErrorCode error);
     // `then` is told whether there was room for it.
@@ -85,7 +88,9 @@ private:
 
     Core& core_;
     Stage stage_ = Stage::kLoading;
-    cluster::Index reign_ = 0;  // Version of kTransactionReignNote.
+    cluster::Index reign_ = 0;        // Version of kTransactionReignNote.
+    cluster::Index last_commit_ = 0;  // The command that decided it.
+    std::uint64_t held_until_ms_ = 0;
     std::map<std::string, Active> active_;
     bool is_watching_ = false;
     std::shared_ptr<const int> alive_ = std::make_shared<int>();

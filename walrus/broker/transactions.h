@@ -44,6 +44,12 @@ public:
                              const std::vector<OffsetCommit>& offsets, Done done) = 0;
     virtual void end(Transactor who, bool commits, Done done) = 0;
 
+    // For who must see no transaction in part.  Commits wait for `hold_ms` from now on (0: no
+    // longer; nothing: as it is).  None has committed between two answers with the same stamp.
+    // kConcurrentTransactions: one is at it.
+    using Stamped = std::function<void(ErrorCode, std::uint64_t stamp)>;
+    virtual void hold_commits(std::optional<std::uint64_t> hold_ms, Stamped done) = 0;
+
     // Where a transaction may still change the group's offsets.  Nothing: not known at the moment.
     virtual std::optional<Places> unstable(const std::string& group) const = 0;
 

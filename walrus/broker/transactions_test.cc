@@ -45,6 +45,29 @@ TEST_F(TransactionsTest, RecordsAndOffsetsCountTogetherWhenTheyCommit) {
     EXPECT_EQ(end(who, false), ErrorCode::kInvalidTxnState);
 }
 
+TEST_F(TransactionsTest, ACommitWaitsUntilItIsReleasedOrTheHoldRunsOut) {
+    const auto stamp = [&](std::optional<std::uint64_t> hold_ms) {
+        std::optional<std::uint64_t> told;
+        coordinator().hold_commits(hold_ms, [&](ErrorCode, std::uint64_t now) { told = now; });
+        WALRUS_ASSERT(world_.run_until([&] { return told.has_value(); }));
+        return *told;
+    };
+    const Transactor who = init("p");
+    for (const bool is_released : {true, false}) {
+        write(who, "a", "1");
+        const std::uint64_t before = stamp(5'000);
+        std::optional<ErrorCode> ended;
+        coordinator().end(who, true, [&](ErrorCode error, const auto&) { ended = error; });
+        world_.run_for(2'000);
+        EXPECT_EQ(stamp(5'000), before);
+        EXPECT_FALSE(ended);
+        if (is_released) stamp(0);
+        world_.run_for(is_released ? 1'000 : 4'000);
+        ASSERT_EQ(ended, ErrorCode::kNone);
+        EXPECT_GT(stamp({}), before);
+    }
+}
+
 TEST_F(TransactionsTest, OffsetsAreUnstableWhileTheyAreOnTheirWay) {
     const Transactor who = init("p");
     ASSERT_EQ(add(who, "a"), ErrorCode::kNone);

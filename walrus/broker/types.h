@@ -83,6 +83,7 @@ struct PartitionInfo {
     std::uint64_t size_bytes = 0;
     std::vector<SegmentInfo> segments = {};         // Of a cluster, and of describe() alone.
     std::optional<Offset> last_stable_offset = {};  // The leader knows it.
+    Offset compacted_end = {};
 };
 
 struct TopicDescription {

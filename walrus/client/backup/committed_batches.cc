@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "walrus/records/batch_check.h"
 #include "walrus/records/batch_copy.h"
 #include "walrus/records/sparse_writer.h"
 
@@ -71,6 +72,21 @@ Result<CommittedBatches> committed_batches(const protocol::kafka::FetchPartition
     leave_out(kept, next);
     if (kept.bytes.empty()) return Error{Errc::kCorruption, "not even one batch is whole"};
     return kept;
+}
+
+Status note_transactions(Bytes batches, std::int64_t& next, std::int64_t end,
+                         records::TransactionLedger& ledger) {
+    for (const std::int64_t first = next; next < end;) {
+        const auto batch = records::RecordBatchView::parse(batches);
+        if (!batch) return next == first ? Status(batch.error()) : Status();  // Cut short.
+        if (batch->last_offset() < next) return Error{Errc::kCorruption, "offsets go back"};
+        if (batch->base_offset() < end)
+            ledger.record(records::stamp_of(*batch),
+                          Offset{static_cast<std::uint64_t>(batch->base_offset())});
+        next = batch->last_offset() + 1;
+        batches = batches.subspan(batch->size_bytes());
+    }
+    return {};
 }
 
 }  // namespace walrus::client::backup

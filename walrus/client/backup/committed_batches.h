@@ -6,6 +6,7 @@
 #include <string>
 
 #include "walrus/protocol/kafka/fetch_messages.h"
+#include "walrus/records/transaction_ledger.h"
 
 namespace walrus::client::backup {
 
@@ -25,5 +26,10 @@ struct CommittedBatches {
 Result<CommittedBatches> committed_batches(const protocol::kafka::FetchPartitionResponse& fetched,
                                            std::int64_t next, std::int64_t end,
                                            bool may_begin_sooner);
+
+// Tells `ledger` of the whole batches from `next` on that begin before `end`, and moves `next`
+// behind them.  kCorruption.
+Status note_transactions(Bytes batches, std::int64_t& next, std::int64_t end,
+                         records::TransactionLedger& ledger);
 
 }  // namespace walrus::client::backup

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "walrus/client/backup/committed_batches.h"
 #include "walrus/protocol/kafka/fetch_messages.h"
@@ -21,14 +22,14 @@ constexpr std::int32_t kFetchWaitMs = 500;  // For records that are there, but o
 
 // The records lie in the connection's buffer until its next call.
 Result<FetchPartitionResponse> fetch(KafkaNodes& nodes, const Place& place, std::int64_t offset,
-                                     std::int32_t max_bytes) {
+                                     std::int32_t max_bytes, bool is_committed_only = true) {
     const auto link = nodes.leader(place.first, place.second);
     if (!link) return link.error();
     const FetchRequest request{
         .max_wait_ms = kFetchWaitMs,
         .min_bytes = 1,
         .max_bytes = max_bytes,
-        .isolation_level = 1,
+        .isolation_level = is_committed_only,
         .topics = {{.name = place.first,
                     .partitions = {
                         {.index = place.second, .fetch_offset = offset, .max_bytes = max_bytes}}}}};
@@ -58,17 +59,18 @@ Error senseless(const Place& place, std::int64_t offset, const std::string& what
 
 Result<bool> is_same(KafkaNodes& nodes, const Place& place, const Partition& known,
                      const Partition& now) {
-    if (now.end_offset < known.end_offset) return false;
-    if (known.last_base_offset < 0 || now.start_offset >= known.end_offset) return true;
+    const std::int64_t stable = known.stable_offset();
+    if (now.end_offset < known.end_offset || now.stable_offset() < stable) return false;
+    if (known.last_base_offset < 0 || now.start_offset >= stable) return true;
     bool same = false;
     const auto look = [&]() -> Status {
-        const auto records = fetch(nodes, place, known.end_offset - 1, 1);
+        const auto records = fetch(nodes, place, stable - 1, 1);
         // Deleted since its start was looked up.
         if (!records && records.error().code == Errc::kOutOfRange) same = true;
         if (same) return {};
         if (!records) return records.error();
         const auto batch = RecordBatchView::parse(records->records.value_or(Bytes()));
-        if (!batch) return senseless(place, known.end_offset - 1, batch.error().message);
+        if (!batch) return senseless(place, stable - 1, batch.error().message);
         same = batch->base_offset() == known.last_base_offset &&
                records::stored_crc(*batch) == known.last_crc;
         return {};
@@ -78,30 +80,70 @@ Result<bool> is_same(KafkaNodes& nodes, const Place& place, const Partition& kno
 }
 
 Status RecordCopier::copy(const Place& place, Partition& partition) {
-    std::int64_t next =
-        partition.pieces.empty() ? partition.start_offset : partition.pieces.back().end_offset;
-    const Status done =
-        nodes_.persist([&] { return read_on(place, partition, next); }, &copied_.bytes);
-    if (!done) return done;
-    partition.end_offset = std::max(next, partition.end_offset);
+    const std::int64_t end = partition.end_offset;
+    partition.end_offset -= std::exchange(partition.open_offsets, 0);
+    const auto keep = [&](std::int64_t& next, FetchPartitionResponse& fetched) {
+        return take(place, partition, next, fetched);
+    };
+    WALRUS_RETURN_IF_ERROR(read(place, partition, Isolation::kCommitted, keep));
+    return partition.end_offset < end ? copy_open(place, partition, end) : Status();
+}
+
+// Behind an open transaction lie others that have committed.  Their markers tell which, so it is
+// read twice.
+Status RecordCopier::copy_open(const Place& place, Partition& partition, std::int64_t end) {
+    Partition tail{.start_offset = partition.end_offset, .end_offset = end};
+    records::TransactionLedger ledger;
+    const auto note = [&](std::int64_t& next, FetchPartitionResponse& fetched) -> Status {
+        const Status noted = note_transactions(*fetched.records, next, end, ledger);
+        return noted ? noted : senseless(place, next, noted.error().message);
+    };
+    WALRUS_RETURN_IF_ERROR(read(place, tail, Isolation::kUncommitted, note));
+    for (const auto& [producer, first] : ledger.open)
+        ledger.aborted.push_back({producer, first, Offset{UINT64_MAX}});
+    const auto keep = [&](std::int64_t& next, FetchPartitionResponse& fetched) {
+        ledger.forget_before(Offset{static_cast<std::uint64_t>(next)});
+        auto& left_out = fetched.aborted_transactions.emplace();
+        for (const records::AbortedRange& range : ledger.aborted)
+            left_out.push_back({static_cast<std::int64_t>(range.producer),
+                                static_cast<std::int64_t>(range.first.value)});
+        return take(place, tail, next, fetched);
+    };
+    WALRUS_RETURN_IF_ERROR(read(place, tail, Isolation::kUncommitted, keep));
+    const bool is_head_deleted = tail.start_offset > partition.end_offset;
+    if (is_head_deleted) partition = {.start_offset = tail.start_offset};
+    partition.end_offset = tail.end_offset;
+    partition.open_offsets = tail.end_offset - tail.start_offset;
+    std::ranges::move(tail.pieces, std::back_inserter(partition.pieces));
     return {};
 }
 
-Status RecordCopier::read_on(const Place& place, Partition& partition, std::int64_t& next) {
-    while (next < partition.end_offset) {
-        const auto records = fetch(nodes_, place, next, kFetchBytes);
-        if (!records && records.error().code == Errc::kOutOfRange) {
-            WALRUS_RETURN_IF_ERROR(skip_deleted(place, partition, next));
-            continue;
+Status RecordCopier::read(const Place& place, Partition& partition, Isolation isolation,
+                          const Use& use) {
+    std::int64_t next =
+        partition.pieces.empty() ? partition.start_offset : partition.pieces.back().end_offset;
+    std::uint64_t fetches = 0;
+    const auto read_on = [&]() -> Status {
+        for (; next < partition.end_offset; ++fetches) {
+            auto records =
+                fetch(nodes_, place, next, kFetchBytes, isolation == Isolation::kCommitted);
+            if (!records && records.error().code == Errc::kOutOfRange) {
+                WALRUS_RETURN_IF_ERROR(skip_deleted(place, partition, next));
+                continue;
+            }
+            if (!records) return records.error();
+            // Where a new leader does not know yet that they were acknowledged.
+            if (records->records.value_or(Bytes()).empty())
+                return Error{Errc::kTimeout,
+                             fmt::format("{}: records from offset {} on do not come",
+                                         to_string(place), next)};
+            WALRUS_RETURN_IF_ERROR(use(next, *records));
+            observer_.progress(copied_.records, copied_.bytes);
         }
-        if (!records) return records.error();
-        // Where a new leader does not know yet that they were acknowledged.
-        if (records->records.value_or(Bytes()).empty())
-            return Error{Errc::kTimeout, fmt::format("{}: records from offset {} on do not come",
-                                                     to_string(place), next)};
-        WALRUS_RETURN_IF_ERROR(take(place, partition, next, *records));
-        observer_.progress(copied_.records, copied_.bytes);
-    }
+        return {};
+    };
+    WALRUS_RETURN_IF_ERROR(nodes_.persist(read_on, &fetches));
+    partition.end_offset = std::max(next, partition.end_offset);
     return {};
 }
 

@@ -41,7 +41,13 @@ public:
     const Copied& copied() const { return copied_; }
 
 private:
-    Status read_on(const Place& place, Partition& partition, std::int64_t& next);
+    enum class Isolation : std::uint8_t { kUncommitted, kCommitted };
+    // Moves `next` behind what it has used.
+    using Use = std::function<Status(std::int64_t& next, protocol::kafka::FetchPartitionResponse&)>;
+
+    Status copy_open(const Place& place, Partition& partition, std::int64_t end);
+    // From behind its pieces to its end.
+    Status read(const Place& place, Partition& partition, Isolation isolation, const Use& use);
     Status take(const Place& place, Partition& partition, std::int64_t& next,
                 const protocol::kafka::FetchPartitionResponse& fetched);
     Status skip_deleted(const Place& place, Partition& partition, std::int64_t& next);

@@ -47,6 +47,7 @@ Json to_json(const Partition& partition) {
                  {"last_crc32c", partition.last_crc},
                  {"pieces", Json::array()}};
     for (const Piece& piece : partition.pieces) json["pieces"].push_back(to_json(piece));
+    if (partition.open_offsets != 0) json["open_offsets"] = partition.open_offsets;
     return json;
 }
 
@@ -131,6 +132,9 @@ public:
         number(json, "last_base_offset", partition.last_base_offset);
         number(json, "last_crc32c", partition.last_crc);
         list(json, "pieces", partition.pieces);
+        if (!json.contains("open_offsets")) return;
+        number(json, "open_offsets", partition.open_offsets);
+        if (partition.open_offsets < 0 || partition.open_offsets > partition.end_offset) fail();
     }
     void take(const Json& json, Topic& topic) {
         text(json, "name", topic.name);

@@ -26,11 +26,15 @@ struct Piece {
 struct Partition {
     std::int64_t start_offset = 0;  // First that could be read.
     std::int64_t end_offset = 0;    // One past the last.
-    // Of the last batch, by which the next backup knows the partition again: its own CRC.
+    // Of the last stable batch, by which the next backup knows the partition again: its own CRC.
     std::int64_t last_base_offset = -1;  // -1: there was no record.
     std::uint32_t last_crc = 0;
     std::vector<Piece> pieces = {};  // In order, without a gap; the first may begin earlier.
+    // The last so many, from an open transaction on, have pieces of their own: the next backup
+    // reads them again.
+    std::int64_t open_offsets = 0;
 
+    std::int64_t stable_offset() const { return end_offset - open_offsets; }
     bool operator==(const Partition&) const = default;
 };
 

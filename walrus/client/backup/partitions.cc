@@ -15,12 +15,14 @@ constexpr std::int16_t kDeleteRecordsVersion = 1;
 constexpr std::size_t kPlacesPerRequest = 1000;
 
 ListOffsetsRequest question(const std::vector<Place>& places, Edge edge) {
-    ListOffsetsRequest request{.isolation_level = 1};  // A backup ends where a transaction is open.
+    ListOffsetsRequest request{.isolation_level = edge == Edge::kStable};
+    const std::int64_t timestamp = edge == Edge::kStart       ? -2
+                                   : edge == Edge::kCompacted ? kCompactedEnd
+                                                              : -1;
     for (const auto& [topic, partition] : places) {
         if (request.topics.empty() || request.topics.back().name != topic)
             request.topics.push_back({.name = topic});
-        request.topics.back().partitions.push_back(
-            {.index = partition, .timestamp = static_cast<std::int64_t>(edge)});
+        request.topics.back().partitions.push_back({.index = partition, .timestamp = timestamp});
     }
     return request;
 }
@@ -71,6 +73,10 @@ Result<std::map<Place, std::int64_t>> offsets_at(KafkaNodes& nodes, std::vector<
                     const Place place{topic.name, partition.index};
                     if (partition.error == ErrorCode::kNone)
                         found[place] = partition.offset;
+                    else if (edge == Edge::kCompacted &&
+                             (partition.error == ErrorCode::kInvalidRequest ||
+                              partition.error == ErrorCode::kUnsupportedVersion))
+                        found[place] = 0;  // A server that does not know the question.
                     else if (partition.error == ErrorCode::kUnknownTopicOrPartition)
                         last = kafka_error(ErrorCode::kLeaderNotAvailable, to_string(place));
                     else

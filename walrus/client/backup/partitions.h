@@ -17,8 +17,8 @@ using Place = std::pair<std::string, std::int32_t>;
 
 std::string to_string(const Place& place);
 
-// As ListOffsets has them.
-enum class Edge : std::int64_t { kEnd = -1, kStart = -2 };
+// kStable: where the oldest open transaction begins, else the end.
+enum class Edge : std::uint8_t { kStart, kCompacted, kStable, kEnd };
 
 // The offset of each; one that no longer exists is left out.  Leaders may change meanwhile.
 Result<std::map<Place, std::int64_t>> offsets_at(KafkaNodes& nodes, std::vector<Place> places,

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/client/backup/between_commits.h"
 #include "walrus/client/backup/partitions.h"
 #include "walrus/client/backup/survey.h"
 
@@ -22,6 +23,8 @@ std::vector<Place> places_of(const std::vector<Topic>& topics) {
 // The one point: a topic that is gone by then is left out.
 Status look_up_ends(KafkaNodes& nodes, std::vector<Topic>& topics) {
     const std::vector<Place> places = places_of(topics);
+    const auto stable = offsets_at(nodes, places, Edge::kStable);
+    if (!stable) return stable.error();
     const auto ends = offsets_at(nodes, places, Edge::kEnd);
     if (!ends) return ends.error();
     const auto starts = offsets_at(nodes, places, Edge::kStart);
@@ -31,13 +34,44 @@ Status look_up_ends(KafkaNodes& nodes, std::vector<Topic>& topics) {
             const Place place{topic.name, static_cast<std::int32_t>(i)};
             const auto end = ends->find(place);
             const auto start = starts->find(place);
-            if (end == ends->end() || start == starts->end()) return true;
-            topic.partitions[i].end_offset = end->second;
-            topic.partitions[i].start_offset = std::min(start->second, end->second);
+            if (end == ends->end() || start == starts->end() || !stable->contains(place))
+                return true;
+            Partition& partition = topic.partitions[i];
+            partition.end_offset = end->second;
+            partition.start_offset = std::min(start->second, end->second);
+            partition.open_offsets =
+                end->second - std::clamp(stable->at(place), partition.start_offset, end->second);
         }
         return false;
     });
     return {};
+}
+
+// Then records of `known` may have given way to later ones, and tombstones behind it may be gone.
+Result<bool> is_compacted_beyond(KafkaNodes& nodes, const Topic& known) {
+    const auto ends = offsets_at(nodes, places_of({known}), Edge::kCompacted);
+    if (!ends) return ends.error();
+    return std::ranges::any_of(*ends, [&](const auto& end) {
+        const auto index = static_cast<std::size_t>(end.first.second);
+        return index < known.partitions.size() &&
+               end.second > known.partitions[index].stable_offset();
+    });
+}
+
+// What is stable of `known`, and can still be read.
+void inherit(const Topic& known, Topic& topic) {
+    for (std::size_t i = 0; i < known.partitions.size(); ++i) {
+        const Partition& before = known.partitions[i];
+        Partition& now = topic.partitions[i];
+        if (now.start_offset >= before.stable_offset()) continue;
+        now.last_base_offset = before.last_base_offset;
+        now.last_crc = before.last_crc;
+        std::ranges::copy_if(before.pieces, std::back_inserter(now.pieces),
+                             [&](const Piece& piece) {
+                                 return piece.end_offset > now.start_offset &&
+                                        piece.end_offset <= before.stable_offset();
+                             });
+    }
 }
 
 // What the last backup had of the topic, as far as it can still be read.
@@ -45,6 +79,11 @@ Status take_over(KafkaNodes& nodes, const Manifest& last, Topic& topic, const Ob
     const Topic* const known = find_topic(last.topics, topic.name);
     if (known == nullptr) return {};
     bool same = known->partitions.size() <= topic.partitions.size();
+    if (same) {
+        const auto is_overtaken = is_compacted_beyond(nodes, *known);
+        if (!is_overtaken) return is_overtaken.error();
+        if (*is_overtaken) return {};
+    }
     for (std::size_t i = 0; same && i < known->partitions.size(); ++i) {
         const auto answer = is_same(nodes, {topic.name, static_cast<std::int32_t>(i)},
                                     known->partitions[i], topic.partitions[i]);
@@ -52,22 +91,12 @@ Status take_over(KafkaNodes& nodes, const Manifest& last, Topic& topic, const Ob
         same = *answer;
     }
     if (!same) {
-        observer.note(
-            fmt::format("topic {} was deleted and made anew since backup {}: all of it "
-                        "is read",
-                        topic.name, last.number));
+        observer.note(fmt::format(
+            "topic {} was compacted, or deleted and made anew, since backup {}: all of it is read",
+            topic.name, last.number));
         return {};
     }
-    for (std::size_t i = 0; i < known->partitions.size(); ++i) {
-        const Partition& before = known->partitions[i];
-        Partition& now = topic.partitions[i];
-        if (now.start_offset >= before.end_offset) continue;
-        now.last_base_offset = before.last_base_offset;
-        now.last_crc = before.last_crc;
-        std::ranges::copy_if(
-            before.pieces, std::back_inserter(now.pieces),
-            [&](const Piece& piece) { return piece.end_offset > now.start_offset; });
-    }
+    inherit(*known, topic);
     return {};
 }
 
@@ -79,11 +108,28 @@ void note_deleted(const Manifest& last, const std::vector<Topic>& topics,
                                       topic.name, last.number));
 }
 
-Status copy_topic(RecordCopier& copier, Topic& topic) {
-    for (std::size_t i = 0; i < topic.partitions.size(); ++i)
-        WALRUS_RETURN_IF_ERROR(
-            copier.copy({topic.name, static_cast<std::int32_t>(i)}, topic.partitions[i]));
-    return {};
+// Where compaction passes the end of the backup, that moves on: else keys would be missing.
+Status copy_topic(KafkaNodes& nodes, RecordCopier& copier, Topic& topic, const Observer& observer) {
+    for (bool is_told = false;; is_told = true) {
+        const Topic wanted = topic;
+        for (std::size_t i = 0; i < topic.partitions.size(); ++i)
+            WALRUS_RETURN_IF_ERROR(
+                copier.copy({topic.name, static_cast<std::int32_t>(i)}, topic.partitions[i]));
+        const auto is_overtaken = is_compacted_beyond(nodes, wanted);
+        if (!is_overtaken) return is_overtaken.error();
+        if (!*is_overtaken) return {};
+        if (!is_told)
+            observer.note(fmt::format(
+                "topic {} was compacted while it was read, and is of a later moment than the "
+                "others; a min.compaction.lag.ms as long as a backup prevents that",
+                topic.name));
+        std::vector<Topic> later = {topic};
+        std::ranges::fill(later.front().partitions, Partition());
+        WALRUS_RETURN_IF_ERROR(look_up_ends(nodes, later));
+        if (later.empty()) return Error{Errc::kNotFound, "topic " + topic.name};
+        inherit(topic, later.front());
+        topic = std::move(later.front());
+    }
 }
 
 // What is said of topics that are not in the backup would be refused when it is restored.
@@ -99,12 +145,6 @@ void forget_others(Manifest& manifest) {
 }
 
 Status survey(KafkaNodes& nodes, const TakeOptions& options, Manifest& manifest) {
-    auto topics = survey_topics(nodes);
-    if (!topics) return std::move(topics).error();
-    manifest.topics = std::move(*topics);
-    auto groups = survey_groups(nodes);
-    if (!groups) return std::move(groups).error();
-    manifest.groups = std::move(*groups);
     auto cursors = options.cursors();
     manifest.has_cursors = cursors.has_value();
     if (cursors)
@@ -116,8 +156,17 @@ Status survey(KafkaNodes& nodes, const TakeOptions& options, Manifest& manifest)
     manifest.access = access.value_or("");
     if (!access)
         options.observer.note("users, rules and limits are left out: " + access.error().message);
-    manifest.taken_ms = options.clock.wall_ms();
-    return look_up_ends(nodes, manifest.topics);
+    return between_commits(nodes, [&]() -> Status {
+        WALRUS_RETURN_IF_ERROR(nodes.refresh());
+        auto topics = survey_topics(nodes);
+        if (!topics) return std::move(topics).error();
+        manifest.topics = std::move(*topics);
+        auto groups = survey_groups(nodes);
+        if (!groups) return std::move(groups).error();
+        manifest.groups = std::move(*groups);
+        manifest.taken_ms = options.clock.wall_ms();
+        return look_up_ends(nodes, manifest.topics);
+    });
 }
 
 }  // namespace
@@ -140,7 +189,7 @@ Result<Taken> take(KafkaNodes& nodes, Store& store, const TakeOptions& options) 
     RecordCopier copier(nodes, writer, options.observer);
     for (Topic& topic : manifest.topics) {
         Status copied = take_over(nodes, last, topic, options.observer);
-        if (copied) copied = copy_topic(copier, topic);
+        if (copied) copied = copy_topic(nodes, copier, topic, options.observer);
         if (copied) continue;
         const Errc code = copied.error().code;
         if (code != Errc::kNotFound && code != Errc::kFenced) return std::move(copied).error();

@@ -1,9 +1,12 @@
 """Transactions and compacted topics with real clients, through kills and through a backup."""
 
 import os
+import signal
 import struct
 import subprocess
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import kafka
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
@@ -34,9 +37,32 @@ def read(bootstrap, topic, isolation="read_committed"):
     return found
 
 
+def command(server, *words):
+    return [os.environ["WALRUS_CLI"], "--kafka", server.kafka, "--addr", server.client,
+            "--admin", server.admin, "--timeout", f"{PATIENCE_S}s", *words]
+
+
+def cli(server, *words):
+    return subprocess.check_output(command(server, *words), text=True)
+
+
 @on_one_and_three
 class Transactions:
     flags = ("--retention-check-interval-ms=100",)
+
+    def setUp(self):
+        self.backups = self.enterContext(tempfile.TemporaryDirectory())
+
+    def restored(self, *topics):
+        """A new server with these topics of one more backup."""
+        cli(self.servers[0], "backup", self.backups)
+        return self.restore(*topics)
+
+    def restore(self, *topics):
+        [target] = start_cluster(os.environ["WALRUSD"], 1)
+        self.addCleanup(target.close)
+        cli(target, "restore", self.backups, "--topics", ",".join(topics))
+        return target
 
     def producer(self, topic, **settings):
         producer = Producer({"bootstrap.servers": self.bootstrap, "transactional.id": topic,
@@ -126,22 +152,77 @@ class Transactions:
                 (producer.abort_transaction if is_aborted else producer.commit_transaction)()
             self.begin(producer, topic, b"open", key=b"k")
         self.until("compaction", lambda: self.values(compacted) == [b"last"])
-        [target] = start_cluster(os.environ["WALRUSD"], 1)
-        self.addCleanup(target.close)
-
-        def cli(server, *words):
-            return subprocess.check_output(
-                [os.environ["WALRUS_CLI"], "--kafka", server.kafka, "--addr", server.client,
-                 "--admin", server.admin, *words], text=True)
-
         self.assertIn("first", cli(self.servers[0], "get", plain))
-        with tempfile.TemporaryDirectory() as directory:
-            cli(self.servers[0], "backup", directory)
-            cli(target, "restore", directory)
+        target = self.restored(plain, compacted)
         for topic in (plain, compacted):
             self.assertEqual(read(target.kafka, topic, "read_uncommitted"),
                              read(self.bootstrap, topic))
         self.assertIn("last", cli(target, "get", plain))
+
+    def test_a_backup_has_what_committed_behind_an_open_transaction(self):
+        topic = self.topic()
+        slow, quick = self.producer(topic), self.producer(topic, **{"transactional.id": "quick"})
+        self.begin(quick, topic, b"before")
+        self.begin(slow, topic, b"open")
+        quick.produce(topic, b"behind")
+        quick.commit_transaction(PATIENCE_S)
+        self.begin(quick, topic, b"aborted")
+        quick.abort_transaction(PATIENCE_S)
+        self.assertEqual(read(self.restored(topic).kafka, topic),
+                         [(0, None, b"before"), (2, None, b"behind")])
+        slow.commit_transaction(PATIENCE_S)
+        self.assertEqual(read(self.restored(topic).kafka, topic),
+                         [(0, None, b"before"), (1, None, b"open"), (2, None, b"behind")])
+
+    def test_the_backup_that_compaction_overtakes_misses_no_key(self):
+        topic = self.topic(**COMPACTED)
+        producer = Producer({"bootstrap.servers": self.bootstrap})
+
+        def put(name, key, value):
+            producer.produce(name, value, key)
+            self.assertEqual(producer.flush(PATIENCE_S), 0)
+
+        cli(self.servers[0], "topics", "create", "0-read-first")
+        for _ in range(40):
+            put("0-read-first", None, bytes(500_000))
+        put(topic, b"k", b"old")
+        with subprocess.Popen(command(self.servers[0], "backup", self.backups)) as backup:
+            while backup.poll() is None and not any(Path(self.backups).glob("records-*")):
+                os.sched_yield()
+            backup.send_signal(signal.SIGSTOP)
+            try:
+                for other in (b"a", b"b", b"c"):  # So that the new value is in a later batch.
+                    put(topic, other, bytes(500_000))
+                put(topic, b"k", b"new")
+                self.until("compaction", lambda: b"old" not in self.values(topic))
+            finally:
+                backup.send_signal(signal.SIGCONT)
+        self.assertEqual(backup.returncode, 0)
+        self.assertIn(b"k", [key for _, key, _ in read(self.restore(topic).kafka, topic)])
+
+    def test_backups_under_load_have_whole_transactions_with_their_offsets(self):
+        topics = [self.topic() for _ in range(3)]
+        producer, group = self.producer(topics[0]), consumer_of(self.bootstrap, "counting")
+        self.addCleanup(group.close)
+        for topic in topics:
+            producer.list_topics(topic, PATIENCE_S)
+
+        def commit(count):
+            producer.begin_transaction()
+            for topic in topics:
+                producer.produce(topic, b"x")
+            producer.send_offsets_to_transaction([TopicPartition(topics[0], 0, count)],
+                                                 group.consumer_group_metadata(), PATIENCE_S)
+            producer.commit_transaction(PATIENCE_S)
+
+        commit(count := 1)
+        with ThreadPoolExecutor(1) as beside:
+            targets = [beside.submit(self.restored, *topics) for _ in range(4)]
+            while not targets[-1].done():
+                commit(count := count + 1)
+        for address in (target.result().kafka for target in targets):
+            self.assertEqual({len(read(address, topic)) for topic in topics},
+                             {committed_offset(address, "counting", topics[0])})
 
 
 if __name__ == "__main__":

@@ -119,6 +119,8 @@ void list_one(const Context& context, const std::string& topic, const ListOffset
     }
     if (asked.timestamp == kEarliest || asked.timestamp == kEarliestHere)
         return place.fill(ErrorCode::kNone, number(info.log_start_offset), -1);
+    if (asked.timestamp == kCompactedEnd)
+        return place.fill(ErrorCode::kNone, number(info.compacted_end), -1);
     if (asked.timestamp == kLatestThere) return place.refuse(ErrorCode::kNone);
     if (asked.timestamp < kLatestTime) return place.refuse(ErrorCode::kInvalidRequest);
     place.refuse(ErrorCode::kRequestTimedOut);  // Should nobody ever say.

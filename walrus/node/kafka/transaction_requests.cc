@@ -110,6 +110,20 @@ PartitionProducers producers_of(const Context& context, const Asker& asker,
     return out;
 }
 
+// Who may not hold commits back still learns whether there was one.
+void hold_commits(const Context& context, bool holds, Call call) {
+    constexpr std::uint64_t kHoldMs = 10'000;
+    broker::Transactions* const transactions = context.broker.transactions();
+    if (transactions == nullptr) return call.answer(ListTransactionsResponse{});
+    std::optional<std::uint64_t> hold_ms;
+    if (call.asker.may(Operation::kAlter, Resource::kCluster)) hold_ms = holds ? kHoldMs : 0;
+    transactions->hold_commits(
+        hold_ms, [call = share(std::move(call))](ErrorCode error, std::uint64_t stamp) {
+            call->answer(ListTransactionsResponse{.error = error,
+                                                  .unknown_states = {std::to_string(stamp)}});
+        });
+}
+
 }  // namespace
 
 void init_transactions(const Context& context, InitProducerIdRequest request, Call call) {
@@ -184,6 +198,9 @@ void handle(const Context& context, DescribeTransactionsRequest request, Call ca
 
 // Every broker is asked, and each tells those that it coordinates.
 void handle(const Context& context, ListTransactionsRequest request, Call call) {
+    if (request.states.size() == 1 &&
+        (request.states[0] == kHoldCommits || request.states[0] == kReleaseCommits))
+        return hold_commits(context, request.states[0] == kHoldCommits, std::move(call));
     ListTransactionsResponse response{.error = context.groups.refusal()};
     const broker::Transactions* const transactions = context.broker.transactions();
     if (response.error == ErrorCode::kNotCoordinator || transactions == nullptr)

@@ -8,6 +8,9 @@
 
 namespace walrus::protocol::kafka {
 
+// Walrus's own timestamp, for backups: the end of what is compacted.
+inline constexpr std::int64_t kCompactedEnd = -1000;
+
 struct ListOffsetsPartition {
     std::int32_t index = 0;
     std::int32_t current_leader_epoch = -1;

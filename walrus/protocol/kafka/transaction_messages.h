@@ -213,6 +213,10 @@ struct DescribeTransactionsResponse {
     static void fields(auto& io, auto& m) { io(m.throttle_time_ms, m.transactions); }
 };
 
+// Walrus's own, for backups: each is asked for as the only state (walrus/spec/backup.md).
+inline constexpr const char* kHoldCommits = "walrus.hold";
+inline constexpr const char* kReleaseCommits = "walrus.release";
+
 // An empty filter passes everything.
 struct ListTransactionsRequest {
     static constexpr ApiKey kKey = ApiKey::kListTransactions;
