@@ -55,8 +55,8 @@ AppendResult append_result(const cluster::AppendDone& done) {
                           "nothing was appended, try again");
         case cluster::AppendOutcome::kTooLarge:
             return failed(Errc::kTooLarge,
-                          "append: the batch fits into no segment of the topic; "
-                          "raise segment.bytes or walrus.segment.records");
+                          "append: the batch fits into no segment of the topic, or not into the "
+                          "log; raise walrus.segment.records, or the nodes' ring_size_bytes");
         case cluster::AppendOutcome::kOutOfOrder:
             return {.outcome = AppendOutcome::kOutOfOrderSequence};
         case cluster::AppendOutcome::kProducerFenced:

@@ -1,5 +1,5 @@
 walrus_room(cluster_member
-  HEADERS claims.h first_member.h member.h trace.h
+  HEADERS batch_limit.h claims.h first_member.h member.h trace.h
   SOURCES admission.cc calls.cc claims.cc departure.cc first_member.cc join_message.cc joining.cc
           member.cc member_file.cc member_impl.cc operation_codec.cc operators.cc proposals.cc
           raft_host.cc raft_reads.cc raft_snapshots.cc segment_host.cc segment_reads.cc settings.cc

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "walrus/base/log.h"
+#include "walrus/cluster/member/batch_limit.h"
 #include "walrus/cluster/member/channels.h"
 #include "walrus/cluster/segments/message_codec.h"
 
@@ -53,6 +54,7 @@ Status SegmentHost::open_all() {
     store_ = *std::move(store);
     cluster::SegmentNodeOptions node = options_.node;
     node.disk = store_->disk();
+    node.leader.max_batch_bytes = max_batch_bytes(options_.store.ring_size_bytes);
     node_ = std::make_unique<cluster::SegmentNode>(node, state_, store_->take_restored());
     metadata_replaced();
     return {};
@@ -73,8 +75,11 @@ Status SegmentHost::receive(net::PeerId from, std::string_view frame) {
                      "segments: a message in the name of node " + std::to_string(message->from)};
     }
     const std::vector<cluster::Batch>* batches = batches_of(*message);
-    if (batches != nullptr &&
-        !std::ranges::all_of(*batches, [&](const auto& b) { return fits(b); })) {
+    const auto fits = [&](const cluster::Batch& batch) {
+        return batch.data.size() + batch.preamble.size() <=
+               max_batch_bytes(options_.store.ring_size_bytes);
+    };
+    if (batches != nullptr && !std::ranges::all_of(*batches, fits)) {
         return Error{Errc::kTooLarge,
                      "segments: a batch that this node's log cannot hold; give "
                      "all nodes the same ring size"};
@@ -277,20 +282,7 @@ void SegmentHost::write_checkpoint() {
 
 // --- callers ---
 
-// Into one frame of the log, with its heads.
-bool SegmentHost::fits(const cluster::Batch& batch, std::size_t more_bytes) const {
-    constexpr std::size_t kHeadBytes = 256;
-    return batch.data.size() + batch.preamble.size() + more_bytes + kHeadBytes <=
-           options_.store.ring_size_bytes / 4;
-}
-
 void SegmentHost::append(cluster::TopicId topic, cluster::Batch batch, AppendCallback done) {
-    // The first batch of a segment carries the producers' table, too.
-    const bool is_large = batch.data.size() > options_.store.ring_size_bytes / 8;
-    const cluster::SegmentLeader* const leader = is_large ? node_->leader(topic) : nullptr;
-    const bool is_first = leader != nullptr && leader->end().length == 0;
-    if (!fits(batch, is_first ? leader->producers().encode().size() : 0))
-        return done({0, topic, cluster::AppendOutcome::kTooLarge, {}});
     if (holds_too_much()) return done({0, topic, cluster::AppendOutcome::kBusy, {}});
     node_->append(appends_.add(std::move(done)), topic, std::move(batch));
 }

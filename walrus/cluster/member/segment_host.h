@@ -124,7 +124,6 @@ private:
     // Of this node's copy.  A copy learns late what is committed; its leader knows at once.
     std::uint64_t readable_length(const cluster::SegmentKey& key) const;
     const cluster::Segment* segment_at(const cluster::Topic& topic, Offset offset) const;
-    bool fits(const cluster::Batch& batch, std::size_t more_bytes = 0) const;
     // While the other copies acknowledge, what waits here for space must not fill the memory.
     bool holds_too_much() const {
         return store_->out_of_space() && held_bytes_ > options_.store.ring_size_bytes;

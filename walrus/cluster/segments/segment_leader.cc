@@ -87,6 +87,8 @@ void SegmentLeader::append(std::uint64_t request, Batch batch, Output& out) {
     batch.preamble = end_.length == 0 && !producers_.producers().empty()
                          ? Payload(producers_.encode())
                          : Payload();
+    if (batch.data.size() + batch.preamble.size() > options_.max_batch_bytes)
+        return finish(request, AppendOutcome::kTooLarge, {}, out);
     const Offset offset = segment_.base + end_.length;
     producers_.record(batch.producer, batch.records, offset);
     const Mark before = end_;

@@ -28,6 +28,8 @@ struct LeaderOptions {
     std::uint64_t max_unacked_bytes = std::uint64_t{64} << 20;   // Admission stops above it.
     std::uint64_t max_inflight_bytes = std::uint64_t{16} << 20;  // To one follower, unanswered.
     std::uint64_t max_message_bytes = std::uint64_t{1} << 20;
+    // What a copy can store as one: a batch, with the producers' table if it is a segment's first.
+    std::uint64_t max_batch_bytes = ~std::uint64_t{0};
     // Acknowledged batches kept for followers that are behind; who needs older ones is lost to
     // this segment and repaired after the seal.
     std::uint64_t max_window_bytes = std::uint64_t{128} << 20;

@@ -285,6 +285,23 @@ TEST_F(LeaderTest, BatchesThatComeTogetherAreOneMessageForEachCopy) {
     EXPECT_EQ(out_.messages.size(), 3U) << "once is enough";
 }
 
+TEST_F(LeaderTest, TheProducersTableCountsForTheSizeOfTheBatchThatCarriesIt) {
+    const LeaderOptions options{.max_batch_bytes = 100};
+    const Batch largest = batch(std::string(100, 'x'));
+    SegmentLeader without_producers(options, 1, open_segment(), {});
+    without_producers.append(10, largest, out_);
+    EXPECT_EQ(without_producers.end().length, 1U);
+
+    ProducerTable producers;
+    producers.record({7, 0, 0}, 1, Offset{0});
+    SegmentLeader leader(options, 1, open_segment(), producers);
+    leader.append(11, largest, out_);
+    leader.append(12, batch("a"), out_);
+    leader.append(13, largest, out_);
+    EXPECT_EQ(out_.appends, (std::vector<AppendDone>{{11, 1, AppendOutcome::kTooLarge, {}}}));
+    EXPECT_EQ(leader.end().length, 2U);
+}
+
 TEST_F(LeaderTest, ARetryOfABatchInFlightIsAnsweredWithTheFirstOffset) {
     Batch first = batch("a");
     first.producer = {7, 0, 0};

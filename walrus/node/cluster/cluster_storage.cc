@@ -10,6 +10,7 @@
 #include "walrus/base/log.h"
 #include "walrus/broker/cluster_broker.h"
 #include "walrus/broker/worker_pool.h"
+#include "walrus/cluster/member/batch_limit.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/net/peers/peer_transport.h"
 #include "walrus/node/cluster/adoption.h"
@@ -30,7 +31,7 @@ broker::ClusterBrokerOptions broker_options(const Config& config) {
     options.max_topics = config.max_topics;
     options.compaction_interval_ms =
         std::min(options.compaction_interval_ms, config.retention_check_interval_ms);
-    options.most_batch_bytes = config.ring_size_bytes / 4 - 256;  // As member::SegmentHost has it.
+    options.most_batch_bytes = member::max_batch_bytes(config.ring_size_bytes);
     return options;
 }
 
