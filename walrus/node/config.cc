@@ -267,6 +267,10 @@ std::vector<Setting> node_settings() {
                                        "Make topics that Kafka clients ask for"),
         number<&C::default_partitions, 1, 10'000>("default_partitions",
                                                   "Partitions of topics that say nothing else"),
+        number<&C::group_min_session_timeout_ms, 1, kDayMs>(
+            "group_min_session_timeout_ms", "Least session.timeout.ms of a group's member"),
+        number<&C::group_max_session_timeout_ms, 1, kDayMs>(
+            "group_max_session_timeout_ms", "Largest session.timeout.ms of a group's member"),
         number<&C::max_connections, 1, 1'000'000>("max_connections",
                                                   "Connections of each protocol"),
         number<&C::max_request_bytes, 65'536, 0x7FFF'FFFF>("max_request_bytes",

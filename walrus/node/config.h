@@ -53,6 +53,8 @@ struct Config {
 
     bool auto_create_topics = true;  // When a Kafka client asks for one.
     std::uint32_t default_partitions = 1;
+    std::uint64_t group_min_session_timeout_ms = 6'000;
+    std::uint64_t group_max_session_timeout_ms = 1'800'000;
     std::uint32_t max_connections = 10'000;       // Of each protocol.
     std::uint64_t max_request_bytes = 100 << 20;  // Of a Kafka request.
     std::uint64_t idle_timeout_ms = 600'000;

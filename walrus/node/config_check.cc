@@ -142,6 +142,9 @@ std::vector<std::string> problems_of(const Config& config) {
             "log_file_bytes: must not be below ring_size_bytes: batches of a quarter of the ring "
             "lie "
             "in one file");
+    if (config.group_min_session_timeout_ms > config.group_max_session_timeout_ms)
+        problems.emplace_back(
+            "group_min_session_timeout_ms: must not be above group_max_session_timeout_ms");
     check_doors(config, problems);
     return problems;
 }

@@ -63,10 +63,16 @@ kafka::KafkaOptions kafka_options(const Config& config, const std::string& addre
     kafka::KafkaOptions options;
     options.auto_create_topics = config.auto_create_topics;
     options.default_partitions = config.default_partitions;
+    options.groups.min_session_timeout_ms = config.group_min_session_timeout_ms;
+    options.groups.max_session_timeout_ms = config.group_max_session_timeout_ms;
     options.broker_configs = {
         {.name = "advertised.listeners", .value = protocol + "://" + address},
         {.name = "auto.create.topics.enable",
          .value = config.auto_create_topics ? "true" : "false"},
+        {.name = "group.max.session.timeout.ms",
+         .value = std::to_string(config.group_max_session_timeout_ms)},
+        {.name = "group.min.session.timeout.ms",
+         .value = std::to_string(config.group_min_session_timeout_ms)},
         {.name = "log.dirs", .value = config.node_dir()},
         {.name = "num.partitions", .value = std::to_string(config.default_partitions)},
         {.name = "socket.request.max.bytes", .value = std::to_string(config.max_request_bytes)},

@@ -9,7 +9,7 @@ from one_and_three import Served, on_one_and_three, run_tests
 FETCH, OFFSET_COMMIT, OFFSET_FETCH, JOIN, HEARTBEAT, LEAVE, SYNC, LIST = 1, 8, 9, 11, 12, 13, 14, 16
 DELETE_GROUPS, OFFSET_DELETE = 42, 47
 
-UNKNOWN_MEMBER_ID, MEMBER_ID_REQUIRED = 25, 79
+UNKNOWN_MEMBER_ID, INVALID_SESSION_TIMEOUT, MEMBER_ID_REQUIRED = 25, 26, 79
 TRY_AGAIN = (14, 15, 16)  # The coordinator is new, or another node.
 HOURS_MS = 1_800_000  # Longer than a test waits; the most that a session may last.
 
@@ -34,8 +34,8 @@ class Member:
         self.wire, self.group, self.instance = Wire(address), group, instance
         self.id, self.generation, self.leader = "", -1, ""
 
-    def ask_to_join(self, topic: str = "t") -> None:
-        body = (text(self.group) + struct.pack(">ii", HOURS_MS, 60_000) + text(self.id) +
+    def ask_to_join(self, topic: str = "t", session_ms: int = HOURS_MS) -> None:
+        body = (text(self.group) + struct.pack(">ii", session_ms, 60_000) + text(self.id) +
                 optional(self.instance) + text("consumer") + struct.pack(">i", 1) + text("range") +
                 blob(subscription(topic)))
         self.wire.send(request(JOIN, 5, body))
@@ -242,6 +242,18 @@ class Alone(WithGroups, Served):
         self.assertEqual(member.heartbeat(), 0)
         self.assertEqual(member.commit(topic, 5), 0)
         self.assertEqual(member.sync(), b"all")
+
+
+class WithBounds(WithGroups, Served):
+    flags = ("--group-min-session-timeout-ms=1s", "--group-max-session-timeout-ms=1h")
+
+    def test_a_session_lies_within_what_the_operator_allows(self) -> None:
+        for session_ms, answer in ((999, INVALID_SESSION_TIMEOUT), (1_000, MEMBER_ID_REQUIRED),
+                                   (3_600_000, MEMBER_ID_REQUIRED),
+                                   (3_600_001, INVALID_SESSION_TIMEOUT)):
+            member = self.member("bounded")
+            member.ask_to_join(session_ms=session_ms)
+            self.assertEqual(member.joined(), answer, session_ms)
 
 
 if __name__ == "__main__":
