@@ -99,6 +99,7 @@ class Looking(ClusterCase):
             (segment,) = self.json("cluster", "segments", at=number)
             self.assertEqual((segment["state"], sorted(segment["replicas"])), ("open", [1, 2, 3]))
             self.assertEqual(segment["leader"], topic["leader"])
+            self.assertEqual((segment["topic_id"], topic["topic_id"]), (1, 1))
         self.assertIn("nodes               3 live of 3", self.cli("cluster", "status"))
         heads = {"nodes": "NODE", "topics": "TOPIC", "segments": "TOPIC"}
         for verb, head in heads.items():

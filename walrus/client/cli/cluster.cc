@@ -139,7 +139,8 @@ ExitCode topics(const Context& context) {
                         {"state", last["state"]},
                         {"leader", last["leader"]},
                         {"replicas", last["replicas"]},
-                        {"ack_quorum", last["ack_quorum"]}});
+                        {"ack_quorum", last["ack_quorum"]},
+                        {"topic_id", last.value("topic_id", Json())}});
     return print_list(context, list,
                       {{"TOPIC", "topic"},
                        {"SEGMENTS>", "segments"},
@@ -147,7 +148,8 @@ ExitCode topics(const Context& context) {
                        {"STATE", "state"},
                        {"LEADER>", "leader"},
                        {"REPLICAS", "replicas"},
-                       {"ACKS>", "ack_quorum"}});
+                       {"ACKS>", "ack_quorum"},
+                       {"ID>", "topic_id"}});
 }
 
 }  // namespace

@@ -25,7 +25,7 @@ void add_wal(CLI::App& app, Context& context) {
     wal->require_subcommand(1);
     wal->footer(
         "\nExamples:\n  walrus-cli wal verify data/node_1/cluster/replicas/wal\n"
-        "  walrus-cli wal dump DIR --topic orders --limit 20 --payload text\n"
+        "  walrus-cli wal dump DIR --topic 7 --limit 20    # its ID in `cluster topics`\n"
         "  walrus-cli wal repair DIR --yes\n\n"
         "Exit codes: 0 ok, 1 failure or acknowledged damage, 2 usage, 3 no log there.");
     const auto options = std::make_shared<wal::Options>();

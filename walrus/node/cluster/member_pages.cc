@@ -34,8 +34,9 @@ Json replicas_json(const cluster::Segment& segment) {
     return replicas;
 }
 
-Json segment_json(const std::string& topic, const cluster::Segment& segment) {
+Json segment_json(const std::string& topic, cluster::TopicId id, const cluster::Segment& segment) {
     Json json = {{"topic", topic},
+                 {"topic_id", id},
                  {"segment", segment.number},
                  {"state", segment_state_name(segment.state)},
                  {"epoch", segment.epoch.value},
@@ -92,20 +93,21 @@ public:
             if (segments_.size() >= enough) return true;
             next_ = at->first + 1;
             for (const auto& [number, segment] : at->second.segments)
-                segments_.emplace_back(at->second.name, segment);
+                segments_.emplace_back(at->second.name, at->first, segment);
         }
         return false;
     }
     Result<std::string> write() override {
         JsonList segments("segments");
-        for (const auto& [topic, segment] : segments_) segments.add(segment_json(topic, segment));
+        for (const auto& [topic, id, segment] : segments_)
+            segments.add(segment_json(topic, id, segment));
         return segments.take();
     }
 
 private:
     const member::ClusterMember& member_;
     cluster::TopicId next_ = 0;  // Topics below are gathered.
-    std::vector<std::pair<std::string, cluster::Segment>> segments_;
+    std::vector<std::tuple<std::string, cluster::TopicId, cluster::Segment>> segments_;
 };
 
 class StopPage final : public AdminPage {

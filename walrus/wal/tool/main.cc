@@ -14,7 +14,7 @@ namespace {
 
 constexpr const char* kFooter = R"(
 Examples:
-  walrus-wal verify --data-dir wal_files
+  walrus-wal verify wal_files
   walrus-wal verify --data-dir wal_files --key orders -o json
   walrus-wal dump --topic clicks --limit 20 --payload text
   walrus-wal dump --shard 0 --from-lsn 268435456 -o jsonl
@@ -43,13 +43,17 @@ int main(int argc, char** argv) {
         ->transform(CLI::CheckedTransformer(outputs));
     app.add_flag("-y,--yes", choices.yes, "repair: give up the damaged records without asking");
     app.fallthrough();
+    std::string directory;
     std::function<int(const wal_tool::Choices&)> work;
     wal_tool::add_wal_verbs(app, [&](auto chosen) { work = std::move(chosen); });
+    for (CLI::App* verb : app.get_subcommands([](const CLI::App*) { return true; }))
+        verb->add_option("directory", directory, "Directory of the log, as --data-dir");
 
     try {
         app.parse(argc, argv);
     } catch (const CLI::ParseError& error) {
         return app.exit(error) == 0 ? wal_tool::kOk : wal_tool::kUsage;
     }
+    if (!directory.empty()) choices.options.data_dir = directory;
     return work(choices);
 }

@@ -295,8 +295,11 @@ void print_frame_text(const DumpedFrame& frame, const DumpArguments& arguments) 
                                  preview(frame.records[i], arguments));
 }
 
-// A server's log knows the partition of a topic as "<number>:<partition>:<topic>".
+// A server's log knows a copy as "<id of its topic>.<segment>.<life>"; one of format 1 without a
+// cluster knows a partition as "<number>:<partition>:<topic>".
 bool is_topic(std::string_view name, std::string_view wanted) {
+    const std::size_t dot = name.find_first_not_of("0123456789");
+    if (dot != name.npos && name[dot] == '.' && name.substr(0, dot) == wanted) return true;
     const std::size_t colon = name.find(':');
     const std::size_t second = colon == name.npos ? colon : name.find(':', colon + 1);
     return name == wanted || (second != name.npos && name.substr(second + 1) == wanted);
@@ -324,7 +327,8 @@ int run_dump(const Choices& choices, const DumpArguments& arguments) {
     });
     if (output == Output::kJson) std::cout << "\n]\n";
     if (status && shown == 0 && !arguments.topic.empty())
-        std::cerr << choices.program << ": nothing here is of topic " << arguments.topic << '\n';
+        std::cerr << choices.program << ": nothing here is of topic " << arguments.topic
+                  << "\n  a server's log knows a topic by its ID: `walrus-cli cluster topics`\n";
     const int written = finish_output(choices, kOk);
     return status ? written : fail(choices, status.error());
 }
@@ -333,7 +337,8 @@ int run_dump(const Choices& choices, const DumpArguments& arguments) {
 
 std::shared_ptr<DumpArguments> add_dump_options(CLI::App* dump) {
     auto arguments = std::make_shared<DumpArguments>();
-    dump->add_option("--topic", arguments->topic, "Frames of this topic only");
+    dump->add_option("--topic", arguments->topic,
+                     "Frames of this topic only; in a server's log, of this ID");
     dump->add_option("--limit", arguments->limit, "Stop after this many frames (0: all)");
     dump->add_option("--shard", arguments->range.shard, "This shard only");
     dump->add_option("--from-lsn", arguments->from_lsn, "Frames at and behind this lsn");

@@ -201,6 +201,22 @@ TEST_F(WalrusWalTool, RepairMakesTheLogOpenAndKeepsEverythingBeforeTheCut) {
     EXPECT_EQ(tool({"verify"}).exit_code, 0);
 }
 
+TEST_F(WalrusWalTool, DumpFindsTheCopiesOfATopicByItsIdInADirectoryNamedWithoutAFlag) {
+    auto wal = Wal::open(options_);
+    ASSERT_TRUE(wal);
+    for (const char* name : {"7.1.00ab", "17.1.00cd", "70.1.00ef", "7.2.0012"})
+        ASSERT_TRUE((*wal)->append(name, as_bytes("x")));
+    ASSERT_TRUE((*wal)->close());
+    const Outcome dumped =
+        run_tool(scratch_, {"dump", options_.data_dir, "--topic", "7", "-o", "json"});
+    ASSERT_EQ(dumped.exit_code, 0) << dumped.err;
+    std::vector<std::string> found;
+    for (const json& frame : json::parse(dumped.out))
+        if (frame["type"] == "batch") found.push_back(frame["topic"]);
+    EXPECT_THAT(found, ::testing::ElementsAre("7.1.00ab", "7.2.0012"));
+    EXPECT_THAT(tool({"dump", "--topic", "orders"}).err, HasSubstr("cluster topics"));
+}
+
 TEST_F(WalrusWalTool, DumpShowsFramesOfATopicWithTheirRecords) {
     write_log();
     const Outcome dumped =
