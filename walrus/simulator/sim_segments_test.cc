@@ -140,6 +140,7 @@ TEST(SimSegments, SeedsThatFoundBugsAreSilent) {
                                         944,
                                         20'286'739,
                                         20'296'261,
+                                        20'261'272'859,
                                         34'880'402'208'944,
                                         10'212'486'884'491'231'125U};
     for (const std::uint64_t seed : kSeeds) run_seed(seed, totals);

@@ -156,9 +156,16 @@ void Controller::watch_open(const Topic& topic, Output& out) const {
     if (gone) out.proposals.emplace_back(BeginSeal{last_key(topic), segment.epoch});
 }
 
+// One member of several cannot commit a seal alone, so another lives, whatever the metadata says of
+// it.  Were it not waited for, it would drop its copy, and the segment would be on one disk.
 std::size_t Controller::serving() const {
-    return static_cast<std::size_t>(std::ranges::count_if(
-        state_.data().nodes, [](const auto& entry) { return entry.second.serves(); }));
+    std::size_t members = 0;
+    std::size_t serving = 0;
+    for (const auto& [id, node] : state_.data().nodes) {
+        if (node.state != NodeState::kRemoved) ++members;
+        if (node.serves()) ++serving;
+    }
+    return std::max(serving, std::min<std::size_t>(members, 2));
 }
 
 void Controller::start_seal(const Topic& topic, Output& out) {

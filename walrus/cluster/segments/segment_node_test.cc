@@ -405,6 +405,28 @@ TEST(SegmentNode, TooFewRepliesLeaveTheSegmentSealingAndWhatIsReadableStaysReada
     EXPECT_EQ(nodes.read_all(topic), (Records{"a"}));
 }
 
+TEST(SegmentNode, ASegmentIsNotSealedOnOneDiskWhileTheOthersAreTakenForDead) {
+    TestNodes nodes(3);
+    const TopicId topic = nodes.create_topic(2);
+    EXPECT_EQ(outcome(nodes, nodes.append(topic, "a")), AppendOutcome::kCommitted);
+    nodes.lose = [](const Message& message) {
+        return message.from == 3 && std::holds_alternative<NodeHeartbeat>(message.body);
+    };
+    nodes.run(30);
+    ASSERT_FALSE(nodes.state().node(3)->serves());
+    const SegmentNumber last = nodes.last(topic).number;
+    EXPECT_EQ(outcome(nodes, nodes.append(topic, "b")), AppendOutcome::kCommitted);
+    ASSERT_EQ(nodes.last(topic).leader.node, 2U);
+    nodes.stop(2);
+    nodes.run(100);
+    EXPECT_EQ(nodes.state().segment({topic, last})->state, SegmentState::kSealing);
+    nodes.lose = nullptr;
+    nodes.run(60);
+    EXPECT_EQ(nodes.state().segment({topic, last})->state, SegmentState::kSealed);
+    EXPECT_EQ(nodes.state().segment({topic, last})->replicas.size(), 2U);
+    EXPECT_EQ(nodes.read_all(topic), (Records{"a", "b"}));
+}
+
 TEST(SegmentNode, AnEmptyAnswerIsConfirmedByARoundOrNotAtAll) {
     TestNodes nodes(3);
     const TopicId topic = nodes.create_topic(1);
