@@ -30,6 +30,9 @@ struct AsioLoop::Impl {
     explicit Impl(Clock& the_clock) : clock(the_clock) {}
 
     void run_posted();
+    void post_to_asio();
+    // Runs the work and then what it has posted, without a look at the sockets in between.
+    void serve(const std::function<void()>& work);
     void arm(std::uint64_t now_ns);
     void run_due();
     void wait_for_signal();
@@ -45,7 +48,7 @@ struct AsioLoop::Impl {
         asio::posix::stream_descriptor descriptor;
         const std::function<void()> readable;
     };
-    static void wait_readable(const std::shared_ptr<Watched>& one);
+    void wait_readable(const std::shared_ptr<Watched>& one);
 
     struct Timer {
         TimerId id;
@@ -57,7 +60,9 @@ struct AsioLoop::Impl {
     asio::executor_work_guard<asio::io_context::executor_type> stay{context.get_executor()};
 
     std::mutex mutex;
-    std::vector<std::function<void()>> posted;   // Under the mutex.
+    std::vector<std::function<void()>> posted;  // Under the mutex.
+    bool is_with_asio = false;                  // Under the mutex: asio will call run_posted().
+    bool is_looking = false;  // Under the mutex: the loop looks at `posted` before it waits.
     std::vector<std::function<void()>> running;  // What is being run; keeps its memory.
 
     // The loop's own.
@@ -67,7 +72,7 @@ struct AsioLoop::Impl {
     asio::steady_timer alarm{context};
     std::uint64_t alarm_ns = kNever;  // When it rings.
     std::map<int, std::shared_ptr<Watched>> watched;
-    SocketPoll sockets{context};
+    SocketPoll sockets{context, [this](const std::function<void()>& tell) { serve(tell); }};
     std::optional<asio::signal_set> signals;
     std::function<void(int)> on_signal;
 };
@@ -99,22 +104,49 @@ void AsioLoop::post(std::function<void()> work) {
     {
         const std::scoped_lock lock(impl_->mutex);
         impl_->posted.push_back(std::move(work));
-        if (impl_->posted.size() > 1) return;
+        if (impl_->is_looking || std::exchange(impl_->is_with_asio, true)) return;
     }
-    asio::post(impl_->context, [impl = impl_.get()] { impl->run_posted(); });
+    impl_->post_to_asio();
+}
+
+void AsioLoop::Impl::post_to_asio() {
+    asio::post(context, [this] {
+        {
+            const std::scoped_lock lock(mutex);
+            is_with_asio = false;
+            is_looking = true;
+        }
+        run_posted();
+    });
 }
 
 // What the work leaves behind follows at once: replies must not wait for the next requests.  Once
 // only: there may be more of it each time.
 void AsioLoop::Impl::run_posted() {
-    for (int round = 0; round < 2; ++round) {
+    for (int round = 0;; ++round) {
         {
             const std::scoped_lock lock(mutex);
+            is_looking = !posted.empty() && round < 2;
+            if (!is_looking) {
+                if (posted.empty() || std::exchange(is_with_asio, true)) return;
+                break;
+            }
             std::swap(posted, running);
         }
         for (std::function<void()>& work : running) work();
         running.clear();
     }
+    post_to_asio();
+}
+
+// By way of asio two more system calls would stand between a request and its reply.
+void AsioLoop::Impl::serve(const std::function<void()>& work) {
+    {
+        const std::scoped_lock lock(mutex);
+        is_looking = true;
+    }
+    work();
+    run_posted();
 }
 
 // --- timers ---
@@ -184,7 +216,7 @@ bool AsioLoop::watch(int fd, std::function<void()> readable) {
     if (fd >= 0) one->descriptor.assign(fd, error);
     if (error) return false;
     impl_->watched[fd] = one;
-    Impl::wait_readable(one);
+    impl_->wait_readable(one);
     return true;
 }
 
@@ -196,14 +228,14 @@ void AsioLoop::unwatch(int fd) {
 }
 
 void AsioLoop::Impl::wait_readable(const std::shared_ptr<Watched>& one) {
-    one->descriptor.async_wait(asio::posix::stream_descriptor::wait_read,
-                               [weak = std::weak_ptr<Watched>(one)](const asio::error_code& error) {
-                                   const std::shared_ptr<Watched> still = weak.lock();
-                                   if (still == nullptr || error || !still->descriptor.is_open())
-                                       return;
-                                   still->readable();
-                                   if (still->descriptor.is_open()) wait_readable(still);
-                               });
+    one->descriptor.async_wait(
+        asio::posix::stream_descriptor::wait_read,
+        [this, weak = std::weak_ptr<Watched>(one)](const asio::error_code& error) {
+            const std::shared_ptr<Watched> still = weak.lock();
+            if (still == nullptr || error || !still->descriptor.is_open()) return;
+            serve(still->readable);
+            if (still->descriptor.is_open()) wait_readable(still);
+        });
 }
 
 // --- signals ---

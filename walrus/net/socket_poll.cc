@@ -25,8 +25,8 @@ std::uint32_t from_epoll(std::uint32_t events) {
 
 }  // namespace
 
-SocketPoll::SocketPoll(asio::io_context& context)
-    : epoll_(context, ::epoll_create1(EPOLL_CLOEXEC)) {
+SocketPoll::SocketPoll(asio::io_context& context, Round round)
+    : epoll_(context, ::epoll_create1(EPOLL_CLOEXEC)), round_(std::move(round)) {
     await_any();
 }
 
@@ -34,7 +34,7 @@ void SocketPoll::await_any() {
     epoll_.async_wait(asio::posix::stream_descriptor::wait_read,
                       [this](const asio::error_code& error) {
                           if (error) return;
-                          tell();
+                          round_([this] { tell(); });
                           await_any();
                       });
 }

@@ -7,6 +7,7 @@
 #include <asio/io_context.hpp>
 #include <asio/posix/stream_descriptor.hpp>
 #include <cstdint>
+#include <functional>
 
 #include "walrus/base/ticket_table.h"
 
@@ -26,7 +27,9 @@ public:
         ~Waiter() = default;
     };
 
-    explicit SocketPoll(asio::io_context& context);
+    // Calls `tell`, which tells all waiters whose sockets are ready.
+    using Round = std::function<void(const std::function<void()>& tell)>;
+    SocketPoll(asio::io_context& context, Round round);
 
     // `waiter` outlives remove(), which comes before the socket is closed.
     std::uint64_t add(int socket, Waiter& waiter);
@@ -49,6 +52,7 @@ private:
     void tell(std::uint64_t ticket, std::uint32_t events);
 
     asio::posix::stream_descriptor epoll_;
+    const Round round_;
     TicketTable<Watched> all_;
 };
 

@@ -64,6 +64,36 @@ TEST_F(SocketPollTest, TellsOnceForEachWait) {
     EXPECT_EQ(told, 3);
 }
 
+TEST_F(SocketPollTest, WhatAWaiterPostsRunsBeforeTheLoopDoesAnythingElse) {
+    Pair pair(sockets());
+    bool has_run = false;
+    pair.told = [&](std::uint32_t) {
+        loop_.post([&] { loop_.post([&] { has_run = true; }); });
+        loop_.stop();
+    };
+    sockets().wait(pair.ticket, SocketPoll::kWritable);
+    run();
+    EXPECT_TRUE(has_run);
+}
+
+TEST_F(SocketPollTest, WorkThatPostsItselfAgainGetsNoMoreTurnsTheLongerItLasts) {
+    Pair pair(sockets());
+    int slices = 0;
+    int told = 0;
+    std::function<void()> slice = [&] {
+        ++slices;
+        loop_.post(slice);
+    };
+    pair.told = [&](std::uint32_t) {
+        if (++told == 100) return loop_.stop();
+        sockets().wait(pair.ticket, SocketPoll::kWritable);
+    };
+    loop_.post(slice);
+    sockets().wait(pair.ticket, SocketPoll::kWritable);
+    run();
+    EXPECT_LE(slices, 6 * told);
+}
+
 TEST_F(SocketPollTest, TellsWhatIsWaitedForAndNothingElse) {
     Pair pair(sockets());
     std::string told;
