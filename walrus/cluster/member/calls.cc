@@ -1,6 +1,7 @@
 #include "walrus/cluster/member/calls.h"
 
 #include <utility>
+#include <vector>
 
 #include "walrus/cluster/member/field_codec.h"
 
@@ -79,6 +80,16 @@ void Calls::tick(std::uint64_t now_ms) {
                Error{Errc::kTimeout, "calls: node " + std::to_string(to) +
                                          " did not answer in time; the outcome is unknown"});
     }
+}
+
+void Calls::give_up(cluster::NodeId to) {
+    std::vector<std::uint64_t> asked;
+    for (const auto& [id, open] : open_)
+        if (open.to == to) asked.push_back(id);
+    for (const std::uint64_t id : asked)
+        finish(id, to,
+               Error{Errc::kTimeout, "calls: node " + std::to_string(to) +
+                                         " is taken for dead; the outcome is unknown"});
 }
 
 }  // namespace walrus::member

@@ -31,6 +31,8 @@ public:
     Status receive(net::PeerId from, std::string_view frame);
     // Gives up what was not answered in time.
     void tick(std::uint64_t now_ms);
+    // Gives up what this node was asked, as if the time were over.
+    void give_up(cluster::NodeId to);
 
 private:
     struct Open {

@@ -198,6 +198,8 @@ void ClusterMember::Impl::tick() {
     segments_->tick(calendar_.at(loop_.wall_ms(), now));
     proposals_->tick(now, raft_->raft());
     calls_->tick(now);
+    for (const auto& [id, node] : state_.data().nodes)
+        if (!node.serves() && id != options_.id) calls_->give_up(id);
     admission_->tick(now);
     departure_->tick(now, registered_);
     operator_calls_->tick(now);

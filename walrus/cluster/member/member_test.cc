@@ -290,6 +290,16 @@ TEST_F(MemberTest, CallsAreAnsweredOnceOrTimeOut) {
     EXPECT_EQ(answers[4].error().code, Errc::kTimeout);
 }
 
+TEST_F(MemberTest, ACallDoesNotWaitForANodeThatIsTakenForDead) {
+    ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
+    members_.kill(3);
+    std::optional<Result<std::string>> answer;
+    members_[1].call(3, "hello", 3'600'000, [&](Result<std::string> told) { answer = told; });
+    ASSERT_TRUE(members_.run_until([&] { return answer.has_value(); }));
+    EXPECT_EQ(answer->error().code, Errc::kTimeout);
+    EXPECT_FALSE(members_[1].state().node(3)->serves());
+}
+
 // --- error paths ---
 
 TEST_F(MemberTest, BadFramesAreDropped) {

@@ -46,6 +46,7 @@ void describe_cluster(const Context& context, MetadataResponse& response) {
     broker::ClusterDescription cluster = cluster_at(context.broker, context.listener);
     response.cluster_id = std::move(cluster.cluster_id);
     response.controller_id = cluster.controller;
+    response.brokers.clear();
     for (broker::BrokerAddress& address : cluster.brokers)
         response.brokers.push_back({.node_id = address.id,
                                     .host = std::move(address.kafka_host),
@@ -71,7 +72,8 @@ bool has_no_leader(const MetadataTopicResponse& topic) {
                                [](const auto& part) { return part.leader_id < 0; });
 }
 
-// The last one to hold the answer sends it.
+// The last one to hold the answer sends it.  Only a controller can tell that a leader is dead, and
+// a new one needs a moment for that.
 void look_again(const Context& context, const MetadataAnswer& answer, std::uint64_t after_ms,
                 std::uint64_t until_ms) {
     context.loop.after_ms(after_ms, [context, answer, until_ms] {
@@ -83,7 +85,13 @@ void look_again(const Context& context, const MetadataAnswer& answer, std::uint6
                 now.authorized_operations = topic.authorized_operations;
                 topic = std::move(now);
             }
-        if (std::ranges::any_of(topics, has_no_leader) && context.loop.now_ms() < until_ms)
+        const std::int32_t controller = answer->response.controller_id;
+        describe_cluster(context, answer->response);
+        const bool is_electing = answer->response.controller_id < 0;
+        if (context.loop.now_ms() >= until_ms) return;
+        if (!is_electing && answer->response.controller_id != controller)
+            look_again(context, answer, kNewsMs, until_ms);
+        else if (is_electing || std::ranges::any_of(topics, has_no_leader))
             look_again(context, answer, kLookMs, until_ms);
     });
 }

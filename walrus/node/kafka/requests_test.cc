@@ -106,6 +106,25 @@ TEST_F(RequestsTest, WhoLeadsElsewhereIsToldWhenASuccessorHadTimeToCome) {
               ErrorCode::kLeaderNotAvailable);
 }
 
+TEST_F(RequestsTest, ALeaderThatDiedAsTheControllerIsNotToldDuringTheElection) {
+    broker.described.metadata.emplace();
+    MetadataRequest request;
+    request.topics = {{{"t"}}};
+    broker.find("t", 0)->leader = broker.described.controller = 2;
+    const std::uint64_t asked = ask(7, request);
+    broker.described.controller = -1;
+    loop.advance_ms(100);
+    broker.described.controller = 1;
+    loop.advance_ms(20);
+    EXPECT_FALSE(answered(asked));
+    broker.find("t", 0)->leader = 3;
+    loop.advance_ms(50);
+    const auto told = reply<MetadataResponse>(7, asked);
+    EXPECT_EQ(told.topics[0].partitions[0].leader_id, 3);
+    EXPECT_EQ(told.controller_id, 1);
+    EXPECT_EQ(told.brokers.size(), 1U);
+}
+
 TEST_F(RequestsTest, NullMeansAllTopicsAndNoneMeansNoneButNotInVersionZero) {
     create("u");
     MetadataRequest all;
