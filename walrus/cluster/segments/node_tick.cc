@@ -7,6 +7,16 @@
 #include "walrus/cluster/segments/segment_node.h"
 
 namespace walrus::cluster {
+namespace {
+
+// Nothing more can be acknowledged in it.
+bool lacks_quorum(const ClusterData& data, const Segment& segment) {
+    const auto live = std::ranges::count_if(
+        segment.replicas, [&](const ReplicaId& copy) { return is_live_copy(data, copy); });
+    return static_cast<std::size_t>(live) < segment.ack_quorum;
+}
+
+}  // namespace
 
 void SegmentNode::tick(std::uint64_t wall_ms) {
     ++ticks_;
@@ -77,7 +87,9 @@ void SegmentNode::look_at(Reign& reign, std::uint32_t ticks) {
             .bytes = leader.end().bytes,
             .opened_ms = topic->last().opened_ms,
             .draining = self != nullptr && self->state == NodeState::kDraining,
-            .replica_trouble = leader.replica_trouble() || reign.thin_ticks >= options_.heal_ticks,
+            .replica_trouble = leader.replica_trouble() ||
+                               reign.thin_ticks >= options_.heal_ticks ||
+                               lacks_quorum(state_.data(), topic->last()),
         };
         SegmentLimits limits = topic->config.limits;
         limits.max_records = topic->last().max_records;
@@ -110,13 +122,17 @@ void SegmentNode::hurry_rollover(TopicId id) {
     Reign& reign = found->second;
     if (!reign.leader || reign.stopped_at == 0 || reign.proposed) return;
     const Topic* topic = state_.topic(id);
-    if (topic == nullptr || !reign.leader->drained()) return;
-    const std::vector<ReplicaId> holders = reign.leader->holders();
-    const bool all_live = std::ranges::all_of(topic->last().replicas, [&](const ReplicaId& copy) {
-        return std::ranges::find(holders, copy) != holders.end() ||
-               !is_live_copy(state_.data(), copy);
-    });
-    if (!all_live && !reign.leader->all_hold_it()) return;
+    if (topic == nullptr) return;
+    if (!lacks_quorum(state_.data(), topic->last())) {
+        if (!reign.leader->drained()) return;
+        const std::vector<ReplicaId> holders = reign.leader->holders();
+        const bool all_live =
+            std::ranges::all_of(topic->last().replicas, [&](const ReplicaId& copy) {
+                return std::ranges::find(holders, copy) != holders.end() ||
+                       !is_live_copy(state_.data(), copy);
+            });
+        if (!all_live && !reign.leader->all_hold_it()) return;
+    }
     reign.proposed = true;
     propose_rollover(reign, *topic);
 }
@@ -170,7 +186,8 @@ void SegmentNode::propose_rollover(const Reign& reign, const Topic& topic) {
     // It was fenced, too few replicas are left to commit what is in flight, or too few of those
     // that did are left: others must be found, or made.
     const bool no_end = ticks_ - reign.stopped_at >= options_.drain_ticks;
-    if (no_end) out_.proposals.emplace_back(BeginSeal{reign.key, leader.epoch()});
+    if (no_end || lacks_quorum(state_.data(), topic.last()))
+        out_.proposals.emplace_back(BeginSeal{reign.key, leader.epoch()});
 }
 
 // The metadata counts this node's copy of a sealed segment, but it is damaged or missing: get it

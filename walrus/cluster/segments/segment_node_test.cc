@@ -569,6 +569,23 @@ TEST(SegmentNode, ASegmentThatOpenedWithTooFewCopiesIsSucceededWhenANodeComesBac
     EXPECT_EQ(nodes.last(topic).number, 3u) << "and then it is at rest";
 }
 
+TEST(SegmentNode, ALeaderWhoseOnlyFollowerIsDeadDoesNotWaitForIt) {
+    TestNodes nodes(3);
+    const NextSegment next{.leader = {1, nodes.state().node(1)->boot},
+                           .replicas = {copy_on(1), copy_on(2)}};
+    const TopicId topic = nodes.apply(CreateTopic{"t", {}, next}).topic;
+    ASSERT_NE(topic, 0U);
+    nodes.settle();
+    EXPECT_EQ(outcome(nodes, nodes.append(topic, "a")), AppendOutcome::kCommitted);
+    nodes.stop(2);
+    nodes.append(topic, "b");
+    nodes.node(1).node_lost(2);
+    nodes.run(8);
+    ASSERT_EQ(nodes.last(topic).number, 2U);
+    EXPECT_EQ(outcome(nodes, nodes.append(topic, "c")), AppendOutcome::kCommitted);
+    EXPECT_EQ(nodes.read_all(topic), (Records{"a", "b", "c"}));
+}
+
 TEST(SegmentNode, DeletedTopicsAndDroppedSegmentsLeaveTheDisk) {
     TestNodes nodes(3);
     const TopicId topic = nodes.create_topic(1);
