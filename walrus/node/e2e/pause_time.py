@@ -5,6 +5,8 @@
 
 About 1,500 records a second to three partitions, class disk.  A pause is the longest time between
 two acknowledgements of one partition, from a node's end until it has been back for two seconds.
+Each kill, and each round of restarts, has a new producer: librdkafka's delay before it connects
+again doubles with each loss of a node, up to ten seconds, and would be all that is measured.
 """
 
 import os
@@ -72,18 +74,21 @@ def measure(servers: list[Walrusd]) -> None:
     with Wire(servers[0].kafka) as client:
         client.create_topic(TOPIC, PARTITIONS, {})
     for how in (signal.SIGKILL, signal.SIGTERM):
-        load = Load(",".join(server.kafka for server in servers))
-        load.start()
-        time.sleep(3)
-        pauses = []
-        for turn in range(TIMES):
-            server = leader_of(servers) if how == signal.SIGKILL else servers[turn % len(servers)]
-            pauses.append(round(1000 * load.pause_of(server, how)))
-            print(pauses[-1], end=" ", flush=True)
-        load.ended.set()
-        load.join()
+        pauses: list[int] = []
+        errors = 0
+        while len(pauses) < TIMES:
+            load = Load(",".join(server.kafka for server in servers))
+            load.start()
+            time.sleep(1.5)
+            load.last = [time.monotonic()] * PARTITIONS
+            for server in [leader_of(servers)] if how == signal.SIGKILL else servers:
+                pauses.append(round(1000 * load.pause_of(server, how)))
+                print(pauses[-1], end=" ", flush=True)
+            load.ended.set()
+            load.join()
+            errors += load.errors
         print(f"\n{how.name}: median {statistics.median(pauses):.0f} ms, at worst {max(pauses)}; "
-              f"{load.errors} records failed")
+              f"{errors} records failed")
 
 
 if __name__ == "__main__":
