@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "walrus/base/bytes.h"
 #include "walrus/records/batch_layout.h"
 
 namespace walrus::records {
@@ -11,6 +12,17 @@ namespace {
 struct Deltas {
     std::int64_t timestamp = 0;
     std::int32_t offset = 0;
+    std::int32_t alike = 0;  // So many records behind it have its time and the next offsets.
+};
+
+// Where things are in a record.
+struct Shape {
+    const std::byte* begin = nullptr;
+    const std::byte* offset = nullptr;
+    const std::byte* key = nullptr;
+    const std::byte* value_length = nullptr;
+    const std::byte* value = nullptr;
+    const std::byte* end = nullptr;
 };
 
 constexpr std::ptrdiff_t kLongestNumber = 10;
@@ -36,6 +48,14 @@ inline const std::byte* take_coded(const std::byte* at, std::uint64_t& coded) {
 
 constexpr std::int64_t decoded(std::uint64_t coded) {
     return static_cast<std::int64_t>(coded >> 1) ^ -static_cast<std::int64_t>(coded & 1);
+}
+
+// Without it the processor waits for memory at each record.  Those of a batch tend to have one
+// size, so it is known where the next ones begin; an address behind the batch does no harm.
+inline void look_ahead(const std::byte* record, std::ptrdiff_t size) {
+    const std::uintptr_t ahead = reinterpret_cast<std::uintptr_t>(record) +
+                                 static_cast<std::uintptr_t>(kRecordsAhead * size);
+    __builtin_prefetch(reinterpret_cast<const void*>(ahead));  // NOLINT(performance-no-int-to-ptr)
 }
 
 // Takes records from bytes that come in one piece or, from a decompressor, in several.
@@ -76,55 +96,89 @@ private:
     bool ok_ = true;  // Of the record that is being taken.
 };
 
-// A record without headers that lies whole in [at, end).  Returns where it ends; null: it is
-// another kind, or malformed.  Its last byte, the number of its headers, is 0: no number that
-// begins before it reaches past it.
-inline const std::byte* usual_record(const std::byte* at, const std::byte* end, Deltas& deltas) {
-    if (end - at < kLongestNumber) return nullptr;
+// A record without headers that lies whole between `shape.begin` and `end`.  False: it is another
+// kind, or malformed.  Its last byte, the number of its headers, is 0: no number that begins before
+// it reaches past it.
+[[gnu::always_inline]] inline bool usual_record(Shape& shape, const std::byte* end,
+                                                Deltas& deltas) {
+    if (end - shape.begin < kLongestNumber) return false;
     std::uint64_t length = 0;
     std::uint64_t timestamp = 0;
     std::uint64_t offset = 0;
     std::uint64_t key = 0;
     std::uint64_t value = 0;
-    at = take_coded(at, length);
-    if (decoded(length) < kShortestRecord || decoded(length) > end - at) return nullptr;
+    const std::byte* at = take_coded(shape.begin, length);
+    if (decoded(length) < kShortestRecord || decoded(length) > end - at) return false;
     const std::byte* const last = at + decoded(length) - 1;
-    if (*last != std::byte{0}) return nullptr;
-    at = take_coded(at + 1, timestamp);
-    if (at >= last) return nullptr;
+    if (*last != std::byte{0}) return false;
+    at = shape.offset = take_coded(at + 1, timestamp);
+    if (at >= last) return false;
     at = take_coded(at, offset);
-    if (at >= last) return nullptr;
-    at = take_coded(at, key);
+    if (at >= last) return false;
+    at = shape.key = take_coded(at, key);
     // Another negative length than null's would lead out of the batch.
-    if (key != kNull && ((key & 1) != 0 || decoded(key) > last - at)) return nullptr;
+    if (key != kNull && ((key & 1) != 0 || decoded(key) > last - at)) return false;
     if (key != kNull) at += decoded(key);
-    if (at >= last) return nullptr;
-    at = take_coded(at, value);
-    if (value != kNull && ((value & 1) != 0 || decoded(value) > last - at)) return nullptr;
+    if (at >= last) return false;
+    shape.value_length = at;
+    at = shape.value = take_coded(at, value);
+    if (value != kNull && ((value & 1) != 0 || decoded(value) > last - at)) return false;
     if (value != kNull) at += decoded(value);
     const bool is_sound = (offset | key | value) >> 32 == 0 && timestamp != kTooLong;
-    if (!is_sound || at != last) return nullptr;
+    if (!is_sound || at != last) return false;
     deltas = {decoded(timestamp), static_cast<std::int32_t>(decoded(offset))};
-    return last + 1;
+    shape.end = last + 1;
+    return true;
 }
 
-// The tight loop.  Without a look ahead it waits for memory at each record.
+// How many of the next `most` records differ from this usual one in nothing but what their keys and
+// values hold and in their offsets, which count up.  It is enough to compare their numbers as
+// bytes, as long as only the first byte of the offset changes.
+inline std::int32_t count_alike(const Shape& shape, const std::byte* end, std::int32_t most) {
+    const std::ptrdiff_t size = shape.end - shape.begin;
+    const std::ptrdiff_t head_bytes = shape.key - shape.begin;
+    const std::ptrdiff_t length_bytes = shape.value - shape.value_length;
+    const auto low = static_cast<std::int32_t>(*shape.offset & std::byte{0x7F});
+    if (size < 8 || head_bytes > 8 || length_bytes > 4 || low % 2 != 0) return 0;
+    const std::ptrdiff_t count =
+        std::min<std::ptrdiff_t>({most, (0x7F - low) / 2, (end - shape.end) / size});
+    const std::byte* const stop = shape.end + count * size;
+
+    const std::uint64_t head_mask = ~std::uint64_t{0} >> (64 - 8 * head_bytes);
+    const std::uint64_t step = std::uint64_t{2} << (8 * (shape.offset - shape.begin));
+    std::uint64_t head = load_le<std::uint64_t>(shape.begin) & head_mask;
+    // The value's length is in the four bytes before the value.
+    const std::ptrdiff_t length_at = shape.value - shape.begin - 4;
+    const std::uint32_t length_mask = ~std::uint32_t{0} << (32 - 8 * length_bytes);
+    const std::uint32_t length = load_le<std::uint32_t>(shape.value - 4) & length_mask;
+    const std::byte* at = shape.end;
+    for (; at != stop; at += size) {
+        look_ahead(at, size);
+        head += step;
+        if ((load_le<std::uint64_t>(at) & head_mask) != head ||
+            (load_le<std::uint32_t>(at + length_at) & length_mask) != length ||
+            at[size - 1] != std::byte{0})
+            break;
+    }
+    return static_cast<std::int32_t>((at - shape.end) / size);
+}
+
+// The tight loop.
 template <class Each>
 bool Scanner::take_usual(std::int32_t count, std::int32_t& read, Each& each) {
-    const std::byte* at = at_;
+    Shape shape{.begin = at_};
     bool goes_on = true;
     Deltas deltas;
-    while (goes_on && read < count) {
-        const std::byte* const next = usual_record(at, end_, deltas);
-        if (next == nullptr) break;
-        // Records of a batch tend to have one size, so it is known where those to come begin.
-        const std::ptrdiff_t ahead = kRecordsAhead * (next - at);
-        if (ahead < end_ - next) __builtin_prefetch(next + ahead);
-        at = next;
-        ++read;
+    while (goes_on && read < count && usual_record(shape, end_, deltas)) {
+        const std::ptrdiff_t size = shape.end - shape.begin;
+        look_ahead(shape.end, size);
+        if (++read < count && shape.end != end_ && *shape.end == *shape.begin)
+            deltas.alike = count_alike(shape, end_, count - read);
+        read += deltas.alike;
+        shape.begin = shape.end + deltas.alike * size;
         goes_on = each(deltas);
     }
-    at_ = at;
+    at_ = shape.begin;
     return goes_on;
 }
 
@@ -191,7 +245,7 @@ bool Scanner::refill() {
     return at_ != end_;
 }
 
-// Calls `each(deltas)` for every record, until it says false.
+// Calls `each(deltas)` for every record but those that are alike, until it says false.
 template <class Each>
 Status walk(const RecordBatchView& batch, std::size_t max_bytes, Each&& each) {
     const bool is_plain = batch.compression() == Compression::kNone;
@@ -227,14 +281,16 @@ Result<std::int64_t> scan_records(const RecordBatchView& batch, std::size_t max_
     const std::int64_t gaps = batch.offset_count() - batch.record_count();
     WALRUS_RETURN_IF_ERROR(walk(batch, max_bytes, [&](const Deltas& deltas) {
         latest = std::max(latest, batch_layout::wrapping_add(base, deltas.timestamp));
-        const std::int64_t ahead = std::int64_t{deltas.offset} - next++;
-        if (ahead == skipped) [[likely]]
-            return true;
-        is_in_order = ahead > skipped && ahead <= gaps;
-        skipped = ahead;
-        return is_in_order;
+        const std::int64_t ahead = std::int64_t{deltas.offset} - next;
+        if (ahead != skipped) [[unlikely]] {
+            is_in_order = ahead > skipped && ahead <= gaps;
+            if (!is_in_order) return false;
+            skipped = ahead;
+        }
+        next += 1 + deltas.alike;
+        return true;
     }));
-    if (!is_in_order) return malformed_record(batch, next - 1);
+    if (!is_in_order) return malformed_record(batch, next);
     return latest;
 }
 
@@ -247,8 +303,9 @@ Result<std::optional<RecordTime>> find_record(const RecordBatchView& batch, std:
     };
     WALRUS_RETURN_IF_ERROR(walk(batch, max_bytes, [&](const Deltas& deltas) {
         const std::int64_t offset = batch_layout::wrapping_add(batch.base_offset(), deltas.offset);
-        if (offset >= from && time_of(deltas) >= timestamp_ms)
-            found = RecordTime{offset, time_of(deltas)};
+        const std::int64_t last = batch_layout::wrapping_add(offset, deltas.alike);
+        if (last >= from && time_of(deltas) >= timestamp_ms)
+            found = RecordTime{std::max(offset, from), time_of(deltas)};
         return !found;
     }));
     return found;

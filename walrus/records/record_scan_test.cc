@@ -82,6 +82,55 @@ TEST(RecordScan, SaysOfAnyBytesWhatAReaderSays) {
     EXPECT_LT(sound, 2900);
 }
 
+// Records of one size; their time moves on now and then.
+std::string batch_of_alike(std::size_t count, std::optional<std::size_t> key, std::size_t value) {
+    RecordBatchBuilder builder;
+    const std::string text(1000, '\0');
+    for (std::size_t i = 0; i < count; ++i) {
+        Record record;
+        record.timestamp_ms = kStart + static_cast<std::int64_t>(i / 25 * 30);
+        if (key) record.key = as_bytes(text).first(*key);
+        record.value = as_bytes(text).first(value);
+        builder.add(record);
+    }
+    return std::move(builder).finish();
+}
+
+TEST(RecordScan, SaysOfEachFlippedBitAmongRecordsThatAreAlikeWhatAReaderSays) {
+    using Key = std::optional<std::size_t>;
+    for (const auto& [key, value] :
+         {std::pair<Key, std::size_t>{{}, 0}, {{}, 1}, {3, 2}, {0, 70}}) {
+        std::string batch = batch_of_alike(value > 2 ? 30 : 140, key, value);
+        ASSERT_TRUE(latest_scanned(batch));
+        for (std::size_t bit = 8 * kBatchHeaderBytes; bit < 8 * batch.size(); ++bit) {
+            const auto flip = static_cast<char>(1 << bit % 8);
+            batch[bit / 8] ^= flip;
+            ASSERT_EQ(latest_scanned(batch), latest_read(batch)) << value << ", bit " << bit;
+            batch[bit / 8] ^= flip;
+        }
+    }
+}
+
+TEST(RecordScan, RecordsThatAreAlikeAreCountedAgainstTheHead) {
+    const std::string batch = batch_of_alike(20, {}, 5);
+    const std::string_view records = std::string_view(batch).substr(kBatchHeaderBytes);
+    for (const std::size_t said : {19, 21}) {
+        const std::string wrong =
+            with_records(batch_of_alike(said, {}, 5), std::string(records), Compression::kNone);
+        EXPECT_EQ(latest_scanned(wrong), std::nullopt) << said;
+    }
+}
+
+TEST(RecordScan, ARecordIsFoundAmongThoseThatAreAlike) {
+    const std::string batch = batch_of_alike(200, 100, 800);
+    for (std::int64_t from = 0; from < 200; ++from) {
+        const std::int64_t offset = std::max<std::int64_t>(from, 50);
+        EXPECT_EQ(find_record(view(batch), from, kStart + 31).value(),
+                  (RecordTime{offset, kStart + offset / 25 * 30}));
+    }
+    EXPECT_EQ(find_record(view(batch), 200, kStart).value(), std::nullopt);
+}
+
 // Nothing outside of the batch is looked at, however far back a length points.
 TEST(RecordScan, ANegativeLengthIsRefused) {
     for (const std::int64_t length : {std::int64_t{-2}, std::int64_t{-1} << 31, INT64_MIN}) {
