@@ -64,6 +64,8 @@ public:
     void flush();
     // Before drain(): holds replies back, so that the client comes to wait for them.
     void take_leave();
+    bool is_taking_leave() const { return holds_replies_; }
+    bool clings() const { return handler_ != nullptr && handler_->clings(); }
     // Everything in hand is answered and, as it seems, nothing more is on its way.
     bool may_leave(std::uint64_t now_ms) const;
     // Takes no further requests.  What is silent anyhow is closed at once.

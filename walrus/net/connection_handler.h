@@ -121,6 +121,8 @@ public:
     // The client takes no replies any more.  What it has sent whole is still handed over, since it
     // may have a lasting effect; what has none need not be done.  on_input_end() follows.
     virtual void on_client_gone() {}
+    // Only the end of its connection makes this client look for another server.
+    virtual bool clings() const { return false; }
     // A reply of so many bytes is on its way.
     virtual void on_reply(std::uint64_t /*bytes*/) {}
 

@@ -52,6 +52,7 @@ public:
     Status listen();
     std::uint16_t port() const { return listener_->port(); }
     Status set_tls(ServerTls tls);
+    void shake_off();
     void drain(std::uint64_t deadline_ms, std::function<void()> done);
     void shut();
 
@@ -197,6 +198,12 @@ void Server::sweep() {
 
 // --- the end ---
 
+void Server::shake_off() {
+    for (const auto& connection : connections_)
+        if (connection->clings()) connection->take_leave();
+    say_farewell(loop_.now_ms() + options_.farewell_ms);
+}
+
 void Server::drain(std::uint64_t deadline_ms, std::function<void()> done) {
     listener_->close();
     drained_ = std::move(done);
@@ -214,11 +221,13 @@ void Server::drain(std::uint64_t deadline_ms, std::function<void()> done) {
 }
 
 void Server::say_farewell(std::uint64_t until_ms) {
+    loop_.cancel(farewell_timer_);
     const std::uint64_t now_ms = loop_.now_ms();
-    const std::vector<std::shared_ptr<Connection>> all = connections_;
-    for (const auto& connection : all)
+    std::vector<std::shared_ptr<Connection>> leaving = connections_;
+    if (!drained_) std::erase_if(leaving, [](const auto& one) { return !one->is_taking_leave(); });
+    for (const auto& connection : leaving)
         if (now_ms >= until_ms || connection->may_leave(now_ms)) connection->drain();
-    if (now_ms >= until_ms || connections_.empty()) return;
+    if (now_ms >= until_ms || leaving.empty() || connections_.empty()) return;
     farewell_timer_ = loop_.after_ms(kFarewellStepMs, [this, until_ms] { say_farewell(until_ms); });
 }
 
@@ -246,6 +255,7 @@ public:
     std::uint16_t port() const override { return server_->port(); }
     const ServerStats& stats() const override { return server_->counters(); }
     Status set_tls(ServerTls tls) override { return server_->set_tls(std::move(tls)); }
+    void shake_off() override { server_->shake_off(); }
     void drain(std::uint64_t deadline_ms, std::function<void()> done) override {
         server_->drain(deadline_ms, std::move(done));
     }

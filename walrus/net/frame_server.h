@@ -79,6 +79,9 @@ public:
     // could not be told from the beginning of TLS; nothing changes.
     virtual Status set_tls(ServerTls tls) = 0;
 
+    // Ends the connections of clients that cling (ConnectionHandler) as drain() would, and goes on
+    // accepting: such a client comes back, and is served while it looks around.
+    virtual void shake_off() = 0;
     // Accepts no more and, after farewell_ms, reads no more; a connection is closed when the
     // requests in hand are answered and sent.  `done` runs when none is left, after `deadline_ms`
     // at the latest: the rest is cut off.

@@ -50,6 +50,7 @@ public:
     std::uint32_t most_frame_bytes() const override { return script_.most_frame_bytes; }
     void on_frame(Bytes frame, ReplySlot slot) override {
         const std::string text(as_text(frame));
+        clings_ = clings_ || text == "cling";
         const std::string argument = text.substr(std::min(text.size(), text.find(' ') + 1));
         if (text.starts_with("hold ")) {
             script_.held[argument] = std::move(slot);
@@ -78,6 +79,7 @@ public:
         return Reply{.head = frame_of("bad length " + std::to_string(length))};
     }
     void on_input_end() override { script_.note("input end"); }
+    bool clings() const override { return clings_; }
 
 private:
     void send_large(std::uint64_t size, ReplySlot slot) {
@@ -92,6 +94,7 @@ private:
     }
 
     Script& script_;
+    bool clings_ = false;
 };
 
 // What holds for a connection holds for it with TLS, too.
@@ -547,6 +550,26 @@ TEST_P(FrameServerTest, AFarewellTakesWhatStillComesAndAnswersItTogetherWithTheE
     EXPECT_EQ(client.receive_until_closed(), frame_of("a") + frame_of("b"));
     client.close();
     drained.get_future().wait();
+}
+
+TEST_P(FrameServerTest, WhoClingsIsAnsweredShakenOffAndServedWhenHeComesBack) {
+    serve({.farewell_ms = 60'000});
+    TestClient other = connect();
+    other.send(frame_of("hold other"));
+    TestClient client = connect();
+    client.send(frame_of("cling") + frame_of("hold a"));
+    wait_for("hold other");
+    wait_for("hold a");
+    loop_.run([&] { server_->shake_off(); });
+    answer("a", "a");
+    EXPECT_EQ(client.receive_until_closed(), frame_of("cling") + frame_of("a"));
+
+    TestClient again = connect();
+    again.send(frame_of("cling") + frame_of("close"));
+    EXPECT_EQ(again.receive_until_closed(), frame_of("cling") + frame_of("bye"));
+    answer("other", "other");
+    other.send(frame_of("close"));
+    EXPECT_EQ(other.receive_until_closed(), frame_of("other") + frame_of("bye"));
 }
 
 TEST_P(FrameServerTest, AFarewellEndsWhenTheClientDoesNot) {

@@ -431,7 +431,10 @@ void NodeServer::shut_down(std::function<void(Status)> done) {
     loop_.cancel(ready_timer_);
     shut_down_done_ = std::move(done);
     shut_down_by_ms_ = loop_.now_ms() + config_.shutdown_timeout_ms;
-    storage_->step_aside(config_.shutdown_timeout_ms / 2, [this] { drain(); });
+    const auto shake_off = [this] {
+        for (const auto& door : doors_) door->shake_off();
+    };
+    storage_->step_aside(config_.shutdown_timeout_ms / 2, shake_off, [this] { drain(); });
 }
 
 void NodeServer::drain() {

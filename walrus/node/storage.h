@@ -34,8 +34,10 @@ public:
     virtual std::string not_ready() const = 0;
     // Reads the certificates of its peer port again.  kInvalidArgument: the former ones hold.
     virtual Status renew_certificates() { return {}; }
-    // Hands over what this node leads, for so long at most.  `done` runs later.
-    virtual void step_aside(std::uint64_t timeout_ms, std::function<void()> done) = 0;
+    // Hands over what this node leads, calls `handed_over` if others have taken it, and waits until
+    // producers have gone to them; for so long at most.  `done` runs later.
+    virtual void step_aside(std::uint64_t timeout_ms, std::function<void()> handed_over,
+                            std::function<void()> done) = 0;
     // Answers what waits; for an end without close().
     virtual void abandon() = 0;
     // Answers what waits, makes everything durable and stops.

@@ -59,7 +59,8 @@ public:
     Status space() const override;
     std::string not_ready() const override;
     Status renew_certificates() override { return transport_->renew_tls(); }
-    void step_aside(std::uint64_t timeout_ms, std::function<void()> done) override;
+    void step_aside(std::uint64_t timeout_ms, std::function<void()> handed_over,
+                    std::function<void()> done) override;
     void abandon() override { broker_->close(); }
     Status close() override;
 
@@ -234,17 +235,19 @@ std::string ClusterStorage::not_ready() const {
     return {};
 }
 
-void ClusterStorage::step_aside(std::uint64_t timeout_ms, std::function<void()> done) {
+void ClusterStorage::step_aside(std::uint64_t timeout_ms, std::function<void()> handed_over,
+                                std::function<void()> done) {
     constexpr std::uint64_t kLingerMs = 1'000;
     const std::uint64_t deadline_ms = parts_.loop.now_ms() + timeout_ms;
-    member_->step_aside(
-        timeout_ms, [this, deadline_ms, done = std::move(done)](const Status& status) {
-            if (!status)
-                log(LogLevel::kWarn, "not everything was handed over: " + status.error().message);
-            const cluster::Node* const self = member_->state().node(member_->self().node);
-            if (self == nullptr || self->state != cluster::NodeState::kDraining) return done();
-            linger(std::min(deadline_ms, parts_.loop.now_ms() + kLingerMs), done);
-        });
+    member_->step_aside(timeout_ms, [this, deadline_ms, handed_over = std::move(handed_over),
+                                     done = std::move(done)](const Status& status) {
+        if (!status)
+            log(LogLevel::kWarn, "not everything was handed over: " + status.error().message);
+        const cluster::Node* const self = member_->state().node(member_->self().node);
+        if (self == nullptr || self->state != cluster::NodeState::kDraining) return done();
+        handed_over();
+        linger(std::min(deadline_ms, parts_.loop.now_ms() + kLingerMs), done);
+    });
 }
 
 // Until producers have gone to the new leaders.

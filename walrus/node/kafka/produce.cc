@@ -161,6 +161,7 @@ void Produces::append(Append& append, const ProducePartition& asked,
     // Who wants no answer gets none, but what he sends next has to find the records.
     const broker::Acks acks = request.acks == kAcksAll ? broker::Acks::kAll : broker::Acks::kLeader;
     append.waits = true;
+    pending.resends->note(append.stamp);
     partition->append_kept(*asked.records,
                            [&pending](Bytes batch) { return pending.call.slot.keep(batch); }, acks,
                            {&Produces::on_append, &append});

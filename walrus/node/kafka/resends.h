@@ -38,6 +38,10 @@ public:
     ErrorCode check(const Place& place, const Stamp& stamp, std::uint64_t now_ms);
     bool empty() const { return awaited_.empty(); }
 
+    void note(const Stamp& stamp) { has_unnumbered_ = has_unnumbered_ || stamp.producer < 0; }
+    // The client has sent a batch without a number.
+    bool has_unnumbered() const { return has_unnumbered_; }
+
     // The client has asked who leads, so for a moment it is on its way there.  librdkafka sleeps
     // for a second when a batch is acknowledged meanwhile by a node that has only passed it on.
     void asks_for_leaders(std::uint64_t now_ms) { moving_until_ms_ = now_ms + kMovingMs; }
@@ -62,6 +66,7 @@ private:
     std::vector<Awaited> awaited_;  // One for each partition; nearly always none.
     static constexpr std::uint64_t kMovingMs = 150;
     std::uint64_t moving_until_ms_ = 0;
+    bool has_unnumbered_ = false;
 };
 
 }  // namespace walrus::node::kafka

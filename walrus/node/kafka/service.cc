@@ -75,6 +75,9 @@ public:
     void on_reply(std::uint64_t bytes) override {
         if (pace_) pace_->replied(bytes);
     }
+    // A node that stops refuses numbered batches, which makes their producers look for the leader.
+    // It passes others on, since some clients would not send them again.
+    bool clings() const override { return resends_.has_unnumbered(); }
     void on_input_end() override {
         ended_ = true;
         hurry();
