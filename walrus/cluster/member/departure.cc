@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/cluster/metadata/placement.h"
+
 namespace walrus::member {
 
 void Departure::begin(std::uint64_t deadline_ms, std::function<void(Status)> done) {
@@ -30,7 +32,7 @@ void Departure::tick(std::uint64_t now_ms, bool registered) {
         if (!std::exchange(was_drained_, true)) parts_.note_drained(true);
         set_state(cluster::NodeState::kDraining);
     }
-    if (!leads_segments()) {
+    if (!is_needed()) {
         if (!parts_.raft.leads()) return finish({});
         parts_.raft.hand_over();
     }
@@ -38,10 +40,13 @@ void Departure::tick(std::uint64_t now_ms, bool registered) {
     finish(Error{Errc::kTimeout, "the others did not take everything over in time"});
 }
 
-bool Departure::leads_segments() const {
+bool Departure::is_needed() const {
     return std::ranges::any_of(parts_.state.data().topics, [&](const auto& entry) {
         const cluster::Segment& last = entry.second.last();
-        return last.state == cluster::SegmentState::kOpen && last.leader == parts_.self;
+        if (last.state != cluster::SegmentState::kOpen) return false;
+        return last.leader == parts_.self ||
+               (last.has_replica(parts_.self.node) &&
+                cluster::leans_on_draining(parts_.state.data(), entry.second));
     });
 }
 

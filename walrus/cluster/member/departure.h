@@ -1,8 +1,9 @@
 // Departure: a member gives away what it leads before it stops, and is a full member again when it
 // starts.
 //
-// It drains itself, so that its segments roll over to other leaders, waits for that, and hands the
-// metadata over.  The member file remembers that the draining was for a stop and not an operator's.
+// It drains itself, so that the segments that it leads or that cannot do without its copy roll
+// over, waits for that, and hands the metadata over.  The member file remembers that the draining
+// was for a stop and not an operator's.
 #pragma once
 
 #include <cstdint>
@@ -36,7 +37,7 @@ public:
     void tick(std::uint64_t now_ms, bool registered);
 
 private:
-    bool leads_segments() const;
+    bool is_needed() const;
     bool others_live() const;
     void set_state(cluster::NodeState state);
     void finish(const Status& status);

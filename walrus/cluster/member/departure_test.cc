@@ -43,6 +43,26 @@ TEST_F(DepartureTest, ARollingRestartMovesEverythingAndBringsEverybodyBack) {
     EXPECT_TRUE(members_.states_agree());
 }
 
+// As when the next node is restarted the moment the last one is back.
+TEST_F(DepartureTest, NoOpenSegmentIsLeftWithoutItsQuorum) {
+    ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
+    cluster::TopicConfig both = triple_config();
+    both.replication_factor = 2;
+    const cluster::TopicId topic = members_.create_topic(1, "t", both);
+    ASSERT_TRUE(members_.append(topic, "before"));
+    const cluster::NodeId leader = members_.leader_of(topic)->identity().node;
+    const auto last = [&] { return members_[leader].state().topic(topic)->last(); };
+    const cluster::NodeId follower = last().replicas.back().node;
+    ASSERT_NE(follower, leader);
+
+    ASSERT_TRUE(step_aside(follower));
+    EXPECT_FALSE(members_[follower].state().topic(topic)->last().has_replica(follower));
+    ASSERT_TRUE(members_.stop(follower));
+    ASSERT_TRUE(members_.append(topic, "without", 200));
+    EXPECT_EQ(last().number, 2U);
+    EXPECT_EQ(last().leader.node, leader);
+}
+
 TEST_F(DepartureTest, ALoneMemberJustStops) {
     ASSERT_TRUE(members_.bootstrap(1));
     ASSERT_TRUE(members_.start(1));

@@ -51,6 +51,18 @@ bool is_thin(const ClusterData& data, const Topic& topic) {
     return static_cast<std::size_t>(live) < possible;
 }
 
+bool leans_on_draining(const ClusterData& data, const Topic& topic) {
+    const Segment& last = topic.last();
+    std::size_t staying = 0;
+    std::size_t draining = 0;
+    for (const ReplicaId& copy : last.replicas) {
+        if (!is_live_copy(data, copy)) continue;
+        ++(data.nodes.at(copy.node).state == NodeState::kDraining ? draining : staying);
+    }
+    return last.state == SegmentState::kOpen && draining > 0 && staying < last.ack_quorum &&
+           can_place(data, topic.config);
+}
+
 NodeLoads node_loads(const ClusterData& data) {
     NodeLoads loads;
     for (const auto& [id, node] : data.nodes) loads[id];

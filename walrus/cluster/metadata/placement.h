@@ -46,6 +46,9 @@ bool is_live_copy(const ClusterData& data, const ReplicaId& replica);
 // The open segment has fewer live copies than its successor would get.
 bool is_thin(const ClusterData& data, const Topic& topic);
 
+// The open segment acknowledges nothing without a draining node, and its successor would.
+bool leans_on_draining(const ClusterData& data, const Topic& topic);
+
 // A live node without a copy of the segment, and not in `asked`, with the fewest copies; nothing if
 // there is none.
 std::optional<ReplicaId> place_copy(const ClusterData& data, const Segment& segment,

@@ -81,26 +81,37 @@ void SegmentNode::look_at(Reign& reign, std::uint32_t ticks) {
     } else {
         // Who appends finds dead copies by itself; an idle topic must be looked at.
         reign.thin_ticks = is_thin(state_.data(), *topic) ? reign.thin_ticks + ticks : 0;
-        const Node* self = state_.node(options_.id);
-        const SegmentUsage usage{
-            .records = leader.full() ? topic->last().max_records : leader.end().length,
-            .bytes = leader.end().bytes,
-            .opened_ms = topic->last().opened_ms,
-            .draining = self != nullptr && self->state == NodeState::kDraining,
-            .replica_trouble = leader.replica_trouble() ||
-                               reign.thin_ticks >= options_.heal_ticks ||
-                               lacks_quorum(state_.data(), topic->last()),
-        };
-        SegmentLimits limits = topic->config.limits;
-        limits.max_records = topic->last().max_records;
-        const auto reason = why_roll_over(limits, usage, wall_ms_);
-        // Whoever sets Kafka's segment.ms or segment.bytes does not expect leaders to move by it.
-        const bool stays = reason == RolloverReason::kAge || reason == RolloverReason::kBytes;
-        if (stays && reign.successor == kNobody && topic->config.assigned.empty() &&
-            can_place(state_.data(), topic->config))
-            reign.successor = options_.id;
-        if (reason) begin_rollover(reign, *topic);
+        roll_over_if_due(reign, *topic);
     }
+}
+
+void SegmentNode::roll_over_if_due(Reign& reign, const Topic& topic) {
+    const SegmentLeader& leader = *reign.leader;
+    const Segment& last = topic.last();
+    const Node* self = state_.node(options_.id);
+    const bool needs_other_copies = reign.thin_ticks >= options_.heal_ticks ||
+                                    lacks_quorum(state_.data(), last) ||
+                                    leans_on_draining(state_.data(), topic);
+    const SegmentUsage usage{
+        .records = leader.full() ? last.max_records : leader.end().length,
+        .bytes = leader.end().bytes,
+        .opened_ms = last.opened_ms,
+        .draining = self != nullptr && self->state == NodeState::kDraining,
+        .replica_trouble = leader.replica_trouble() || needs_other_copies,
+    };
+    SegmentLimits limits = topic.config.limits;
+    limits.max_records = last.max_records;
+    const auto reason = why_roll_over(limits, usage, wall_ms_);
+    if (!reason) return;
+    // Whoever sets Kafka's segment.ms or segment.bytes does not expect leaders to move by it.  And
+    // where other nodes have come or gone, the trouble is not this one's.
+    const bool stays = reason == RolloverReason::kAge || reason == RolloverReason::kBytes ||
+                       (reason == RolloverReason::kReplicaTrouble &&
+                        (needs_other_copies || !dead_copies(state_.data(), last).empty()));
+    if (stays && reign.successor == kNobody && topic.config.assigned.empty() &&
+        can_place(state_.data(), topic.config))
+        reign.successor = options_.id;
+    begin_rollover(reign, topic);
 }
 
 void SegmentNode::begin_rollover(Reign& reign, const Topic& topic) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "walrus/cluster/metadata/mutants.h"
+#include "walrus/cluster/metadata/placement.h"
 
 namespace walrus::cluster {
 
@@ -35,12 +36,12 @@ void SegmentNode::metadata_replaced() {
 void SegmentNode::nodes_changed() {
     controller_.update_nodes(out_);
     const Node* self = state_.node(options_.id);
-    if (self != nullptr && self->state == NodeState::kDraining) {
-        for (auto& [id, reign] : reigns_) {
-            const Topic* topic = state_.topic(id);
-            if (!reign.leader || topic == nullptr) continue;
-            if (reign.stopped_at == 0) begin_rollover(reign, *topic);
-        }
+    const bool is_draining = self != nullptr && self->state == NodeState::kDraining;
+    for (auto& [id, reign] : reigns_) {
+        const Topic* topic = state_.topic(id);
+        if (!reign.leader || topic == nullptr || reign.stopped_at != 0) continue;
+        if (is_draining || leans_on_draining(state_.data(), *topic))
+            roll_over_if_due(reign, *topic);
     }
     // Those that waited for a copy of a node that went.
     for (const auto& [id, reign] : reigns_) hurry_rollover(id);

@@ -154,6 +154,7 @@ private:
     void tick_reigns();
     void tick_reign(Reign& reign);
     void look_at(Reign& reign, std::uint32_t ticks);
+    void roll_over_if_due(Reign& reign, const Topic& topic);
     void begin_rollover(Reign& reign, const Topic& topic);
     void hurry_rollover(TopicId topic);
     void propose_rollover(const Reign& reign, const Topic& topic);

@@ -586,6 +586,20 @@ TEST(SegmentNode, ALeaderWhoseOnlyFollowerIsDeadDoesNotWaitForIt) {
     EXPECT_EQ(nodes.read_all(topic), (Records{"a", "b", "c"}));
 }
 
+TEST(SegmentNode, ALeaderStaysWhileItsFollowersGoAndComeBack) {
+    TestNodes nodes(3);
+    const TopicId topic = nodes.create_topic(1);
+    nodes.stop(3);
+    nodes.append(topic, "a");
+    nodes.run(100);
+    ASSERT_EQ(nodes.last(topic).replicas.size(), 2U);
+    EXPECT_EQ(nodes.last(topic).leader.node, 1U);
+    nodes.start(3);
+    nodes.run(100);
+    ASSERT_EQ(nodes.last(topic).replicas.size(), 3U);
+    EXPECT_EQ(nodes.last(topic).leader.node, 1U);
+}
+
 TEST(SegmentNode, DeletedTopicsAndDroppedSegmentsLeaveTheDisk) {
     TestNodes nodes(3);
     const TopicId topic = nodes.create_topic(1);
