@@ -13,6 +13,7 @@ walrus_room(broker
           shared_cursor.cc time_index.cc time_search.cc timed_env.cc topic_config_table.cc
           topic_names.cc topic_uuids.cc topics.cc transaction.cc transaction_coordinator.cc
           transaction_views.cc types.cc waiting_room.cc worker_pool.cc offsets_feed.cc
+          tail_cache.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
           walrus::protocol walrus::records walrus::wal
   TESTS   call_codec_test.cc cluster_broker_test.cc cluster_configs_test.cc compaction_test.cc
@@ -20,7 +21,7 @@ walrus_room(broker
           latency_histogram_test.cc local_reads_test.cc offset_record_test.cc outcomes_test.cc
           placed_batches_test.cc test_world.cc time_index_test.cc timed_env_test.cc times_test.cc
           topic_names_test.cc topic_uuids_test.cc transactions_test.cc turns_test.cc
-          waiting_room_test.cc
+          only_copy_test.cc tail_cache_test.cc waiting_room_test.cc
   TEST_DEPS walrus::testing
   FUZZERS call_fuzz.cc offset_record_fuzz.cc
 )

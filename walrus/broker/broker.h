@@ -45,6 +45,8 @@ public:
     virtual ~Partition() = default;
 
     virtual PartitionInfo info() const = 0;
+    // Of info(), which takes longer.
+    virtual std::int32_t client_epoch() const { return info().client_epoch; }
     virtual bool is_led_here() const { return true; }
 
     // Checks the batch (one, whole) and appends it, behind those of earlier calls.  The bytes are

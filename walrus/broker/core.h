@@ -12,6 +12,7 @@
 #include "walrus/broker/cluster_configs.h"
 #include "walrus/broker/counters.h"
 #include "walrus/broker/local_reads.h"
+#include "walrus/broker/tail_cache.h"
 #include "walrus/broker/topic_names.h"
 #include "walrus/broker/waiting_room.h"
 
@@ -30,6 +31,7 @@ struct Core {
     // Appends that partitions hold back or pass on to their leaders, and PUTs.
     WaitingRoom room{options.max_waiting_bytes};
     LocalReads reads = {};
+    TailCache tails = {};
     BrokerCounters counters = {};
 
     // When a node was heard of first that has joined since this one runs.

@@ -5,6 +5,7 @@
 #include <optional>
 #include <span>
 
+#include "walrus/base/crc32c.h"
 #include "walrus/base/defect.h"
 #include "walrus/broker/call_codec.h"
 #include "walrus/broker/outcomes.h"
@@ -63,6 +64,19 @@ std::vector<std::int32_t> keyless_records(Bytes batch) {
             ++index;
         }));
     return found;
+}
+
+auto telling(AppendCallback done) {
+    return [done](const AppendResult& result) {
+        if (done.function != nullptr) done.function(done.context, result);
+    };
+}
+
+// Of all its bytes.  To make it of the batch's own costs as much as to read a few thousand.
+std::uint32_t crc_of(const records::CheckedBatch& checked) {
+    constexpr std::size_t kFewBytes = 4 << 10;
+    if (checked.bytes.size() <= kFewBytes) return crc32c(checked.bytes);
+    return records::RecordBatchView::parse_only(checked.bytes)->crc_of_all();
 }
 
 // Defect::kStaleRead: looked at again every two seconds only.
@@ -134,6 +148,12 @@ PartitionInfo ClusterPartition::info() const {
     return info;
 }
 
+std::int32_t ClusterPartition::client_epoch() const {
+    const cluster::Topic* const found = topic();
+    if (found == nullptr) return PartitionInfo().client_epoch;
+    return static_cast<std::int32_t>(found->last().leader_epoch);
+}
+
 PartitionInfo ClusterPartition::describe() const {
     PartitionInfo described = info();
     const cluster::Topic* found = topic();
@@ -147,9 +167,7 @@ PartitionInfo ClusterPartition::describe() const {
 
 void ClusterPartition::append_kept(Bytes batch, const KeepBytes& keep, Acks acks,
                                    AppendCallback done) {
-    const auto tell = [done](const AppendResult& result) {
-        if (done.function != nullptr) done.function(done.context, result);
-    };
+    const auto tell = telling(done);
     const auto fail = [&](const Error& error) {
         ++core_.counters.refused;
         tell({.outcome = AppendOutcome::kFailed, .status = error});
@@ -170,14 +188,14 @@ void ClusterPartition::append_kept(Bytes batch, const KeepBytes& keep, Acks acks
                                      "batch: records of a compacted topic need keys"},
                      .refused_records = std::move(keyless)});
     }
+    if (status && append_now(*found, *checked, done)) return;
     std::optional<std::int64_t> append_time_ms;
     if (found->config.append_time) append_time_ms = static_cast<std::int64_t>(core_.loop.wall_ms());
     cluster::Batch stored{.records = checked->records, .producer = checked->producer};
     if (defect_on(Defect::kDuplicateOnRetry)) stored.producer = {};
     const bool is_changed = append_time_ms.has_value() || !checked->is_head_right;
     if (const auto owner = is_changed ? nullptr : keep(batch); owner != nullptr) {
-        stored.data = Payload(owner, as_text(batch),
-                              records::RecordBatchView::parse_only(batch)->crc_of_all());
+        stored.data = Payload(owner, as_text(batch), crc_of(*checked));
     } else {
         stored.data = Payload::copy_of(as_text(batch), [&](std::span<char> copy) {
             if (is_changed)
@@ -199,6 +217,29 @@ void ClusterPartition::append_kept(Bytes batch, const KeepBytes& keep, Acks acks
                          tell(result);
                      },
                  .may_forward = true});
+}
+
+// From where the request lies, and answered before it returns.
+bool ClusterPartition::append_now(const cluster::Topic& found, const records::CheckedBatch& checked,
+                                  AppendCallback done) {
+    const cluster::Segment& last = found.last();
+    const bool is_at_once =
+        last.replicas.size() == 1 && last.durability != cluster::Durability::kDisk && is_idle();
+    const bool is_as_it_came = checked.is_head_right && !found.config.append_time;
+    if (!is_at_once || !is_as_it_came || checked.producer.is_transactional()) return false;
+    Append append{.batch = {.records = checked.records,
+                            .producer = checked.producer,
+                            .data = Payload(nullptr, as_text(checked.bytes), crc_of(checked))},
+                  .done = telling(done),
+                  .began_ns = core_.now_ns()};
+    const std::optional<Offset> offset = core_.member->append_now(place_.topic, append.batch);
+    if (!offset) return false;
+    note_committed(&found, append.batch, *offset);
+    if (!watches_.empty()) notify_later();
+    answer(append, {.outcome = AppendOutcome::kAppended,
+                    .base_offset = *offset,
+                    .log_start_offset = found.log_start_offset()});
+    return true;
 }
 
 void ClusterPartition::append_checked(cluster::Batch batch, AppendDone done) {
@@ -272,9 +313,10 @@ void ClusterPartition::on_appended(std::uint64_t ticket, const cluster::AppendDo
     Append& append = *found;
     if (done.outcome == cluster::AppendOutcome::kBusy) return hold_back(std::move(append));
     AppendResult result = append_result(done);
-    if (const cluster::Topic* now = topic()) result.log_start_offset = now->log_start_offset();
+    const cluster::Topic* const now = topic();
+    if (now != nullptr) result.log_start_offset = now->log_start_offset();
     if (done.outcome == cluster::AppendOutcome::kCommitted && done.offset) {
-        note_time(append.batch, *done.offset);
+        note_committed(now, append.batch, *done.offset);
         result.append_time_ms = append.append_time_ms;
     }
     answer(append, result);
@@ -311,10 +353,16 @@ void ClusterPartition::trace(const Append& append, const AppendResult& result,
                                     .answered_ns = core_.now_ns()});
 }
 
-void ClusterPartition::note_time(const cluster::Batch& batch, Offset offset) {
+void ClusterPartition::note_committed(const cluster::Topic* found, const cluster::Batch& batch,
+                                      Offset offset) {
     const Bytes bytes = as_bytes(batch.data.text());
-    if (const auto view = records::RecordBatchView::parse(bytes))
-        times_.add(offset, offset + batch.records, bytes.size(), view->max_timestamp());
+    const auto view = records::RecordBatchView::parse(bytes);
+    if (!view) return;
+    times_.add(offset, offset + batch.records, bytes.size(), view->max_timestamp());
+    // Who reads a transaction has to be told what became of it.
+    if (found == nullptr || offset < found->last().base || view->is_transactional()) return;
+    const auto epoch = static_cast<std::int32_t>(found->last().leader_epoch);
+    core_.tails.add(tail_, {offset, epoch, bytes}, batch.records);
 }
 
 // --- for the next leader ---
@@ -481,6 +529,7 @@ void ClusterPartition::watch_the_clock() {
 // --- what goes on ---
 
 void ClusterPartition::changed() {
+    tail_.forget();
     if (core_.member != nullptr) {
         note_leader();
         recall();

@@ -19,6 +19,7 @@
 #include "walrus/broker/broker.h"
 #include "walrus/broker/core.h"
 #include "walrus/broker/time_index.h"
+#include "walrus/records/batch_check.h"
 
 namespace walrus::broker {
 
@@ -37,6 +38,7 @@ public:
     ~ClusterPartition() override;
 
     PartitionInfo info() const override;
+    std::int32_t client_epoch() const override;
     bool is_led_here() const override { return led_; }
     void append(Bytes batch, Acks acks, AppendCallback done) override {
         append_kept(
@@ -114,6 +116,9 @@ private:
     void take(const cluster::Topic* found, Append&& append);
     void pass_on(const cluster::Topic* found, Append&& append);
     void submit(const cluster::Topic& found, Append&& append);
+    // False: nothing was done.
+    bool append_now(const cluster::Topic& found, const records::CheckedBatch& checked,
+                    AppendCallback done);
     void give_time(Append& append) const;
     Status space(const cluster::Topic& found) const;
     void on_appended(std::uint64_t ticket, const cluster::AppendDone& done);
@@ -129,15 +134,20 @@ private:
     std::vector<std::uint64_t> in_flight_by_number();
     void recall();
     void note_leader();
-    void note_time(const cluster::Batch& batch, Offset offset);
+    void note_committed(const cluster::Topic* found, const cluster::Batch& batch, Offset offset);
     void refuse_held(const Error& error);
     void refuse_late();
     void watch_the_clock();
 
     void fetch_past_end(std::weak_ptr<const void> reader, Offset from, FetchCallback done);
     void answer_fetch(Result<std::vector<member::ReadBatch>> batches, const FetchCallback& done,
-                      AbortSearch::Aborted aborted = {}) const;
+                      AbortSearch::Aborted aborted = {});
+    // False: the log has to be read.
+    bool answer_from_tail(Offset from, Offset end, std::uint64_t max_bytes,
+                          const FetchCallback& done);
+    void finish_fetch(FetchedBatches&& fetched, Offset first, const FetchCallback& done);
     void notify();
+    void notify_later();
 
     // Null: this node does not lead, or not yet.
     const records::TransactionLedger* ledger() const;
@@ -172,9 +182,11 @@ private:
     std::shared_ptr<AbortSearch> aborts_;  // Null until it is needed.
     TimeIndex times_;                      // Of what was appended here, or read by a search,
     bool knows_copies_ = false;            // and of this node's copies when it began to lead.
+    TailCache::Tail tail_;
     std::vector<Watch> watches_;
     std::deque<Watch> due_;  // Being called.
     bool notifying_ = false;
+    bool notify_is_due_ = false;
     WatchId last_watch_ = 0;
 };
 

@@ -22,7 +22,7 @@ Status ClusterPartition::fetchable(Offset from, Offset end) const {
 }
 
 void ClusterPartition::answer_fetch(Result<Batches> batches, const FetchCallback& done,
-                                    AbortSearch::Aborted aborted) const {
+                                    AbortSearch::Aborted aborted) {
     FetchedBatches fetched;
     fetched.aborted = std::move(aborted);
     Offset first;
@@ -46,6 +46,20 @@ void ClusterPartition::answer_fetch(Result<Batches> batches, const FetchCallback
         }
         fetched.status = place_batches(stored, owner, fetched);
     }
+    finish_fetch(std::move(fetched), first, done);
+}
+
+bool ClusterPartition::answer_from_tail(Offset from, Offset end, std::uint64_t max_bytes,
+                                        const FetchCallback& done) {
+    if (defect_on(Defect::kSilentFlip)) return false;
+    FetchedBatches fetched;
+    const std::optional<Offset> first = core_.tails.read(tail_, {from, end}, max_bytes, fetched);
+    if (first) finish_fetch(std::move(fetched), *first, done);
+    return first.has_value();
+}
+
+void ClusterPartition::finish_fetch(FetchedBatches&& fetched, Offset first,
+                                    const FetchCallback& done) {
     if (const cluster::Topic* found = topic()) {
         fetched.log_start_offset = found->log_start_offset();
         fetched.high_watermark = high_watermark(*found);
@@ -53,6 +67,8 @@ void ClusterPartition::answer_fetch(Result<Batches> batches, const FetchCallback
             fetched.last_stable_offset =
                 std::max(fetched.log_start_offset, known->stable_end(fetched.high_watermark));
     }
+    const bool is_at_end = fetched.size_bytes == 0 || fetched.end == fetched.high_watermark;
+    if (fetched.status && is_at_end) core_.tails.follow(tail_);
     if (core_.traces() && fetched.size_bytes > 0)
         core_.member->trace().read(place_.topic, first, fetched.end);
     ++core_.counters.fetches;
@@ -68,6 +84,7 @@ void ClusterPartition::fetch_for(std::weak_ptr<const void> reader, Offset from,
     if (const Status status = fetchable(from, end); !status)
         return answer_fetch(status.error(), done);
     if (from == end) return answer_fetch(Batches{}, done);
+    if (answer_from_tail(from, end, max_bytes, done)) return;
     read_batches(core_, {place_.topic, from, max_bytes, reader},
                  [self = kept(), reader, done = std::move(done)](Result<Batches> batches) {
                      if (!reader.expired()) self->answer_fetch(std::move(batches), done);
@@ -138,6 +155,17 @@ void ClusterPartition::unwatch(WatchId watch) {
     if (watch == 0) return;
     const auto same = [&](const Watch& each) { return each.id == watch; };
     if (std::erase_if(watches_, same) == 0) std::erase_if(due_, same);
+}
+
+// Once for all that comes in this turn, and behind the answers to it.
+void ClusterPartition::notify_later() {
+    if (std::exchange(notify_is_due_, true)) return;
+    core_.loop.post([weak = weak_from_this()] {
+        const auto self = std::static_pointer_cast<ClusterPartition>(weak.lock());
+        if (self == nullptr) return;
+        self->notify_is_due_ = false;
+        self->notify();
+    });
 }
 
 // A callback may watch, unwatch and append.

@@ -139,6 +139,7 @@ void ClusterPartition::fetch_committed(std::weak_ptr<const void> reader, Offset 
     const Result<Offset> stable = stable_end(end);
     if (!stable) return answer_fetch(stable.error(), done);
     if (from >= *stable) return answer_fetch(Batches{}, done);
+    if (answer_from_tail(from, *stable, max_bytes, done)) return;
 
     auto on_read = [self = kept(), reader, stable = *stable,
                     done = std::move(done)](Result<Batches> batches) {

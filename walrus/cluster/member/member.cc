@@ -83,6 +83,12 @@ void ClusterMember::append(cluster::TopicId topic, cluster::Batch batch, AppendC
     (*impl_->wake_)();
 }
 
+std::optional<Offset> ClusterMember::append_now(cluster::TopicId topic,
+                                                const cluster::Batch& batch) {
+    if (!impl_->running()) return {};
+    return impl_->segments_->append_now(topic, batch);
+}
+
 void ClusterMember::confirm_read(cluster::TopicId topic, ConfirmCallback done) {
     impl_->segments_->confirm_read(topic, std::move(done));
     (*impl_->wake_)();

@@ -174,6 +174,9 @@ public:
     // --- records ---
     // The batch's data is kept, not copied.  Not the topic's leader: kNotLeader in the outcome.
     void append(cluster::TopicId topic, cluster::Batch batch, AppendCallback done);
+    // Where it was committed, within this call (cluster::DirectAppend); its data is not kept, and
+    // the watcher is not told that it is readable.  Nothing: append() has to take it.
+    std::optional<Offset> append_now(cluster::TopicId topic, const cluster::Batch& batch);
     // The high watermark, confirmed by the ack quorum; leader only.
     void confirm_read(cluster::TopicId topic, ConfirmCallback done);
     // Leader only: the open segment ends soon, and this node leads the next.

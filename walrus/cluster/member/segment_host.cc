@@ -287,6 +287,17 @@ void SegmentHost::append(cluster::TopicId topic, cluster::Batch batch, AppendCal
     node_->append(appends_.add(std::move(done)), topic, std::move(batch));
 }
 
+std::optional<Offset> SegmentHost::append_now(cluster::TopicId topic, const cluster::Batch& batch) {
+    const std::optional<cluster::DirectAppend> direct = node_->plan_direct(topic, batch);
+    if (!direct || !store_->write_now(*direct, batch)) return {};
+    node_->appended(*direct, batch);
+    if (options_.trace != nullptr && options_.trace->is_on()) {
+        options_.trace->staged(topic, direct->offset + batch.records);
+        options_.trace->durable(topic, options_.node.id, direct->offset + batch.records);
+    }
+    return direct->offset;
+}
+
 void SegmentHost::confirm_read(cluster::TopicId topic, ConfirmCallback done) {
     confirms_.emplace(++last_confirm_, Confirm{topic, ticks_, std::move(done)});
     node_->confirm_read(last_confirm_, topic);

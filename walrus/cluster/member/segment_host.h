@@ -72,6 +72,7 @@ public:
     Status work(SegmentEffects& effects);
 
     void append(cluster::TopicId topic, cluster::Batch batch, AppendCallback done);
+    std::optional<Offset> append_now(cluster::TopicId topic, const cluster::Batch& batch);
     void confirm_read(cluster::TopicId topic, ConfirmCallback done);
     Offset readable_end(cluster::TopicId topic) const;
     void read(cluster::TopicId topic, Offset from, std::uint64_t max_bytes, ReadCallback done);

@@ -10,7 +10,7 @@ walrus_room(cluster_segments
   SOURCES ${cluster_segments_sources}
   DEPS    walrus::base walrus::cluster_metadata walrus::records
   TESTS   balance_test.cc read_rounds_test.cc lost_ends_test.cc message_codec_test.cc
-          rollover_test.cc
+          direct_append_test.cc rollover_test.cc
           segment_node_test.cc segment_protocol_test.cc
           producer_scenario.cc test_nodes.cc
   TEST_DEPS walrus::testing

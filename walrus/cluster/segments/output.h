@@ -48,6 +48,15 @@ struct DiskWrite {
     bool operator==(const DiskWrite&) const = default;
 };
 
+// The short way of a batch whose only copy is here, in a class that a log keeps as soon as it has
+// it: no message, no queue, no turn.  It leaves the machines as the long way does.
+struct DirectAppend {
+    SegmentKey key = {};
+    Offset offset = {};
+    Mark before = {};
+    Mark end = {};
+};
+
 // --- reads ---
 
 struct DiskRead {

@@ -167,6 +167,19 @@ bool Replica::store(AppendRequest& request, Output& out) {
     return true;
 }
 
+bool Replica::takes_direct(Epoch epoch, const Mark& before) const {
+    return !failed_ && !corrupt_ && !sealed_ && promised_ == epoch && waiting_.empty() &&
+           end_ == before && claimed_ == end_.length;
+}
+
+void Replica::appended(const DirectAppend& direct, const Batch& batch) {
+    end_ = direct.end;
+    tail_.push_back({batch.records, batch.producer, end_});
+    claimed_ = durable_ = end_.length;
+    persisted_ = ++ticket_;
+    learn_high_watermark(end_.length);
+}
+
 // Behind a batch that comes next.  What its sender has hashed is right where both had the same hash
 // before it.
 Mark Replica::mark_behind(const AppendRequest& request, std::size_t index) const {

@@ -56,6 +56,11 @@ public:
     void on(NodeId from, const ConfirmRequest& request, Output& out);
     void on(NodeId from, const ProducersRequest& request, Output& out);
 
+    // It would store what the leader of `epoch` has behind `before`, and nothing is under way.
+    bool takes_direct(Epoch epoch, const Mark& before) const;
+    // That is durable, and committed.
+    void appended(const DirectAppend& direct, const Batch& batch);
+
     // All writes up to `ticket` are durable.
     void persisted(std::uint64_t ticket, Output& out);
     // A write failed: this copy answers for nothing any more.  What was durable can still be read.

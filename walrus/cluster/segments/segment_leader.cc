@@ -100,6 +100,28 @@ void SegmentLeader::append(std::uint64_t request, Batch batch, Output& out) {
     wait({end_.length, request, offset, AppendOutcome::kCommitted});
 }
 
+// A segment's first batch has a preamble, and makes the copy promise.
+std::optional<DirectAppend> SegmentLeader::plan_direct(const Batch& batch) const {
+    const bool is_alone = peers_.size() == 1 && !peers_.front().lost;
+    const bool is_idle = end_.length > 0 && committed_.length == end_.length;
+    if (!is_alone || !is_idle || segment_.durability == Durability::kDisk || !admitting() || full_)
+        return {};
+    const bool is_usual =
+        batch.records > 0 && fits(segment_.max_records, end_.length, batch.records) &&
+        batch.data.size() <= options_.max_batch_bytes &&
+        producers_.check(batch.producer, batch.records).verdict == ProducerTable::Verdict::kNew;
+    if (!is_usual) return {};
+    return DirectAppend{key_, segment_.base + end_.length, end_, mark_after(end_, batch)};
+}
+
+void SegmentLeader::appended(const DirectAppend& direct, const Batch& batch) {
+    WALRUS_ASSERT(direct.before.length == end_.length);
+    producers_.record(batch.producer, batch.records, direct.offset);
+    committed_ = end_ = direct.end;
+    Peer& only = peers_.front();
+    only.told = only.next = only.durable = end_.length;
+}
+
 // Behind those that the same length commits.
 void SegmentLeader::wait(const Pending& pending) {
     pending_.push_back(pending);

@@ -51,6 +51,9 @@ public:
     // send_appended(): those that come together cost one message, one write and one answer.
     void append(std::uint64_t request, Batch batch, Output& out);
     void send_appended(Output& out);
+    // Nothing: append() has to take it.  Changes nothing; appended() does, once it is stored.
+    std::optional<DirectAppend> plan_direct(const Batch& batch) const;
+    void appended(const DirectAppend& direct, const Batch& batch);
     // Answered by a ReadDone with the high watermark after a round that began after this call; not
     // confirmed when this leader has stopped admitting, for then the next one may be at work.
     void confirm_read(std::uint64_t request, Output& out);

@@ -299,6 +299,21 @@ void SegmentNode::append(std::uint64_t request, TopicId topic, Batch batch) {
     settle();
 }
 
+std::optional<DirectAppend> SegmentNode::plan_direct(TopicId topic, const Batch& batch) const {
+    const SegmentLeader* const leads = leader(topic);
+    if (leads == nullptr || !busy_.empty()) return {};
+    const Replica* const copy = replica(leads->key());
+    if (copy == nullptr || !copy->takes_direct(leads->epoch(), leads->end())) return {};
+    return leads->plan_direct(batch);
+}
+
+void SegmentNode::appended(const DirectAppend& direct, const Batch& batch) {
+    Reign& reign = reigns_.at(direct.key.topic);
+    wake(reign);
+    reign.leader->appended(direct, batch);
+    replicas_.at(direct.key).appended(direct, batch);
+}
+
 void SegmentNode::confirm_read(std::uint64_t request, TopicId topic) {
     const auto found = reigns_.find(topic);
     if (found == reigns_.end() || !found->second.leader) {

@@ -77,6 +77,10 @@ public:
 
     // Answered by an AppendDone with `request`.
     void append(std::uint64_t request, TopicId topic, Batch batch);
+    // Nothing: append() has to take it.  Else the driver may store it, as durable as its class
+    // says, and then calls appended() before anything else; or it forgets the plan.
+    std::optional<DirectAppend> plan_direct(TopicId topic, const Batch& batch) const;
+    void appended(const DirectAppend& direct, const Batch& batch);
     // Is there anything beyond the high watermark?  Answered by a ReadDone with `request`.
     void confirm_read(std::uint64_t request, TopicId topic);
 

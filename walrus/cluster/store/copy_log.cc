@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/base/assert.h"
 #include "walrus/cluster/store/mutants.h"
 
 namespace walrus::replica_store {
@@ -39,7 +40,7 @@ void CopyLog::drive() {
 
 // --- sending ---
 
-Result<Offset> CopyLog::send(const Frame& frame) {
+Result<Offset> CopyLog::append(const Frame& frame) {
     // A weaker class acknowledges inside the call, and nobody may wait there for room.
     const bool looks_itself = driver_ != nullptr || !is_disk();
     const WorkingFor self(looks_itself ? this : nullptr);
@@ -48,8 +49,25 @@ Result<Offset> CopyLog::send(const Frame& frame) {
         looks_itself ? wal::WhenFull::kRefuse : wal::WhenFull::kWait, frame.crcs);
     if (!ticket) return ticket.error();
     ++sent_count_;
-    sent_.push_back({frame.done, frame.must_last && !is_disk()});
     return ticket->first_offset;
+}
+
+Result<Offset> CopyLog::send(const Frame& frame) {
+    Result<Offset> at = append(frame);
+    if (at) sent_.push_back({frame.done, frame.must_last && !is_disk()});
+    return at;
+}
+
+Result<Offset> CopyLog::send_now(const Frame& frame) {
+    WALRUS_ASSERT(can_send_now());
+    Result<Offset> at = append(frame);
+    if (!at) return at;
+    if (acknowledged() != sent_count_) {
+        WALRUS_RETURN_IF_ERROR(status());
+        return Error{Errc::kIo, "replica store: a log has not acknowledged what it was given"};
+    }
+    ++taken_;
+    return at;
 }
 
 void CopyLog::on_ack(void* log, Offset, const Status& status) {

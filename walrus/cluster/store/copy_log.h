@@ -61,6 +61,10 @@ public:
     };
     // Appends it, and says where its first record is.  kBusy, kNoSpace: nothing was appended.
     Result<Offset> send(const Frame& frame);
+    // The same for a frame that is durable when this returns, and is not reported.  Only for a log
+    // of a weaker class, of which all was taken.
+    Result<Offset> send_now(const Frame& frame);
+    bool can_send_now() const { return !is_disk() && taken_ == sent_count_; }
     std::uint64_t sent() const { return sent_count_; }  // Frames.
     std::uint64_t acknowledged() const { return acks_.frames.load(std::memory_order_acquire); }
     bool has_done() const { return has_released_ || acknowledged() != taken_; }
@@ -103,6 +107,7 @@ private:
         Status status = {};
     };
 
+    Result<Offset> append(const Frame& frame);
     static void on_ack(void* log, Offset first_offset, const Status& status);
     void end_sync(std::uint64_t upto, const Status& status);
     void fail(const Status& status);

@@ -210,6 +210,30 @@ void ReplicaStore::write(cluster::DiskWrite write) {
     submit_waiting();
 }
 
+bool ReplicaStore::write_now(const cluster::DirectAppend& direct, const cluster::Batch& batch) {
+    const auto found = copies_.find(direct.key);
+    if (found == copies_.end() || !waiting_.empty() || !health_) return false;
+    Copy& copy = found->second;
+    if (!copy.log->can_send_now()) return false;
+    head_.clear();
+    append_batch_head(head_, direct.before, batch);
+    const Bytes head = as_bytes(head_);
+    const Bytes rest = as_bytes(batch.data.text());
+    const std::optional<std::uint32_t> crc = batch.data.crc();
+    const Result<Offset> at = copy.log->send_now(
+        {.topic = copy.topic, .heads = {&head, 1}, .rests = {&rest, 1}, .crcs = {&crc, 1}});
+    if (!at) {
+        const Errc code = at.error().code;
+        if (code != Errc::kBusy && code != Errc::kNoSpace) health_ = at.error();
+        return false;
+    }
+    list_unsaved(copy, head.size() + rest.size());
+    copy.end = *at + 1;
+    copy.index.add(direct.before, *at, latest_ms(batch.data.text()));
+    copy.tail.push_back({batch.records, batch.producer, direct.end});
+    return true;
+}
+
 // A frame of the engine is whole or not there; a crash between two leaves a shorter copy.
 void ReplicaStore::split(const cluster::DiskWrite& write, cluster::StoreBatches& store) {
     const std::uint64_t cost = cost_bytes(write);

@@ -112,6 +112,8 @@ public:
     Status adopt(const Adoption& adoption);
 
     void write(cluster::DiskWrite write);
+    // True: it is as durable as its class says.  False: write() has to take it.
+    bool write_now(const cluster::DirectAppend& direct, const cluster::Batch& batch);
     // Writes that became durable since the last call, in the order of each copy's; until the next
     // call.  Those of weaker classes are there at once.
     const std::vector<Done>& take_done();
@@ -274,6 +276,7 @@ private:
     RingQueue<Frame> waiting_;     // For space, or for room in the log.
     std::vector<Bytes> heads_;     // Of the frame that is being sent.
     std::vector<Bytes> rests_;
+    std::string head_;                                // Of write_now().
     std::vector<std::optional<std::uint32_t>> crcs_;  // Of the rests.
     bool lacks_space_ = false;
     std::vector<Done> done_;  // Of the last take_done().

@@ -56,6 +56,42 @@ TEST_P(StoreClassesTest, RecordsAreReportedAtOnceAndSurviveTheProcess) {
     EXPECT_EQ(read.batches.size(), 2U);
 }
 
+TEST_P(StoreClassesTest, WhatIsWrittenNowIsInTheStreamLikeTheRest) {
+    open();
+    write(maker_.store({batch("a")}));
+    std::vector<cluster::Batch> all = {batch("a")};
+    for (std::uint32_t i = 0; i < 300; ++i) {
+        all.push_back(batch(std::string(100 + i, 'x'), 1 + i % 3));
+        const cluster::Mark before = maker_.mark();
+        const cluster::DiskWrite long_way = maker_.store({all.back()});
+        const cluster::DirectAppend direct{.key = kKey, .before = before, .end = maker_.mark()};
+        if (i % 10 == 0) {
+            EXPECT_EQ(write(long_way).size(), 1U);
+        } else {
+            ASSERT_TRUE(store_->write_now(direct, all.back())) << i;
+            EXPECT_FALSE(store_->has_done());
+        }
+        if (i % 50 == 0) maker_.trust();
+        if (const auto checkpoint = store_->next_checkpoint(maker_.trusted()))
+            store_->checkpoint_written(*checkpoint, store_->write_checkpoint(*checkpoint));
+    }
+    crash(CrashKind::kKill);
+    EXPECT_EQ(length(), maker_.mark().length);
+    EXPECT_EQ(store_->read({.key = kKey, .first = 0, .max_bytes = 1 << 20}).batches, all);
+}
+
+TEST_P(StoreClassesTest, NothingIsWrittenNowBeforeWhatCameEarlierIsReported) {
+    open();
+    EXPECT_FALSE(store_->write_now({.key = kKey}, batch("a"))) << "there is no such copy";
+    store_->write(maker_.store({batch("a")}));
+    EXPECT_FALSE(store_->write_now({.key = kKey, .before = maker_.mark()}, batch("b")));
+    WriteMaker of_disk(kOther);
+    store_->write(of_disk.store({batch("a")}));
+    ASSERT_TRUE(store_->flush());
+    store_->take_done();
+    EXPECT_FALSE(store_->write_now({.key = kOther, .before = of_disk.mark()}, batch("b")));
+}
+
 TEST_P(StoreClassesTest, APromiseIsReportedOnceAPowerCutCannotTakeItBack) {
     open();
     write(maker_.store({batch("a")}));

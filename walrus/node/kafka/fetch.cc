@@ -219,11 +219,14 @@ bool Fetches::read_one(Pending& pending, std::size_t& work) {
     if (asked.fetch_offset < 0) return refuse(pending, part, ErrorCode::kOffsetOutOfRange);
     // The first batch is given however large it is, or its reader would never get on.
     const bool room = pending.bytes_left > 0 || pending.bytes_found == 0;
-    if (asked.current_leader_epoch >= 0 || !room) {  // Rare, and info() allocates.
-        const broker::PartitionInfo info = part.source->info();
-        const ErrorCode epoch = epoch_error(asked.current_leader_epoch, info.client_epoch);
+    if (asked.current_leader_epoch >= 0) {
+        const ErrorCode epoch =
+            epoch_error(asked.current_leader_epoch, part.source->client_epoch());
         if (epoch != ErrorCode::kNone) return refuse(pending, part, epoch);
-        if (!room && part.next >= info.log_start_offset && part.next <= info.high_watermark) {
+    }
+    if (!room) {
+        const broker::PartitionInfo info = part.source->info();
+        if (part.next >= info.log_start_offset && part.next <= info.high_watermark) {
             part.found.high_watermark = wire_offset(info.high_watermark);
             part.found.log_start_offset = wire_offset(info.log_start_offset);
             part.found.last_stable_offset =

@@ -85,6 +85,8 @@ net::Reply FetchReply::finish() {
     const auto envelope = std::make_shared<const std::string>(std::move(bytes_));
     const Bytes bytes = as_bytes(*envelope);
     std::size_t sent = 0;
+    reply.pieces.reserve(2 * records_.size() + 1);
+    reply.owners.reserve(records_.size() + 1);
     for (Records& records : records_) {
         reply.pieces.push_back(bytes.subspan(sent, records.end - sent));
         sent = records.end;
