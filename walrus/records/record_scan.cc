@@ -1,6 +1,7 @@
 #include "walrus/records/record_scan.h"
 
 #include <algorithm>
+#include <bit>
 #include <string>
 
 #include "walrus/base/bytes.h"
@@ -26,24 +27,34 @@ struct Shape {
 };
 
 constexpr std::ptrdiff_t kLongestNumber = 10;
-constexpr std::int64_t kShortestRecord = 6;  // Behind its length: a byte of each field.
+constexpr std::uint64_t kShortestRecord = 6;  // Behind its length: a byte of each field.
 constexpr std::ptrdiff_t kRecordsAhead = 4;
 constexpr std::uint64_t kNull = 1;                     // -1, as a length is coded.
 constexpr std::uint64_t kTooLong = ~std::uint64_t{0};  // No number of up to nine bytes is that.
 
 // A number as it is coded (varint.h), without a look at where the bytes end.
-inline const std::byte* take_coded(const std::byte* at, std::uint64_t& coded) {
-    auto byte = static_cast<std::uint64_t>(*at++);
-    coded = byte & 0x7F;
+[[gnu::always_inline]] inline const std::byte* take_coded(const std::byte* at,
+                                                          std::uint64_t& coded) {
+    coded = static_cast<std::uint64_t>(at[0]);
+    if (coded < 0x80) return at + 1;
+    // Each byte takes away the mark that the one before has left in the sum.
+    auto byte = static_cast<std::uint64_t>(at[1]);
+    coded += (byte - 1) << 7;
     if (byte < 0x80) [[likely]]
-        return at;
-    for (unsigned shift = 7; shift < 63; shift += 7) {
+        return at + 2;
+    at += 2;
+    for (unsigned shift = 14; shift < 63; shift += 7) {
         byte = static_cast<std::uint64_t>(*at++);
-        coded |= (byte & 0x7F) << shift;
+        coded += (byte - 1) << shift;
         if (byte < 0x80) return at;
     }
     coded = kTooLong;
     return at;
+}
+
+// What a coded number says if it is not negative; else more than any batch has bytes.
+constexpr std::uint64_t as_length(std::uint64_t coded) {
+    return std::rotr(coded, 1);
 }
 
 constexpr std::int64_t decoded(std::uint64_t coded) {
@@ -108,24 +119,24 @@ private:
     std::uint64_t key = 0;
     std::uint64_t value = 0;
     const std::byte* at = take_coded(shape.begin, length);
-    if (decoded(length) < kShortestRecord || decoded(length) > end - at) return false;
-    const std::byte* const last = at + decoded(length) - 1;
-    if (*last != std::byte{0}) return false;
+    if (as_length(length) > static_cast<std::uint64_t>(end - at)) return false;
+    const std::byte* const last = at + as_length(length) - 1;
+    if (as_length(length) < kShortestRecord || *last != std::byte{0}) return false;
     at = shape.offset = take_coded(at + 1, timestamp);
-    if (at >= last) return false;
+    if (at >= last || timestamp == kTooLong) return false;
     at = take_coded(at, offset);
-    if (at >= last) return false;
+    if (at >= last || offset >> 32 != 0) return false;
     at = shape.key = take_coded(at, key);
-    // Another negative length than null's would lead out of the batch.
-    if (key != kNull && ((key & 1) != 0 || decoded(key) > last - at)) return false;
-    if (key != kNull) at += decoded(key);
     if (at >= last) return false;
+    if (key != kNull) {
+        if (as_length(key) >= static_cast<std::uint64_t>(last - at)) return false;
+        at += as_length(key);
+    }
     shape.value_length = at;
     at = shape.value = take_coded(at, value);
-    if (value != kNull && ((value & 1) != 0 || decoded(value) > last - at)) return false;
-    if (value != kNull) at += decoded(value);
-    const bool is_sound = (offset | key | value) >> 32 == 0 && timestamp != kTooLong;
-    if (!is_sound || at != last) return false;
+    if (at > last || value != 2 * static_cast<std::uint64_t>(last - at)) [[unlikely]] {
+        if (value != kNull || at != last) return false;
+    }
     deltas = {decoded(timestamp), static_cast<std::int32_t>(decoded(offset))};
     shape.end = last + 1;
     return true;
@@ -134,7 +145,7 @@ private:
 // How many of the next `most` records differ from this usual one in nothing but what their keys and
 // values hold and in their offsets, which count up.  It is enough to compare their numbers as
 // bytes, as long as only the first byte of the offset changes.
-inline std::int32_t count_alike(const Shape& shape, const std::byte* end, std::int32_t most) {
+[[gnu::noinline]] std::int32_t count_alike(Shape shape, const std::byte* end, std::int32_t most) {
     const std::ptrdiff_t size = shape.end - shape.begin;
     const std::ptrdiff_t head_bytes = shape.key - shape.begin;
     const std::ptrdiff_t length_bytes = shape.value - shape.value_length;
