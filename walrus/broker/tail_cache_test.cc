@@ -77,10 +77,23 @@ TEST_F(TailCacheTest, AReplyOutlastsItsPageAndWhoHasLeftCostsNothingMore) {
     FetchedBatches fetched;
     ASSERT_TRUE(cache_.read(tail_, {Offset{0}, Offset{1}}, 1, fetched));
     const std::string before = served(fetched);
-    const std::uint64_t count = 3 * TailCache::kPageBytes / 4000;
+    const std::uint64_t count = 2 * TailCache::kPages * TailCache::kPageBytes / 4000;
     for (std::uint64_t offset = 1; offset <= count; ++offset) add(offset, 4000);
     EXPECT_EQ(served(fetched), before);
     EXPECT_EQ(read(count), std::nullopt);
+}
+
+TEST_F(TailCacheTest, WhoIsSomePagesBehindIsServedPageByPage) {
+    const std::uint64_t count = 2 * TailCache::kPages * TailCache::kPageBytes / 4000;
+    for (std::uint64_t offset = 0; offset < count; ++offset) {
+        cache_.follow(tail_);
+        add(offset, 4000);
+    }
+    EXPECT_EQ(read(count / 4), std::nullopt);
+    std::size_t reads = 0;
+    for (std::uint64_t next = count * 3 / 4; next < count; ++reads) next = read(next).value();
+    EXPECT_GE(reads, TailCache::kPages / 2);
+    EXPECT_LE(reads, TailCache::kPages / 2 + 2);
 }
 
 TEST_F(TailCacheTest, ServesWhatTheLogWouldToPartitionsThatTakeTurns) {
@@ -91,7 +104,7 @@ TEST_F(TailCacheTest, ServesWhatTheLogWouldToPartitionsThatTakeTurns) {
     };
     SeededRandom random(testing::test_seed());
     std::array<Followed, 3> all;
-    int hits = 0;
+    int whole = 0;
     for (int round = 0; round < 5000; ++round) {
         Followed& one = all[random.below(all.size())];
         const auto records = static_cast<std::uint32_t>(1 + random.below(3));
@@ -104,8 +117,6 @@ TEST_F(TailCacheTest, ServesWhatTheLogWouldToPartitionsThatTakeTurns) {
         const std::uint64_t most = random.below(20'000);
         FetchedBatches got;
         const auto first = cache_.read(one.tail, {from, one.end}, most, got);
-        if (!first) continue;
-        ++hits;
         auto at = one.batches.end() - 1;
         while (at->first > from) --at;
         ASSERT_EQ(first, at->first);
@@ -118,13 +129,11 @@ TEST_F(TailCacheTest, ServesWhatTheLogWouldToPartitionsThatTakeTurns) {
         FetchedBatches expected;
         ASSERT_TRUE(place_batches(stored, nullptr, expected));
         ASSERT_EQ(got.size_bytes, served(got).size());
-        // What was left out for its size ends a read sooner.
+        // The end of a page ends a read sooner.
         ASSERT_TRUE(served(expected).starts_with(served(got))) << "round " << round;
-        ASSERT_TRUE(got.end == expected.end ||
-                    stored.back().data.size() > TailCache::kMostBatchBytes ||
-                    one.batches.back().second.size() > TailCache::kMostBatchBytes);
+        whole += got.end == expected.end;
     }
-    EXPECT_GT(hits, 2500);
+    EXPECT_GT(whole, 4000);
 }
 
 }  // namespace
