@@ -230,7 +230,8 @@ bool ReplicaStore::write_now(const cluster::DirectAppend& direct, const cluster:
     list_unsaved(copy, head.size() + rest.size());
     copy.end = *at + 1;
     copy.index.add(direct.before, *at, latest_ms(batch.data.text()));
-    copy.tail.push_back({batch.records, batch.producer, direct.end});
+    copy.base = direct.end;  // It is committed: no checkpoint needs an earlier boundary.
+    copy.tail.clear();
     return true;
 }
 
