@@ -74,6 +74,17 @@ Result<Settings> told_topic_config(KafkaAdmin& admin, const std::string& topic) 
     return told(admin.topic_config(topic), true);
 }
 
+Result<Settings> told_new_topic_config(KafkaAdmin& admin, const std::string& topic) {
+    harness::PacedClock& clock = harness::machine_clock();
+    const std::uint64_t deadline_ns = clock.monotonic_ns() + kLeadersNs;
+    for (;;) {
+        Result<Settings> config = told_topic_config(admin, topic);
+        const bool is_unknown = !config && config.error().code == Errc::kNotFound;
+        if (!is_unknown || clock.monotonic_ns() >= deadline_ns) return config;
+        clock.wait_until(clock.monotonic_ns() + kRetryNs);
+    }
+}
+
 Result<Settings> told_broker_config(KafkaAdmin& admin) {
     const auto cluster = admin.cluster();
     if (!cluster) return cluster.error();

@@ -18,6 +18,8 @@ Status make_topics(KafkaAdmin& admin, const std::vector<std::string>& names,
 Status remove_topics(KafkaAdmin& admin, const std::vector<std::string>& names);
 
 Result<harness::Settings> told_topic_config(KafkaAdmin& admin, const std::string& topic);
+// Waits until the broker that is asked has heard of it.
+Result<harness::Settings> told_new_topic_config(KafkaAdmin& admin, const std::string& topic);
 // Of the broker that answers; what is not Kafka's default and what concerns durability.
 Result<harness::Settings> told_broker_config(KafkaAdmin& admin);
 

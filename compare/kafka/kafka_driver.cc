@@ -121,7 +121,7 @@ public:
         WALRUS_RETURN_IF_ERROR(
             explain(make_topics(*admin_, names, config, parts_.options.replication)));
         topics_ = count;
-        const auto live = told_topic_config(*admin_, names.front());
+        const auto live = told_new_topic_config(*admin_, names.front());
         if (!live) return explain(live.error());
         return check_topic_config(parts_.brand, parts_.durability, *live);
     }
