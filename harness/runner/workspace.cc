@@ -38,7 +38,8 @@ Result<Workspace> Workspace::create(const std::string& bundle, const std::string
     }
     Workspace workspace;
     workspace.bundle_ = bundle;
-    workspace.data_ = data.empty() ? bundle + "/data" : data;
+    // Disks are mounted there, which a process does not see by way of a folder that it stood in.
+    workspace.data_ = fs::absolute(data.empty() ? bundle + "/data" : data, error).string();
     workspace.run_name_ = run_name;
     workspace.made_data_ = !fs::exists(workspace.data_, error);
     WALRUS_RETURN_IF_ERROR(make_directories(bundle + "/logs"));

@@ -10,6 +10,15 @@
 namespace walrus::harness {
 namespace {
 
+TEST(Workspace, SystemsAreGivenTheirDirectoriesFromTheRoot) {
+    const ScratchDirectory scratch;
+    const std::string bundle = std::filesystem::relative(scratch.path()).string() + "/bundle";
+    const auto workspace = Workspace::create(bundle, "", "run");
+    ASSERT_TRUE(workspace) << workspace.error().message;
+    EXPECT_EQ(workspace->bundle(), bundle);
+    EXPECT_TRUE(std::filesystem::path(workspace->make_directory("r0").value()).is_absolute());
+}
+
 TEST(Workspace, WhatFailedServersSaidOutlivesTheirDirectory) {
     const ScratchDirectory scratch;
     const auto workspace = Workspace::create(scratch.path() + "/bundle", "", "run");
