@@ -19,6 +19,13 @@ std::vector<ApiVersionRange> all_versions() {
     return ranges;
 }
 
+// A node that has just joined or started has not heard of every topic, and a producer that is told
+// that its topic is gone gives up what it has not sent.
+ErrorCode not_there(const Context& context, ErrorCode unknown) {
+    const broker::Notebook* const notes = context.broker.notebook();
+    return notes != nullptr && notes->edition() == 0 ? ErrorCode::kLeaderNotAvailable : unknown;
+}
+
 MetadataTopicResponse describe_topic(const Context& context, const std::string& name) {
     MetadataTopicResponse topic{.name = name,
                                 .id = context.broker.topic_uuid(name),
@@ -37,7 +44,7 @@ MetadataTopicResponse describe_topic(const Context& context, const std::string& 
              .isr_nodes = std::move(info.in_sync)});
     }
     if (topic.partitions.empty())
-        topic.error = is_topic_name(name) ? ErrorCode::kUnknownTopicOrPartition
+        topic.error = is_topic_name(name) ? not_there(context, ErrorCode::kUnknownTopicOrPartition)
                                           : ErrorCode::kInvalidTopicException;
     return topic;
 }
@@ -210,7 +217,8 @@ void handle(const Context& context, MetadataRequest request, Call call) {
             return is_led_elsewhere(topic, cluster.self);
         });
     for (const Uuid& id : strangers)
-        answer->response.topics.push_back({.error = ErrorCode::kUnknownTopicId, .id = id});
+        answer->response.topics.push_back(
+            {.error = not_there(context, ErrorCode::kUnknownTopicId), .id = id});
     if (is_hearsay) look_again(context, answer, kNewsMs, context.loop.now_ms() + kElectionMs);
 }
 

@@ -65,6 +65,26 @@ TEST_F(RequestsTest, AnUnknownVersionOfApiVersionsIsAnsweredInVersionZero) {
     EXPECT_FALSE(closed(number));
 }
 
+TEST_F(RequestsTest, ANodeThatHasNotCaughtUpCallsNoTopicUnknown) {
+    struct Behind final : broker::Notebook {
+        std::uint64_t edition() const override { return applied; }
+        std::string_view read(std::string_view) const override { return {}; }
+        std::vector<std::string> names(const std::string&) const override { return {}; }
+        void write(std::string, Edit, broker::StatusCallback) override {}
+        std::uint64_t applied = 0;
+    } notes;
+    broker.notes = &notes;
+    MetadataRequest request;
+    request.topics = {{{"other"}}};
+    request.allow_auto_topic_creation = false;
+    EXPECT_EQ(call<MetadataResponse>(8, request).topics.at(0).error,
+              ErrorCode::kLeaderNotAvailable);
+    notes.applied = 1;
+    EXPECT_EQ(call<MetadataResponse>(8, request).topics.at(0).error,
+              ErrorCode::kUnknownTopicOrPartition);
+    broker.notes = nullptr;
+}
+
 TEST_F(RequestsTest, MetadataTellsWhereEveryPartitionIs) {
     for (std::int16_t version = 0; version <= 8; ++version) {
         MetadataRequest request;

@@ -173,6 +173,8 @@ private:
 class MemoryBroker final : public broker::Broker {
 public:
     broker::ClusterDescription cluster() const override { return described; }
+    broker::Notebook* notebook() override { return notes; }
+    broker::Notebook* notes = nullptr;
     broker::ClusterDescription described = {
         .cluster_id = "memory",
         .controller = 1,
