@@ -96,6 +96,7 @@ class Producers:
         topic = self.topic()
         reports = []
         producer = Producer({"bootstrap.servers": self.bootstrap, "enable.idempotence": True,
+                             "allow.auto.create.topics": False,
                              "topic.metadata.refresh.interval.ms": 1_000})
 
         def send(value: str) -> None:
@@ -110,6 +111,10 @@ class Producers:
             reports.clear()
             if life == "first":
                 self.recreate(topic)
+                # A client that asked while the topic was gone takes no records until it asks again.
+                for server in self.servers:
+                    self.until("its return", lambda at=server.kafka: not self.is_unknown(at, topic))
+                producer.list_topics(topic, 60)
         with self.wire(topic) as client:
             self.assertEqual(client.fetch(topic, 0)[1].count(b"second"), 3)
 
