@@ -26,6 +26,30 @@ protected:
                              [answer](const AppendResult& result) { *answer = result; });
         return *answer;
     }
+    static bool is_appended(const std::optional<AppendResult>& result) {
+        return result && result->outcome == AppendOutcome::kAppended;
+    }
+    // Appends until one is not taken at once; those before it.
+    std::vector<Consumed> fill() {
+        std::vector<Consumed> answered = {{0, "first"}};
+        while (answered.size() < 1000) {
+            std::string value = std::to_string(answered.size()) + std::string(20'000, 'x');
+            if (!is_appended(at_once(value))) break;
+            answered.push_back({answered.size(), std::move(value)});
+        }
+        EXPECT_GT(answered.size(), 1U);
+        EXPECT_LT(answered.size(), 1000U);
+        return answered;
+    }
+    // What was not answered may be there, behind them.
+    void expect_after_a_restart(const std::vector<Consumed>& answered) {
+        world_.kill(1);
+        world_.start(1);
+        std::vector<Consumed> found = world_.consume("t");
+        ASSERT_GE(found.size(), answered.size());
+        found.resize(answered.size());
+        EXPECT_TRUE(found == answered);
+    }
     std::string fetched(std::uint64_t from) {
         const FetchedBatches batches = world_.fetch(1, "t", Offset{from});
         std::string all;
@@ -60,6 +84,24 @@ TEST_P(OnlyCopyTest, ABatchDoesNotOvertakeOneThatTakesTheLongWay) {
         if (record.value.size() == 1) order += record.value;
     EXPECT_EQ(order, "abcd");
     EXPECT_TRUE(at_once("e"));
+}
+
+TEST_P(OnlyCopyTest, AFullDiskRefusesAndLosesNothingThatWasAnswered) {
+    world_.disk(1).set_capacity(world_.disk(1).used_bytes());
+    const std::vector<Consumed> answered = fill();
+    world_.disk(1).set_capacity(1 << 30);
+    world_.run_for(1000);
+    ASSERT_EQ(world_.produce(1, "t", {"last"}).outcome, AppendOutcome::kAppended);
+    expect_after_a_restart(answered);
+}
+
+TEST_P(OnlyCopyTest, ADiskThatFailsEndsTheAnswersAndLosesNoneOfThem) {
+    world_.disk(1).fail_operation(world_.disk(1).operation_count() + 1, Errc::kIo,
+                                  testing::Repeat::kFromThenOn);
+    const std::vector<Consumed> answered = fill();
+    world_.disk(1).clear_faults();
+    EXPECT_FALSE(is_appended(at_once("later")));
+    expect_after_a_restart(answered);
 }
 
 TEST_P(OnlyCopyTest, WhoWaitsIsWokenOnceForAllOfATurn) {

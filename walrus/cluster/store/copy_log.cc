@@ -63,8 +63,9 @@ Result<Offset> CopyLog::send_now(const Frame& frame) {
     Result<Offset> at = append(frame);
     if (!at) return at;
     if (acknowledged() != sent_count_) {
-        WALRUS_RETURN_IF_ERROR(status());
-        return Error{Errc::kIo, "replica store: a log has not acknowledged what it was given"};
+        const Status failed = status();
+        WALRUS_ASSERT(!failed);  // A weaker class acknowledges inside the call.
+        return failed.error();
     }
     ++taken_;
     return at;
