@@ -38,7 +38,7 @@ Result<Workspace> Workspace::create(const std::string& bundle, const std::string
     }
     Workspace workspace;
     workspace.bundle_ = bundle;
-    // Disks are mounted there, which a process does not see by way of a folder that it stood in.
+    // Absolute: a relative path does not lead into the disks that scenarios mount there.
     workspace.data_ = fs::absolute(data.empty() ? bundle + "/data" : data, error).string();
     workspace.run_name_ = run_name;
     workspace.made_data_ = !fs::exists(workspace.data_, error);

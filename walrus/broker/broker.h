@@ -45,7 +45,7 @@ public:
     virtual ~Partition() = default;
 
     virtual PartitionInfo info() const = 0;
-    // Of info(), which takes longer.
+    // info().client_epoch, without the cost of the rest.
     virtual std::int32_t client_epoch() const { return info().client_epoch; }
     virtual bool is_led_here() const { return true; }
 

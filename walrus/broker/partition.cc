@@ -72,7 +72,7 @@ auto telling(AppendCallback done) {
     };
 }
 
-// Of all its bytes.  To make it of the batch's own costs as much as to read a few thousand.
+// Of all its bytes.  It can be derived from the batch's own CRC, which pays for large ones only.
 std::uint32_t crc_of(const records::CheckedBatch& checked) {
     constexpr std::size_t kFewBytes = 4 << 10;
     if (checked.bytes.size() <= kFewBytes) return crc32c(checked.bytes);

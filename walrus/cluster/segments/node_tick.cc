@@ -104,7 +104,7 @@ void SegmentNode::roll_over_if_due(Reign& reign, const Topic& topic) {
     const auto reason = why_roll_over(limits, usage, wall_ms_);
     if (!reason) return;
     // Whoever sets Kafka's segment.ms or segment.bytes does not expect leaders to move by it.  And
-    // where other nodes have come or gone, the trouble is not this one's.
+    // where other nodes have come or gone, another leader would be no better.
     const bool stays = reason == RolloverReason::kAge || reason == RolloverReason::kBytes ||
                        (reason == RolloverReason::kReplicaTrouble &&
                         (needs_other_copies || !dead_copies(state_.data(), last).empty()));

@@ -48,8 +48,8 @@ struct DiskWrite {
     bool operator==(const DiskWrite&) const = default;
 };
 
-// The short way of a batch whose only copy is here, in a class that a log keeps as soon as it has
-// it: no message, no queue, no turn.  It leaves the machines as the long way does.
+// The short way of a batch whose only copy is here, in a class that waits for no disk: no message,
+// no queue, no turn.  It leaves the machines as the long way does after its next tick.
 struct DirectAppend {
     SegmentKey key = {};
     Offset offset = {};
