@@ -138,6 +138,21 @@ TEST_F(OrderingTest, AnIdempotentProducerThatGivesABatchUpBeginsAnew) {
     EXPECT_EQ(append(numbered(0, 8)), ErrorCode::kNone);
 }
 
+// Another leader took 4 and 5; then this node led again.
+TEST_F(OrderingTest, ABatchThatComesASecondTimeIsNotEarly) {
+    for (const Errc why : {Errc::kNoSpace, Errc::kBusy, Errc::kTimeout}) {
+        fail_next(why);
+        const ErrorCode error = append(numbered(4));
+        ASSERT_NE(error, ErrorCode::kNone);
+        broker.find("t", 0)->next_outcome = broker::AppendOutcome::kAppended;
+        loop.advance_ms(2'000);
+        EXPECT_EQ(append(numbered(6)), error);
+        EXPECT_EQ(append(numbered(7)), error);
+        EXPECT_EQ(append(numbered(6)), ErrorCode::kNone);
+        EXPECT_EQ(append(numbered(7)), ErrorCode::kNone);
+    }
+}
+
 TEST_F(OrderingTest, ABatchThatIsRefusedForGoodHoldsNothingUp) {
     std::string wrong = batch_;
     wrong.back() ^= 1;

@@ -19,10 +19,10 @@ constexpr std::uint64_t kMostNumberedMs = 30'000;
 
 constexpr std::uint32_t kSequenceMask = 0x7fff'ffff;  // Sequences wrap around to 0.
 
-bool is_behind(const Resends::Stamp& stamp, const Resends::Stamp& first) {
-    if (stamp.producer != first.producer || stamp.epoch != first.epoch) return false;
+bool is_behind(const Resends::Stamp& stamp, const Resends::Stamp& other) {
+    if (stamp.producer != other.producer || stamp.epoch != other.epoch) return false;
     const std::uint32_t ahead =
-        (static_cast<std::uint32_t>(stamp.sequence) - static_cast<std::uint32_t>(first.sequence)) &
+        (static_cast<std::uint32_t>(stamp.sequence) - static_cast<std::uint32_t>(other.sequence)) &
         kSequenceMask;
     return ahead > 0 && ahead <= kSequenceMask / 2;
 }
@@ -50,7 +50,7 @@ void Resends::refused(const Place& place, const Stamp& stamp, ErrorCode error,
         awaited_.push_back({std::string(place.topic), place.partition, stamp});
         found = awaited_.end() - 1;
     }
-    if (!is_behind(stamp, found->stamp)) found->stamp = stamp;
+    found->stamp = stamp;
     found->error = error;
     found->refused_ms = found->last_ms = now_ms;
 }
@@ -70,6 +70,7 @@ ErrorCode Resends::check(const Place& place, const Stamp& stamp, std::uint64_t n
     const auto found = find(place);
     if (found == awaited_.end()) return ErrorCode::kNone;
     if (is_early(*found, stamp, now_ms)) {
+        found->stamp = stamp;
         found->last_ms = now_ms;
         return found->error;
     }

@@ -55,7 +55,9 @@ private:
     struct Awaited {
         std::string topic;
         std::int32_t partition = 0;
-        Stamp stamp;  // Of the first batch that was refused.
+        // Of the batch that was refused last.  What does not follow it comes a second time, so
+        // its sender has heard; what he leaves out then, another leader has taken.
+        Stamp stamp;
         ErrorCode error = ErrorCode::kNone;
         std::uint64_t refused_ms = 0;
         std::uint64_t last_ms = 0;  // When a batch for the partition was refused here or there.
