@@ -107,7 +107,10 @@ class Looking(ClusterCase):
             self.assertEqual(lines[0].split()[0], head)
             self.assertEqual(len(lines), 4 if verb == "nodes" else 2)
             rows = self.cli("-o", "jsonl", "cluster", verb).splitlines()
-            self.assertEqual([json.loads(row) for row in rows], self.json("cluster", verb))
+            # Asked twice, so what is measured differs: the same rows, with the same fields.
+            name = "node_id" if verb == "nodes" else "topic_id"
+            self.assertEqual([(row[name], list(row)) for row in map(json.loads, rows)],
+                             [(row[name], list(row)) for row in self.json("cluster", verb)])
 
     def test_one_node_may_be_stopped_and_then_no_second_one(self) -> None:
         self.cli("topics", "create", "logs", "-r", "3")
