@@ -48,7 +48,7 @@ step() {
         result=FAILED
         # Without the lines that say what went well.
         grep -vE '^\[[0-9]+/[0-9]+\] |^ +Start +[0-9]+: | +Passed +[0-9.]+ sec$' "$log" |
-            tail -n 300
+            sed '/^[^ ]* \/ [^ ]*: passed$/,/^report: /d' | tail -n 300
     fi
     count_tests "$name" "$log"
     [[ $result == ok || $step_failed -gt 0 ]] || step_failed=1
