@@ -50,4 +50,14 @@ std::uint32_t crc32c_joined(std::uint32_t first, std::uint32_t second, std::uint
     return first ^ second;
 }
 
+std::uint32_t crc32c_within(Bytes whole, std::uint32_t crc, Bytes part) {
+    const Bytes before = whole.first(static_cast<std::size_t>(part.data() - whole.data()));
+    const Bytes behind = whole.subspan(before.size() + part.size());
+    // Joining multiplied by x for each bit behind; this divides again.
+    crc ^= crc32c(behind);
+    for (std::size_t bits = 8 * behind.size(); bits > 0; --bits)
+        crc = (crc & kOne) != 0 ? (crc ^ kModulus) << 1 | 1 : crc << 1;
+    return crc32c_joined(crc32c(before), crc, part.size());
+}
+
 }  // namespace walrus

@@ -15,4 +15,8 @@ std::uint32_t crc32c(Bytes data, std::uint32_t crc = 0);
 // As dear as some ten KiB.
 std::uint32_t crc32c_joined(std::uint32_t first, std::uint32_t second, std::uint64_t second_bytes);
 
+// Of `part`, which lies within `whole`, from that of the whole and the bytes around the part.  For
+// a part that is nearly all: each byte behind it is as dear as some hundred.
+std::uint32_t crc32c_within(Bytes whole, std::uint32_t crc, Bytes part);
+
 }  // namespace walrus

@@ -74,5 +74,17 @@ TEST(Crc32c, TwoOfThemMakeThatOfBoth) {
     }
 }
 
+TEST(Crc32c, ThatOfAPartFollowsFromThatOfTheWhole) {
+    std::string text;
+    for (int i = 0; i < 70; ++i) text += static_cast<char>(i * i * 31 + 7);
+    const Bytes all = as_bytes(text);
+    for (std::size_t begin = 0; begin <= all.size(); ++begin) {
+        for (std::size_t size = 0; begin + size <= all.size(); ++size) {
+            const Bytes part = all.subspan(begin, size);
+            ASSERT_EQ(crc32c_within(all, crc32c(all), part), crc32c(part)) << begin << "+" << size;
+        }
+    }
+}
+
 }  // namespace
 }  // namespace walrus

@@ -48,6 +48,15 @@ public:
         if (!crc_) crc_ = crc32c(as_bytes(text()));
         return *crc_;
     }
+    // Some of its text, to be kept.  Where that is nearly all of bytes that have an owner, it
+    // shares them and what is known of their CRC; else it is a copy.
+    Payload part(std::string_view some) const {
+        constexpr std::size_t kMostLeftOut = 1024;
+        if (data_.use_count() == 0 || size_ - some.size() > std::min(kMostLeftOut, some.size()))
+            return Payload(std::string(some));
+        if (!crc_) return {data_, some};
+        return {data_, some, crc32c_within(as_bytes(text()), *crc_, as_bytes(some))};
+    }
     bool operator==(const Payload& other) const { return text() == other.text(); }
 
 private:

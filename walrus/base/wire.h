@@ -137,6 +137,8 @@ public:
     explicit Reader(Bytes bytes, std::uint8_t version = 255) : from_(bytes), version_(version) {}
 
     std::uint8_t version() const { return version_; }
+    // What is read lies in `whole`, and payloads are parts of that.
+    void share_from(const Payload& whole) { whole_ = &whole; }
     bool done() const { return from_.done(); }
     bool ok() const { return from_.ok(); }
     void fail() { from_.fail(); }
@@ -189,9 +191,8 @@ private:
     }
     void one(std::string& text) { text = from_.take_text(); }
     void one(Payload& payload) {
-        std::string text;
-        one(text);
-        payload = Payload(std::move(text));
+        const std::string_view text = from_.take_text();
+        payload = whole_ != nullptr && ok() ? whole_->part(text) : Payload(std::string(text));
     }
     template <class T>
     void one(std::vector<T>& values) {
@@ -233,6 +234,7 @@ private:
 
     Fields from_;
     std::uint8_t version_;
+    const Payload* whole_ = nullptr;
 };
 
 // `version` first, then the value.
@@ -244,13 +246,16 @@ std::string encode(std::uint8_t version, const T& value) {
     return out;
 }
 
-// kCorruption: a version that is not among [oldest, newest], or not exactly one value.
+// kCorruption: a version that is not among [oldest, newest], or not exactly one value.  `whole`
+// holds the bytes, if payloads may share them.
 template <class T>
-Result<T> decode(std::uint8_t oldest, std::uint8_t newest, Bytes bytes, const char* what) {
+Result<T> decode(std::uint8_t oldest, std::uint8_t newest, Bytes bytes, const char* what,
+                 const Payload* whole = nullptr) {
     const bool known = !bytes.empty() && load_le<std::uint8_t>(bytes.data()) >= oldest &&
                        load_le<std::uint8_t>(bytes.data()) <= newest;
     if (known) {
         Reader reader(bytes.subspan(1), load_le<std::uint8_t>(bytes.data()));
+        if (whole != nullptr) reader.share_from(*whole);
         T value{};
         reader(value);
         if (reader.done()) return value;

@@ -74,7 +74,9 @@ public:
     void take(net::PeerId from, std::uint8_t channel, const std::string& frame) {
         if (removed_.contains(from) || !handlers_.receive) return;
         ++network_.delivered_frames_;
-        handlers_.receive(from, channel, frame);
+        Payload kept(frame);  // As a real transport tells its large frames.
+        kept.sum();
+        handlers_.receive(from, channel, kept);
     }
 
 private:

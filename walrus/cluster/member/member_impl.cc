@@ -50,7 +50,7 @@ ClusterMember::Impl::~Impl() {
 // What is connected may go on sending.
 void ClusterMember::Impl::stop_listening() {
     net::TransportHandlers deaf;
-    deaf.receive = [](net::PeerId, std::uint8_t, std::string_view) {};
+    deaf.receive = [](net::PeerId, std::uint8_t, const Payload&) {};
     transport_.set_handlers(std::move(deaf));
 }
 
@@ -63,7 +63,7 @@ Status ClusterMember::Impl::open(MemberFile file) {
     for (const auto& [node, address] : file_.peers) transport_.set_peer(node, address);
     transport_.set_handlers({
         .receive = [this](net::PeerId from, std::uint8_t channel,
-                          std::string_view frame) { receive(from, channel, frame); },
+                          const Payload& frame) { receive(from, channel, frame); },
         .lost = [this](net::PeerId peer) { lost(peer); },
         .asked =
             [this](std::string question, std::function<void(std::string)> answer) {
@@ -296,14 +296,14 @@ void ClusterMember::Impl::fail(const Error& error) {
     watcher_.failed(error);
 }
 
-void ClusterMember::Impl::receive(net::PeerId from, std::uint8_t channel, std::string_view frame) {
+void ClusterMember::Impl::receive(net::PeerId from, std::uint8_t channel, const Payload& frame) {
     if (!running()) return;
     Status status = Error{Errc::kCorruption, "unknown channel " + std::to_string(channel)};
     switch (channel) {
-        case kRaftChannel: status = raft_->receive(from, frame); break;
+        case kRaftChannel: status = raft_->receive(from, frame.text()); break;
         case kSegmentsChannel: status = segments_->receive(from, frame); break;
-        case kCallsChannel: status = calls_->receive(from, frame); break;
-        case kOperatorsChannel: status = operator_calls_->receive(from, frame); break;
+        case kCallsChannel: status = calls_->receive(from, frame.text()); break;
+        case kOperatorsChannel: status = operator_calls_->receive(from, frame.text()); break;
         default: break;
     }
     if (!status && accused_.insert(from).second) {

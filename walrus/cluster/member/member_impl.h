@@ -60,7 +60,7 @@ private:
     void tell(SegmentEffects& effects);
     void notice_leader();
     void tell_of_segment(const cluster::CommandResult& result) const;
-    void receive(net::PeerId from, std::uint8_t channel, std::string_view frame);
+    void receive(net::PeerId from, std::uint8_t channel, const Payload& frame);
     void lost(net::PeerId peer);
     void claimed(const net::PeerClaim& claim);
     void register_self();

@@ -67,8 +67,8 @@ void SegmentHost::tick(std::uint64_t wall_ms) {
     write_checkpoint();
 }
 
-Status SegmentHost::receive(net::PeerId from, std::string_view frame) {
-    Result<cluster::Message> message = cluster::decode_message(as_bytes(frame));
+Status SegmentHost::receive(net::PeerId from, const Payload& frame) {
+    Result<cluster::Message> message = cluster::decode_message(frame);
     if (!message) return message.error();
     if (message->from != from) {
         return Error{Errc::kCorruption,

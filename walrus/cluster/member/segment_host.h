@@ -60,7 +60,7 @@ public:
 
     void tick(std::uint64_t wall_ms);
     // kCorruption: no message of `from`; it was dropped.
-    Status receive(net::PeerId from, std::string_view frame);
+    Status receive(net::PeerId from, const Payload& frame);
     void metadata_changed(cluster::TopicId topic);
     void metadata_replaced();
     void nodes_changed() { node_->nodes_changed(); }

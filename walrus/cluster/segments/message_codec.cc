@@ -40,7 +40,12 @@ std::string encode(const Message& message, std::vector<Payload>& front) {
 }
 
 Result<Message> decode_message(Bytes bytes) {
-    auto message = wire::decode<Message>(kMessageVersion, bytes, "message");
+    return decode_message(Payload(nullptr, as_text(bytes)));
+}
+
+Result<Message> decode_message(const Payload& frame) {
+    auto message = wire::decode<Message>(kMessageVersion, kMessageVersion, as_bytes(frame.text()),
+                                         "message", &frame);
     if (message && !sound(message->body)) {
         return Error{Errc::kCorruption, "cluster codec: message with impossible batches"};
     }

@@ -18,5 +18,7 @@ std::string encode(const Message& message);
 std::string encode(const Message& message, std::vector<Payload>& front);
 // kCorruption: not exactly one sound message of this version.
 Result<Message> decode_message(Bytes bytes);
+// The same; a batch that is nearly all of the frame is not copied.
+Result<Message> decode_message(const Payload& frame);
 
 }  // namespace walrus::cluster

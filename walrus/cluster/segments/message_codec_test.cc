@@ -67,5 +67,27 @@ TEST(MessageCodec, LargeBatchesAreSharedAndTheBytesAreTheSame) {
     EXPECT_EQ(front.at(1).text().data(), large.data.text().data());
 }
 
+TEST(MessageCodec, ABatchThatIsNearlyAllOfAKeptFrameIsNeitherCopiedNorReadAgain) {
+    const Batch large{.records = 1, .data = Payload(std::string(100'000, 'x'))};
+    const auto first_of = [](const Payload& frame) {
+        return std::get<AppendRequest>(decode_message(frame).value().body).batches.at(0).data;
+    };
+    const auto lies_in = [](const Payload& frame, const Payload& part) {
+        return frame.text().data() + frame.text().find(part.text()) == part.text().data();
+    };
+    AppendRequest append;
+    append.batches = {large};
+    Payload alone(encode(Message{1, 2, append}));
+    alone.sum();
+    EXPECT_TRUE(lies_in(alone, first_of(alone)));
+    EXPECT_EQ(first_of(alone).crc(), crc32c(as_bytes(large.data.text())));
+
+    EXPECT_FALSE(lies_in(alone, first_of(Payload(nullptr, alone.text())))) << "nobody keeps it";
+    append.batches = {large, large};
+    const Payload two(encode(Message{1, 2, append}));
+    EXPECT_FALSE(lies_in(two, first_of(two))) << "it would keep the other, too";
+    EXPECT_TRUE(first_of(two) == large.data);
+}
+
 }  // namespace
 }  // namespace walrus::cluster

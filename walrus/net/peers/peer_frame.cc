@@ -60,6 +60,11 @@ std::optional<PeerFrame> decode_peer_frame(Bytes frame) {
                      .payload = as_text(frame.subspan(kHead))};
 }
 
+std::uint32_t payload_crc(Bytes frame) {
+    return crc32c_within(frame.subspan(kCrcBytes), load_le<std::uint32_t>(frame.data()),
+                         frame.subspan(kPeerHeaderBytes - kPeerLengthBytes));
+}
+
 // --- payloads ---
 
 std::string encode_hello(const PeerHello& hello) {

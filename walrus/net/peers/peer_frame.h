@@ -44,6 +44,8 @@ struct PeerFrame {
     PeerFrameKind kind = {};
     std::uint8_t channel = 0;  // Of a message; else 0.
     std::string_view payload = {};
+    // Of a large frame that has come: its payload again, with an owner and a checksum.
+    Payload kept = {};
 };
 
 inline constexpr std::size_t kPeerLengthBytes = 4;
@@ -59,6 +61,8 @@ void append_peer_header(std::string& out, const PeerFrame& frame,
                         std::span<const Payload> front = {});
 // A frame without its length; views into it.  Nothing: damaged, or of no kind that is known.
 std::optional<PeerFrame> decode_peer_frame(Bytes frame);
+// The CRC-32C of the payload of a frame that could be decoded, without reading it again.
+std::uint32_t payload_crc(Bytes frame);
 
 // Who dials, and whom it takes the listener for.
 struct PeerHello {

@@ -113,6 +113,21 @@ TEST_F(PeerTransportTest, LargeFramesArriveWhole) {
     }
 }
 
+TEST_F(PeerTransportTest, ALargeFrameCanBeKeptWithItsChecksumWhileOthersCome) {
+    start(1);
+    start(2);
+    meet(1, 2);
+    const std::vector<std::string> frames = {std::string(300'000, 'a'), std::string(300'000, 'b'),
+                                             std::string(70'000, 'c'), "small", "last"};
+    for (const std::string& frame : frames) send(1, 2, frame);
+    wait_for("2 got 1/0 last");
+    ASSERT_EQ(received_.size(), frames.size());
+    for (std::size_t i = 0; i < frames.size(); ++i)
+        EXPECT_TRUE(received_[i].text() == frames[i]) << i;
+    EXPECT_EQ(received_[0].crc(), crc32c(as_bytes(frames[0])));
+    EXPECT_EQ(received_[1].crc(), crc32c(as_bytes(frames[1])));
+}
+
 TEST_F(PeerTransportTest, APeerThatWasNotIntroducedIsAnsweredWhereItSaysThatItIs) {
     start(1);
     start(2);

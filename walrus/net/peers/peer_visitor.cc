@@ -75,7 +75,9 @@ void PeerVisitor::on_peer_frame(const PeerFrame& frame) {
     switch (frame.kind) {
         case PeerFrameKind::kMessage:
             ++context_->stats.received_frames;
-            return context_->handlers.receive(hello_.from, frame.channel, frame.payload);
+            return context_->handlers.receive(
+                hello_.from, frame.channel,
+                frame.kept.size() > 0 ? frame.kept : Payload(nullptr, frame.payload));
         case PeerFrameKind::kPing:
             if (frame.payload.size() > kMaxGreetingBytes) return bad_input();
             if (wire_->unsent_bytes() < kMaxUnsentPongs)

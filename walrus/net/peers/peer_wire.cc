@@ -144,9 +144,11 @@ void PeerWire::take_frames() {
                                  " bytes is above the limit");
             case ReceiveBuffer::Cut::kFrame: break;
         }
-        const auto frame = decode_peer_frame(bytes);
+        auto frame = decode_peer_frame(bytes);
         if (!frame) return bad_input(has_taken_frame_ ? "damaged frame" : kNoPeer);
         has_taken_frame_ = true;
+        if (const auto owner = in_.keep(bytes))
+            frame->kept = {owner, frame->payload, payload_crc(bytes)};
         if (!is_finishing_) user_->on_frame(*frame);
     }
 }

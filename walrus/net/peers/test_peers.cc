@@ -28,10 +28,11 @@ void TestPeers::serve(int name, PeerId id, std::uint64_t cluster) {
         PeerTransport& transport = *nodes_[name].transport;
         transport.set_handlers(
             {.receive =
-                 [this, name](PeerId from, std::uint8_t channel, std::string_view frame) {
+                 [this, name](PeerId from, std::uint8_t channel, const Payload& frame) {
+                     received_.push_back(frame.part(frame.text()));
                      note(std::to_string(name) + " got " + std::to_string(from) + "/" +
                           std::to_string(channel) + " " +
-                          (frame.size() < 100 ? std::string(frame)
+                          (frame.size() < 100 ? std::string(frame.text())
                                               : std::to_string(frame.size()) + " bytes"));
                  },
              .lost =

@@ -58,6 +58,7 @@ public:
 
     SeededRandom random_{testing::test_seed()};
     std::vector<std::string> notes_;
+    std::vector<Payload> received_;
     std::function<void()> changed_ = [] {};
     std::function<void(std::string)> held_;
     std::map<int, Node> nodes_;

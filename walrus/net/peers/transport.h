@@ -27,8 +27,8 @@ struct PeerClaim {
 
 // What a node does with what comes in.
 struct TransportHandlers {
-    // `frame` lives until this returns.
-    std::function<void(PeerId from, std::uint8_t channel, std::string_view frame)> receive;
+    // The text of `frame` lives until this returns; Payload::part() keeps some.
+    std::function<void(PeerId from, std::uint8_t channel, const Payload& frame)> receive;
     // The peer was connected and is not any more, and nobody listens where it was: its process has
     // ended.  A hint, and often none comes: a machine that lost its power says nothing.
     std::function<void(PeerId peer)> lost;
