@@ -3,7 +3,9 @@
 
     processor_time.py WALRUSD [OLDER_WALRUSD]
 
-Records of 800 B in batches of 1 MB, class disk; medians of rounds in which all take turns.
+Records of 800 B in batches of 1 MB, class disk; medians and quartiles of rounds in which all take
+turns.  Sending costs more after a pause than back to back, so both are told.  The pause is shorter
+than that between a leader's batches; only the time within the sends counts.
 """
 
 import socket
@@ -15,14 +17,16 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 
 from kafka_wire import Wire
-from one_and_three import free_port
+from one_and_three import start_cluster
 from walrusd_process import Walrusd
 
 MB = 400
-ROUNDS = 7
+ROUNDS = 15
+PAUSES_S = {"sending twice, back to back": 0.0, "sending twice, every 5 ms": 0.005}
 
 
 def seconds_of(server: Walrusd) -> float:
@@ -43,7 +47,7 @@ def produce(servers: list[Walrusd], records: str) -> float:
     return seconds_of(leader) - before
 
 
-def send_twice() -> float:
+def send_twice(pause_s: float) -> float:
     def drain(line: socket.socket) -> None:
         room = bytearray(1 << 20)
         with line:
@@ -54,34 +58,49 @@ def send_twice() -> float:
         lines = [stack.enter_context(socket.create_connection(door.getsockname())) for _ in "12"]
         for _ in lines:
             threading.Thread(target=drain, args=(door.accept()[0],)).start()
-        batch, before = b"x" * 1_000_000, time.thread_time()
-        for line in lines * MB:
-            line.sendall(batch)
-    return time.thread_time() - before
+        batch, spent = b"x" * 1_000_000, 0.0
+        for _ in range(MB):
+            if pause_s:
+                time.sleep(pause_s)
+            before = time.thread_time()
+            for line in lines:
+                line.sendall(batch)
+            spent += time.thread_time() - before
+    return spent
+
+
+def tell(name: str, values: list[float], unit: str = "") -> None:
+    low, median, high = statistics.quantiles(values, n=4)
+    print(f"{name:58} {median:.2f} [{low:.2f}-{high:.2f}] {unit}")
 
 
 def main(program: str, older: str = "") -> None:
     with ExitStack() as stack:
-        def start(*command: str) -> Walrusd:
-            server = Walrusd(*command)
-            stack.callback(server.close)
-            return server
+        def keep(*servers: Walrusd) -> list[Walrusd]:
+            for server in servers:
+                stack.callback(server.close)
+            return list(servers)
 
         records = stack.enter_context(tempfile.NamedTemporaryFile()).name
         Path(records).write_bytes((b"x" * 800 + b"\n") * (MB * 1250))
-        port = free_port()
-        one, three = [start(program)], [start(program, f"--raft-port={port}")]
-        three += [start(program, f"--node-id={n}", f"--raft-port={free_port()}",
-                        f"--join=127.0.0.1:{port}") for n in (2, 3)]
+        one, three = keep(Walrusd(program)), keep(*start_cluster(program, 3))
         trials: dict[str, Callable[[], float]] = {
             "one node": lambda: produce(one, records),
-            "leader of three": lambda: produce(three, records), "sending twice": send_twice}
+            "leader of three": lambda: produce(three, records),
+            **{name: partial(send_twice, pause_s) for name, pause_s in PAUSES_S.items()}}
         if older:
-            lone = [start(older)]
-            trials["one older node"] = lambda: produce(lone, records)
-        rounds = [[trial() * 1000 / MB for trial in trials.values()] for _ in range(ROUNDS)]
-    for name, costs in zip(trials, zip(*rounds)):
-        print(f"{name:16} {statistics.median(costs):.2f} s/GB [{min(costs):.2f}-{max(costs):.2f}]")
+            lone = keep(Walrusd(older))
+            trials["older node"] = lambda: produce(lone, records)
+        rounds = [{name: trials[name]() * 1000 / MB for name in list(trials)[::(-1) ** number]}
+                  for number in range(ROUNDS)]
+    for name in trials:
+        tell(name, [each[name] for each in rounds], "s/GB")
+    if older:
+        tell("one node / older node", [each["one node"] / each["older node"] for each in rounds])
+        for name in PAUSES_S:
+            tell(f"leader / (older node + 1.2 x {name})",
+                 [each["leader of three"] / (each["older node"] + 1.2 * each[name])
+                  for each in rounds])
 
 
 if __name__ == "__main__":
