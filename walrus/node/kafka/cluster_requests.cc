@@ -21,9 +21,13 @@ std::vector<ApiVersionRange> all_versions() {
 
 // A node that has just joined or started has not heard of every topic, and a producer that is told
 // that its topic is gone gives up what it has not sent.
-ErrorCode not_there(const Context& context, ErrorCode unknown) {
+bool is_behind(const Context& context) {
     const broker::Notebook* const notes = context.broker.notebook();
-    return notes != nullptr && notes->edition() == 0 ? ErrorCode::kLeaderNotAvailable : unknown;
+    return notes != nullptr && notes->edition() == 0;
+}
+
+ErrorCode not_there(const Context& context, ErrorCode unknown) {
+    return is_behind(context) ? ErrorCode::kLeaderNotAvailable : unknown;
 }
 
 MetadataTopicResponse describe_topic(const Context& context, const std::string& name) {
@@ -66,6 +70,7 @@ void describe_cluster(const Context& context, MetadataResponse& response) {
 constexpr std::uint64_t kNewsMs = 50;
 constexpr std::uint64_t kLookMs = 10;
 constexpr std::uint64_t kElectionMs = 500;
+constexpr std::uint64_t kCatchUpMs = 2'000;
 
 using MetadataAnswer = std::shared_ptr<WaitingAnswer<MetadataResponse>>;
 
@@ -110,9 +115,12 @@ struct AskedTopics {
     std::vector<Uuid> strangers;
 };
 
+bool asks_for_all(const MetadataRequest& request, const Call& call) {
+    return !request.topics || (call.version == 0 && request.topics->empty());
+}
+
 AskedTopics asked_topics(const Context& context, const MetadataRequest& request, const Call& call) {
-    const bool all = !request.topics || (call.version == 0 && request.topics->empty());
-    if (all) {
+    if (asks_for_all(request, call)) {
         std::vector<std::string> names = context.broker.topic_names();
         std::erase_if(names, [&](const std::string& name) {
             return !call.asker.sees(Resource::kTopic, name);
@@ -162,19 +170,7 @@ Coordinator find_coordinator(const broker::ClusterDescription& cluster, const As
     return found;
 }
 
-}  // namespace
-
-void handle(const Context&, ApiVersionsRequest, Call call) {
-    call.answer(ApiVersionsResponse{.api_keys = all_versions()});
-}
-
-void answer_unsupported_api_versions(Call call) {
-    call.version = 0;
-    call.answer(
-        ApiVersionsResponse{.error = ErrorCode::kUnsupportedVersion, .api_keys = all_versions()});
-}
-
-void handle(const Context& context, MetadataRequest request, Call call) {
+void tell_metadata(const Context& context, const MetadataRequest& request, Call call) {
     const bool may_create = context.options.auto_create_topics && request.allow_auto_topic_creation;
     const auto [names, strangers] = asked_topics(context, request, call);
     auto answer = make_waiting_answer<MetadataResponse>(std::move(call));
@@ -220,6 +216,36 @@ void handle(const Context& context, MetadataRequest request, Call call) {
         answer->response.topics.push_back(
             {.error = not_there(context, ErrorCode::kUnknownTopicId), .id = id});
     if (is_hearsay) look_again(context, answer, kNewsMs, context.loop.now_ms() + kElectionMs);
+}
+
+// A list of all topics cannot say that it lacks some.  Without a majority it is told all the same.
+void tell_when_caught_up(const Context& context, MetadataRequest request, const SharedCall& call,
+                         std::uint64_t until_ms) {
+    context.loop.after_ms(kLookMs, [context, request = std::move(request), call, until_ms] {
+        if (context.alive.expired()) return;
+        if (is_behind(context) && context.loop.now_ms() < until_ms)
+            return tell_when_caught_up(context, request, call, until_ms);
+        tell_metadata(context, request, std::move(*call));
+    });
+}
+
+}  // namespace
+
+void handle(const Context&, ApiVersionsRequest, Call call) {
+    call.answer(ApiVersionsResponse{.api_keys = all_versions()});
+}
+
+void answer_unsupported_api_versions(Call call) {
+    call.version = 0;
+    call.answer(
+        ApiVersionsResponse{.error = ErrorCode::kUnsupportedVersion, .api_keys = all_versions()});
+}
+
+void handle(const Context& context, MetadataRequest request, Call call) {
+    if (!is_behind(context) || !asks_for_all(request, call))
+        return tell_metadata(context, request, std::move(call));
+    tell_when_caught_up(context, std::move(request), share(std::move(call)),
+                        context.loop.now_ms() + kCatchUpMs);
 }
 
 void handle(const Context& context, DescribeClusterRequest request, Call call) {

@@ -65,14 +65,36 @@ TEST_F(RequestsTest, AnUnknownVersionOfApiVersionsIsAnsweredInVersionZero) {
     EXPECT_FALSE(closed(number));
 }
 
+struct Behind final : broker::Notebook {
+    std::uint64_t edition() const override { return applied; }
+    std::string_view read(std::string_view) const override { return {}; }
+    std::vector<std::string> names(const std::string&) const override { return {}; }
+    void write(std::string, Edit, broker::StatusCallback) override {}
+    std::uint64_t applied = 0;
+};
+
+TEST_F(RequestsTest, AListOfAllTopicsWaitsAWhileForTheNodeToCatchUp) {
+    Behind notes;
+    broker.notes = &notes;
+    MetadataRequest all;
+    all.topics = std::nullopt;
+    const std::uint64_t in_vain = ask(8, all);
+    loop.advance_ms(1'900);
+    EXPECT_FALSE(answered(in_vain));
+    loop.advance_ms(200);
+    EXPECT_TRUE(answered(in_vain));
+
+    const std::uint64_t number = ask(8, all);
+    loop.advance_ms(100);
+    EXPECT_FALSE(answered(number));
+    notes.applied = 1;
+    loop.advance_ms(10);
+    EXPECT_TRUE(answered(number));
+    broker.notes = nullptr;
+}
+
 TEST_F(RequestsTest, ANodeThatHasNotCaughtUpCallsNoTopicUnknown) {
-    struct Behind final : broker::Notebook {
-        std::uint64_t edition() const override { return applied; }
-        std::string_view read(std::string_view) const override { return {}; }
-        std::vector<std::string> names(const std::string&) const override { return {}; }
-        void write(std::string, Edit, broker::StatusCallback) override {}
-        std::uint64_t applied = 0;
-    } notes;
+    Behind notes;
     broker.notes = &notes;
     MetadataRequest request;
     request.topics = {{{"other"}}};
