@@ -100,8 +100,7 @@ def connect(nodes: Nodes) -> None:
                 print(number, file=lines, flush=True)
                 time.sleep(0.01)
         until("all lines", lambda: set(sink.read_text().split()) == set(map(str, range(3000))))
-        with nodes.whole:
-            assert committed(nodes, "l") == list(range(3000)), "not each line once"
+        assert committed(nodes, "l") == list(range(3000)), "not each line once"
     finally:
         for worker in workers:
             worker.kill()

@@ -1,9 +1,9 @@
-// kafkajs.mjs BOOTSTRAP: a group reads what was committed, and once more after a reset.
+// kafkajs.mjs BOOTSTRAP NAME: a group reads what was committed, and once more after a reset.
 import assert from 'node:assert';
 import { Kafka } from 'kafkajs';
 
 const kafka = new Kafka({ brokers: process.argv[2].split(',') });
-const topic = 'kafkajs', groupId = 'kafkajs';
+const topic = process.argv[3], groupId = topic;
 const admin = kafka.admin(), producer = kafka.producer({ transactionalId: topic, idempotent: true });
 await Promise.all([admin.connect(), producer.connect()]);
 await admin.createTopics({ topics: [{ topic }] });

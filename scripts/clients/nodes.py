@@ -32,7 +32,6 @@ class Nodes:
         self.bootstrap = ",".join(f"127.0.0.1:{port}" for port, _ in self.ports)
         self.running = [self.start(index) for index in range(count)]
         self.kills = 0
-        self.whole = threading.Lock()  # Nobody is killed while somebody holds it.
         self.ended = threading.Event()
         self.killer = threading.Thread(target=self.kill_in_turn)
         self.killer.start()
@@ -53,12 +52,11 @@ class Nodes:
         for index in itertools.cycle(range(self.count)):
             if self.count == 1 or self.ended.wait(KILL_EVERY_S):
                 return
-            with self.whole:
-                self.running[index].kill()
-                self.running[index].wait()
-                self.kills += 1
-                time.sleep(1)
-                self.running[index] = self.start(index)
+            self.running[index].kill()
+            self.running[index].wait()
+            self.kills += 1
+            time.sleep(1)
+            self.running[index] = self.start(index)
 
     def close(self) -> None:
         self.ended.set()

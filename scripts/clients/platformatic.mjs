@@ -1,8 +1,8 @@
-// platformatic.mjs BOOTSTRAP: groups of both protocols read what was committed.
+// platformatic.mjs BOOTSTRAP NAME: groups of both protocols read what was committed.
 import assert from 'node:assert';
 import { Admin, Consumer, Producer, stringDeserializers, stringSerializers } from '@platformatic/kafka';
 
-const topic = 'platformatic', client = { clientId: topic, bootstrapBrokers: process.argv[2].split(',') };
+const topic = process.argv[3], client = { clientId: topic, bootstrapBrokers: process.argv[2].split(',') };
 const admin = new Admin(client);
 await admin.createTopics({ topics: [topic], partitions: 1, replicas: client.bootstrapBrokers.length });
 const producer = new Producer({ ...client, serializers: stringSerializers, idempotent: true, transactionalId: topic });

@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import sys
+import time
 from collections.abc import Callable
 from pathlib import Path
 
@@ -19,12 +20,16 @@ def program(*command: str) -> Trial:
     return lambda nodes: run(nodes, *command, nodes.bootstrap)
 
 
-def calm(trial: Trial) -> Trial:
-    """For what asks once and gives up."""
-    def between_kills(nodes: Nodes) -> None:
-        with nodes.whole:
-            trial(nodes)
-    return between_kills
+def again_and_again(*command: str) -> Trial:
+    """For what is over in a moment: under ever new names, until two nodes were killed."""
+    def through_kills(nodes: Nodes) -> None:
+        enough = nodes.kills + (2 if nodes.count > 1 else 0)
+        while True:
+            is_last = nodes.kills >= enough
+            run(nodes, *command, nodes.bootstrap, f"t{time.monotonic_ns()}")
+            if is_last:
+                return
+    return through_kills
 
 
 ROWS: list[tuple[str, str, Trial]] = [
@@ -36,16 +41,16 @@ ROWS: list[tuple[str, str, Trial]] = [
     ("kafka-clients 4.1.1", "a registry in a compacted topic: register, evolve, delete, restart",
      program(*JAVA, "Registry")),
     ("Kafka's tools 4.1.1", "verifiable producer and consumer (both group protocols), "
-     "transactional copier, transactions, groups, reassignment, election (*)", calm(tools)),
+     "transactional copier, transactions, groups, reassignment, election", tools),
     ("librdkafka 2.16", f"`group.protocol=consumer`, by a pattern; {COPIES}",
      program(sys.executable, str(Path(__file__).with_name("librdkafka_test.py")))),
     ("franz-go 1.22.3", COPIES, program("franz-go@v1.22.3/try")),
-    *((f"sarama {version}", "as its newest Kafka: topics, transactions, a group (*)",
-       calm(program(f"sarama@v{version}/try"))) for version in ("1.41.3", "1.62.0")),
-    ("kafkajs 2.2.4", "transactions, a group, `resetOffsets` (*)",
-     calm(program("node", "kafkajs.mjs"))),
-    ("@platformatic/kafka 2.15.0", "topics, transactions, both group protocols (*)",
-     calm(program("node", "platformatic.mjs"))),
+    *((f"sarama {version}", "as its newest Kafka: topics, transactions, a group",
+       again_and_again(f"sarama@v{version}/try")) for version in ("1.41.3", "1.62.0")),
+    ("kafkajs 2.2.4", "transactions, a group, `resetOffsets`",
+     again_and_again("node", "kafkajs.mjs")),
+    ("@platformatic/kafka 2.15.0", "topics, transactions, both group protocols",
+     again_and_again("node", "platformatic.mjs")),
 ]
 
 
@@ -83,7 +88,7 @@ def main() -> int:
         finally:
             nodes.close()
     table.insert(1, ["---"] * len(table[0]))
-    print("\n".join(f"| {' | '.join(line)} |" for line in table), "\n\n(*) Between two kills.")
+    print("\n".join(f"| {' | '.join(line)} |" for line in table))
     return int(any("FAILS" in line for line in table))
 
 
