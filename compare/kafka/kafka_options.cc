@@ -117,6 +117,7 @@ Result<KafkaOptions> parse_kafka_options(Brand brand, const KafkaParts& parts,
     options.compression = reader.text("compression", "none");
     options.idempotence = reader.flag("idempotence", true);
     options.sync_interval_ms = reader.number("sync_interval_ms", 200);
+    options.message_timeout_ms = reader.number("message_timeout_ms", 30'000);
     options.request_timeout_ms = reader.number("request_timeout_ms", 0);
     options.metadata_refresh_ms = reader.number("metadata_refresh_ms", 0);
     WALRUS_RETURN_IF_ERROR(reader.finish());
@@ -146,7 +147,7 @@ Settings producer_properties(const KafkaOptions& options) {
         // Room for the largest window; its default of 100,000 would be a limit of its own.
         {"queue.buffering.max.messages", "2000000"},
         // A dead server must end a repetition, not hang it.
-        {"message.timeout.ms", "30000"},
+        {"message.timeout.ms", fmt::format("{}", options.message_timeout_ms)},
         // A server that comes back is found again soon; the default waits for up to 10 s.
         {"reconnect.backoff.ms", "50"},
         {"reconnect.backoff.max.ms", "500"},

@@ -44,6 +44,9 @@ struct KafkaOptions {
     // librdkafka's defaults, 30 s and 5 min.
     std::uint64_t request_timeout_ms;
     std::uint64_t metadata_refresh_ms;
+    // Until a producer gives a record up.  librdkafka then begins a new epoch and sends the others
+    // again, so that any server may store them twice: it must outlast a scenario's outage.
+    std::uint64_t message_timeout_ms;
     // Class os-interval: how often.
     std::uint64_t sync_interval_ms;
 };
