@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "walrus/node/kafka/caught_up.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/waiting_answer.h"
 
@@ -17,13 +18,6 @@ std::vector<ApiVersionRange> all_versions() {
     for (const Api& api : kApis)
         ranges.push_back({static_cast<std::int16_t>(api.key), Api::kMinVersion, api.max_version});
     return ranges;
-}
-
-// A node that has just joined or started has not heard of every topic, and a producer that is told
-// that its topic is gone gives up what it has not sent.
-bool is_behind(const Context& context) {
-    const broker::Notebook* const notes = context.broker.notebook();
-    return notes != nullptr && notes->edition() == 0;
 }
 
 ErrorCode not_there(const Context& context, ErrorCode unknown) {
@@ -70,7 +64,6 @@ void describe_cluster(const Context& context, MetadataResponse& response) {
 constexpr std::uint64_t kNewsMs = 50;
 constexpr std::uint64_t kLookMs = 10;
 constexpr std::uint64_t kElectionMs = 500;
-constexpr std::uint64_t kCatchUpMs = 2'000;
 
 using MetadataAnswer = std::shared_ptr<WaitingAnswer<MetadataResponse>>;
 
@@ -114,10 +107,6 @@ struct AskedTopics {
     std::vector<std::string> names;
     std::vector<Uuid> strangers;
 };
-
-bool asks_for_all(const MetadataRequest& request, const Call& call) {
-    return !request.topics || (call.version == 0 && request.topics->empty());
-}
 
 AskedTopics asked_topics(const Context& context, const MetadataRequest& request, const Call& call) {
     if (asks_for_all(request, call)) {
@@ -170,7 +159,19 @@ Coordinator find_coordinator(const broker::ClusterDescription& cluster, const As
     return found;
 }
 
-void tell_metadata(const Context& context, const MetadataRequest& request, Call call) {
+}  // namespace
+
+void handle(const Context&, ApiVersionsRequest, Call call) {
+    call.answer(ApiVersionsResponse{.api_keys = all_versions()});
+}
+
+void answer_unsupported_api_versions(Call call) {
+    call.version = 0;
+    call.answer(
+        ApiVersionsResponse{.error = ErrorCode::kUnsupportedVersion, .api_keys = all_versions()});
+}
+
+void handle(const Context& context, MetadataRequest request, Call call) {
     const bool may_create = context.options.auto_create_topics && request.allow_auto_topic_creation;
     const auto [names, strangers] = asked_topics(context, request, call);
     auto answer = make_waiting_answer<MetadataResponse>(std::move(call));
@@ -216,36 +217,6 @@ void tell_metadata(const Context& context, const MetadataRequest& request, Call 
         answer->response.topics.push_back(
             {.error = not_there(context, ErrorCode::kUnknownTopicId), .id = id});
     if (is_hearsay) look_again(context, answer, kNewsMs, context.loop.now_ms() + kElectionMs);
-}
-
-// A list of all topics cannot say that it lacks some.  Without a majority it is told all the same.
-void tell_when_caught_up(const Context& context, MetadataRequest request, const SharedCall& call,
-                         std::uint64_t until_ms) {
-    context.loop.after_ms(kLookMs, [context, request = std::move(request), call, until_ms] {
-        if (context.alive.expired()) return;
-        if (is_behind(context) && context.loop.now_ms() < until_ms)
-            return tell_when_caught_up(context, request, call, until_ms);
-        tell_metadata(context, request, std::move(*call));
-    });
-}
-
-}  // namespace
-
-void handle(const Context&, ApiVersionsRequest, Call call) {
-    call.answer(ApiVersionsResponse{.api_keys = all_versions()});
-}
-
-void answer_unsupported_api_versions(Call call) {
-    call.version = 0;
-    call.answer(
-        ApiVersionsResponse{.error = ErrorCode::kUnsupportedVersion, .api_keys = all_versions()});
-}
-
-void handle(const Context& context, MetadataRequest request, Call call) {
-    if (!is_behind(context) || !asks_for_all(request, call))
-        return tell_metadata(context, request, std::move(call));
-    tell_when_caught_up(context, std::move(request), share(std::move(call)),
-                        context.loop.now_ms() + kCatchUpMs);
 }
 
 void handle(const Context& context, DescribeClusterRequest request, Call call) {

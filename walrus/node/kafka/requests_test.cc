@@ -93,6 +93,18 @@ TEST_F(RequestsTest, AListOfAllTopicsWaitsAWhileForTheNodeToCatchUp) {
     broker.notes = nullptr;
 }
 
+TEST_F(RequestsTest, AChangeOfConfigsWaitsForTheNodeToCatchUp) {
+    Behind notes;
+    broker.notes = &notes;
+    const std::uint64_t number = ask(0, IncrementalAlterConfigsRequest{.resources = {{2, "t"}}});
+    loop.advance_ms(100);
+    EXPECT_FALSE(answered(number));
+    notes.applied = 1;
+    loop.advance_ms(10);
+    EXPECT_TRUE(answered(number));
+    broker.notes = nullptr;
+}
+
 TEST_F(RequestsTest, ANodeThatHasNotCaughtUpCallsNoTopicUnknown) {
     Behind notes;
     broker.notes = &notes;

@@ -9,6 +9,7 @@
 #include "walrus/base/big_endian.h"
 #include "walrus/base/log.h"
 #include "walrus/node/access/pace.h"
+#include "walrus/node/kafka/caught_up.h"
 #include "walrus/node/kafka/fetch.h"
 #include "walrus/node/kafka/produce.h"
 #include "walrus/node/kafka/requests.h"
@@ -326,6 +327,12 @@ Status KafkaService::Handler::decode_and_handle(const RequestFrame& frame, Call&
     } else if constexpr (std::is_same_v<Request, ConsumerGroupHeartbeatRequest>) {
         handle(context_, {frame.client_id.value_or(""), host_of(peer_)}, std::move(request),
                std::move(call));
+    } else if (needs_all_topics(request, call) && is_behind(context_)) {
+        when_caught_up(context_,
+                       [context = context_, kept = std::make_shared<Request>(std::move(request)),
+                        shared = share(std::move(call))] {
+                           handle(context, std::move(*kept), std::move(*shared));
+                       });
     } else {
         handle(context_, std::move(request), std::move(call));
     }
