@@ -17,6 +17,7 @@ import time
 import unittest
 import urllib.error
 import urllib.request
+import uuid
 
 import walrusd_test
 from walrusd_test import ANY_PORTS, Client, Walrusd, WalrusdTest, run
@@ -25,10 +26,12 @@ FAST = ("--ring-size-bytes=4194304", "--log-file-bytes=8388608")
 
 
 def free_port() -> int:
-    """A port that is free now; it is a node's over its restarts."""
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
-        return listener.getsockname()[1]
+    """Below those that the system hands out, which a connection may take before the server does."""
+    while True:
+        port = 10_000 + uuid.uuid4().int % 9_000
+        with socket.socket() as listener, contextlib.suppress(OSError):
+            listener.bind(("127.0.0.1", port))
+            return port
 
 
 class ClusterTest(WalrusdTest):

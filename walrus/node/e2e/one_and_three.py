@@ -11,6 +11,7 @@
 A class has its servers to itself, a test a topic of its own (`self.topic()`).
 """
 
+import contextlib
 import os
 import signal
 import socket
@@ -26,9 +27,12 @@ SMALL = ("--ring-size-bytes=4194304", "--log-file-bytes=8388608")
 
 
 def free_port() -> int:
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
-        return listener.getsockname()[1]
+    """Below those that the system hands out, which a connection may take before the server does."""
+    while True:
+        port = 10_000 + uuid.uuid4().int % 9_000
+        with socket.socket() as listener, contextlib.suppress(OSError):
+            listener.bind(("127.0.0.1", port))
+            return port
 
 
 def start_cluster(program: str, nodes: int, *flags: str) -> list[Walrusd]:
