@@ -11,6 +11,7 @@
 #include <optional>
 #include <span>
 
+#include "walrus/base/bytes.h"
 #include "walrus/env/env.h"
 #include "walrus/wal/format.h"
 
@@ -57,9 +58,11 @@ public:
         return position == 0 ? 0 : file_size_ - position;
     }
     std::uint64_t ring_size() const { return ring_size_; }
-    // True while the ring still holds what was staged at `lsn`.
+    // True while the ring still holds what was staged at `lsn`, and will after pad_to_block(),
+    // which waits for no reader.
     bool holds(Lsn lsn) const {
-        return lsn >= begin_ && lsn.value + ring_size_ >= end_.value && lsn < end_;
+        return lsn >= begin_ && lsn < end_ &&
+               lsn.value + ring_size_ >= align_up(end_.value, env::kBlockSize);
     }
     // The bytes at `lsn`; contiguous for ring_size bytes.
     std::byte* at(Lsn lsn) const { return data_ + lsn.value % ring_size_; }

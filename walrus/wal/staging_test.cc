@@ -67,10 +67,27 @@ TEST(Staging, HoldsOnlyTheLastLap) {
     constexpr std::uint64_t kRing = 64 << 10;
     StagedLog log(kRing);
     for (std::uint64_t i = 0; i < 100; ++i) log.append(1, i, {std::string(1000, 'x')});
+    log.staging().pad_to_block();
     const Lsn end = log.staging().end();
     EXPECT_TRUE(log.staging().holds(Lsn{end.value - kRing}));
     EXPECT_FALSE(log.staging().holds(Lsn{end.value - kRing - 8}));
     EXPECT_FALSE(log.staging().holds(end));
+}
+
+// A reader that is a whole ring behind copies without the lock, while a group may be closed.
+TEST(Staging, PaddingOverwritesNothingThatIsHeld) {
+    constexpr std::uint64_t kRing = 64 << 10;
+    StagedLog log(kRing);
+    for (std::uint64_t i = 0; i < 200; ++i) {
+        log.append(1, i, {std::string(1000 + i * 8, 'x')});
+        Lsn oldest = log.staging().end();
+        while (log.staging().holds(Lsn{oldest.value - 8})) oldest.value -= 8;
+        const auto held = [&] { return std::string(as_text({log.at(oldest), 8})); };
+        const std::string before = held();
+        log.staging().pad_to_block();
+        ASSERT_TRUE(log.staging().holds(oldest)) << i;
+        ASSERT_EQ(held(), before) << i;
+    }
 }
 
 TEST(Staging, SealsAtEveryRemainingSize) {
