@@ -85,19 +85,26 @@ Status NewTopics::plan(const std::vector<Topic>& topics) {
     });
 }
 
+bool NewTopics::is_known(const std::string& name) const {
+    const auto& known = nodes_.metadata().topics;
+    return std::ranges::find(known, name, &MetadataTopicResponse::name) != known.end();
+}
+
+bool NewTopics::has_mark(const Configs& configs) const {
+    const std::string* mark = find(configs, kMark);
+    return mark != nullptr && *mark == while_filled_.back().second;
+}
+
 Status NewTopics::find_existing(const std::vector<Topic>& topics) {
     finished_.clear();
-    const auto& known = nodes_.metadata().topics;
     std::vector<std::string> names;
     for (const NewTopic& topic : topics_)
-        if (std::ranges::find(known, topic.name, &MetadataTopicResponse::name) != known.end())
-            names.push_back(topic.name);
+        if (is_known(topic.name)) names.push_back(topic.name);
     const auto configs = topic_configs(nodes_, names);
     if (!configs) return configs.error();
     std::vector<std::string> foreign;
     for (std::size_t i = 0; i < names.size(); ++i) {
-        const std::string* mark = find((*configs)[i], kMark);
-        if (mark == nullptr || *mark != while_filled_.back().second)
+        if (!has_mark((*configs)[i]))
             foreign.push_back(names[i]);
         else
             std::ranges::find(topics_, names[i], &NewTopic::name)->is_begun = true;
@@ -181,18 +188,26 @@ Status NewTopics::check(NewTopic& topic) {
     return works(topic.configs);
 }
 
+// It may be there since the plan: by a try whose answer did not come, or by the last request of an
+// interrupted restore.  The mark tells those from somebody else's.
+Status NewTopics::make_or_adopt(const NewTopic& topic) {
+    Status made = create(topic, with(topic.configs, while_filled_), false);
+    if (made || made.error().code != Errc::kAlreadyExists) return made;
+    WALRUS_RETURN_IF_ERROR(nodes_.refresh());
+    if (!is_known(topic.name)) return Error{Errc::kNotLeader, made.error().message};
+    const auto configs = topic_configs(nodes_, {topic.name});
+    if (!configs) return configs.error();
+    if (has_mark(configs->front())) return {};
+    return Error{Errc::kAlreadyExists,
+                 fmt::format("somebody else has just made topic {}; delete it, or name the others "
+                             "with --topics",
+                             topic.name)};
+}
+
 Status NewTopics::make() {
     for (NewTopic& topic : topics_) {
         if (topic.is_begun) continue;
-        bool tried = false;
-        const Status made = nodes_.persist([&] {
-            Status status = create(topic, with(topic.configs, while_filled_), false);
-            // By the first try, whose answer did not come.
-            if (!status && status.error().code == Errc::kAlreadyExists && tried) status = {};
-            tried = true;
-            return status;
-        });
-        WALRUS_RETURN_IF_ERROR(made);
+        WALRUS_RETURN_IF_ERROR(nodes_.persist([&] { return make_or_adopt(topic); }));
         topic.is_begun = true;
     }
     return nodes_.persist([&]() -> Status {

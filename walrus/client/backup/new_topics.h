@@ -47,10 +47,13 @@ public:
     Status finish();
 
 private:
+    bool is_known(const std::string& name) const;
+    bool has_mark(const Configs& configs) const;
     Status find_existing(const std::vector<Topic>& topics);
     Status find_finished(const std::vector<Topic>& topics, std::vector<std::string>& foreign);
     Status check(NewTopic& topic);
     Status create(const NewTopic& topic, const Configs& configs, bool only_check);
+    Status make_or_adopt(const NewTopic& topic);
     Status alter(std::span<const NewTopic> topics);
 
     KafkaNodes& nodes_;

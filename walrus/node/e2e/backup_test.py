@@ -2,13 +2,17 @@
 """Backups with walrus-cli: taken while clients go on, and restored into another cluster."""
 
 import base64
+import fcntl
 import json
 import os
 import shutil
+import signal
 import struct
 import subprocess
 import tempfile
 import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from pathlib import Path
 
 from confluent_kafka import Producer
@@ -286,12 +290,47 @@ class Backup:
         self.write(last, 100)
         self.backup()
         self.restore(first, last)
-        mark = crc32c(Path(self.directory, "manifest-000001").read_bytes())
-        self.run_cli(self.others, "topics", "alter", last, "-c",
-                     f"follower.replication.throttled.replicas=0:{mark}")
+        self.run_cli(self.others, "topics", "alter", last, "-c", self.mark())
         self.restore(first, last)
         self.assert_same(first)
         self.assert_same(last)
+
+    def mark(self) -> str:
+        mark = crc32c(Path(self.directory, "manifest-000001").read_bytes())
+        return f"follower.replication.throttled.replicas=0:{mark}"
+
+    def restore_while_made(self, topic: str, config: str) -> subprocess.CompletedProcess:
+        """The topic appears after the restore has looked: a lease holds it up at the records."""
+        self.addCleanup(signal.signal, signal.SIGIO, signal.signal(signal.SIGIO, signal.SIG_IGN))
+        with ThreadPoolExecutor() as pool:
+            with ExitStack() as leases:
+                files = [leases.enter_context(found.open("rb"))
+                         for found in Path(self.directory).glob("records-*")]
+                for held in files:
+                    fcntl.fcntl(held, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+                done = pool.submit(cli, self.others, "restore", self.directory, "--topics", topic)
+                self.until("its wait", lambda: any(
+                    fcntl.fcntl(held, fcntl.F_GETLEASE) != fcntl.F_WRLCK for held in files))
+                self.run_cli(self.others, "topics", "create", topic, "-c", config,
+                             "-c", "retention.ms=-1", "-c", "walrus.accept.gaps=true")
+            return done.result()
+
+    def test_the_last_request_of_an_interrupted_restore_may_come_late(self) -> None:
+        topic = self.topic(retention_ms="-1")
+        self.write(topic, 100)
+        self.backup()
+        done = self.restore_while_made(topic, self.mark())
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assert_same(topic)
+
+    def test_a_topic_that_somebody_makes_meanwhile_is_not_filled(self) -> None:
+        topic = self.topic(retention_ms="-1")
+        self.write(topic, 100)
+        self.backup()
+        done = self.restore_while_made(topic, "retention.bytes=-1")
+        self.assertEqual(done.returncode, FAILURE)
+        self.assertIn(f"somebody else has just made topic {topic}", done.stderr)
+        self.assertEqual(records(self.others, topic, 1), [[]])
 
     def test_servers_may_die_meanwhile(self) -> None:
         """Each time the last one does, it comes back on what its disk has."""
