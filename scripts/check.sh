@@ -48,7 +48,8 @@ step() {
         result=FAILED
         # Without the lines that say what went well.
         grep -vE '^\[[0-9]+/[0-9]+\] |^ +Start +[0-9]+: | +Passed +[0-9.]+ sec$' "$log" |
-            sed '/^[^ ]* \/ [^ ]*: passed$/,/^report: /d' | tail -n 300
+            grep -vE '\*\*\*Skipped|\(Skipped\)$| \.\.\. ok$|^\[(=+|-+| RUN +| +OK )\]|^$' |
+            sed -E '/^[^ ]* \/ [^ ]*: passed$/,/^report: /d; s/\.{4,}/ /' | tail -n 300
     fi
     count_tests "$name" "$log"
     [[ $result == ok || $step_failed -gt 0 ]] || step_failed=1
