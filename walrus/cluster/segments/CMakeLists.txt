@@ -11,7 +11,7 @@ walrus_room(cluster_segments
   DEPS    walrus::base walrus::cluster_metadata walrus::records
   TESTS   balance_test.cc read_rounds_test.cc lost_ends_test.cc message_codec_test.cc
           direct_append_test.cc rollover_test.cc
-          segment_node_test.cc segment_protocol_test.cc
+          segment_node_test.cc segment_protocol_test.cc tail_copier_test.cc
           producer_scenario.cc test_nodes.cc
   TEST_DEPS walrus::testing
   FUZZERS command_fuzz.cc replica_fuzz.cc

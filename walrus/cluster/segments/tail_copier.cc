@@ -51,7 +51,9 @@ void TailCopier::on(NodeId from, const AppendReply& reply, Output& out) {
     // The answer to an older probe, or to one that proves nothing: ticks ask again.
     if (!reading_) return;
     if (reply.durable_length >= job_.end.length) return start(out);
-    if (reply.length <= position_) return;
+    // A piece that came twice is answered before it is durable.  Behind the last one there is
+    // nothing to read, and the source's refusal would end the job.
+    if (reply.length <= position_ || reply.length >= job_.end.length) return;
     position_ = reply.length;
     read(out);
 }
