@@ -31,7 +31,7 @@ done
     javac -proc:none -cp 'libs/*:../kafka/libs/*' -d classes "$sources"/*.java
     npm install --silent --no-package-lock
     [[ -d python ]] || python3 -m pip install -q --target python confluent-kafka==2.16.2
-    for wanted in twmb/franz-go@v1.22.3 IBM/sarama@v1.41.3 IBM/sarama@v1.62.0; do
+    for wanted in twmb/franz-go@v1.22.3 IBM/sarama@v1.{41.3,43.3,46.3,50.3,62.0}; do
         name=${wanted#*/}
         mkdir -p "$name" && cp "$sources/${name%@*}.go" "$name/main.go"
         (

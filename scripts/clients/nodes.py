@@ -1,6 +1,8 @@
 """A cluster of walrusd on this machine, whose nodes are killed and started again in turn."""
 
+import contextlib
 import itertools
+import os
 import socket
 import subprocess
 import threading
@@ -9,12 +11,16 @@ from collections.abc import Callable
 from pathlib import Path
 
 KILL_EVERY_S = 15
+# Below those that the system hands out, which a connection may take while their node is dead.
+PORTS = itertools.count(10_000 + os.getpid() % 80 * 100)
 
 
 def free_port() -> int:
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
-        return int(listener.getsockname()[1])
+    while True:
+        port = next(PORTS)
+        with socket.socket() as listener, contextlib.suppress(OSError):
+            listener.bind(("127.0.0.1", port))
+            return port
 
 
 def until(what: str, condition: Callable[[], object], patience_s: int = 180) -> None:

@@ -45,11 +45,12 @@ ROWS: list[tuple[str, str, Trial]] = [
     ("librdkafka 2.16", f"`group.protocol=consumer`, by a pattern; {COPIES}",
      program(sys.executable, str(Path(__file__).with_name("librdkafka_test.py")))),
     ("franz-go 1.22.3", COPIES, program("franz-go@v1.22.3/try")),
-    *((f"sarama {version}", "as its newest Kafka: topics, transactions, a group",
-       again_and_again(f"sarama@v{version}/try")) for version in ("1.41.3", "1.62.0")),
-    ("kafkajs 2.2.4", "transactions, a group, `resetOffsets`",
+    *((f"sarama {version}", "all features, as its default Kafka and as its newest",
+       again_and_again(f"sarama@v{version}/try"))
+      for version in ("1.41.3", "1.43.3", "1.46.3", "1.50.3", "1.62.0")),
+    ("kafkajs 2.2.4", "all features, `resetOffsets` among them",
      again_and_again("node", "kafkajs.mjs")),
-    ("@platformatic/kafka 2.15.0", "topics, transactions, both group protocols",
+    ("@platformatic/kafka 2.15.0", "all features, with both group protocols",
      again_and_again("node", "platformatic.mjs")),
 ]
 
