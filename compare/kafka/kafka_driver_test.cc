@@ -215,6 +215,10 @@ TEST(KafkaOptions, BothBrandsGetTheSameClient) {
     const auto plain = parse_kafka_options(Brand::kKafka, {}, {{"idempotence", "false"}});
     ASSERT_TRUE(plain);
     EXPECT_EQ(producer_properties(*plain).at("enable.idempotence"), "false");
+    const auto patient = parse_kafka_options(Brand::kKafka, {}, {{"message_timeout_ms", "120000"}});
+    ASSERT_TRUE(patient);
+    EXPECT_EQ(producer_properties(*plain).at("message.timeout.ms"), "30000");
+    EXPECT_EQ(producer_properties(*patient).at("message.timeout.ms"), "120000");
 }
 
 TEST(KafkaOptions, TheClassOfATopicIsItsConfiguration) {
