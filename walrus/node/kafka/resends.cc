@@ -19,7 +19,7 @@ constexpr std::uint64_t kMostNumberedMs = 30'000;
 
 constexpr std::uint32_t kSequenceMask = 0x7fff'ffff;  // Sequences wrap around to 0.
 
-bool is_behind(const Resends::Stamp& stamp, const Resends::Stamp& other) {
+bool follows(const Resends::Stamp& stamp, const Resends::Stamp& other) {
     if (stamp.producer != other.producer || stamp.epoch != other.epoch) return false;
     const std::uint32_t ahead =
         (static_cast<std::uint32_t>(stamp.sequence) - static_cast<std::uint32_t>(other.sequence)) &
@@ -60,7 +60,7 @@ bool Resends::is_early(const Awaited& awaited, const Stamp& stamp, std::uint64_t
     if (stamp.producer >= 0) {
         // Who was sent to another leader has given it the missing one, and may come back.
         const bool went_elsewhere = awaited.error == ErrorCode::kNotLeaderOrFollower;
-        return is_behind(stamp, awaited.stamp) &&
+        return follows(stamp, awaited.stamp) &&
                since_ms < (went_elsewhere ? kMostMs : kMostNumberedMs);
     }
     return now_ms - awaited.last_ms < kPauseMs && since_ms < kMostMs;
