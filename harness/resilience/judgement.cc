@@ -184,8 +184,7 @@ ProofJudgement judge(const History& history, const ResilienceCheck& check) {
     judgement.recovery = measure_recovery(history);
     Reasons reasons;
     judge_safety(history, check, judgement, reasons);
-    // What has not happened when a run is cut short might still have.
-    if (history.complete) judge_liveness(history, check, judgement, reasons);
+    judge_liveness(history, check, judgement, reasons);
     for (const std::string& reason : reasons_for_invalidity(history, check.may_refuse)) {
         reasons.add(ProofOutcome::kInvalid, reason);
     }

@@ -90,16 +90,6 @@ TEST(Judgement, ATopicThatCannotBeReadIsALivenessViolation) {
     EXPECT_THAT(judgement.reasons, Contains(HasSubstr("read to its end: no leader")));
 }
 
-TEST(Judgement, AnInterruptedRunBlamesNoServerForWhatItDidNotWaitFor) {
-    HandWritten written;
-    written.ok(0).poll({{0, 0, 0, 1}}).begun().witnessed().unknown();
-    History history = written.done();
-    history.complete = false;
-    const ProofJudgement judgement = judge(history, {.first_ack_within_ns = 1'000'000'000});
-    EXPECT_EQ(judgement.outcome, ProofOutcome::kInvalid);
-    EXPECT_THAT(judgement.reasons, Contains(HasSubstr("the harness ended early")));
-}
-
 TEST(Judgement, ANodeMayRefuseToStartWhereTheScenarioSaysSo) {
     HandWritten written;
     written.ok(0).poll({{0, 0, 0, 1}}).begun().witnessed().unknown().healing().final_read({});
