@@ -16,7 +16,8 @@ import sys
 import unittest
 
 import walrusd_test
-from cluster_test import FAST, ClusterTest, free_port
+from cluster_test import FAST, ClusterTest
+from e2e.ports import free_port
 from cluster_tls_test import Authority
 from walrusd_test import ANY_PORTS, Walrusd, run
 

@@ -17,7 +17,8 @@ import urllib.error
 
 import peer_bytes
 import walrusd_test
-from cluster_test import FAST, ClusterTest, free_port
+from cluster_test import FAST, ClusterTest
+from e2e.ports import free_port
 from walrusd_test import ANY_PORTS, PATIENCE_S, Walrusd, run
 
 

@@ -17,21 +17,12 @@ import time
 import unittest
 import urllib.error
 import urllib.request
-import uuid
 
 import walrusd_test
+from e2e.ports import free_port
 from walrusd_test import ANY_PORTS, Client, Walrusd, WalrusdTest, run
 
 FAST = ("--ring-size-bytes=4194304", "--log-file-bytes=8388608")
-
-
-def free_port() -> int:
-    """Below those that the system hands out, which a connection may take before the server does."""
-    while True:
-        port = 10_000 + uuid.uuid4().int % 9_000
-        with socket.socket() as listener, contextlib.suppress(OSError):
-            listener.bind(("127.0.0.1", port))
-            return port
 
 
 class ClusterTest(WalrusdTest):

@@ -7,7 +7,8 @@ import tempfile
 from pathlib import Path
 
 from certificates import Authority
-from one_and_three import SMALL, Served, free_port, run_tests
+from one_and_three import SMALL, Served, run_tests
+from ports import free_port
 from walrusd_process import PATIENCE_S, Walrusd
 
 

@@ -12,7 +12,8 @@ from pathlib import Path
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
 from committed import committed_offset
-from one_and_three import SMALL, Served, free_port, start_cluster
+from one_and_three import SMALL, Served, start_cluster
+from ports import free_port
 from walrusd_process import PATIENCE_S, Walrusd
 
 TOPIC = "numbers"

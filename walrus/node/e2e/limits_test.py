@@ -13,7 +13,8 @@ from pathlib import Path
 
 from kafka_wire import (CREATE_TOPICS, FETCH, METADATA, PRODUCE, Answer, Wire, batch, fetch,
                         request, text)
-from one_and_three import SMALL, free_port, on_one_and_three, run_tests
+from one_and_three import SMALL, on_one_and_three, run_tests
+from ports import free_port
 from walrusd_process import PATIENCE_S, Walrusd
 
 OFFSET_COMMIT = 8

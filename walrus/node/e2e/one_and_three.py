@@ -11,28 +11,18 @@
 A class has its servers to itself, a test a topic of its own (`self.topic()`).
 """
 
-import contextlib
 import os
 import signal
-import socket
 import sys
 import time
 import unittest
 import uuid
 
 from kafka_wire import Wire
+from ports import free_port
 from walrusd_process import PATIENCE_S, Walrusd
 
 SMALL = ("--ring-size-bytes=4194304", "--log-file-bytes=8388608")
-
-
-def free_port() -> int:
-    """Below those that the system hands out, which a connection may take before the server does."""
-    while True:
-        port = 10_000 + uuid.uuid4().int % 9_000
-        with socket.socket() as listener, contextlib.suppress(OSError):
-            listener.bind(("127.0.0.1", port))
-            return port
 
 
 def start_cluster(program: str, nodes: int, *flags: str) -> list[Walrusd]:

@@ -5,7 +5,8 @@ import unittest
 
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
-from one_and_three import Served, free_port
+from one_and_three import Served
+from ports import free_port
 from walrusd_process import PATIENCE_S
 
 CLASSES = ("disk", "process", "os-interval")

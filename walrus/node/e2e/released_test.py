@@ -29,7 +29,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Message, Topic
 from confluent_kafka.admin import AdminClient, ConfigResource
 
 from kafka_wire import Answer, Wire, text
-from one_and_three import free_port
+from ports import free_port
 from record_digest import RecordDigest, sized
 from walrusd_process import PATIENCE_S, Walrusd
 

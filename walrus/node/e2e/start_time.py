@@ -19,7 +19,7 @@ from statistics import median
 
 from kafka_wire import PRODUCE, Wire, batch, text
 from limits_test import page
-from one_and_three import free_port
+from ports import free_port
 from walrusd_process import Walrusd
 
 TOPIC = "held"
