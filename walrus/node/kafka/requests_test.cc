@@ -73,7 +73,7 @@ struct Behind final : broker::Notebook {
     std::uint64_t applied = 0;
 };
 
-TEST_F(RequestsTest, AListOfAllTopicsWaitsAWhileForTheNodeToCatchUp) {
+TEST_F(RequestsTest, WhatNeedsAllTopicsWaitsForTheNodeToCatchUp) {
     Behind notes;
     broker.notes = &notes;
     MetadataRequest all;
@@ -84,24 +84,15 @@ TEST_F(RequestsTest, AListOfAllTopicsWaitsAWhileForTheNodeToCatchUp) {
     loop.advance_ms(200);
     EXPECT_TRUE(answered(in_vain));
 
-    const std::uint64_t number = ask(8, all);
+    const std::uint64_t list = ask(8, all);
+    const std::uint64_t change = ask(0, IncrementalAlterConfigsRequest{.resources = {{2, "t"}}});
     loop.advance_ms(100);
-    EXPECT_FALSE(answered(number));
+    EXPECT_FALSE(answered(list));
+    EXPECT_FALSE(answered(change));
     notes.applied = 1;
     loop.advance_ms(10);
-    EXPECT_TRUE(answered(number));
-    broker.notes = nullptr;
-}
-
-TEST_F(RequestsTest, AChangeOfConfigsWaitsForTheNodeToCatchUp) {
-    Behind notes;
-    broker.notes = &notes;
-    const std::uint64_t number = ask(0, IncrementalAlterConfigsRequest{.resources = {{2, "t"}}});
-    loop.advance_ms(100);
-    EXPECT_FALSE(answered(number));
-    notes.applied = 1;
-    loop.advance_ms(10);
-    EXPECT_TRUE(answered(number));
+    EXPECT_TRUE(answered(list));
+    EXPECT_TRUE(answered(change));
     broker.notes = nullptr;
 }
 
