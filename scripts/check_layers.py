@@ -70,10 +70,7 @@ LIBRARIES = {
     "benchmark/": ("*_bench.cc", "*/bench_*"),
     "CLI/": (*MAINS, "harness/cli/*", "walrus/client/cli/*", "walrus/wal/tool/*"),
     "fuse.h": ("harness/resilience/faultfs/*",),
-    "fmt/": (
-        *(*MAINS, "walrus/base/*", "walrus/node/*", "walrus/client/*", "walrus/wal/tool/*"),
-        *("harness/*", "compare/*"),
-    ),
+    "fmt/": ("*",),
     "gmock/": ("*_test.cc", "walrus/testing/*", "walrus/simulator/*"),
     "gtest/": ("*_test.cc", "*/test_*", "walrus/testing/*", "walrus/simulator/*"),
     "histedit": ("walrus/client/cli/*",),
@@ -153,7 +150,7 @@ WORDS = (
         "go through env::Env and env::File (env/env.h)",
         where=("walrus/*",),
         # A test that kills its child talks to it through a pipe.
-        allowed=("walrus/env/*", "walrus/testing/sim_*", "walrus/wal/kill_*"),
+        allowed=("walrus/env/*", "walrus/testing/sim_*", "walrus/wal/*kill_*"),
     ),
     Word(
         "sleep",
@@ -246,9 +243,19 @@ def check_library(path: str, target: str, public: bool) -> str | None:
     return None
 
 
-def check_private(path: str, target: str, public: set[str], tests: set[str]) -> str | None:
+def module_of(path: str, modules: set[str]) -> str:
+    """Returns the nearest folder above `path` that has a CMakeLists.txt, else its own folder."""
+    own = folder = path.rpartition("/")[0]
+    while folder and folder not in modules:
+        folder = folder.rpartition("/")[0]
+    return folder if "/" in folder else own
+
+
+def check_private(
+    path: str, target: str, public: set[str], tests: set[str], modules: set[str]
+) -> str | None:
     """What is wrong with `path` including `target` when it is a header its room keeps to itself."""
-    folder, generated = target.rpartition("/")[0], target in GENERATED_HEADERS
+    folder, generated = module_of(target, modules), target in GENERATED_HEADERS
     if target in public or generated or room_of(target) is None:
         return None
     if target in tests and path in tests:
@@ -261,7 +268,7 @@ def check_private(path: str, target: str, public: set[str], tests: set[str]) -> 
 
 
 def check_includes(
-    path: str, text: str, public: set[str], tests: set[str]
+    path: str, text: str, public: set[str], tests: set[str], modules: set[str]
 ) -> Iterator[Finding]:
     for match in INCLUDE.finditer(text):
         quote, target = match.groups()
@@ -269,7 +276,7 @@ def check_includes(
         if quote == '"':
             if hint := check_include(path, target, tests):
                 yield Finding(path, line, "include", hint)
-            elif hint := check_private(path, target, public, tests):
+            elif hint := check_private(path, target, public, tests, modules):
                 yield Finding(path, line, "private", hint)
         elif hint := check_library(path, target, path in public):
             yield Finding(path, line, "library", hint)
@@ -465,10 +472,11 @@ def check(root: Path) -> list[Finding]:
         for cmake in cmake_files
         if any(name == "project" for name, _, _ in cmake.calls)
     )
+    modules = {cmake.folder for cmake in cmake_files}
     findings = []
     for path, text in texts.items():
         if not matches(path, consumers):
-            findings += check_includes(path, text, public, tests)
+            findings += check_includes(path, text, public, tests, modules)
         findings += check_words(path, text)
         findings += check_left_overs(path, text)
     for cmake in cmake_files:

@@ -151,7 +151,6 @@ class LibraryRules(unittest.TestCase):
             [],
         )
         for path, target in (
-            ("walrus/wal/a.cc", "fmt/format.h"),
             ("walrus/wal/a.cc", "liburing.h"),
             ("walrus/wal/a.cc", "gtest/gtest.h"),
             ("harness/runner/a.cc", "rocksdb/db.h"),

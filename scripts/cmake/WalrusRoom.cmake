@@ -2,7 +2,7 @@
 #
 # walrus_room(name [COLD] ...) makes the library walrus::name, its test program, benches, fuzzers.
 #   HEADERS            what others may include: installed, and each must compile alone; a header
-#                      that is not named is private to its folder
+#                      that is not named is private to its folder and the subfolders
 #   SOURCES            its .cc files; all paths are relative to the room's folder
 #   DEPS               public dependencies;  PRIVATE_DEPS those that its headers do not show
 #   TESTS, TEST_DEPS   one test program walrus_<name>_test, registered test by test; WALRUS_UNITY
