@@ -22,8 +22,8 @@
 #include "walrus/base/result.h"
 #include "walrus/base/strong.h"
 #include "walrus/broker/counters.h"
+#include "walrus/broker/partition/waiting_room.h"
 #include "walrus/broker/types.h"
-#include "walrus/broker/waiting_room.h"
 
 namespace walrus::broker {
 

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "walrus/broker/cluster_broker_impl.h"
+#include "walrus/broker/groups/offsets_feed.h"
 #include "walrus/broker/notes.h"
-#include "walrus/broker/offsets_feed.h"
-#include "walrus/broker/topic_names.h"
+#include "walrus/broker/topics/topic_names.h"
 #include "walrus/records/batch_check.h"
 #include "walrus/records/record_batch.h"
 

@@ -24,8 +24,8 @@
 #include "walrus/base/clock.h"
 #include "walrus/base/result.h"
 #include "walrus/broker/broker.h"
-#include "walrus/broker/cluster_configs.h"
-#include "walrus/broker/record_service.h"
+#include "walrus/broker/text/record_service.h"
+#include "walrus/broker/topics/cluster_configs.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/net/loop.h"
 

@@ -9,15 +9,15 @@
 
 #include "walrus/broker/cluster_broker.h"
 #include "walrus/broker/cluster_notebook.h"
-#include "walrus/broker/compactor.h"
+#include "walrus/broker/compaction/compactor.h"
 #include "walrus/broker/core.h"
-#include "walrus/broker/offsets.h"
-#include "walrus/broker/partition.h"
-#include "walrus/broker/partition_trim.h"
+#include "walrus/broker/groups/offsets.h"
+#include "walrus/broker/partition/partition.h"
+#include "walrus/broker/partition/partition_trim.h"
 #include "walrus/broker/proposer.h"
-#include "walrus/broker/records.h"
-#include "walrus/broker/topic_uuids.h"
-#include "walrus/broker/transaction_coordinator.h"
+#include "walrus/broker/text/records.h"
+#include "walrus/broker/topics/topic_uuids.h"
+#include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/cluster/metadata/placement.h"
 
 namespace walrus::broker {

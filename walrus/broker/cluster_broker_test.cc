@@ -8,8 +8,8 @@
 #include <optional>
 #include <set>
 
-#include "walrus/broker/expiry.h"
-#include "walrus/broker/test_world.h"
+#include "walrus/broker/partition/expiry.h"
+#include "walrus/broker/testing/test_world.h"
 #include "walrus/testing/seed.h"
 
 namespace walrus::broker {

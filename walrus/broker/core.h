@@ -9,12 +9,12 @@
 
 #include "walrus/base/clock.h"
 #include "walrus/broker/cluster_broker.h"
-#include "walrus/broker/cluster_configs.h"
 #include "walrus/broker/counters.h"
-#include "walrus/broker/local_reads.h"
-#include "walrus/broker/tail_cache.h"
-#include "walrus/broker/topic_names.h"
-#include "walrus/broker/waiting_room.h"
+#include "walrus/broker/partition/local_reads.h"
+#include "walrus/broker/partition/tail_cache.h"
+#include "walrus/broker/partition/waiting_room.h"
+#include "walrus/broker/topics/cluster_configs.h"
+#include "walrus/broker/topics/topic_names.h"
 
 namespace walrus::broker {
 

@@ -10,13 +10,13 @@ namespace walrus::broker {
 // What clients are told as the cluster's id; without it that is the number of the cluster.
 inline constexpr const char* kClusterIdNote = "cluster/id";
 
-// The image of a group (broker/group_image.h).
+// The image of a group (broker/groups/group_image.h).
 inline constexpr std::string_view kGroupNotes = "group/";
 inline std::string group_note(std::string_view group) {
     return std::string(kGroupNotes).append(group);
 }
 
-// A transactional id and what it is doing (broker/transaction.h).
+// A transactional id and what it is doing (broker/transactions/transaction.h).
 inline constexpr std::string_view kTransactionNotes = "transaction/";
 inline std::string transaction_note(std::string_view name) {
     return std::string(kTransactionNotes).append(name);

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "walrus/base/version.h"
-#include "walrus/broker/batch_cursor.h"
+#include "walrus/broker/partition/batch_cursor.h"
 #include "walrus/node/admin_json.h"
 #include "walrus/node/survey.h"
 #include "walrus/protocol/utf8.h"

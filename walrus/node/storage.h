@@ -9,7 +9,7 @@
 #include "walrus/base/random.h"
 #include "walrus/base/result.h"
 #include "walrus/broker/broker.h"
-#include "walrus/broker/record_service.h"
+#include "walrus/broker/text/record_service.h"
 #include "walrus/env/env.h"
 #include "walrus/net/asio_loop.h"
 #include "walrus/node/admin_source.h"

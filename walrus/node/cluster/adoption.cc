@@ -10,7 +10,7 @@
 
 #include "walrus/base/log.h"
 #include "walrus/broker/notes.h"
-#include "walrus/broker/topic_names.h"
+#include "walrus/broker/topics/topic_names.h"
 #include "walrus/cluster/store/copy_index.h"
 #include "walrus/net/asio_loop.h"
 #include "walrus/records/producer_table.h"

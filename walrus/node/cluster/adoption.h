@@ -9,7 +9,7 @@
 #pragma once
 
 #include "walrus/base/result.h"
-#include "walrus/broker/cluster_configs.h"
+#include "walrus/broker/topics/cluster_configs.h"
 #include "walrus/cluster/member/first_member.h"
 #include "walrus/node/cluster/lone_node.h"
 #include "walrus/node/storage.h"

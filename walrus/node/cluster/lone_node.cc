@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "walrus/base/log.h"
-#include "walrus/broker/group_offsets.h"
+#include "walrus/broker/upgrade/group_offsets.h"
 #include "walrus/node/cluster/lone_catalogue.h"
 #include "walrus/node/cluster/lone_producers.h"
 #include "walrus/records/batch_check.h"

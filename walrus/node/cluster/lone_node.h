@@ -15,7 +15,7 @@
 
 #include "walrus/base/result.h"
 #include "walrus/base/strong.h"
-#include "walrus/broker/time_index.h"
+#include "walrus/broker/partition/time_index.h"
 #include "walrus/broker/types.h"
 #include "walrus/env/env.h"
 #include "walrus/wal/options.h"

@@ -15,7 +15,7 @@
 #include <cstdint>
 #include <string>
 
-#include "walrus/broker/time_index.h"
+#include "walrus/broker/partition/time_index.h"
 #include "walrus/env/env.h"
 #include "walrus/records/producer_table.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "walrus/base/text.h"
-#include "walrus/broker/topic_names.h"
+#include "walrus/broker/topics/topic_names.h"
 
 namespace walrus::node {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "walrus/broker/notes.h"
-#include "walrus/broker/topic_config_table.h"
+#include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/node/kafka/kept_configs.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/waiting_answer.h"

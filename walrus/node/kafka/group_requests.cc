@@ -4,7 +4,7 @@
 #include <cctype>
 #include <set>
 
-#include "walrus/broker/transactions.h"
+#include "walrus/broker/transactions/transactions.h"
 #include "walrus/node/kafka/commits.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/waiting_answer.h"

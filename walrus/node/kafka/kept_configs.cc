@@ -3,9 +3,9 @@
 #include <map>
 
 #include "walrus/base/wire.h"
-#include "walrus/broker/consumer_group.h"
+#include "walrus/broker/groups/consumer_group.h"
 #include "walrus/broker/notes.h"
-#include "walrus/broker/topic_config_table.h"
+#include "walrus/broker/topics/topic_config_table.h"
 
 namespace walrus::node::kafka {
 namespace {

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <set>
 
-#include "walrus/broker/topic_config_table.h"
+#include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/node/kafka/requests.h"
 
 namespace walrus::node::kafka {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "walrus/broker/transactions.h"
+#include "walrus/broker/transactions/transactions.h"
 
 namespace walrus::node::kafka {
 

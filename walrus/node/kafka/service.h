@@ -15,7 +15,7 @@
 
 #include "walrus/base/random.h"
 #include "walrus/broker/broker.h"
-#include "walrus/broker/groups.h"
+#include "walrus/broker/groups/groups.h"
 #include "walrus/net/connection_handler.h"
 #include "walrus/net/loop.h"
 #include "walrus/net/seldom.h"

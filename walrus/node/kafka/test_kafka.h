@@ -10,7 +10,7 @@
 
 #include "walrus/base/assert.h"
 #include "walrus/base/random.h"
-#include "walrus/broker/test_offset_store.h"
+#include "walrus/broker/testing/test_offset_store.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/test_memory_broker.h"
 #include "walrus/records/record_batch_builder.h"

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "walrus/broker/broker.h"
-#include "walrus/broker/topic_uuids.h"
+#include "walrus/broker/topics/topic_uuids.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/records/record_batch.h"
 #include "walrus/records/record_scan.h"

@@ -3,7 +3,7 @@
 #include <set>
 #include <utility>
 
-#include "walrus/broker/transactions.h"
+#include "walrus/broker/transactions/transactions.h"
 #include "walrus/node/kafka/commits.h"
 #include "walrus/node/kafka/name_pattern.h"
 #include "walrus/node/kafka/waiting_answer.h"

@@ -6,8 +6,8 @@
 if(WALRUS_BUILD_TESTS)
   set(walrus ${PROJECT_SOURCE_DIR}/walrus)
   set(wal_sources ${walrus}/wal/log_writer_commit.cc)
-  set(broker_sources ${walrus}/broker/partition.cc ${walrus}/broker/partition_read.cc
-                     ${walrus}/broker/partition_transactions.cc ${walrus}/broker/placed_batches.cc)
+  set(broker_sources ${walrus}/broker/partition/partition.cc ${walrus}/broker/partition/partition_read.cc
+                     ${walrus}/broker/partition/partition_transactions.cc ${walrus}/broker/partition/placed_batches.cc)
   foreach(room wal broker)
     set_source_files_properties(${${room}_sources} TARGET_DIRECTORY walrus_${room}
                                 PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "walrus/broker/broker.h"
-#include "walrus/broker/record_service.h"
-#include "walrus/broker/shared_cursor.h"
+#include "walrus/broker/text/record_service.h"
+#include "walrus/broker/text/shared_cursor.h"
 #include "walrus/net/connection_handler.h"
 #include "walrus/net/loop.h"
 #include "walrus/node/access/caller.h"

@@ -1,0 +1,148 @@
+#include "walrus/broker/compaction/compaction.h"
+
+#include <utility>
+
+#include "walrus/broker/outcomes.h"
+#include "walrus/cluster/metadata/placement.h"
+
+namespace walrus::broker {
+namespace {
+
+constexpr std::uint64_t kSliceBytes = 256 << 10;
+constexpr std::uint64_t kCompactionWaitMs = 10;
+// A record outlives retention.ms by this part of it at most.
+constexpr std::uint64_t kPeriodsOfRetention = 8;
+
+// One segment for all of it, of class disk: it takes the place of records that have long been
+// there.
+cluster::TopicConfig companion_config(const cluster::TopicConfig& of) {
+    return {.replication_factor = of.replication_factor,
+            .ack_quorum = of.ack_quorum,
+            .min_ack = of.min_ack,
+            .limits = {.max_records = std::uint64_t{1} << 40, .max_bytes = 0}};
+}
+
+}  // namespace
+
+std::string companions_of(const cluster::Topic& topic) {
+    return std::string(cluster::kCompanionPrefix) + topic.name + "@";
+}
+
+Compaction::Compaction(Core& core, const cluster::Topic& topic, const CompactionPlan& plan,
+                       StatusCallback done)
+    : core_(core),
+      topic_(topic.id),
+      before_(topic.compacted),
+      ledger_(core.member->producers(topic.id)->transactions()),
+      aborts_(std::make_shared<AbortSearch>(core, topic.id)),
+      sieve_(plan, core.options.compaction_key_bytes,
+             topic.config.retention.max_age_ms / kPeriodsOfRetention),
+      done_(std::move(done)),
+      at_(plan.dirty) {}
+
+void Compaction::start() {
+    const cluster::Topic& topic = *core_.topic(topic_);
+    const cluster::TopicConfig config = companion_config(topic.config);
+    const auto next =
+        cluster::place_segment(core_.state().data(), {.config = config,
+                                                      .previous = &topic.last(),
+                                                      .leader = core_.self(),
+                                                      .wall_ms = core_.loop.wall_ms()});
+    if (!next || next->leader != core_.member->self())
+        return end(Error{Errc::kBusy, "too few nodes are live"});
+    const std::string name = companions_of(topic) + std::to_string(core_.state().applied_index());
+    propose(cluster::CreateTopic{name, config, *next}, [this](cluster::TopicId made) {
+        companion_ = made;
+        read_on();
+    });
+}
+
+void Compaction::propose(cluster::CommandBody command, std::function<void(cluster::TopicId)> then) {
+    core_.member->propose(
+        std::move(command),
+        while_running([this, then = std::move(then)](const Result<cluster::CommandResult>& result) {
+            if (!result) return end(result.error());
+            result->applied() ? then(result->topic)
+                              : end(command_error("metadata", result->outcome));
+        }));
+}
+
+void Compaction::read_on() {
+    if (at_ >= sieve_.plan().end) {
+        if (std::exchange(is_sifting_, true)) {
+            core_.member->roll_over(companion_);
+            return publish();
+        }
+        at_ = sieve_.plan().start;
+    }
+    read_batches(core_, {topic_, at_, kSliceBytes, weak_from_this()},
+                 while_running([this](const Result<Batches>& batches) {
+                     batches ? on_read(*batches) : end(batches.error());
+                 }));
+}
+
+void Compaction::on_read(Batches batches) {
+    at_ = batches.back().offset + batches.back().records;
+    std::erase_if(batches, [&](const auto& batch) { return batch.offset >= sieve_.plan().end; });
+    if (!AbortSearch::is_needed(batches)) return take(batches, {});
+    aborts_->find(ledger_, batches,
+                  while_running([this, batches](const Result<AbortSearch::Aborted>& aborted) {
+                      aborted ? take(batches, *aborted) : end(aborted.error());
+                  }));
+}
+
+void Compaction::take(const Batches& batches, const AbortSearch::Aborted& aborted) {
+    for (const member::ReadBatch& batch : batches) {
+        if (batch.offset >= sieve_.plan().end) break;
+        if (!records::is_committed(stamp_of(batch.data.text()), batch.offset, aborted)) continue;
+        const Bytes bytes = as_bytes(batch.data.text());
+        const Status taken =
+            is_sifting_ ? sieve_.sift(bytes, batch.offset) : sieve_.learn(bytes, batch.offset);
+        if (!taken) return end(taken);
+    }
+    for (cluster::Batch& batch : sieve_.take(is_sifting_ && at_ >= sieve_.plan().end))
+        unwritten_.push_back(std::move(batch));
+    write_on();
+}
+
+// One at a time: none overtakes, and clients' appends never queue behind many.
+void Compaction::write_on() {
+    if (unwritten_.empty()) return core_.later(while_running([this] { read_on(); }));
+    if (core_.member->out_of_space()) return end(Error{Errc::kNoSpace, "the disk is full"});
+    core_.member->append(companion_, unwritten_.front(),
+                         while_running([this](const cluster::AppendDone& done) {
+                             if (done.outcome == cluster::AppendOutcome::kBusy)
+                                 return wait_for(&Compaction::write_on);
+                             if (const Status status = append_result(done).status; !status)
+                                 return end(status);
+                             waited_ms_ = 0;
+                             unwritten_.pop_front();
+                             write_on();
+                         }));
+}
+
+// What is sealed can be read from any one copy, whoever leads.
+void Compaction::publish() {
+    const CompactionPlan& plan = sieve_.plan();
+    const cluster::Topic* const companion = core_.topic(companion_);
+    if (companion == nullptr) return end(no_topic("of what was compacted"));
+    if (companion->last().base.value < plan.end - plan.start) return wait_for(&Compaction::publish);
+    cluster::Compacted next{companion_, plan.start, plan.end,
+                            tombstones_after(before_.tombstones, plan, sieve_.has_new_tombstones(),
+                                             core_.loop.wall_ms())};
+    propose(cluster::SetCompacted{topic_, before_.companion, std::move(next)},
+            [this](cluster::TopicId) { end({}); });
+}
+
+void Compaction::wait_for(void (Compaction::*step)()) {
+    waited_ms_ += kCompactionWaitMs;
+    if (waited_ms_ > core_.options.patience_ms)
+        return end(Error{Errc::kTimeout, "the copies do not follow"});
+    core_.later(while_running([this, step] { (this->*step)(); }), kCompactionWaitMs);
+}
+
+void Compaction::end(const Status& status) {
+    std::exchange(done_, {})(status);
+}
+
+}  // namespace walrus::broker

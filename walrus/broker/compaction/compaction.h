@@ -1,0 +1,61 @@
+// Compaction: one partition's beginning is written anew, into a companion.
+//
+//   make the companion -> learn the keys -> sift and append -> seal it -> SetCompacted
+//
+// Readers see nothing of it before the last step, so it may fail or be killed anywhere.
+#pragma once
+
+#include <deque>
+#include <memory>
+
+#include "walrus/broker/compaction/key_sieve.h"
+#include "walrus/broker/partition/abort_search.h"
+
+namespace walrus::broker {
+
+// What the names of a topic's companions begin with.
+std::string companions_of(const cluster::Topic& topic);
+
+// On the loop, a slice in each turn.  `core` outlives it.  It ends without a word when its last
+// owner lets go.
+class Compaction : public std::enable_shared_from_this<Compaction> {
+public:
+    // This node leads `topic`; it need not go on to.
+    Compaction(Core& core, const cluster::Topic& topic, const CompactionPlan& plan,
+               StatusCallback done);
+
+    void start();
+
+private:
+    // The callback, while this is there and has not ended.
+    template <class Callback>
+    auto while_running(Callback callback) {
+        return [weak = weak_from_this(), callback = std::move(callback)](const auto&... told) {
+            if (const auto self = weak.lock(); self != nullptr && self->done_) callback(told...);
+        };
+    }
+    void propose(cluster::CommandBody command, std::function<void(cluster::TopicId)> then);
+    void read_on();
+    void on_read(Batches batches);
+    void take(const Batches& batches, const AbortSearch::Aborted& aborted);
+    void write_on();
+    void publish();
+    // Tries `step` again in a moment, for the broker's patience.
+    void wait_for(void (Compaction::*step)());
+    void end(const Status& status);
+
+    Core& core_;
+    const cluster::TopicId topic_;
+    const cluster::Compacted before_;
+    const records::TransactionLedger ledger_;
+    const std::shared_ptr<AbortSearch> aborts_;
+    KeySieve sieve_;
+    StatusCallback done_;
+    cluster::TopicId companion_ = 0;
+    bool is_sifting_ = false;
+    Offset at_;
+    std::deque<cluster::Batch> unwritten_;
+    std::uint64_t waited_ms_ = 0;
+};
+
+}  // namespace walrus::broker

@@ -1,0 +1,199 @@
+#include "walrus/broker/compaction/key_sieve.h"
+#include "walrus/broker/testing/test_transactions.h"
+
+namespace walrus::broker {
+namespace {
+
+class CompactionTest : public TransactionalWorld {
+protected:
+    CompactionTest() { make("t", {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "1"}}); }
+
+    const cluster::ClusterState& state() { return world_.member(world_.controller()).state(); }
+    const cluster::Topic& topic() { return *state().find_topic("t"); }
+    void set(const std::string& name, const std::string& value) {
+        ASSERT_TRUE(world_.configure(1, "t", {{name, value}}));
+    }
+    void compact() {
+        const Offset end = world_.end_offset(world_.leader("t"), "t").value();
+        ASSERT_TRUE(world_.run_until([&] { return topic().compacted.end == end; }, 120'000));
+        world_.run_for(100);
+    }
+};
+
+TEST_F(CompactionTest, TheLastRecordOfEachKeyStaysAtItsOffset) {
+    EXPECT_EQ(append("t", {"a=0", "no key"}), AppendOutcome::kFailed);
+    append("t", {"a=1", "b=1"});
+    ASSERT_TRUE(world_.put(1, "t", "no key"));
+    append("t", {"a=2", "c=1", "b=2"});
+    compact();
+    EXPECT_EQ(committed("t"), (Texts{"no key", "a=2", "c=1", "b=2"}));
+    append("t", {"c=2"});
+    compact();
+    EXPECT_EQ(committed("t"), (Texts{"no key", "a=2", "b=2", "c=2"}));
+    EXPECT_EQ(offsets_, (std::vector<std::int64_t>{2, 3, 5, 6}));
+    EXPECT_EQ(committed("t", Offset{4}), (Texts{"b=2", "c=2"}));
+    EXPECT_EQ(world_.offset_at(world_.leader("t"), "t", 0)->offset, Offset{2});
+    for (const char* value : {"no key", "2", "2", "2"})
+        EXPECT_EQ(world_.get(1, "t").value(), value);
+    EXPECT_EQ(world_.get(1, "t").value(), std::nullopt);
+}
+
+TEST_F(CompactionTest, OldSegmentsAndCompanionsGo) {
+    for (const char* text : {"a=1", "a=2", "a=3"}) {
+        append("t", {text});
+        compact();
+    }
+    world_.run_for(20'000);
+    EXPECT_EQ(topic().first().base, Offset{2}) << "the last with records knows the producers";
+    EXPECT_EQ(topic().log_start_offset(), Offset{0});
+    EXPECT_EQ(state().data().topics.size(), 2U);
+    EXPECT_EQ(world_[1].topic_names(), Texts{"t"});
+    ASSERT_TRUE(world_.drop(1, "t"));
+    EXPECT_TRUE(world_.run_until([&] { return state().data().topics.empty(); }));
+}
+
+TEST_F(CompactionTest, TheMetadataTakesNoCompanionThatIsLateOrLacksRecords) {
+    append("t", {"a=1", "a=2"});
+    compact();
+    cluster::ClusterState copy =
+        cluster::ClusterState::restore(as_bytes(state().snapshot())).value();
+    const cluster::TopicId id = topic().compacted.companion;
+    const auto outcome = [&](cluster::TopicId expected, std::uint64_t base, std::uint64_t end) {
+        const cluster::SetCompacted command{topic().id, expected, {id, Offset{base}, Offset{end}}};
+        return copy.apply(copy.applied_index() + 1, cluster::Command{{}, command}).outcome;
+    };
+    EXPECT_EQ(outcome(0, 0, 2), cluster::Outcome::kStaleEpoch);
+    EXPECT_EQ(outcome(id, 1, 3), cluster::Outcome::kOutOfRange);
+    EXPECT_EQ(outcome(id, 1, 2), cluster::Outcome::kWrongState);
+    EXPECT_EQ(outcome(id, 0, 2), cluster::Outcome::kApplied);
+}
+
+TEST_F(CompactionTest, ATombstoneStaysForItsTime) {
+    set("delete.retention.ms", "60000");
+    append("t", {"a=1", "a="});
+    compact();
+    world_.run_for(55'000);
+    EXPECT_EQ(committed("t"), Texts{"a="});
+    world_.run_for(25'000);
+    EXPECT_EQ(committed("t"), Texts());
+    EXPECT_EQ(world_.get(1, "t").value(), std::nullopt);
+}
+
+TEST_F(CompactionTest, WhatIsYoungerThanTheLagIsLeftAlone) {
+    set("min.compaction.lag.ms", "70000");
+    append("t", {"a=1", "a=2"});
+    world_.run_for(65'000);
+    EXPECT_EQ(committed("t"), (Texts{"a=1", "a=2"}));
+    compact();
+    EXPECT_EQ(committed("t"), Texts{"a=2"});
+}
+
+TEST_F(CompactionTest, NeitherAnOpenNorAnAbortedTransactionReplacesARecord) {
+    const Transactor who = init("p");
+    write(who, "t", "a=committed");
+    end(who, true);
+    write(who, "t", "a=aborted");
+    world_.run_for(50'000);
+    EXPECT_EQ(topic().compacted.end, Offset{2});
+    end(who, false);
+    compact();
+    EXPECT_EQ(committed("t"), Texts{"a=committed"});
+}
+
+TEST_F(CompactionTest, WhatWasDeletedDoesNotComeBack) {
+    append("t", {"a=1", "b=1", "c=1"});
+    compact();
+    led("t").delete_records(Offset{2}, [](const Status&) {});
+    append("t", {"d=1"});
+    compact();
+    EXPECT_EQ(topic().log_start_offset(), Offset{2});
+    EXPECT_EQ(committed("t", Offset{2}), (Texts{"c=1", "d=1"}));
+}
+
+TEST_F(CompactionTest, AnAssignmentMovesWhatIsCompactedToo) {
+    append("t", {"a=1", "a=2"});
+    compact();
+    for (const BrokerId node : {1, 3}) {
+        world_[2].assign({"t", 0}, {node}, [](const Status& status) { EXPECT_TRUE(status); });
+        ASSERT_TRUE(world_.run_until([&] {
+            const Assignment now = world_[2].find("t", 0)->assignment();
+            return now.nodes == std::vector{node} && now.adding.empty() && now.removing.empty();
+        }));
+    }
+    world_.kill(1);
+    EXPECT_EQ(world_.leader("t"), 3U);
+    EXPECT_EQ(committed("t"), Texts{"a=2"});
+}
+
+TEST_F(CompactionTest, NoKeyLosesItsValueWhicheverNodeDiesMeanwhile) {
+    SeededRandom random(seed_);
+    std::map<char, std::string> last;
+    for (int round = 0; round < 12; ++round) {
+        for (int i = 0; i < 5; ++i) {
+            const char key = static_cast<char>('a' + random.next() % 12);
+            append("t", {last[key] = key + ("=" + std::to_string(random.next()))});
+        }
+        const cluster::TopicId next = state().data().next_topic;
+        ASSERT_TRUE(world_.run_until([&] { return state().data().next_topic > next; }));
+        world_.run_for(random.next() % 40);
+        restart(1 + random.next() % 3);
+        std::map<char, std::string> found;
+        for (const std::string& text : committed("t")) found[text.front()] = text;
+        ASSERT_EQ(found, last) << "round " << round;
+    }
+    compact();
+    EXPECT_EQ(committed("t").size(), last.size());
+}
+
+std::string batch_of_key(const std::string& key, records::Compression codec = {}) {
+    records::RecordBatchBuilder builder;
+    builder.add({.timestamp_ms = 5, .key = as_bytes(key), .value = as_bytes(key)});
+    return records::compressed(std::move(builder).finish(), codec);
+}
+
+TEST(KeySieve, ItEndsWhereItHasNoRoomForMoreKeys) {
+    KeySieve sieve({Offset{0}, Offset{0}, Offset{10}}, 100, 0);
+    ASSERT_TRUE(sieve.learn(as_bytes(batch_of_key("a")), Offset{0}));
+    EXPECT_EQ(sieve.plan().end, Offset{10});
+    ASSERT_TRUE(sieve.learn(as_bytes(batch_of_key("b")), Offset{1}));
+    EXPECT_EQ(sieve.plan().end, Offset{2});
+}
+
+TEST(KeySieve, BatchesKeepTheirCodecAndCoverLongGaps) {
+    using enum records::Compression;
+    for (const records::Compression codec : {kNone, kGzip, kSnappy, kLz4, kZstd}) {
+        KeySieve sieve({Offset{0}, Offset{0}, Offset{300'000}}, 1000, 0);
+        ASSERT_TRUE(sieve.sift(as_bytes(batch_of_key("a", codec)), Offset{150'000}));
+        std::uint64_t end = 0;
+        std::vector<std::uint64_t> found;
+        for (const records::Batch& batch : sieve.take(true)) {
+            const Bytes bytes = as_bytes(batch.data.text());
+            EXPECT_FALSE(records::check_batch(bytes, 1000));
+            EXPECT_EQ(records::check_batch(bytes, 1000, records::Gaps::kTaken)->records,
+                      batch.records);
+            const auto view = records::RecordBatchView::parse_only(bytes).value();
+            if (view.record_count() == 1 && view.compression() == codec) found.push_back(end);
+            end += batch.records;
+        }
+        EXPECT_EQ(found, std::vector<std::uint64_t>{150'000});
+        EXPECT_EQ(end, 300'000U);
+    }
+}
+
+TEST(KeySieve, TheOldestBatchesGoWhereTheyAreMoreThanIsKept) {
+    const std::string batch = batch_of_key("a");
+    KeySieve sieve({Offset{0}, Offset{3}, Offset{3}, {}, batch.size() + 1}, 1000, 0);
+    for (std::uint64_t at = 0; at < 3; ++at) ASSERT_TRUE(sieve.sift(as_bytes(batch), Offset{at}));
+    EXPECT_EQ(sieve.plan().start, Offset{1});
+    EXPECT_EQ(sieve.take(true).at(0).records, 2U);
+}
+
+TEST(KeySieve, ADamagedBatchStopsIt) {
+    std::string batch = batch_of_key("a");
+    batch[batch.size() - 2] ^= 1;
+    KeySieve sieve({Offset{0}, Offset{0}, Offset{1}}, 1000, 0);
+    EXPECT_EQ(sieve.sift(as_bytes(batch), Offset{0}).error().code, Errc::kCorruption);
+}
+
+}  // namespace
+}  // namespace walrus::broker

@@ -1,0 +1,106 @@
+#include "walrus/broker/compaction/compactor.h"
+
+#include <set>
+#include <utility>
+
+#include "walrus/base/log.h"
+#include "walrus/broker/topics/topic_config_table.h"
+
+namespace walrus::broker {
+namespace {
+
+CompactionRules compaction_rules(const ClusterConfigs& configs,
+                                 const cluster::TopicConfig& config) {
+    const auto number = [&](std::string_view name) {
+        return static_cast<std::uint64_t>(config_number(configs.setting(config, name)).value_or(0));
+    };
+    return {.dirty_ratio =
+                std::strtod(configs.setting(config, "min.cleanable.dirty.ratio").c_str(), nullptr),
+            .min_lag_ms = number("min.compaction.lag.ms"),
+            .max_lag_ms = number("max.compaction.lag.ms"),
+            .tombstone_ms = number("delete.retention.ms")};
+}
+
+}  // namespace
+
+void Compactor::wait() {
+    timer_ = core_.loop.after_ms(core_.options.compaction_interval_ms, [this] { begin_pass(); });
+}
+
+void Compactor::close() {
+    core_.loop.cancel(std::exchange(timer_, 0));
+    running_.reset();
+}
+
+void Compactor::begin_pass() {
+    for (const auto& [id, topic] : core_.state().data().topics)
+        if (core_.leads(topic) && !topic.is_companion()) left_.push_back(id);
+    sweep_at_ms_ = 0;
+    go_on();
+}
+
+void Compactor::go_on() {
+    running_.reset();
+    // It looks at all topics, so not after each of many small compactions.
+    if (core_.loop.now_ms() >= sweep_at_ms_) delete_unused();
+    while (!left_.empty()) {
+        const cluster::Topic* const topic = core_.topic(left_.back());
+        left_.pop_back();
+        if (topic != nullptr && begin(*topic)) return;
+    }
+    delete_unused();
+    wait();
+}
+
+// By who led it before, perhaps.
+bool Compactor::is_under_way(const cluster::Topic& topic) const {
+    const std::string prefix = companions_of(topic);
+    const auto& ids = core_.state().data().topic_ids;
+    for (auto at = ids.lower_bound(prefix); at != ids.end() && at->first.starts_with(prefix); ++at)
+        if (at->second > topic.compacted.companion &&
+            core_.leader_of(*core_.topic(at->second)) != cluster::kNobody)
+            return true;
+    return false;
+}
+
+bool Compactor::begin(const cluster::Topic& topic) {
+    if (!core_.configs.is_compacted(topic.config)) return false;
+    const cluster::ProducerTable* const producers = core_.member->producers(topic.id);
+    if (producers == nullptr || is_under_way(topic)) return false;
+    const CompactionRules rules = compaction_rules(core_.configs, topic.config);
+    const std::uint64_t wall_ms = core_.loop.wall_ms();
+    const cluster::Segment& open = topic.last();
+    const auto plan = plan_compaction(core_.state(), topic, rules,
+                                      producers->transactions().stable_end(open.base), wall_ms);
+    if (wall_ms >= open.opened_ms + rules.max_lag_ms &&
+        core_.member->readable_end(topic.id) > open.base)
+        core_.member->roll_over(topic.id);
+    if (!plan) return false;
+
+    running_ = std::make_shared<Compaction>(
+        core_, topic, *plan, [this, name = topic.name](const Status& status) {
+            if (status)
+                log(LogLevel::kDebug, "topic " + name + ": compacted");
+            else
+                log(LogLevel::kWarn, "topic " + name +
+                                         ": stays as it is until the next compaction: " +
+                                         status.error().to_string());
+            timer_ = core_.loop.after_ms(1, [this] { go_on(); });
+        });
+    running_->start();
+    return true;
+}
+
+// Only its leader can fill a companion, and this node fills none at the moment.
+void Compactor::delete_unused() {
+    sweep_at_ms_ = core_.loop.now_ms() + 1'000;
+    std::set<cluster::TopicId> unused;
+    const auto& topics = core_.state().data().topics;
+    for (const auto& [id, topic] : topics)
+        if (topic.is_companion() && core_.leads(topic)) unused.insert(id);
+    for (const auto& [id, topic] : topics) unused.erase(topic.compacted.companion);
+    for (const cluster::TopicId id : unused)
+        core_.member->propose(cluster::DeleteTopic{id, topics.at(id).version}, [](const auto&) {});
+}
+
+}  // namespace walrus::broker

@@ -1,0 +1,37 @@
+// Compactor: looks at the partitions that this node leads, compacts those that are due one after
+// the other, and deletes companions that nobody needs.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "walrus/broker/compaction/compaction.h"
+
+namespace walrus::broker {
+
+// On the loop.  `core` outlives it.
+class Compactor {
+public:
+    explicit Compactor(Core& core) : core_(core) {}
+    ~Compactor() { close(); }
+
+    // The next look is an interval away.
+    void wait();
+    void close();
+
+private:
+    void begin_pass();
+    void go_on();
+    // False: there is nothing to do for it.
+    bool begin(const cluster::Topic& topic);
+    bool is_under_way(const cluster::Topic& topic) const;
+    void delete_unused();
+
+    Core& core_;
+    std::uint64_t sweep_at_ms_ = 0;  // For delete_unused().
+    net::TimerId timer_ = 0;
+    std::vector<cluster::TopicId> left_;  // Of this pass.
+    std::shared_ptr<Compaction> running_;
+};
+
+}  // namespace walrus::broker

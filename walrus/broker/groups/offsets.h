@@ -1,0 +1,93 @@
+// ClusterOffsets: what groups have read, as cursors of the metadata log; the group's name is the
+// cursor's consumer.
+//
+// A cursor belongs to one incarnation of one node.  A group's commit takes it, whoever had it, and
+// may be of any offset, as its client sent it; the shared cursor (group "") is taken by acquire()
+// alone and a commit fails when it is another's, so that a record is never given out twice. Commits
+// that come while one is being agreed on share the next one.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "walrus/broker/broker.h"
+#include "walrus/broker/core.h"
+#include "walrus/broker/groups/kept_groups.h"
+
+namespace walrus::broker {
+
+// On the loop.  `core` outlives it.
+//
+// Offsets of one commit() are agreed on together but stand alone: an error says that at least one
+// of them was not moved.
+// kFenced: another node has the cursor; nothing was moved.  kTimeout: unknown.  kNotFound,
+// kOutOfRange, kInvalidArgument, kResourceExhausted.
+class ClusterOffsets final : public OffsetStore {
+public:
+    explicit ClusterOffsets(Core& core) : core_(core), kept_(core) {}
+    ~ClusterOffsets() override;
+
+    void commit(std::string_view group, std::vector<OffsetCommit> offsets,
+                StatusCallback done) override;
+    std::optional<CommittedOffset> committed(std::string_view group, std::string_view topic,
+                                             std::int32_t partition) const override;
+    std::vector<OffsetCommit> of_group(std::string_view group) const override;
+    std::vector<std::string> groups() const override;
+    // A partition is a piece.
+    bool next_offsets(std::optional<std::string>& at, std::vector<GroupOffset>& all) const override;
+    void forget_group(std::string_view group, StatusCallback done) override;
+    // A topic's cursors go with it.
+    void forget_topic(std::string_view topic, StatusCallback done) override;
+    void forget_offsets(std::string_view group, std::vector<TopicPartition> places,
+                        StatusCallback done) override;
+    void acquire(std::string_view group, std::string_view topic, std::int32_t partition,
+                 StatusCallback done) override;
+    void keep_group(std::string_view group, std::string image, StatusCallback done) override {
+        kept_.keep(group, std::move(image), std::move(done));
+    }
+    std::string kept_group(std::string_view group) const override { return kept_.find(group); }
+    std::vector<std::string> kept_groups() const override { return kept_.names(); }
+    Status coordinates() const override;
+
+    // This node leads the metadata log, or no longer.
+    void controller_changed();
+    void close();
+
+private:
+    // A commit() whose parts are under way; the last one answers it.
+    struct Job;
+    struct Part {
+        std::shared_ptr<Job> job;
+        cluster::TopicId topic = 0;
+        CommittedOffset committed = {};
+        int tries = 0;
+    };
+
+    void start(Part part);
+    void take_over(Part part, const cluster::Cursor* found);
+    void on_taken_over(Part part, const Result<cluster::CommandResult>& result);
+    void flush();
+    void on_flushed(std::vector<Part> parts, const Result<cluster::CommandResult>& result);
+    void load();
+    void delete_cursors(const std::string& group, const std::vector<cluster::TopicId>& topics,
+                        StatusCallback done);
+
+    Core& core_;
+    KeptGroups kept_;
+    std::deque<Part> waiting_;  // To be agreed on.
+    // Cursors that are being taken, and what is to be committed to them behind that, in its order.
+    std::map<std::pair<cluster::TopicId, std::string>, std::deque<Part>> taking_;
+    bool flushing_ = false;
+    std::uint64_t reign_ = 0;  // Counts changes of the controller.
+    bool loaded_ = false;      // Everything that was committed before this reign is known.
+    net::TimerId retry_ = 0;
+};
+
+}  // namespace walrus::broker

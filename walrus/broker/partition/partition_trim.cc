@@ -1,0 +1,61 @@
+// Giving up the beginning of a ClusterPartition.
+#include "walrus/broker/partition/partition_trim.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "walrus/broker/outcomes.h"
+#include "walrus/broker/partition/partition.h"
+
+namespace walrus::broker {
+
+// Readers see it at once; segments that are all below go when the controller looks next.
+void ClusterPartition::delete_records(Offset offset, StatusCallback done) {
+    if (Status status = usable(); !status) return done(std::move(status));
+    const Offset end = high_watermark(*topic());
+    if (offset > end)
+        return done(Error{Errc::kOutOfRange,
+                          "topic " + place_.name + ": offset " + std::to_string(offset.value) +
+                              " is past the high watermark, " + std::to_string(end.value)});
+    if (offset <= topic()->log_start_offset()) return done({});
+    core_.trims->add(place_.topic, offset, std::move(done));
+}
+
+void TrimQueue::add(cluster::TopicId topic, Offset log_start, StatusCallback done) {
+    if (core_.member == nullptr) return done(broker_closed());
+    waiting_.push_back({{topic, log_start}, std::move(done)});
+    flush();
+}
+
+void TrimQueue::flush() {
+    if (flushing_ || waiting_.empty() || core_.member == nullptr) return;
+    const auto count =
+        static_cast<std::ptrdiff_t>(std::min(waiting_.size(), cluster::kMaxTrimsPerCommand));
+    std::vector<Trim> taken(std::make_move_iterator(waiting_.begin()),
+                            std::make_move_iterator(waiting_.begin() + count));
+    waiting_.erase(waiting_.begin(), waiting_.begin() + count);
+    cluster::TrimTopics command;
+    for (const Trim& each : taken) command.trims.push_back(each.trim);
+    flushing_ = true;
+    core_.member->propose(std::move(command), [this, taken = std::move(taken)](
+                                                  const Result<cluster::CommandResult>& result) {
+        flushing_ = false;
+        for (std::size_t i = 0; i < taken.size(); ++i) {
+            if (!result) {
+                taken[i].done(result.error());
+                continue;
+            }
+            const auto outcome = i < result->items.size() ? result->items[i] : result->outcome;
+            const bool applied = outcome == cluster::Outcome::kApplied;
+            taken[i].done(applied ? Status() : command_error("delete records", outcome));
+        }
+        flush();
+    });
+}
+
+void TrimQueue::close() {
+    for (const Trim& each : std::exchange(waiting_, {})) each.done(broker_closed());
+}
+
+}  // namespace walrus::broker

@@ -1,0 +1,139 @@
+#include "walrus/broker/partition/reader.h"
+
+#include <iterator>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "walrus/broker/call_codec.h"
+
+namespace walrus::broker {
+namespace {
+
+// The segment that holds the offset, or the first behind it.
+const cluster::Segment* segment_at(const cluster::Topic& topic, Offset offset) {
+    for (auto it = topic.segments.rbegin(); it != topic.segments.rend(); ++it)
+        if (it->second.base <= offset) {
+            const bool is_sealed = it->second.state == cluster::SegmentState::kSealed;
+            const bool is_past = is_sealed && offset >= it->second.base + it->second.length;
+            if (!is_past) return &it->second;
+            if (it == topic.segments.rbegin()) return nullptr;
+            return segment_at(topic, std::prev(it)->second.base);
+        }
+    return nullptr;
+}
+
+// One read that goes from copy to copy.
+struct Journey {
+    Core& core;
+    Reading reading;
+    std::vector<cluster::NodeId> holders = {};  // Not tried yet; the next one is the last.
+    Error error = {Errc::kTimeout, "no node that has the records can be reached"};
+    member::ReadCallback done = {};
+};
+using JourneyPtr = std::shared_ptr<Journey>;
+
+void try_next(const JourneyPtr& journey);
+
+void on_read(const JourneyPtr& journey, Result<Batches> batches) {
+    if (batches && !batches->empty()) return journey->done(std::move(batches));
+    if (!batches) journey->error = std::move(batches).error();
+    try_next(journey);
+}
+
+// After LocalReads::enter().
+void read_here(const JourneyPtr& journey) {
+    Core& core = journey->core;
+    if (core.member == nullptr) {
+        core.reads.leave();
+        return journey->done(broker_closed());
+    }
+    const Reading& reading = journey->reading;
+    core.member->read(reading.topic, reading.from, reading.max_bytes,
+                      [journey](Result<Batches> batches) {
+                          journey->core.reads.leave();
+                          on_read(journey, std::move(batches));
+                      });
+}
+
+Result<Batches> read_answer(const Result<std::string>& bytes) {
+    if (!bytes) return bytes.error();
+    auto answer = decode_read_answer(*bytes);
+    if (!answer) return std::move(answer).error();
+    if (answer->error) return *std::move(answer->error);
+    return std::move(answer->batches);
+}
+
+void try_next(const JourneyPtr& journey) {
+    Core& core = journey->core;
+    if (core.member == nullptr) return journey->done(broker_closed());
+    if (journey->holders.empty()) {
+        const cluster::Topic* const topic = core.topic(journey->reading.topic);
+        // Compaction was faster.
+        if (topic != nullptr && journey->reading.from < topic->compacted.end)
+            return read_batches(core, journey->reading, journey->done);
+        return journey->done(journey->error);
+    }
+    const cluster::NodeId holder = journey->holders.back();
+    journey->holders.pop_back();
+    const Reading& reading = journey->reading;
+    if (holder != core.self())
+        return core.member->call(
+            holder, encode_call(ReadCall{reading.topic, reading.from, reading.max_bytes}),
+            core.options.call_timeout_ms,
+            [journey](const Result<std::string>& bytes) { on_read(journey, read_answer(bytes)); });
+    if (core.reads.enter()) return read_here(journey);
+    core.reads.wait(reading.reader, [journey] { read_here(journey); });
+}
+
+void read_compacted(Core& core, const cluster::Compacted& compacted, Reading reading,
+                    member::ReadCallback done) {
+    if (reading.from < compacted.base)
+        return done(Error{Errc::kOutOfRange,
+                          "read: offset " + std::to_string(reading.from.value) + " is not kept"});
+    reading.topic = compacted.companion;
+    reading.from = Offset{reading.from - compacted.base};
+    read_batches(core, std::move(reading),
+                 [base = compacted.base, done = std::move(done)](Result<Batches> batches) {
+                     if (!batches) {
+                         // The companion was replaced meanwhile: the topic and its offsets are
+                         // still there.
+                         const Errc code = batches.error().code;
+                         const bool went = code == Errc::kNotFound || code == Errc::kOutOfRange;
+                         return done(Error{went ? Errc::kBusy : code, batches.error().message});
+                     }
+                     for (member::ReadBatch& batch : *batches) {
+                         batch.offset = base + batch.offset.value;
+                         batch.segment = 0;
+                     }
+                     done(std::move(batches));
+                 });
+}
+
+}  // namespace
+
+void read_batches(Core& core, Reading reading, member::ReadCallback done) {
+    const cluster::Topic* topic = core.topic(reading.topic);
+    if (topic == nullptr) return done(Error{Errc::kNotFound, "read: the topic was deleted"});
+    if (reading.from < topic->compacted.end)
+        return read_compacted(core, topic->compacted, std::move(reading), std::move(done));
+    const cluster::Segment* segment = segment_at(*topic, reading.from);
+    if (segment == nullptr)
+        return done(Error{Errc::kOutOfRange,
+                          "read: no segment holds offset " + std::to_string(reading.from.value)});
+    reading.from = std::max(reading.from, segment->base);
+    auto journey = std::make_shared<Journey>(Journey{core, std::move(reading)});
+    journey->done = std::move(done);
+    bool is_here = false;
+    for (const cluster::ReplicaId& replica : segment->replicas) {
+        const cluster::Node* node = core.state().node(replica.node);
+        if (replica.node == core.self())
+            is_here = true;
+        else if (node != nullptr && node->serves())
+            journey->holders.push_back(replica.node);
+    }
+    if (is_here) journey->holders.push_back(core.self());
+    try_next(journey);
+}
+
+}  // namespace walrus::broker

@@ -1,0 +1,87 @@
+// An OffsetStore in memory, for tests of who uses one.  Answers in a later turn of the loop, as the
+// real one; nothing survives it.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "walrus/broker/broker.h"
+#include "walrus/broker/upgrade/group_offsets.h"
+#include "walrus/net/loop.h"
+
+namespace walrus::broker {
+
+class TestOffsetStore final : public OffsetStore {
+public:
+    explicit TestOffsetStore(net::Loop& loop) : loop_(loop) {}
+
+    void commit(std::string_view group, std::vector<OffsetCommit> offsets,
+                StatusCallback done) override {
+        if (offsets.empty()) return done({});
+        write({OffsetRecordKind::kCommit, std::string(group), std::move(offsets)}, std::move(done));
+    }
+    std::optional<CommittedOffset> committed(std::string_view group, std::string_view topic,
+                                             std::int32_t partition) const override {
+        for (const OffsetCommit& at : of_group(group))
+            if (at.topic == topic && at.partition == partition) return at.committed;
+        return std::nullopt;
+    }
+    std::vector<OffsetCommit> of_group(std::string_view group) const override {
+        std::vector<OffsetCommit> all;
+        if (const auto found = offsets_->groups.find(group); found != offsets_->groups.end())
+            for (const auto& [place, at] : found->second)
+                all.push_back({place.first, place.second, at});
+        return all;
+    }
+    std::vector<std::string> groups() const override {
+        std::vector<std::string> names;
+        for (const auto& [name, positions] : offsets_->groups) names.push_back(name);
+        return names;
+    }
+    void forget_group(std::string_view group, StatusCallback done) override {
+        write({.kind = OffsetRecordKind::kForgetGroup, .name = std::string(group)},
+              std::move(done));
+    }
+    void forget_topic(std::string_view topic, StatusCallback done) override {
+        write({.kind = OffsetRecordKind::kForgetTopic, .name = std::string(topic)},
+              std::move(done));
+    }
+    void forget_offsets(std::string_view group, std::vector<TopicPartition> places,
+                        StatusCallback done) override {
+        OffsetRecord record{.kind = OffsetRecordKind::kForgetOffsets, .name = std::string(group)};
+        for (TopicPartition& place : places)
+            record.offsets.push_back(
+                {.topic = std::move(place.topic), .partition = place.partition});
+        write(std::move(record), std::move(done));
+    }
+    void keep_group(std::string_view group, std::string image, StatusCallback done) override {
+        write({.kind = OffsetRecordKind::kImage,
+               .name = std::string(group),
+               .image = std::move(image)},
+              std::move(done));
+    }
+    std::string kept_group(std::string_view group) const override {
+        return offsets_->images.contains(group) ? offsets_->images.find(group)->second : "";
+    }
+    std::vector<std::string> kept_groups() const override {
+        std::vector<std::string> names;
+        for (const auto& [name, image] : offsets_->images) names.push_back(name);
+        return names;
+    }
+
+private:
+    void write(OffsetRecord record, StatusCallback done) {
+        loop_.post([offsets = offsets_, record = std::move(record), done = std::move(done)] {
+            offsets->apply(record);
+            done({});
+        });
+    }
+
+    net::Loop& loop_;
+    const std::shared_ptr<GroupOffsets> offsets_ = std::make_shared<GroupOffsets>();
+};
+
+}  // namespace walrus::broker

@@ -1,0 +1,146 @@
+// A cluster of three with transactional producers and readers of what counts, as clients would be.
+#pragma once
+
+#include <gtest/gtest.h>
+
+#include "walrus/broker/partition/batch_cursor.h"
+#include "walrus/broker/testing/test_world.h"
+#include "walrus/broker/transactions/transactions.h"
+#include "walrus/records/batch_check.h"
+#include "walrus/records/batch_copy.h"
+#include "walrus/testing/seed.h"
+
+namespace walrus::broker {
+
+class TransactionalWorld : public ::testing::Test {
+protected:
+    using Texts = std::vector<std::string>;
+
+    TransactionalWorld() {
+        world_.make(3);
+        world_.network().set_delay_ms(4);
+    }
+
+    void make(const std::string& topic, std::vector<ConfigEntry> configs = {}) {
+        ASSERT_TRUE(
+            world_.create(world_.controller(), {.name = topic, .configs = std::move(configs)}));
+        world_.run_for(50);
+    }
+    Transactions& coordinator() { return *world_[world_.controller()].transactions(); }
+    Partition& led(const std::string& topic) {
+        return *world_[world_.leader(topic)].find(topic, 0);
+    }
+
+    // Asks again as long as a client would.
+    ErrorCode ask(Transactor& who, const std::function<void(Transactions::Done)>& request) {
+        for (int tries = 0;; ++tries) {
+            std::optional<ErrorCode> error;
+            request([&](ErrorCode told, const Transactor& now) {
+                error = told;
+                if (now.producer > 0) who = now;
+            });
+            WALRUS_ASSERT(world_.run_until([&] { return error.has_value(); }));
+            const bool again =
+                error == ErrorCode::kNotCoordinator || error == ErrorCode::kConcurrentTransactions;
+            if (!again || tries == 200) return *error;
+            world_.run_for(50);
+        }
+    }
+    Transactor init(const std::string& name, std::int64_t timeout_ms = 900'000) {
+        Transactor who{name};
+        EXPECT_EQ(ask(who, [&](auto done) { coordinator().init(who, timeout_ms, done); }),
+                  ErrorCode::kNone);
+        return who;
+    }
+    ErrorCode add(Transactor who, const std::string& topic) {
+        return ask(who, [&](auto done) { coordinator().add(who, {{topic, 0}}, done); });
+    }
+    ErrorCode end(Transactor who, bool commits) {
+        return ask(who, [&](auto done) { coordinator().end(who, commits, done); });
+    }
+
+    // "key=value", "key=" for a tombstone, or a value alone.
+    AppendOutcome append(const std::string& topic, const Texts& texts, const Transactor& who = {}) {
+        std::int32_t& sequence = sequences_[{topic, who.producer, who.epoch}];
+        records::RecordBatchBuilder builder({who.producer, who.epoch, sequence, who.producer > 0});
+        for (const std::string_view text : texts) {
+            const std::size_t sign = text.find('=');
+            records::Record record{.timestamp_ms = 1};
+            if (sign != text.npos) record.key = as_bytes(text.substr(0, sign));
+            if (!text.ends_with('=')) record.value = as_bytes(text.substr(sign + 1));
+            builder.add(record);
+        }
+        const std::string batch = std::move(builder).finish();
+        std::optional<AppendOutcome> outcome = AppendOutcome::kFailed;
+        const auto tell = [](void* to, const AppendResult& result) {
+            *static_cast<std::optional<AppendOutcome>*>(to) = result.outcome;
+        };
+        for (int tries = 0; tries < 500 && outcome == AppendOutcome::kFailed; ++tries) {
+            if (tries > 0) world_.run_for(50);
+            outcome.reset();
+            led(topic).append(as_bytes(batch), Acks::kAll, {tell, &outcome});
+            WALRUS_ASSERT(world_.run_until([&] { return outcome.has_value(); }));
+        }
+        if (outcome == AppendOutcome::kDuplicate) outcome = AppendOutcome::kAppended;
+        if (outcome == AppendOutcome::kAppended)
+            sequence += static_cast<std::int32_t>(texts.size());
+        return *outcome;
+    }
+    void write(const Transactor& who, const std::string& topic, const std::string& text) {
+        ASSERT_EQ(add(who, topic), ErrorCode::kNone);
+        ASSERT_EQ(append(topic, {text}, who), AppendOutcome::kAppended);
+    }
+
+    // Up to the last stable offset, in small fetches; offsets_ has where each was.
+    Texts committed(const std::string& topic, Offset from = {}) {
+        Texts texts;
+        offsets_.clear();
+        for (int failures = 0; failures < 200;) {
+            std::optional<FetchedBatches> fetched;
+            Partition& partition = led(topic);
+            partition.fetch_committed(partition.weak_from_this(), from, 300,
+                                      [&](FetchedBatches got) { fetched = std::move(got); });
+            WALRUS_ASSERT(world_.run_until([&] { return fetched.has_value(); }));
+            if (!fetched->status) {
+                ++failures;
+                world_.run_for(50);
+                continue;
+            }
+            if (fetched->pieces.empty()) return texts;
+            take(*fetched, std::exchange(from, fetched->end), texts);
+        }
+        ADD_FAILURE() << topic << " cannot be read at " << from.value;
+        return texts;
+    }
+
+    void restart(cluster::NodeId node) {
+        world_.kill(node);
+        world_.run_for(2'000);
+        world_.start(node);
+        ASSERT_TRUE(world_.wait_for_live(3));
+    }
+
+    const std::uint64_t seed_ = testing::test_seed();
+    World world_{seed_};
+    std::vector<std::int64_t> offsets_;
+
+private:
+    void take(const FetchedBatches& fetched, Offset from, Texts& texts) {
+        BatchCursor cursor(fetched);
+        while (const auto batch = cursor.next().value()) {
+            EXPECT_TRUE(batch->verify(records::Gaps::kTaken));
+            const Offset base{static_cast<std::uint64_t>(batch->base_offset())};
+            if (!records::is_committed(records::stamp_of(*batch), base, fetched.aborted)) continue;
+            const auto note = [&](const records::Record& record) {
+                texts.push_back(record.key ? std::string(as_text(*record.key)) + "=" : "");
+                texts.back() += as_text(record.value.value_or(Bytes()));
+                offsets_.push_back(record.offset);
+            };
+            EXPECT_TRUE(records::for_each_record(*batch, client_offset(from), note));
+        }
+    }
+
+    std::map<std::tuple<std::string, std::int64_t, std::int16_t>, std::int32_t> sequences_;
+};
+
+}  // namespace walrus::broker

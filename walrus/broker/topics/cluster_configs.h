@@ -1,0 +1,81 @@
+// What the configs of a cluster's topics come to.  Names, kinds and ranges are in
+// walrus/broker/topics/topic_config_table.h; this is what some of them mean here:
+//
+//   cleanup.policy              without "delete" there is no retention; "compact":
+//   compaction_plan.h flush.messages, flush.ms    any number: class disk, which is at least as safe
+//   max.message.bytes           of one batch, as stored; at most what the nodes' logs take
+//   min.insync.replicas         a segment opens with so many copies at least, and so many count; at
+//                               most those that the topic has
+//   retention.bytes, retention.ms, walrus.retention.records    -1: no limit.  Whole segments go
+//   segment.bytes, segment.ms, walrus.segment.records          when a segment ends
+//   walrus.accept.gaps          true: producers may send batches as compaction leaves them
+//   walrus.ack.quorum           copies that make a batch durable; a majority if it is not said
+//   walrus.durability           disk, os-interval, process: of each copy; wins over flush.*
+//   walrus.replication.factor   copies of each record, of old ones too: a change makes them
+//   walrus.reclaim.read         true: what every cursor has passed goes
+//
+// What was set is in TopicConfig::settings, as it was written, and what it comes to beside it.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "walrus/base/result.h"
+#include "walrus/broker/types.h"
+#include "walrus/cluster/metadata/metadata.h"
+
+namespace walrus::broker {
+
+class ClusterConfigs {
+public:
+    struct Limits {
+        std::uint64_t max_batch_bytes = 0;   // Of a topic that does not say it,
+        std::uint64_t most_batch_bytes = 0;  // and of any: more does not go into a node's log.
+    };
+    // `changed` are the broker's own defaults; "walrus.replication.factor" among them, or as Kafka
+    // has it "default.replication.factor".
+    // kInvalidArgument.
+    static Result<ClusterConfigs> make(const Limits& limits,
+                                       const std::vector<ConfigEntry>& changed);
+
+    // What a new topic has.  `replication_factor` 0: the default in a cluster of so many nodes.
+    // kInvalidArgument: an unknown name, an impossible value, or too few nodes.
+    Result<cluster::TopicConfig> of_new_topic(std::uint32_t replication_factor, std::uint32_t nodes,
+                                              const std::vector<ConfigEntry>& configs) const;
+    // `config` with changes; one that is_default goes back to the default.
+    Result<cluster::TopicConfig> changed(const cluster::TopicConfig& config,
+                                         const std::vector<ConfigEntry>& changes) const;
+    // What who sets these should know: Broker::config_warning().
+    std::string warning(const std::vector<ConfigEntry>& configs) const;
+    // Every known name, sorted, with the topic's value.
+    std::vector<ConfigEntry> describe(const cluster::TopicConfig& config) const;
+    // The topic's value of one of them.
+    std::string setting(const cluster::TopicConfig& config, std::string_view name) const;
+    bool is_compacted(const cluster::TopicConfig& config) const {
+        return setting(config, "cleanup.policy").find("compact") != std::string::npos;
+    }
+
+private:
+    // A config as it is being made: what follows from others is filled in at the end.
+    struct Draft;
+
+    explicit ClusterConfigs(const Limits& limits) : limits_(limits) {}
+
+    Status set(Draft& draft, const ConfigEntry& entry) const;
+    // `config` with so many copies as `standard`.
+    Draft with_copies(const cluster::TopicConfig& config,
+                      const cluster::TopicConfig& standard) const;
+    Result<cluster::TopicConfig> finish(const Draft& draft) const;
+
+    void restore_retention(Draft& draft, const cluster::TopicConfig& standard) const;
+    Result<cluster::TopicConfig> defaults(std::uint32_t replication_factor) const;
+    std::string value_of(const cluster::TopicConfig& config, std::string_view name) const;
+
+    Limits limits_;
+    std::uint32_t replication_factor_ = 0;  // 0: as many nodes as there are, 3 at most.
+    std::vector<ConfigEntry> changed_;      // By the broker's options.
+};
+
+}  // namespace walrus::broker

@@ -1,0 +1,222 @@
+#include "walrus/broker/topics/topic_config_table.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstdlib>
+
+namespace walrus::broker {
+namespace {
+
+constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
+constexpr std::int64_t kMaxInt = std::numeric_limits<std::int32_t>::max();
+constexpr std::int64_t kMostReplicas = 16;  // cluster::kMaxReplicas
+
+constexpr std::string_view kStoredAsTheyCame = "batches are stored as they came";
+constexpr std::string_view kNoIndexOfThatKind = "the log has an index of another kind";
+constexpr std::string_view kNoRemoteStorage = "there is no remote storage";
+constexpr std::string_view kNoThrottle = "replication is not throttled";
+
+std::vector<ConfigRule> make_rules() {
+    using enum ConfigKind;
+    using enum ConfigReach;
+    std::vector<ConfigRule> rules = {
+        {kCleanupConfig, kList, "delete", kEverywhere, {}, {"delete", "compact"}},
+        {"compression.gzip.level", kInt, "-1", kNowhere, kStoredAsTheyCame, {}, -1, 9},
+        {"compression.lz4.level", kInt, "9", kNowhere, kStoredAsTheyCame, {}, 1, 17},
+        {"compression.type",
+         kString,
+         "producer",
+         kNowhere,
+         kStoredAsTheyCame,
+         {"producer", "uncompressed", "zstd", "lz4", "snappy", "gzip"}},
+        {"compression.zstd.level", kInt, "3", kNowhere, kStoredAsTheyCame, {}, -131'072, 22},
+        {"delete.retention.ms", kLong, "86400000"},
+        {"file.delete.delay.ms", kLong, "60000", kNowhere, "files are freed at once"},
+        {"flush.messages", kLong, kNeverConfig, kEverywhere, {}, {}, 1},
+        {"flush.ms", kLong, kNeverConfig},
+        {"follower.replication.throttled.replicas", kList, "", kNowhere, kNoThrottle},
+        {"index.interval.bytes", kInt, "4096", kNowhere, kNoIndexOfThatKind, {}, 0, kMaxInt},
+        {"leader.replication.throttled.replicas", kList, "", kNowhere, kNoThrottle},
+        {"local.retention.bytes", kLong, "-2", kNowhere, kNoRemoteStorage, {}, -2},
+        {"local.retention.ms", kLong, "-2", kNowhere, kNoRemoteStorage, {}, -2},
+        {"max.compaction.lag.ms", kLong, kNeverConfig, kEverywhere, {}, {}, 1},
+        {kMessageBytesConfig, kInt, "1048588"},
+        {"message.timestamp.after.max.ms", kLong, kNeverConfig, kNowhere, "any time is taken"},
+        {"message.timestamp.before.max.ms", kLong, kNeverConfig, kNowhere, "any time is taken"},
+        {"message.timestamp.type",
+         kString,
+         "CreateTime",
+         kEverywhere,
+         {},
+         {"CreateTime", "LogAppendTime"}},
+        {"min.cleanable.dirty.ratio", kDouble, "0.5", kEverywhere, {}, {}, 0, 1},
+        {"min.compaction.lag.ms", kLong, "0"},
+        {"min.insync.replicas", kInt, "1", kEverywhere, {}, {}, 1, kMaxInt},
+        {"preallocate", kBoolean, "false", kNowhere, "files are always made whole"},
+        {"remote.log.copy.disable", kBoolean, "false", kNowhere, kNoRemoteStorage},
+        {"remote.log.delete.on.disable", kBoolean, "false", kNowhere, kNoRemoteStorage},
+        {"remote.storage.enable", kBoolean, "false", kEverywhere, kNoRemoteStorage, {"false"}},
+        {"retention.bytes", kLong, "-1", kEverywhere, {}, {}, -1},
+        {"retention.ms", kLong, "604800000", kEverywhere, {}, {}, -1},
+        {"segment.bytes", kInt, "1073741824", kEverywhere, {}, {}, 1},
+        {"segment.index.bytes", kInt, "10485760", kNowhere, kNoIndexOfThatKind, {}, 4, kMaxInt},
+        {"segment.jitter.ms", kLong, "0", kNowhere, "segments end when they are due"},
+        {"segment.ms", kLong, "-1", kEverywhere, {}, {}, -1},
+        {"unclean.leader.election.enable", kBoolean, "false", kNowhere,
+         "a copy that misses acknowledged records never leads"},
+        {kGapsConfig, kBoolean, "false"},
+        {"walrus.ack.quorum", kInt, "1", kEverywhere, {}, {}, 1, kMostReplicas},
+        {"walrus.durability", kString, "disk", kEverywhere, {}, {"disk", "os-interval", "process"}},
+        {"walrus.reclaim.read", kBoolean, "false"},
+        {kReplicationConfig, kInt, "1", kEverywhere, {}, {}, 1, kMostReplicas},
+        {"walrus.retention.records", kLong, "-1", kEverywhere, {}, {}, -1},
+        {"walrus.segment.records", kLong, "1000000", kEverywhere, {}, {}, 1, std::int64_t{1} << 40},
+    };
+    std::ranges::sort(rules, {}, &ConfigRule::name);
+    return rules;
+}
+
+std::string joined(const std::vector<std::string_view>& words) {
+    std::string all;
+    for (const std::string_view word : words) all += (all.empty() ? "" : ", ") + std::string(word);
+    return all;
+}
+
+const std::vector<std::string_view>& words_of(const ConfigRule& rule) {
+    static const std::vector<std::string_view> kYesAndNo = {"true", "false"};
+    return rule.kind == ConfigKind::kBoolean && rule.words.empty() ? kYesAndNo : rule.words;
+}
+
+// "1:2,1:3" or "*", as Kafka takes it.
+bool is_list_of_replicas(std::string_view text) {
+    if (text.empty() || text == "*") return true;
+    for (std::size_t at = 0; at <= text.size();) {
+        const std::size_t end = std::min(text.find(',', at), text.size());
+        const std::string_view pair = text.substr(at, end - at);
+        const std::size_t colon = pair.find(':');
+        if (colon == std::string_view::npos || !config_number(pair.substr(0, colon)) ||
+            !config_number(pair.substr(colon + 1)))
+            return false;
+        at = end + 1;
+    }
+    return true;
+}
+
+bool is_ratio(const std::string& text) {
+    char* end = nullptr;
+    const double value = std::strtod(text.c_str(), &end);
+    return !text.empty() && end == text.c_str() + text.size() && value >= 0 && value <= 1;
+}
+
+bool is_number_in_range(const ConfigRule& rule, std::string_view text) {
+    const std::optional<std::int64_t> value = config_number(text);
+    return value && *value >= rule.least && *value <= rule.most;
+}
+
+}  // namespace
+
+// "compact, delete", as people write it.
+std::vector<std::string_view> words_in(std::string_view list) {
+    std::vector<std::string_view> words;
+    for (std::size_t at = 0; at <= list.size();) {
+        const std::size_t end = std::min(list.find(',', at), list.size());
+        std::string_view word = list.substr(at, end - at);
+        while (word.starts_with(' ')) word.remove_prefix(1);
+        while (word.ends_with(' ')) word.remove_suffix(1);
+        words.push_back(word);
+        at = end + 1;
+    }
+    return words;
+}
+
+bool is_deleted_by_age(std::string_view cleanup_policy) {
+    const std::vector<std::string_view> words = words_in(cleanup_policy);
+    return std::ranges::find(words, "delete") != words.end();
+}
+
+std::optional<std::int64_t> config_number(std::string_view text) {
+    std::int64_t value = 0;
+    const auto [end, trouble] = std::from_chars(text.data(), text.data() + text.size(), value);
+    if (trouble != std::errc{} || end != text.data() + text.size()) return std::nullopt;
+    return value;
+}
+
+const std::vector<ConfigRule>& config_rules() {
+    static const std::vector<ConfigRule> rules = make_rules();
+    return rules;
+}
+
+const ConfigRule* find_config_rule(std::string_view name) {
+    const auto& rules = config_rules();
+    const auto at = std::ranges::lower_bound(rules, name, {}, &ConfigRule::name);
+    return at == rules.end() || at->name != name ? nullptr : &*at;
+}
+
+Status check_config(const ConfigRule& rule, const ConfigEntry& entry) {
+    if (entry.is_default) return {};
+    const auto bad = [&](const std::string& what) {
+        return Error{Errc::kInvalidArgument,
+                     "config " + entry.name + ": '" + entry.value + "' must be " + what +
+                         (rule.hint.empty() || rule.reach == ConfigReach::kNowhere
+                              ? ""
+                              : " (" + std::string(rule.hint) + ")")};
+    };
+    const std::vector<std::string_view>& words = words_of(rule);
+    if (!words.empty()) {
+        const auto is_word = [&](std::string_view text) {
+            return std::ranges::find(words, text) != words.end();
+        };
+        if (rule.kind != ConfigKind::kList)
+            return is_word(entry.value) ? Status{} : bad("one of " + joined(words));
+        const std::vector<std::string_view> given = words_in(entry.value);
+        return std::ranges::all_of(given, is_word) ? Status{} : bad("of " + joined(words));
+    }
+    if (rule.kind == ConfigKind::kList)
+        return is_list_of_replicas(entry.value) ? Status{} : bad("PARTITION:BROKER,... or *");
+    if (rule.kind == ConfigKind::kDouble)
+        return is_ratio(entry.value) ? Status{} : bad("a number from 0 to 1");
+    if (is_number_in_range(rule, entry.value)) return {};
+    return bad("a number from " + std::to_string(rule.least) +
+               (rule.most == kMax ? "" : " to " + std::to_string(rule.most)));
+}
+
+Error unknown_config(std::string_view name) {
+    std::vector<std::string_view> known;
+    for (const ConfigRule& rule : config_rules()) known.push_back(rule.name);
+    return {Errc::kInvalidArgument,
+            "config " + std::string(name) + ": not known; the known ones are " + joined(known)};
+}
+
+std::string config_warning(const std::vector<ConfigEntry>& configs, std::uint64_t max_batch_bytes) {
+    std::string all;
+    const auto warn = [&](const ConfigEntry& entry, const std::string& what) {
+        all += (all.empty() ? "" : "; ") + entry.name + "=" + entry.value + what;
+    };
+    for (const ConfigEntry& entry : configs) {
+        const ConfigRule* rule = find_config_rule(entry.name);
+        if (rule == nullptr || entry.is_default || entry.value == rule->standard) continue;
+        if (rule->reach == ConfigReach::kNowhere)
+            warn(entry, " is kept and has no effect: " + std::string(rule->hint));
+        if (entry.name == kMessageBytesConfig &&
+            static_cast<std::uint64_t>(*config_number(entry.value)) > max_batch_bytes)
+            warn(entry, ": batches of more than " + std::to_string(max_batch_bytes) +
+                            " bytes are refused all the same; raise ring_size_bytes");
+    }
+    return all;
+}
+
+Status check_topic_name(std::string_view name) {
+    constexpr std::size_t kMaxName = 249;
+    const auto allowed = [](char c) {
+        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+               c == '.' || c == '_' || c == '-';
+    };
+    if (!name.empty() && name.size() <= kMaxName && name != "." && name != ".." &&
+        std::ranges::all_of(name, allowed))
+        return {};
+    return Error{Errc::kInvalidArgument,
+                 "topic name: must be 1 to 249 of a-z, A-Z, 0-9, '.', '_' and '-', and not '.' or "
+                 "'..'"};
+}
+
+}  // namespace walrus::broker

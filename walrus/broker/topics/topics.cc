@@ -1,0 +1,278 @@
+// Topics are made, dropped and configured: one command per partition, in an order that shows a
+// topic only when it is whole (topic_names.h).
+#include <algorithm>
+#include <utility>
+
+#include "walrus/broker/cluster_broker_impl.h"
+#include "walrus/broker/outcomes.h"
+#include "walrus/broker/topics/topic_config_table.h"
+#include "walrus/broker/topics/topic_names.h"
+#include "walrus/cluster/metadata/placement.h"
+
+namespace walrus::broker {
+
+using cluster::Outcome;
+
+// A creation, deletion or configuration, shared by the callbacks of its parts.
+struct ClusterBrokerImpl::Change {
+    TopicSpec spec;
+    cluster::TopicConfig config = {};
+    StatusCallback done;
+    std::size_t parts_left = 1;  // And who makes the parts.
+    Status status = {};
+    std::function<void()> then = {};  // When all parts have ended well.
+
+    void end_part(Status ended = {}) {
+        if (status && !ended) status = std::move(ended);
+        if (--parts_left > 0) return;
+        if (status && then) return std::exchange(then, {})();
+        done(std::move(status));
+    }
+};
+
+std::uint32_t ClusterBrokerImpl::node_count() const {
+    const auto counts = [](const auto& entry) {
+        return entry.second.state == cluster::NodeState::kLive ||
+               entry.second.state == cluster::NodeState::kDown;
+    };
+    return static_cast<std::uint32_t>(std::ranges::count_if(core_.state().data().nodes, counts));
+}
+
+Result<cluster::TopicConfig> ClusterBrokerImpl::check_new(const TopicSpec& spec) const {
+    if (core_.member == nullptr) return broker_closed();
+    WALRUS_RETURN_IF_ERROR(check_topic_name(spec.name));
+    if (find(spec.name, 0) != nullptr)
+        return Error{Errc::kAlreadyExists, "topic " + spec.name + ": exists already"};
+    if (spec.partitions == 0 || spec.partitions > core_.options.max_partitions)
+        return Error{Errc::kInvalidArgument, "topic " + spec.name + ": needs 1 to " +
+                                                 std::to_string(core_.options.max_partitions) +
+                                                 " partitions"};
+    if (topics_.size() >= core_.options.max_topics)
+        return Error{Errc::kResourceExhausted, "topic " + spec.name + ": there are " +
+                                                   std::to_string(topics_.size()) +
+                                                   " topics already; raise max_topics"};
+    return core_.configs.of_new_topic(spec.replication_factor, node_count(), spec.configs);
+}
+
+// --- making ---
+
+void ClusterBrokerImpl::create_topic(TopicSpec spec, bool validate_only, StatusCallback done) {
+    Result<cluster::TopicConfig> config = check_new(spec);
+    if (!config) return done(config.error());
+    if (validate_only) return done({});
+    const auto change = std::make_shared<Change>();
+    change->spec = std::move(spec);
+    change->config = *config;
+    change->done = std::move(done);
+    make_partitions(change);
+}
+
+// All but the first, then the first.  Partitions that an earlier creation left behind were never
+// seen by anybody, so they are empty: they are taken, or dropped if there are too many.
+void ClusterBrokerImpl::make_partitions(const std::shared_ptr<Change>& change) {
+    const auto wanted = static_cast<std::int32_t>(change->spec.partitions);
+    change->then = [this, change = std::weak_ptr<Change>(change)] {
+        const auto kept = change.lock();
+        kept->parts_left = 1;
+        make_partition(kept, 0);
+    };
+    std::vector<cluster::TopicId> surplus;
+    if (const auto left = topics_.find(change->spec.name); left != topics_.end())
+        for (const ClusterPartition* partition : left->second.by_index)
+            if (partition != nullptr && partition->place().index >= wanted)
+                surplus.push_back(partition->place().topic);
+    change->parts_left += surplus.size() + static_cast<std::size_t>(wanted - 1);
+    for (const cluster::TopicId id : surplus) drop_partition(change, id);
+    for (std::int32_t index = wanted - 1; index > 0; --index) make_partition(change, index);
+    change->end_part();
+}
+
+// Many partitions are made at once, so what they add to the nodes does not follow from the state.
+Result<cluster::NextSegment> ClusterBrokerImpl::place(const Change& change,
+                                                      const cluster::TopicConfig& config) {
+    constexpr std::uint64_t kTickMs = 50;
+    const cluster::ClusterData& data = core_.state().data();
+    auto next = loads_.count(
+        cluster::place_segment(data, {.config = config,
+                                      .spread = spread_++,
+                                      .wall_ms = core_.loop.wall_ms(),
+                                      .loads = &loads_.at(core_.loop.now_ms() / kTickMs, data)}));
+    if (!next)
+        return Error{Errc::kResourceExhausted,
+                     "topic " + change.spec.name + ": fewer nodes are live than the " +
+                         std::to_string(change.config.min_ack) + " that it needs"};
+    return *std::move(next);
+}
+
+void ClusterBrokerImpl::make_partition(const std::shared_ptr<Change>& change, std::int32_t index) {
+    auto make = [this, change, index]() -> Result<cluster::CommandBody> {
+        const auto& assignments = change->spec.assignments;
+        const std::size_t from_end = change->spec.partitions - static_cast<std::size_t>(index);
+        auto config = assigned_to(change->config, from_end <= assignments.size()
+                                                      ? assignments[assignments.size() - from_end]
+                                                      : std::vector<BrokerId>());
+        if (!config) return std::move(config).error();
+        auto next = place(*change, *config);
+        if (!next) return std::move(next).error();
+        return cluster::CommandBody(cluster::CreateTopic{
+            cluster_topic_name(change->spec.name, index), *config, *std::move(next)});
+    };
+    proposer_.propose(
+        std::move(make), [this, change, index](const Result<cluster::CommandResult>& result) {
+            if (!result) return change->end_part(result.error());
+            if (result->applied()) return change->end_part();
+            if (result->outcome == Outcome::kAlreadyExists && index > 0)
+                return adopt_partition(change, result->topic);
+            change->end_part(command_error("topic " + change->spec.name, result->outcome));
+        });
+}
+
+void ClusterBrokerImpl::adopt_partition(const std::shared_ptr<Change>& change,
+                                        cluster::TopicId id) {
+    const cluster::Topic* topic = core_.topic(id);
+    if (topic == nullptr || topic->config == change->config) return change->end_part();
+    proposer_.propose(
+        [this, change, id]() -> Result<cluster::CommandBody> {
+            const cluster::Topic* now = core_.topic(id);
+            return cluster::CommandBody(
+                cluster::UpdateTopic{id, now == nullptr ? 0 : now->version, change->config});
+        },
+        [change](const Result<cluster::CommandResult>& result) {
+            if (!result) return change->end_part(result.error());
+            const bool done = result->applied() || result->outcome == Outcome::kNotFound;
+            change->end_part(done ? Status() : command_error("topic", result->outcome));
+        });
+}
+
+// --- dropping ---
+
+void ClusterBrokerImpl::drop_partition(const std::shared_ptr<Change>& change, cluster::TopicId id) {
+    proposer_.propose(
+        [this, id]() -> Result<cluster::CommandBody> {
+            const cluster::Topic* topic = core_.topic(id);
+            return cluster::CommandBody(
+                cluster::DeleteTopic{id, topic == nullptr ? 0 : topic->version});
+        },
+        [change](const Result<cluster::CommandResult>& result) {
+            if (!result) return change->end_part(result.error());
+            const bool gone = result->applied() || result->outcome == Outcome::kNotFound;
+            change->end_part(gone ? Status() : command_error("topic", result->outcome));
+        });
+}
+
+// The first partition goes last, so that what is left after a crash is still a topic, which can be
+// dropped again: no records are left behind under a name that may come back.
+void ClusterBrokerImpl::delete_topic(std::string_view name, StatusCallback done) {
+    if (core_.member == nullptr) return done(broker_closed());
+    const auto found = topics_.find(name);
+    if (found == topics_.end() || found->second.count == 0) return done(no_topic(name));
+    const auto change = std::make_shared<Change>();
+    change->done = std::move(done);
+    const cluster::TopicId first = found->second.by_index.front()->place().topic;
+    change->then = [this, first, change = std::weak_ptr<Change>(change)] {
+        const auto kept = change.lock();
+        kept->parts_left = 1;
+        drop_partition(kept, first);
+    };
+    std::vector<cluster::TopicId> others;
+    for (const ClusterPartition* partition : found->second.by_index)
+        if (partition != nullptr && partition->place().index > 0)
+            others.push_back(partition->place().topic);
+    change->parts_left += others.size();
+    for (const cluster::TopicId id : others) drop_partition(change, id);
+    change->end_part();
+}
+
+// --- changing ---
+
+Status ClusterBrokerImpl::check_change(const Partitions& partitions, const std::string& name,
+                                       const TopicChange& asked) const {
+    const cluster::Topic* first = core_.topic(partitions.by_index.front()->place().topic);
+    if (first == nullptr) return no_topic(name);
+    const auto config = core_.configs.changed(first->config, asked.configs);
+    if (!config) return config.error();
+    const std::uint32_t copies = config->replication_factor;
+    if (copies > first->config.replication_factor && copies > node_count())
+        return Error{Errc::kInvalidArgument, "topic " + name + ": replication factor " +
+                                                 std::to_string(copies) + ", but the cluster has " +
+                                                 std::to_string(node_count()) + " nodes"};
+    if (asked.partitions == 0) return {};
+    if (asked.partitions <= partitions.count)
+        return Error{Errc::kInvalidArgument, "topic " + name + ": has " +
+                                                 std::to_string(partitions.count) +
+                                                 " partitions; there can only be more"};
+    if (asked.partitions > core_.options.max_partitions)
+        return Error{Errc::kInvalidArgument, "topic " + name + ": can have at most " +
+                                                 std::to_string(core_.options.max_partitions) +
+                                                 " partitions"};
+    return {};
+}
+
+// A partition is seen when all before it are there.  What an earlier growth left behind is empty;
+// it is taken, also when it is more than was asked for now: others may be about to use it.
+void ClusterBrokerImpl::change_topic(std::string_view topic, TopicChange asked,
+                                     StatusCallback done) {
+    if (core_.member == nullptr) return done(broker_closed());
+    const auto found = topics_.find(topic);
+    if (found == topics_.end() || found->second.count == 0) return done(no_topic(topic));
+    const std::string name(topic);
+    const Status checked = check_change(found->second, name, asked);
+    if (!checked || asked.validate_only) return done(checked);
+    const auto change = std::make_shared<Change>();
+    change->done = std::move(done);
+    change->spec.name = name;
+    change->spec.partitions = asked.partitions;
+    change->spec.assignments = asked.assignments;
+    if (asked.partitions == 0) return configure(change, asked.configs);
+    const cluster::Topic* first = core_.topic(found->second.by_index.front()->place().topic);
+    change->config = *core_.configs.changed(first->config, asked.configs);
+    const auto present = static_cast<std::int32_t>(found->second.count);
+    const auto wanted = static_cast<std::int32_t>(asked.partitions);
+    change->then = [this, change = std::weak_ptr<Change>(change), configs = asked.configs] {
+        const auto kept = change.lock();
+        kept->parts_left = 1;
+        configure(kept, configs);
+    };
+    change->parts_left += static_cast<std::size_t>(wanted - present);
+    for (std::int32_t index = wanted - 1; index >= present; --index) make_partition(change, index);
+    change->end_part();
+}
+
+void ClusterBrokerImpl::configure(const std::shared_ptr<Change>& change,
+                                  const std::vector<ConfigEntry>& configs) {
+    const auto found = topics_.find(change->spec.name);
+    std::vector<cluster::TopicId> ids;
+    if (found != topics_.end() && !configs.empty())
+        for (std::size_t i = 0; i < found->second.count; ++i)
+            ids.push_back(found->second.by_index[i]->place().topic);
+    change->parts_left += ids.size();
+    for (const cluster::TopicId id : ids)
+        proposer_.propose(
+            [this, id, configs]() -> Result<cluster::CommandBody> {
+                const cluster::Topic* topic = core_.topic(id);
+                if (topic == nullptr) return Error{Errc::kNotFound, "topic: it was deleted"};
+                auto config = core_.configs.changed(topic->config, configs);
+                if (!config) return std::move(config).error();
+                return cluster::CommandBody(cluster::UpdateTopic{id, topic->version, *config});
+            },
+            [change](const Result<cluster::CommandResult>& result) {
+                if (!result) return change->end_part(result.error());
+                change->end_part(result->applied() ? Status()
+                                                   : command_error("topic", result->outcome));
+            });
+    change->end_part();
+}
+
+void ClusterBrokerImpl::new_producer_id(std::function<void(Result<std::int64_t>)> done) {
+    proposer_.propose(
+        []() -> Result<cluster::CommandBody> {
+            return cluster::CommandBody(cluster::InitProducer{});
+        },
+        [done = std::move(done)](const Result<cluster::CommandResult>& result) {
+            if (!result) return done(result.error());
+            if (!result->applied()) return done(command_error("producer", result->outcome));
+            done(static_cast<std::int64_t>(result->producer));
+        });
+}
+
+}  // namespace walrus::broker

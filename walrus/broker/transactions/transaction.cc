@@ -1,0 +1,142 @@
+#include "walrus/broker/transactions/transaction.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "walrus/broker/notes.h"
+#include "walrus/cluster/metadata/metadata_fields.h"
+
+namespace walrus::broker {
+namespace {
+
+constexpr std::uint8_t kTransactionVersion = 1;
+// Its offsets have the fields that commands of this version give them.
+constexpr std::uint8_t kOffsetsAsOfCommands = 4;
+
+bool speaks_as(const Transactor& who, cluster::ProducerId producer, std::uint16_t epoch) {
+    return producer != 0 && std::cmp_equal(who.producer, producer) && who.epoch == epoch;
+}
+
+}  // namespace
+
+template <class Io>
+void fields(Io& io, wire::Like<Io, Transaction>& v) {
+    io(v.producer, v.epoch, v.asked_as, v.asked_with, v.state, v.timeout_ms, v.began_ms);
+    io(v.partitions, v.offsets);
+}
+
+std::string_view transaction_state_name(TransactionState state) {
+    switch (state) {
+        case TransactionState::kEmpty: break;
+        case TransactionState::kOngoing: return "Ongoing";
+        case TransactionState::kCommitting: return "PrepareCommit";
+        case TransactionState::kAborting: return "PrepareAbort";
+        case TransactionState::kCommitted: return "CompleteCommit";
+        case TransactionState::kAborted: return "CompleteAbort";
+    }
+    return "Empty";
+}
+
+bool Transaction::has(cluster::TopicId partition) const {
+    return std::ranges::binary_search(partitions, partition);
+}
+
+ErrorCode Transaction::check(const Transactor& who) const {
+    if (producer == 0 || !std::cmp_equal(who.producer, producer))
+        return ErrorCode::kInvalidProducerIdMapping;
+    return who.epoch == epoch && epoch <= kLastEpoch ? ErrorCode::kNone
+                                                     : ErrorCode::kProducerFenced;
+}
+
+ErrorCode Transaction::init(const Transactor& who, std::uint64_t new_timeout_ms,
+                            cluster::ProducerId fresh, std::uint64_t wall_ms) {
+    const bool goes_on = who.producer > 0 && producer != 0;
+    const bool asks_again = speaks_as(who, asked_as, asked_with);
+    if (goes_on && !asks_again && !speaks_as(who, producer, epoch))
+        return ErrorCode::kProducerFenced;
+    if (is_decided()) return ErrorCode::kConcurrentTransactions;
+    if (asks_again && epoch <= kLastEpoch) return ErrorCode::kNone;
+
+    if (state == TransactionState::kOngoing)
+        fence();
+    else if (needs_producer())
+        *this = {.producer = fresh};
+    else
+        *this = {.producer = producer, .epoch = static_cast<std::uint16_t>(epoch + 1)};
+    timeout_ms = new_timeout_ms;
+    began_ms = wall_ms;
+    if (who.producer > 0) {
+        asked_as = static_cast<cluster::ProducerId>(who.producer);
+        asked_with = static_cast<std::uint16_t>(who.epoch);
+    }
+    return is_decided() ? ErrorCode::kConcurrentTransactions : ErrorCode::kNone;
+}
+
+ErrorCode Transaction::add(const Transactor& who, const std::vector<cluster::TopicId>& more,
+                           std::uint64_t wall_ms) {
+    if (const ErrorCode error = check(who); error != ErrorCode::kNone) return error;
+    if (is_decided()) return ErrorCode::kConcurrentTransactions;
+    if (std::exchange(state, TransactionState::kOngoing) != TransactionState::kOngoing)
+        began_ms = wall_ms;
+    asked_as = 0;  // It has heard the answer.
+    partitions.insert(partitions.end(), more.begin(), more.end());
+    std::ranges::sort(partitions);
+    partitions.erase(std::ranges::unique(partitions).begin(), partitions.end());
+    return ErrorCode::kNone;
+}
+
+ErrorCode Transaction::add_offsets(const Transactor& who,
+                                   const std::vector<cluster::CursorCommit>& more) {
+    if (const ErrorCode error = check(who); error != ErrorCode::kNone) return error;
+    if (state != TransactionState::kOngoing) return ErrorCode::kInvalidTxnState;
+    const auto place = [](const cluster::CursorCommit& commit) {
+        return std::tie(commit.consumer, commit.topic);
+    };
+    offsets.insert(offsets.begin(), more.rbegin(), more.rend());  // The first of equals stays.
+    std::ranges::stable_sort(offsets, {}, place);
+    offsets.erase(std::ranges::unique(offsets, {}, place).begin(), offsets.end());
+    return ErrorCode::kNone;
+}
+
+ErrorCode Transaction::end(const Transactor& who, bool commits) {
+    using enum TransactionState;
+    if (const ErrorCode error = check(who); error != ErrorCode::kNone) return error;
+    const TransactionState decided = commits ? kCommitting : kAborting;
+    if (state == kOngoing) state = decided;
+    const bool is_so = state == decided || state == (commits ? kCommitted : kAborted);
+    return is_so ? ErrorCode::kNone : ErrorCode::kInvalidTxnState;
+}
+
+void Transaction::fence() {
+    state = TransactionState::kAborting;
+    ++epoch;
+}
+
+std::vector<cluster::CursorCommit> Transaction::finish() {
+    const bool commits = state == TransactionState::kCommitting;
+    state = commits ? TransactionState::kCommitted : TransactionState::kAborted;
+    partitions.clear();
+    if (!commits) offsets.clear();
+    return std::exchange(offsets, {});
+}
+
+std::string encode(const Transaction& transaction) {
+    std::string bytes;
+    wire::Writer(bytes, kOffsetsAsOfCommands)(kTransactionVersion, transaction);
+    return bytes;
+}
+
+Transaction find_transaction(const cluster::ClusterState& state, std::string_view name) {
+    wire::Reader reader(as_bytes(state.note(transaction_note(name)).text), kOffsetsAsOfCommands);
+    std::uint8_t version = 0;
+    Transaction found;
+    reader(version, found);
+    return version == kTransactionVersion && reader.done() ? found : Transaction();
+}
+
+Transaction transaction_of(const cluster::ClusterState& state, cluster::ProducerId producer) {
+    return find_transaction(state, state.note(producer_note(producer)).text);
+}
+
+}  // namespace walrus::broker

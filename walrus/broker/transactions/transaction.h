@@ -1,0 +1,72 @@
+// Transaction: what is kept of a transactional id, and the rules by which that changes.  Pure.
+//
+//   kEmpty -add-> kOngoing -end-> kCommitting -markers are written-> kCommitted -add-> kOngoing ...
+//                          -end, init, time-> kAborting   ->   kAborted
+#pragma once
+
+#include "walrus/broker/transactions/transactions.h"
+#include "walrus/cluster/metadata/cluster_state.h"
+#include "walrus/cluster/metadata/command.h"
+
+namespace walrus::broker {
+
+enum class TransactionState : std::uint8_t {
+    kEmpty,
+    kOngoing,
+    kCommitting,
+    kAborting,
+    kCommitted,
+    kAborted
+};
+constexpr TransactionState last_of(TransactionState) {
+    return TransactionState::kAborted;
+}
+std::string_view transaction_state_name(TransactionState state);
+
+struct Transaction {
+    // The one above it is kept for fencing.
+    static constexpr std::uint16_t kLastEpoch = 32'766;
+
+    cluster::ProducerId producer = 0;  // 0: the name is not known.
+    std::uint16_t epoch = 0;
+    // What the producer was when it asked for the present epoch: it may ask again.  0: another did.
+    cluster::ProducerId asked_as = 0;
+    std::uint16_t asked_with = 0;
+    TransactionState state = TransactionState::kEmpty;
+    std::uint64_t timeout_ms = 0;
+    std::uint64_t began_ms = 0;  // Wall clock: of the last transaction, or of init().
+    std::vector<cluster::TopicId> partitions = {};    // Ascending.
+    std::vector<cluster::CursorCommit> offsets = {};  // Ascending by group and partition.
+
+    bool is_decided() const {
+        return state == TransactionState::kCommitting || state == TransactionState::kAborting;
+    }
+    bool is_unfinished() const { return state == TransactionState::kOngoing || is_decided(); }
+    bool has(cluster::TopicId partition) const;
+
+    // init() has to be given a `fresh` producer id.
+    bool needs_producer() const { return producer == 0 || epoch >= kLastEpoch; }
+    // What Transactions says of them.  kConcurrentTransactions: ask again when it is finished.
+    ErrorCode init(const Transactor& who, std::uint64_t new_timeout_ms, cluster::ProducerId fresh,
+                   std::uint64_t wall_ms);
+    ErrorCode add(const Transactor& who, const std::vector<cluster::TopicId>& more,
+                  std::uint64_t wall_ms);
+    ErrorCode add_offsets(const Transactor& who, const std::vector<cluster::CursorCommit>& more);
+    ErrorCode end(const Transactor& who, bool commits);
+    // Aborts what is ongoing, and its producer cannot go on.
+    void fence();
+    // Every partition has its marker.  Returns the offsets that count from now on.
+    std::vector<cluster::CursorCommit> finish();
+
+    bool operator==(const Transaction&) const = default;
+
+private:
+    ErrorCode check(const Transactor& who) const;
+};
+
+std::string encode(const Transaction& transaction);
+// As the metadata has it; without a producer when it has none.
+Transaction find_transaction(const cluster::ClusterState& state, std::string_view name);
+Transaction transaction_of(const cluster::ClusterState& state, cluster::ProducerId producer);
+
+}  // namespace walrus::broker

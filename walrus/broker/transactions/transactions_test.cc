@@ -1,0 +1,230 @@
+#include "walrus/base/test_hex.h"
+#include "walrus/broker/notes.h"
+#include "walrus/broker/testing/test_transactions.h"
+#include "walrus/broker/transactions/transaction.h"
+
+namespace walrus::broker {
+namespace {
+
+class TransactionsTest : public TransactionalWorld {
+protected:
+    TransactionsTest() {
+        make("a", {{"walrus.segment.records", "40"}});
+        make("b");
+    }
+    ErrorCode send_offset(Transactor who, std::uint64_t offset) {
+        return ask(who, [&](auto done) {
+            coordinator().add_offsets(who, who.name, {{"a", 0, {Offset{offset}}}}, done);
+        });
+    }
+    std::uint64_t offset_of(const std::string& group) {
+        return world_[world_.controller()]
+            .offsets()
+            .committed(group, "a", 0)
+            .value_or(CommittedOffset{})
+            .offset.value;
+    }
+};
+
+TEST_F(TransactionsTest, RecordsAndOffsetsCountTogetherWhenTheyCommit) {
+    const Transactor who = init("p");
+    write(who, "a", "1");
+    write(who, "b", "2");
+    append("a", {"behind it"});
+    ASSERT_EQ(send_offset(who, 7), ErrorCode::kNone);
+    EXPECT_EQ(committed("a"), Texts());
+    EXPECT_EQ(offset_of("p"), 0U);
+    EXPECT_EQ(coordinator().unstable("p"), (Transactions::Places{{"a", 0}}));
+
+    ASSERT_EQ(end(who, true), ErrorCode::kNone);
+    EXPECT_EQ(committed("a"), (Texts{"1", "behind it"}));
+    EXPECT_EQ(committed("b"), Texts{"2"});
+    EXPECT_EQ(offset_of("p"), 7U);
+    EXPECT_EQ(coordinator().unstable("p"), Transactions::Places());
+    EXPECT_EQ(end(who, true), ErrorCode::kNone) << "its answer may have been lost";
+    EXPECT_EQ(end(who, false), ErrorCode::kInvalidTxnState);
+}
+
+TEST_F(TransactionsTest, ACommitWaitsUntilItIsReleasedOrTheHoldRunsOut) {
+    const auto stamp = [&](std::optional<std::uint64_t> hold_ms) {
+        std::optional<std::uint64_t> told;
+        coordinator().hold_commits(hold_ms, [&](ErrorCode, std::uint64_t now) { told = now; });
+        WALRUS_ASSERT(world_.run_until([&] { return told.has_value(); }));
+        return *told;
+    };
+    const Transactor who = init("p");
+    for (const bool is_released : {true, false}) {
+        write(who, "a", "1");
+        const std::uint64_t before = stamp(5'000);
+        std::optional<ErrorCode> ended;
+        coordinator().end(who, true, [&](ErrorCode error, const auto&) { ended = error; });
+        world_.run_for(2'000);
+        EXPECT_EQ(stamp(5'000), before);
+        EXPECT_FALSE(ended);
+        if (is_released) stamp(0);
+        world_.run_for(is_released ? 1'000 : 4'000);
+        ASSERT_EQ(ended, ErrorCode::kNone);
+        EXPECT_GT(stamp({}), before);
+    }
+}
+
+TEST_F(TransactionsTest, OffsetsAreUnstableWhileTheyAreOnTheirWay) {
+    const Transactor who = init("p");
+    ASSERT_EQ(add(who, "a"), ErrorCode::kNone);
+    coordinator().add_offsets(who, "g", {{"a", 0, {Offset{1}}}}, [](auto, const auto&) {});
+    EXPECT_EQ(coordinator().unstable("g"), (Transactions::Places{{"a", 0}}));
+}
+
+TEST_F(TransactionsTest, ASuccessorAbortsWhatIsOpenAndFencesWhoHadTheName) {
+    const Transactor old = init("p");
+    write(old, "a", "old");
+    const Transactor next = init("p");
+    write(next, "a", "new");
+    EXPECT_EQ(append("a", {"late"}, old), AppendOutcome::kProducerFenced);
+    EXPECT_EQ(end(old, true), ErrorCode::kProducerFenced);
+    ASSERT_EQ(end(next, true), ErrorCode::kNone);
+    EXPECT_EQ(committed("a"), Texts{"new"});
+}
+
+TEST_F(TransactionsTest, ABatchBehindItsTransactionOpensNone) {
+    const Transactor who = init("p");
+    write(who, "a", "1");
+    EXPECT_EQ(append("b", {"not added"}, who), AppendOutcome::kNotInTransaction);
+    ASSERT_EQ(end(who, false), ErrorCode::kNone);
+    EXPECT_EQ(append("a", {"late"}, who), AppendOutcome::kNotInTransaction);
+    append("a", {"plain"});
+    EXPECT_EQ(committed("a"), Texts{"plain"});
+}
+
+TEST_F(TransactionsTest, TheNextCoordinatorAbortsWhatTakesTooLong) {
+    const Transactor who = init("p", 10'000);
+    write(who, "a", "1");
+    append("a", {"plain"});
+    restart(world_.controller());
+    world_.run_for(11'000);
+    EXPECT_EQ(committed("a"), Texts{"plain"});
+    EXPECT_EQ(end(who, true), ErrorCode::kProducerFenced);
+}
+
+TEST_F(TransactionsTest, WhatAFormerCoordinatorStillProposesChangesNothing) {
+    init("p");
+    const cluster::ClusterState& state = world_.member(world_.controller()).state();
+    const cluster::Settle late{kTransactionReignNote,
+                               state.note(kTransactionReignNote).version,
+                               {},
+                               {{state.find_topic("a")->id, "p", 0, Offset{9}}}};
+    restart(world_.controller());
+    std::optional<cluster::Outcome> outcome;
+    world_.member(1).propose(late, [&](const auto& result) { outcome = result->outcome; });
+    ASSERT_TRUE(world_.run_until([&] { return outcome.has_value(); }));
+    EXPECT_EQ(outcome, cluster::Outcome::kStaleEpoch);
+    EXPECT_EQ(offset_of("p"), 0U);
+}
+
+TEST_F(TransactionsTest, ADeletedTopicHoldsNoCommitUp) {
+    const Transactor who = init("p");
+    write(who, "a", "1");
+    write(who, "b", "2");
+    ASSERT_TRUE(world_.drop(1, "b"));
+    ASSERT_EQ(end(who, true), ErrorCode::kNone);
+    EXPECT_EQ(coordinator().describe("p")->state, "CompleteCommit");
+}
+
+TEST_F(TransactionsTest, WhatTheMetadataKnowsNothingOfIsAborted) {
+    write(init("p"), "a", "1");
+    append("a", {"plain"});
+    world_.member(1).propose(cluster::SetNotes{{{transaction_note("p"), ""}}}, [](const auto&) {});
+    world_.run_for(500);
+    committed("a");
+    world_.run_for(500);
+    EXPECT_EQ(committed("a"), Texts{"plain"});
+}
+
+TEST_F(TransactionsTest, AbortsThatTheLedgerHasForgottenAreFoundInTheLog) {
+    const Transactor quick = init("quick");
+    const Transactor slow = init("slow");
+    Texts expected;
+    for (std::size_t i = 0; i < 2 * cluster::ProducerTable::kMaxAborts; ++i) {
+        if (i % 20 == 0) write(slow, "a", "slow");
+        if (i % 150 == 149) end(slow, false);
+        write(quick, "a", std::to_string(i));
+        ASSERT_EQ(end(quick, i % 5 == 0), ErrorCode::kNone);
+        if (i % 5 == 0) expected.push_back(std::to_string(i));
+    }
+    end(slow, false);
+    for (const cluster::NodeId node : world_.running()) restart(node);
+    ASSERT_EQ(committed("a"), expected);
+    const Offset middle{static_cast<std::uint64_t>(offsets_[9] + 1)};
+    EXPECT_EQ(committed("a", middle), Texts(expected.begin() + 10, expected.end()));
+}
+
+TEST_F(TransactionsTest, GetGivesOnlyWhatCounts) {
+    const Transactor who = init("p");
+    write(who, "b", "aborted");
+    end(who, false);
+    write(who, "b", "committed");
+    EXPECT_EQ(world_.get(1, "b").value(), std::nullopt);
+    end(who, true);
+    EXPECT_EQ(world_.get(2, "b").value(), "committed");
+    EXPECT_EQ(world_.get(3, "b").value(), std::nullopt);
+}
+
+// The producer that ends it dies with a node, so what became of it is told by its offset alone.
+TEST_F(TransactionsTest, NoneIsHalfWhicheverNodeDiesWhileItEnds) {
+    SeededRandom random(seed_);
+    Texts expected;
+    Transactor who = init("p");
+    for (std::uint64_t round = 1; round <= 40; ++round) {
+        write(who, "a", std::to_string(round));
+        write(who, "b", std::to_string(round));
+        ASSERT_EQ(send_offset(who, round), ErrorCode::kNone);
+        const bool commits = random.next() % 4 != 0;
+        const auto told = std::make_shared<bool>(false);
+        coordinator().end(who, commits, [told](ErrorCode error, const auto&) {
+            *told = error == ErrorCode::kNone;
+        });
+        world_.run_for(random.next() % 36);
+        restart(1 + random.next() % 3);
+        who = init("p");
+        const bool counts = offset_of("p") == round;
+        ASSERT_TRUE(*told ? counts == commits : commits || !counts) << "round " << round;
+        if (counts) expected.push_back(std::to_string(round));
+        ASSERT_EQ(committed("a"), expected);
+        ASSERT_EQ(committed("b"), expected);
+    }
+}
+
+TEST(Transaction, AnInitThatIsSentAgainGetsTheSameEpoch) {
+    Transaction kept{.producer = 5, .epoch = 3};
+    for (int i = 0; i < 2; ++i) {
+        EXPECT_EQ(kept.init({"p", 5, 3}, 100, 0, 0), ErrorCode::kNone);
+        EXPECT_EQ(kept.epoch, 4);
+    }
+    EXPECT_EQ(kept.init({"p"}, 100, 0, 0), ErrorCode::kNone);
+    EXPECT_EQ(kept.init({"p", 5, 3}, 100, 0, 0), ErrorCode::kProducerFenced);
+}
+
+TEST(Transaction, BehindTheLastEpochComesAnotherProducerId) {
+    const Transactor who{"p", 5, Transaction::kLastEpoch};
+    Transaction kept{.producer = 5, .epoch = Transaction::kLastEpoch};
+    ASSERT_EQ(kept.add(who, {1}, 0), ErrorCode::kNone);
+    EXPECT_EQ(kept.init(who, 100, 6, 0), ErrorCode::kConcurrentTransactions);
+    EXPECT_EQ(kept.producer, 5U) << "its markers are still to be written";
+    kept.finish();
+    EXPECT_EQ(kept.init(who, 100, 7, 0), ErrorCode::kNone);
+    EXPECT_EQ(kept.producer, 7U);
+    EXPECT_EQ(kept.epoch, 0);
+}
+
+TEST(Transaction, TheBytesAreThoseOfTheFormat) {
+    const Transaction kept{1, 2, 3, 4, TransactionState::kCommitting, 5, 6, {7}};
+    EXPECT_EQ(encode(kept), from_hex("01"
+                                     "01000000000000000200"                // producer, epoch
+                                     "03000000000000000400"                // as which it asked
+                                     "0205000000000000000600000000000000"  // state, timeout, began
+                                     "010000000700000000000000"            // partitions
+                                     "00000000"));                         // offsets
+}
+
+}  // namespace
+}  // namespace walrus::broker
