@@ -1,45 +1,47 @@
 walrus_room(wal
   HEADERS format.h options.h record.h verify.h wal.h
-  SOURCES format.cc frame.cc group_gate.cc log_directory.cc log_fetcher.cc log_files.cc
-          log_index.cc log_reader.cc log_walk.cc log_writer.cc log_writer_commit.cc options.cc
-          recovery.cc repair.cc shard.cc shard_check.cc shard_driver.cc shard_chores.cc keeper.cc
-          shard_read.cc shard_retention.cc shard_sort.cc sort_plan.cc sorted_writer.cc sorter.cc
-          staging.cc topic_reader.cc topic_table.cc verify.cc wal.cc
+  SOURCES format.cc frame.cc write/group_gate.cc log_directory.cc read/log_fetcher.cc log_files.cc
+          read/log_index.cc read/log_reader.cc recovery/log_walk.cc write/log_writer.cc
+          write/log_writer_commit.cc options.cc recovery/recovery.cc recovery/repair.cc shard.cc
+          recovery/shard_check.cc shard_driver.cc shard_chores.cc keeper.cc shard_read.cc
+          shard_retention.cc shard_sort.cc rewrite/sort_plan.cc rewrite/sorted_writer.cc
+          rewrite/sorter.cc write/staging.cc read/topic_reader.cc topic_table.cc verify.cc wal.cc
   DEPS    walrus::base walrus::env
-  TESTS   file_zeros_test.cc format_test.cc frame_test.cc group_gate_test.cc
-          log_files_test.cc log_index_test.cc log_reader_test.cc mixed_read_test.cc options_test.cc
-          sort_plan_test.cc sorting_test.cc staging_test.cc topic_table_test.cc verify_test.cc
-          wal_test.cc
+  TESTS   file_zeros_test.cc format_test.cc frame_test.cc write/group_gate_test.cc log_files_test.cc
+          read/log_index_test.cc read/log_reader_test.cc read/mixed_read_test.cc options_test.cc
+          rewrite/sort_plan_test.cc rewrite/sorting_test.cc write/staging_test.cc
+          topic_table_test.cc verify_test.cc wal_test.cc
   TEST_DEPS walrus::testing
-  FUZZERS frame_fuzz.cc recovery_fuzz.cc
+  FUZZERS frame_fuzz.cc recovery/recovery_fuzz.cc
 )
 
 if(WALRUS_BUILD_BENCH)
-  add_library(walrus_wal_bench_log OBJECT bench_log.cc)
+  add_library(walrus_wal_bench_log OBJECT bench/bench_log.cc)
   walrus_target(walrus_wal_bench_log)
   target_link_libraries(walrus_wal_bench_log PUBLIC walrus::wal benchmark::benchmark
                                              PRIVATE walrus::testing)
-  walrus_bench(append_bench.cc DEPS walrus_wal_bench_log)
-  walrus_bench(read_bench.cc DEPS walrus_wal_bench_log)
+  walrus_bench(bench/append_bench.cc DEPS walrus_wal_bench_log)
+  walrus_bench(bench/read_bench.cc DEPS walrus_wal_bench_log)
 endif()
 
 if(WALRUS_BUILD_TESTS)
   walrus_test(walrus_wal_crash_test LABEL sim
-              SOURCES crash_script.cc crash_test.cc damage_test.cc fault_test.cc
+              SOURCES testing/crash_script.cc crash_test.cc damage_test.cc fault_test.cc
                       weak_ground_test.cc
               DEPS walrus::wal walrus::testing)
   # Second copies of what asks for a defect; the linker takes them instead of the archive's, where
   # they must be objects of their own (as for walrusd-mutant).
-  set(defective log_index.cc sorted_writer.cc)
+  set(defective read/log_index.cc rewrite/sorted_writer.cc)
   set_source_files_properties(${defective} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   walrus_test(walrus_wal_mutants_test LABEL sim
-              SOURCES ${defective} crash_script.cc mutants_test.cc DEPS walrus::wal walrus::testing)
+              SOURCES ${defective} testing/crash_script.cc mutants_test.cc DEPS walrus::wal
+                      walrus::testing)
   target_compile_definitions(walrus_wal_mutants_test PRIVATE WALRUS_DEFECTS)
   walrus_test(walrus_wal_stress_test LABEL stress
               SOURCES concurrency_test.cc driver_test.cc first_file_test.cc wal_model_test.cc
               DEPS walrus::wal walrus::testing)
 
-  add_executable(walrus_wal_kill_child kill_child.cc)
+  add_executable(walrus_wal_kill_child testing/kill_child.cc)
   walrus_target(walrus_wal_kill_child)
   target_link_libraries(walrus_wal_kill_child PRIVATE walrus::wal)
   walrus_test(walrus_wal_kill_test LABEL system SOURCES kill_test.cc

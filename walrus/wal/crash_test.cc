@@ -4,7 +4,7 @@
 #include <cstdlib>
 
 #include "walrus/testing/seed.h"
-#include "walrus/wal/crash_script.h"
+#include "walrus/wal/testing/crash_script.h"
 
 namespace walrus::wal {
 namespace {

@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "walrus/testing/seed.h"
-#include "walrus/wal/log_reader.h"
-#include "walrus/wal/test_log.h"
+#include "walrus/wal/read/log_reader.h"
+#include "walrus/wal/testing/test_log.h"
 
 namespace walrus::wal {
 namespace {

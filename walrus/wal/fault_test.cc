@@ -6,7 +6,7 @@
 
 #include "walrus/testing/seed.h"
 #include "walrus/wal/space.h"
-#include "walrus/wal/test_log.h"
+#include "walrus/wal/testing/test_log.h"
 
 namespace walrus::wal {
 namespace {

@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "walrus/base/crc32c.h"
-#include "walrus/wal/log_index.h"
-#include "walrus/wal/test_frames.h"
+#include "walrus/wal/read/log_index.h"
+#include "walrus/wal/testing/test_frames.h"
 #include "walrus/wal/topic_table.h"
 
 namespace walrus::wal {

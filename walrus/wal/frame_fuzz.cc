@@ -7,7 +7,7 @@
 
 #include "walrus/base/crc32c.h"
 #include "walrus/wal/frame.h"
-#include "walrus/wal/log_index.h"
+#include "walrus/wal/read/log_index.h"
 #include "walrus/wal/topic_table.h"
 
 namespace walrus::wal {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "walrus/base/crc32c.h"
-#include "walrus/wal/test_frames.h"
+#include "walrus/wal/testing/test_frames.h"
 
 namespace walrus::wal {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <thread>
 
-#include "walrus/wal/log_writer.h"
+#include "walrus/wal/write/log_writer.h"
 
 namespace walrus::wal {
 

@@ -15,7 +15,7 @@
 
 #include "walrus/base/random.h"
 #include "walrus/testing/seed.h"
-#include "walrus/wal/kill_load.h"
+#include "walrus/wal/testing/kill_load.h"
 
 namespace walrus::wal {
 namespace {

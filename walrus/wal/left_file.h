@@ -5,7 +5,7 @@
 #include <mutex>
 #include <vector>
 
-#include "walrus/wal/log_index.h"
+#include "walrus/wal/read/log_index.h"
 
 namespace walrus::wal {
 

@@ -5,7 +5,7 @@
 
 #include "walrus/base/defect.h"
 #include "walrus/testing/seed.h"
-#include "walrus/wal/crash_script.h"
+#include "walrus/wal/testing/crash_script.h"
 
 namespace walrus {
 namespace {

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "walrus/base/log.h"
-#include "walrus/wal/recovery.h"
+#include "walrus/wal/recovery/recovery.h"
 
 namespace walrus::wal {
 namespace {

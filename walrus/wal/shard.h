@@ -14,18 +14,18 @@
 
 #include "walrus/base/plausible_time.h"
 #include "walrus/base/ring_queue.h"
-#include "walrus/wal/deliveries.h"
 #include "walrus/wal/keeper.h"
 #include "walrus/wal/left_file.h"
 #include "walrus/wal/log_files.h"
-#include "walrus/wal/log_index.h"
-#include "walrus/wal/log_writer.h"
-#include "walrus/wal/sort_plan.h"
-#include "walrus/wal/sorter.h"
+#include "walrus/wal/read/log_index.h"
+#include "walrus/wal/read/topic_reader.h"
+#include "walrus/wal/rewrite/sort_plan.h"
+#include "walrus/wal/rewrite/sorter.h"
 #include "walrus/wal/space.h"
-#include "walrus/wal/topic_reader.h"
 #include "walrus/wal/topic_table.h"
 #include "walrus/wal/wal.h"
+#include "walrus/wal/write/deliveries.h"
+#include "walrus/wal/write/log_writer.h"
 
 namespace walrus::wal {
 

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "walrus/base/log.h"
-#include "walrus/wal/recovery.h"
+#include "walrus/wal/recovery/recovery.h"
 #include "walrus/wal/shard.h"
 
 namespace walrus::wal {

@@ -18,8 +18,8 @@
 #include "walrus/base/result.h"
 #include "walrus/base/strong.h"
 #include "walrus/wal/frame.h"
-#include "walrus/wal/log_index.h"
 #include "walrus/wal/options.h"
+#include "walrus/wal/read/log_index.h"
 
 namespace walrus::wal {
 

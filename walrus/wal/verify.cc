@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <map>
 
-#include "walrus/wal/log_walk.h"
-#include "walrus/wal/shard_check.h"
+#include "walrus/wal/recovery/log_walk.h"
+#include "walrus/wal/recovery/shard_check.h"
 
 namespace walrus::wal {
 namespace {

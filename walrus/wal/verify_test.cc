@@ -7,7 +7,7 @@
 #include "walrus/testing/sim_clock.h"
 #include "walrus/testing/sim_env.h"
 #include "walrus/wal/format.h"
-#include "walrus/wal/recovery.h"
+#include "walrus/wal/recovery/recovery.h"
 #include "walrus/wal/wal.h"
 
 namespace walrus::wal {

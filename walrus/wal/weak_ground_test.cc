@@ -13,7 +13,7 @@
 #include "walrus/base/plausible_time.h"
 #include "walrus/wal/format.h"
 #include "walrus/wal/space.h"
-#include "walrus/wal/test_log.h"
+#include "walrus/wal/testing/test_log.h"
 
 namespace walrus::wal {
 namespace {

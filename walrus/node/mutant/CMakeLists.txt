@@ -5,7 +5,7 @@
 # such a source must be an object of its own there: it is left out of unity builds.
 if(WALRUS_BUILD_TESTS)
   set(walrus ${PROJECT_SOURCE_DIR}/walrus)
-  set(wal_sources ${walrus}/wal/log_writer_commit.cc)
+  set(wal_sources ${walrus}/wal/write/log_writer_commit.cc)
   set(broker_sources ${walrus}/broker/partition/partition.cc ${walrus}/broker/partition/partition_read.cc
                      ${walrus}/broker/partition/partition_transactions.cc ${walrus}/broker/partition/placed_batches.cc)
   foreach(room wal broker)

@@ -1,0 +1,96 @@
+// LogFetcher: the bytes of a live log at any lsn, from the staging ring while it holds them and
+// from the log files otherwise, reading ahead where the demand will go on.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <span>
+
+#include "walrus/base/result.h"
+#include "walrus/env/env.h"
+#include "walrus/wal/log_files.h"
+#include "walrus/wal/read/buffer_pool.h"
+#include "walrus/wal/read/log_index.h"
+#include "walrus/wal/write/log_writer.h"
+
+namespace walrus::wal {
+
+struct FetchConfig {
+    env::Env* env = nullptr;
+    env::QueueKind queue = env::QueueKind::kInline;
+    std::uint64_t read_ahead_bytes = 0;
+};
+
+// Bytes and who keeps them alive.
+struct FetchedBytes {
+    Bytes bytes;
+    std::shared_ptr<const void> owner;
+};
+
+// Used by one thread at a time; `files`, `writer` and `pool` must outlive it.
+class LogFetcher {
+public:
+    LogFetcher(FetchConfig config, LogFiles& files, LogWriter& writer,
+               std::shared_ptr<BufferPool> pool);
+
+    // Bytes from `lsn` on, at least `least` unless the file or the log ends before.
+    Result<FetchedBytes> fetch(Lsn lsn, std::uint64_t least);
+    // From now on: kBusy where a file would have to be read.
+    void set_memory_only(bool memory_only) { memory_only_ = memory_only; }
+    // From now on: about `wanted` bytes of these stretches will be asked for, in order, and nothing
+    // between them (none: nobody knows).  They stay where they are until the next aim().
+    void aim(std::span<const Stretch> stretches, std::uint64_t wanted);
+
+private:
+    struct Window {
+        Lsn begin;
+        std::uint64_t length = 0;
+        bool loading = false;
+        std::shared_ptr<AlignedBuffer> bytes;
+        std::shared_ptr<LogFile> file;
+        env::IoRequest request;
+        Lsn end() const { return begin + length; }
+    };
+    using Windows = std::deque<std::unique_ptr<Window>>;
+
+    // Forgets what was read ahead.
+    void jump();
+    // Where the stretch that is asked for now ends.
+    std::optional<Lsn> aim_end() const { return aim_.empty() ? std::nullopt : aim_.front().end; }
+    // What is worth reading of `length` bytes from `begin` on; `least` of them are needed.
+    std::uint64_t useful(Lsn begin, std::uint64_t least, std::uint64_t length) const;
+    Result<bool> fetch_from_ring(Lsn lsn, std::uint64_t least);
+    Result<std::unique_ptr<Window>> plan(Lsn begin, std::uint64_t length);
+    Status load(Window& window);
+    Status finish_loading(Window& window);
+    bool loading() const;
+    void grow();
+    struct Piece {
+        Lsn begin;
+        std::uint64_t length = 0;
+    };
+    // What to read ahead next; none: enough is there or on its way.
+    std::optional<Piece> next_piece() const;
+    bool start_reading(const Piece& piece);
+    void read_ahead();
+    void drop_behind(std::size_t window);
+    Status cover(Lsn lsn);
+    FetchedBytes assemble(Lsn lsn, std::uint64_t least) const;
+
+    const FetchConfig config_;
+    LogFiles& files_;
+    LogWriter& writer_;
+    std::shared_ptr<BufferPool> pool_;
+    Windows windows_;            // Ascending; gaps between them are between stretches.
+    std::uint64_t next_length_;  // Of the next window: grows while the demand is sequential.
+    bool memory_only_ = false;
+    std::span<const Stretch> aim_;
+    std::uint64_t aim_wanted_ = 0;
+    bool settled_ = false;  // Nothing to read ahead until a window is left or the aim changes.
+    Lsn expected_;          // Where a sequential demand goes on.
+    std::unique_ptr<env::IoQueue> queue_;  // After windows_: it waits for what is in flight.
+};
+
+}  // namespace walrus::wal

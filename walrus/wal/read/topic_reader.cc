@@ -1,0 +1,178 @@
+#include "walrus/wal/read/topic_reader.h"
+
+#include "walrus/base/crc32c.h"
+
+namespace walrus::wal {
+
+TopicReader::TopicReader(FetchConfig config, LogFiles& files, LogWriter& writer,
+                         std::shared_ptr<BufferPool> pool, std::uint32_t topic_id)
+    : files_(files), fetcher_(config, files, writer, std::move(pool)), topic_id_(topic_id) {}
+
+Error TopicReader::damaged() const {
+    const Lsn lsn = cursor_.lsn();
+    return {Errc::kCorruption, files_.path_of(files_.number_of(lsn)) + " at " +
+                                   std::to_string(lsn.value % files_.config().file_size) +
+                                   " (lsn " + std::to_string(lsn.value) + "): damaged frame"};
+}
+
+// Goes to the full frame that the index names, which must hold what it says.
+Status TopicReader::enter(const Stretch& stretch, Offset from) {
+    next_.reset();
+    cursor_ = FrameCursor(stretch.lsn, 0, files_.config().file_size);
+    const Result<FetchedBytes> head = fetcher_.fetch(stretch.lsn, kFullHeaderSize);
+    if (!head) return head.error();
+    if (head->bytes.size() < kFullHeaderSize) return damaged();
+    const std::optional<FrameHeader> header = decode_full_header(head->bytes.data());
+    if (!header || header->lsn != stretch.lsn || header->topic_id != topic_id_ ||
+        header->first_offset > from)
+        return damaged();
+    cursor_ = FrameCursor(stretch.lsn, header->epoch, files_.config().file_size);
+    next_ = from;
+    return {};
+}
+
+// The frame at the cursor, which does not move.  False: the log ends here.
+Result<bool> TopicReader::next_frame(Frame& frame) {
+    if (cursor_.at_file_start()) {
+        const Result<std::shared_ptr<LogFile>> file =
+            files_.open_file(files_.number_of(cursor_.lsn()));
+        if (!file) return file.error();
+        cursor_.enter_file((*file)->epoch);
+    }
+    std::uint64_t needed = kShortHeaderSize;
+    for (;;) {
+        const Result<FetchedBytes> fetched = fetcher_.fetch(cursor_.lsn(), needed);
+        if (!fetched) return fetched.error();
+        if (fetched->bytes.empty()) return false;
+        const std::uint64_t had = fetched->bytes.size();
+        const FrameStatus status = cursor_.parse(fetched->bytes, frame, needed, false);
+        if (status == FrameStatus::kInvalid) return damaged();
+        if (status == FrameStatus::kNeedMore) {
+            if (had >= needed) return damaged();
+            const Result<FetchedBytes> more = fetcher_.fetch(cursor_.lsn(), needed);
+            if (!more) return more.error();
+            if (more->bytes.size() < needed) return damaged();
+            continue;
+        }
+        owner_ = fetched->owner;
+        return true;
+    }
+}
+
+// Adds the frame's records from next_ on.  `full`: the limit was reached.
+Status TopicReader::take(const Frame& frame, const ReadLimit& limit, RecordBatch& out, bool& full) {
+    const FrameHeader& header = frame.header;
+    if (!frame.is_short && checked_ != header.lsn) {
+        if (crc32c(frame.body) != header.body_crc) return damaged();
+        checked_ = header.lsn;
+    }
+    const Result<BatchBody> body = BatchBody::parse(frame);
+    if (!body) return body.error();
+    if (*next_ < header.first_offset) return damaged();
+    const bool opaque = is_opaque(header);
+    const auto skip = static_cast<std::uint32_t>(opaque ? 0 : *next_ - header.first_offset);
+    body->for_each(skip, [&](std::uint32_t, Bytes record) {
+        full = *next_ >= limit.end || out.size() >= limit.max_records ||
+               (!out.empty() && out.data_bytes() + record.size() > limit.max_bytes);
+        if (full) return false;
+        if (owner_.get() != held_) {
+            out.hold(owner_);
+            held_ = owner_.get();
+        }
+        const Offset offset = opaque ? header.first_offset : *next_;
+        const std::uint32_t count = opaque ? header.record_count : 1;
+        out.add(offset, record, count);
+        next_ = offset + count;
+        return true;
+    });
+    return {};
+}
+
+// Before every frame, so that only the index leads to one.
+void TopicReader::forget_place() {
+    cursor_ = FrameCursor(Lsn{}, 0, files_.config().file_size);
+    ahead_.clear();
+}
+
+// Finds the stretch of next_, with those behind it while less than `wanted` bytes are known of.
+Status TopicReader::locate_next(const LocateFrame& locate, std::uint64_t wanted) {
+    if (here_ + 1 < ahead_.size() && ahead_[here_ + 1].offset == *next_) {
+        ++here_;
+        return {};
+    }
+    fetcher_.aim({}, 0);  // It looks at ahead_.
+    here_ = 0;
+    return locate(topic_id_, *next_, wanted, ahead_);
+}
+
+// Goes to where the topic's next frames are by the index, unless the cursor is there already.
+Status TopicReader::go_on(const LocateFrame& locate, const ReadLimit& limit,
+                          std::uint64_t taken_bytes) {
+    const std::uint64_t wanted = limit.max_records == 1 ? 0 : limit.max_bytes - taken_bytes;
+    WALRUS_RETURN_IF_ERROR(locate_next(locate, wanted));
+    const Stretch& stretch = ahead_[here_];
+    stretch_end_ = stretch.end;
+    fetcher_.aim(std::span(ahead_).subspan(here_), wanted);
+    const bool same_file = files_.number_of(stretch.lsn) == files_.number_of(cursor_.lsn());
+    if (!same_file || stretch.lsn > cursor_.lsn()) return enter(stretch, *next_);
+    // The index knows of nothing further on: what is there is found by walking.
+    if (is_stretch_over()) {
+        stretch_end_.reset();
+        fetcher_.aim({}, 0);
+    }
+    return {};
+}
+
+Status TopicReader::read(Offset from, const ReadLimit& limit, const LocateFrame& locate,
+                         RecordBatch& out) {
+    held_ = nullptr;
+    fetcher_.set_memory_only(limit.memory_only);
+    if (from >= limit.end) return {};
+    if (next_ != from) {
+        forget_place();
+        next_ = from;
+        if (const Status entered = go_on(locate, limit, 0); !entered) {
+            next_.reset();
+            return entered;
+        }
+    }
+    bool moved = false;
+    std::uint64_t passed = 0;  // Bytes of other topics since the last frame of this one.
+    while (*next_ < limit.end && out.size() < limit.max_records) {
+        // Among many topics the next frame of this one may be far away: the index knows where.
+        if (is_stretch_over() || passed >= kAnchorInterval) {
+            passed = 0;
+            WALRUS_RETURN_IF_ERROR(
+                go_on(locate, limit, std::min(out.data_bytes(), limit.max_bytes)));
+        }
+        Frame frame;
+        const Result<bool> there = next_frame(frame);
+        if (!there && there.error().code == Errc::kBusy) return there.error();
+        if (!there && there.error().code == Errc::kNotFound && !moved) {
+            moved = true;  // The file was sorted: what it had is in another one.
+            forget_place();
+            if (go_on(locate, limit, std::min(out.data_bytes(), limit.max_bytes))) continue;
+        }
+        if (!there || !*there) {
+            next_.reset();
+            if (!there) return there.error();
+            return Error{Errc::kIo, "log: ends before its high watermark"};
+        }
+        const FrameHeader& header = frame.header;
+        const bool ours = header.type == FrameType::kBatch && header.topic_id == topic_id_ &&
+                          header.first_offset + header.record_count > *next_;
+        if (ours) {
+            bool full = false;
+            if (Status status = take(frame, limit, out, full); !status) {
+                next_.reset();
+                return status;
+            }
+            if (full) return {};
+        }
+        cursor_.advance(frame);
+        passed = ours ? 0 : passed + frame.size;
+    }
+    return {};
+}
+
+}  // namespace walrus::wal

@@ -1,0 +1,47 @@
+// Which volumes of a log are worth writing once more, by topic.  Pure.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "walrus/wal/format.h"
+#include "walrus/wal/read/log_index.h"
+
+namespace walrus::wal {
+
+// How a volume that was left is used.
+struct VolumeUse {
+    std::uint64_t size_bytes =
+        0;  // What it takes: a log file all of its size, a sorted one its data.
+    std::uint64_t live_bytes = 0;  // Of records that are kept, about.
+    bool mixed = false;            // Who reads one of its topics moves about in it.
+    bool alone = false;            // Nearly all that was ever in it is of one topic.
+};
+
+// The topic's log start; nullopt: it does not exist any more.
+using LogStart = std::function<std::optional<Offset>(std::uint32_t topic_id)>;
+
+// `before`: the index of the volume before it; null: there is none.
+// `file_size`: of a log file; 0: it is a sorted one.
+VolumeUse use_of(const FileIndex& index, const FileIndex* before, std::uint64_t file_size,
+                 const LogStart& log_start);
+
+struct SortChoice {
+    std::size_t begin = 0;  // Positions of adjacent volumes, [begin, end).
+    std::size_t end = 0;
+    std::uint64_t waiting_bytes = 0;  // Live ones of all volumes that are worth it.
+
+    bool empty() const { return begin == end; }
+};
+
+// The first volumes that give back space, or are better to read afterwards.  `uses` are those of
+// `volumes`; one that has none must stay as it is.
+// - A log file that is mostly one topic's is left to that topic's retention.
+// - What fits into one file with its neighbours is written together with them.
+SortChoice choose_volumes(const std::vector<Volume>& volumes,
+                          const std::vector<std::optional<VolumeUse>>& uses,
+                          std::uint64_t file_size, bool space_only);
+
+}  // namespace walrus::wal
