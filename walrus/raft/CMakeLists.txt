@@ -9,8 +9,8 @@ walrus_room(raft
   SOURCES ${raft_sources}
   DEPS    walrus::base
   TESTS   codec_test.cc confchange_test.cc datadriven_test.cc progress_test.cc quorum_test.cc
-          raft_log_test.cc raft_test.cc trap_test.cc
-          raft_script.cc test_cluster.cc test_node.cc trap_scenarios.cc
+          raft_log_test.cc raft_test.cc trap_test.cc testing/raft_script.cc testing/test_cluster.cc
+          testing/test_node.cc testing/trap_scenarios.cc
   TEST_DEPS walrus::testing
   BENCHES raft_bench.cc
   FUZZERS codec_fuzz.cc
@@ -25,7 +25,7 @@ if(WALRUS_BUILD_TESTS)
   set_target_properties(walrus_raft_memory_test PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
 
   walrus_test(walrus_raft_chaos_test LABEL sim
-    SOURCES chaos_test.cc chaos_cluster.cc safety_checker.cc test_node.cc
+    SOURCES chaos_test.cc testing/chaos_cluster.cc testing/safety_checker.cc testing/test_node.cc
     DEPS    walrus::raft walrus::testing)
 
   # A second copy of the room with its known bugs compiled in (mutants.h).  Never installed.
@@ -36,7 +36,8 @@ if(WALRUS_BUILD_TESTS)
   target_link_libraries(walrus_raft_mutants PUBLIC walrus::base)
 
   walrus_test(walrus_raft_mutants_test LABEL sim
-    SOURCES mutants_test.cc chaos_cluster.cc safety_checker.cc test_cluster.cc test_node.cc
-            trap_scenarios.cc
+    SOURCES mutants_test.cc testing/chaos_cluster.cc testing/safety_checker.cc
+            testing/test_cluster.cc testing/test_node.cc
+            testing/trap_scenarios.cc
     DEPS    walrus_raft_mutants)
 endif()

@@ -4,7 +4,7 @@
 #include <cinttypes>
 #include <cstdio>
 
-#include "walrus/raft/chaos_cluster.h"
+#include "walrus/raft/testing/chaos_cluster.h"
 #include "walrus/testing/seed.h"
 
 namespace walrus::raft {

@@ -6,7 +6,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "walrus/raft/raft_script.h"
+#include "walrus/raft/testing/raft_script.h"
 #include "walrus/testing/seed.h"
 
 namespace walrus::raft {

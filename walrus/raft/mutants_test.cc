@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "walrus/raft/chaos_cluster.h"
-#include "walrus/raft/trap_scenarios.h"
+#include "walrus/raft/testing/chaos_cluster.h"
+#include "walrus/raft/testing/trap_scenarios.h"
 
 namespace walrus::raft {
 namespace {

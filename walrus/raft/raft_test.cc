@@ -6,7 +6,7 @@
 
 #include "walrus/raft/codec.h"
 #include "walrus/raft/mutants.h"
-#include "walrus/raft/test_cluster.h"
+#include "walrus/raft/testing/test_cluster.h"
 
 namespace walrus::raft {
 namespace {

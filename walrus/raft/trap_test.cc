@@ -1,7 +1,7 @@
 // The traps as scenarios, against the real code.
 #include <gtest/gtest.h>
 
-#include "walrus/raft/trap_scenarios.h"
+#include "walrus/raft/testing/trap_scenarios.h"
 
 namespace walrus::raft {
 namespace {

@@ -1,4 +1,4 @@
-#include "walrus/raft/raft_script.h"
+#include "walrus/raft/testing/raft_script.h"
 
 #include <sstream>
 #include <type_traits>

@@ -1,4 +1,4 @@
-#include "walrus/raft/chaos_cluster.h"
+#include "walrus/raft/testing/chaos_cluster.h"
 
 #include <algorithm>
 

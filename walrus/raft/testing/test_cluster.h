@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "walrus/base/random.h"
-#include "walrus/raft/test_node.h"
+#include "walrus/raft/testing/test_node.h"
 
 namespace walrus::raft {
 

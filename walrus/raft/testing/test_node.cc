@@ -1,4 +1,4 @@
-#include "walrus/raft/test_node.h"
+#include "walrus/raft/testing/test_node.h"
 
 #include <algorithm>
 #include <utility>

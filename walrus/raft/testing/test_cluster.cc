@@ -1,4 +1,4 @@
-#include "walrus/raft/test_cluster.h"
+#include "walrus/raft/testing/test_cluster.h"
 
 #include <algorithm>
 

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "walrus/base/random.h"
-#include "walrus/raft/safety_checker.h"
-#include "walrus/raft/test_node.h"
+#include "walrus/raft/testing/safety_checker.h"
+#include "walrus/raft/testing/test_node.h"
 
 namespace walrus::raft {
 

@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "walrus/raft/test_cluster.h"
+#include "walrus/raft/testing/test_cluster.h"
 
 namespace walrus::raft {
 

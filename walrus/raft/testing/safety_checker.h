@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "walrus/raft/test_node.h"
+#include "walrus/raft/testing/test_node.h"
 
 namespace walrus::raft {
 

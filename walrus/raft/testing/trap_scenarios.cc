@@ -1,8 +1,8 @@
-#include "walrus/raft/trap_scenarios.h"
+#include "walrus/raft/testing/trap_scenarios.h"
 
 #include <algorithm>
 
-#include "walrus/raft/test_cluster.h"
+#include "walrus/raft/testing/test_cluster.h"
 
 namespace walrus::raft {
 namespace {

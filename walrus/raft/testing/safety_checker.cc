@@ -1,4 +1,4 @@
-#include "walrus/raft/safety_checker.h"
+#include "walrus/raft/testing/safety_checker.h"
 
 #include <algorithm>
 
