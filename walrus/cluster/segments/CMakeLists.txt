@@ -5,14 +5,12 @@ set(cluster_segments_sources
 
 walrus_room(cluster_segments
   HEADERS controller.h copy_proof.h read_rounds.h lost_ends.h message.h message_codec.h output.h
-          replica.h
-          seal_coordinator.h segment_leader.h segment_node.h tail_copier.h
+          replica.h seal_coordinator.h segment_leader.h segment_node.h tail_copier.h
   SOURCES ${cluster_segments_sources}
   DEPS    walrus::base walrus::cluster_metadata walrus::records
   TESTS   balance_test.cc read_rounds_test.cc lost_ends_test.cc message_codec_test.cc
-          direct_append_test.cc rollover_test.cc
-          segment_node_test.cc segment_protocol_test.cc tail_copier_test.cc
-          producer_scenario.cc test_nodes.cc
+          direct_append_test.cc rollover_test.cc segment_node_test.cc segment_protocol_test.cc
+          tail_copier_test.cc testing/producer_scenario.cc testing/test_nodes.cc
   TEST_DEPS walrus::testing
   FUZZERS command_fuzz.cc replica_fuzz.cc
 )
@@ -20,7 +18,7 @@ walrus_room(cluster_segments
 if(WALRUS_BUILD_TESTS)
   # Every interleaving of the real machines, not a sample of them.
   walrus_test(walrus_cluster_search_test LABEL sim
-    SOURCES seal_search_test.cc seal_search.cc seal_world.cc
+    SOURCES testing/seal_search_test.cc testing/seal_search.cc testing/seal_world.cc
     DEPS    walrus::cluster_segments)
 
   # A second copy of both rooms with their known bugs compiled in (metadata/mutants.h).  Never
@@ -33,6 +31,7 @@ if(WALRUS_BUILD_TESTS)
   target_link_libraries(walrus_cluster_mutants PUBLIC walrus::base walrus::records)
 
   walrus_test(walrus_cluster_mutants_test LABEL sim
-    SOURCES mutants_test.cc producer_scenario.cc seal_search.cc seal_world.cc test_nodes.cc
+    SOURCES mutants_test.cc testing/producer_scenario.cc testing/seal_search.cc
+            testing/seal_world.cc testing/test_nodes.cc
     DEPS    walrus_cluster_mutants)
 endif()

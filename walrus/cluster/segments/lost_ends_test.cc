@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "walrus/cluster/metadata/test_cluster_state.h"
-#include "walrus/cluster/segments/test_nodes.h"
+#include "walrus/cluster/segments/testing/test_nodes.h"
 
 namespace walrus::cluster {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "walrus/cluster/metadata/cluster_state.h"
-#include "walrus/cluster/segments/producer_scenario.h"
-#include "walrus/cluster/segments/seal_search.h"
+#include "walrus/cluster/segments/testing/producer_scenario.h"
+#include "walrus/cluster/segments/testing/seal_search.h"
 
 namespace walrus::cluster {
 namespace {

@@ -1,10 +1,10 @@
-#include "walrus/cluster/segments/seal_search.h"
+#include "walrus/cluster/segments/testing/seal_search.h"
 
 #include <deque>
 #include <unordered_set>
 #include <vector>
 
-#include "walrus/cluster/segments/seal_world.h"
+#include "walrus/cluster/segments/testing/seal_world.h"
 
 namespace walrus::cluster {
 namespace {

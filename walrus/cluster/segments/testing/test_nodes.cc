@@ -1,4 +1,4 @@
-#include "walrus/cluster/segments/test_nodes.h"
+#include "walrus/cluster/segments/testing/test_nodes.h"
 
 #include <utility>
 

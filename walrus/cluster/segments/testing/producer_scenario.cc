@@ -1,8 +1,8 @@
-#include "walrus/cluster/segments/producer_scenario.h"
+#include "walrus/cluster/segments/testing/producer_scenario.h"
 
 #include <algorithm>
 
-#include "walrus/cluster/segments/test_nodes.h"
+#include "walrus/cluster/segments/testing/test_nodes.h"
 
 namespace walrus::cluster {
 

@@ -12,8 +12,8 @@
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/segments/replica.h"
 #include "walrus/cluster/segments/seal_coordinator.h"
-#include "walrus/cluster/segments/seal_search.h"
 #include "walrus/cluster/segments/segment_leader.h"
+#include "walrus/cluster/segments/testing/seal_search.h"
 #include "walrus/records/chain_hash.h"
 
 namespace walrus::cluster {

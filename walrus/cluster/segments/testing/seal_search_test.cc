@@ -1,4 +1,4 @@
-#include "walrus/cluster/segments/seal_search.h"
+#include "walrus/cluster/segments/testing/seal_search.h"
 
 #include <gtest/gtest.h>
 

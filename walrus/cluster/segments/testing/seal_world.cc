@@ -1,4 +1,4 @@
-#include "walrus/cluster/segments/seal_world.h"
+#include "walrus/cluster/segments/testing/seal_world.h"
 
 #include <algorithm>
 #include <set>
