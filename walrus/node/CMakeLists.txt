@@ -5,20 +5,21 @@ add_subdirectory(cluster)
 
 # Puts things together and answers the admin: what is measured runs in the rooms below.
 walrus_room(node COLD
-  HEADERS admin_page.h admin_source.h cluster_admin.h config.h disk_facts.h disk_watch.h server.h
-          storage.h
-  SOURCES admin_access.cc http_door.cc
-          admin_documents.cc admin_metrics.cc admin_server.cc config.cc config_check.cc
-          config_file.cc disk_facts.cc disk_watch.cc door_settings.cc exposition.cc
-          log_metrics.cc log_output.cc process_facts.cc ready_watch.cc reload.cc
-          server.cc service_manager.cc status_page.cc storage.cc strangers.cc survey.cc
+  HEADERS admin/admin_page.h admin/admin_source.h admin/cluster_admin.h config/config.h disk_facts.h
+          disk_watch.h server.h storage.h
+  SOURCES admin/admin_access.cc admin/http_door.cc admin/admin_documents.cc admin/admin_metrics.cc
+          admin/admin_server.cc config/config.cc config/config_check.cc config/config_file.cc
+          disk_facts.cc disk_watch.cc config/door_settings.cc admin/exposition.cc
+          admin/log_metrics.cc log_output.cc admin/process_facts.cc ready_watch.cc config/reload.cc
+          server.cc service_manager.cc admin/status_page.cc storage.cc config/strangers.cc
+          admin/survey.cc
   DEPS    walrus::base walrus::broker walrus::env walrus::net walrus::node_access walrus::node_kafka
           walrus::node_text walrus::protocol walrus::wal
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json PkgConfig::httplib
                tomlplusplus::tomlplusplus
-  TESTS   admin_access_test.cc
-          config_test.cc disk_watch_test.cc log_output_test.cc ready_watch_test.cc
-          reload_test.cc service_manager_test.cc strangers_test.cc survey_test.cc
+  TESTS   admin/admin_access_test.cc config/config_test.cc disk_watch_test.cc log_output_test.cc
+          ready_watch_test.cc config/reload_test.cc service_manager_test.cc config/strangers_test.cc
+          admin/survey_test.cc
   TEST_DEPS walrus::testing
 )
 

@@ -7,7 +7,7 @@
 #include "walrus/base/clock.h"
 #include "walrus/base/log.h"
 #include "walrus/base/result.h"
-#include "walrus/node/config.h"
+#include "walrus/node/config/config.h"
 
 namespace walrus::node {
 

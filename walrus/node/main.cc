@@ -28,16 +28,16 @@
 #include "walrus/base/version.h"
 #include "walrus/client/missing_value.h"
 #include "walrus/net/asio_loop.h"
-#include "walrus/node/admin_source.h"
+#include "walrus/node/admin/admin_source.h"
 #include "walrus/node/cluster/open_storage.h"
-#include "walrus/node/config.h"
+#include "walrus/node/config/config.h"
+#include "walrus/node/config/door_settings.h"
+#include "walrus/node/config/reload.h"
+#include "walrus/node/config/strangers.h"
 #include "walrus/node/disk_facts.h"
-#include "walrus/node/door_settings.h"
 #include "walrus/node/log_output.h"
-#include "walrus/node/reload.h"
 #include "walrus/node/server.h"
 #include "walrus/node/service_manager.h"
-#include "walrus/node/strangers.h"
 
 extern char** environ;
 

@@ -8,7 +8,7 @@
 
 #include "walrus/base/result.h"
 #include "walrus/net/asio_loop.h"
-#include "walrus/node/config.h"
+#include "walrus/node/config/config.h"
 
 namespace walrus::node {
 

@@ -12,8 +12,8 @@
 #include "walrus/broker/text/record_service.h"
 #include "walrus/env/env.h"
 #include "walrus/net/asio_loop.h"
-#include "walrus/node/admin_source.h"
-#include "walrus/node/config.h"
+#include "walrus/node/admin/admin_source.h"
+#include "walrus/node/config/config.h"
 
 namespace walrus::node {
 

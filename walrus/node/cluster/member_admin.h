@@ -9,8 +9,8 @@
 #include "walrus/broker/broker.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/net/peers/peer_transport.h"
+#include "walrus/node/admin/cluster_admin.h"
 #include "walrus/node/cluster/cluster_facts.h"
-#include "walrus/node/cluster_admin.h"
 
 namespace walrus::node {
 

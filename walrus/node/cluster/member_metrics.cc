@@ -2,9 +2,9 @@
 #include <cstdint>
 #include <string>
 
+#include "walrus/node/admin/exposition.h"
 #include "walrus/node/cluster/cluster_facts.h"
 #include "walrus/node/cluster/member_admin.h"
-#include "walrus/node/exposition.h"
 
 namespace walrus::node {
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "walrus/node/admin_json.h"
+#include "walrus/node/admin/admin_json.h"
 #include "walrus/node/cluster/cluster_facts.h"
 #include "walrus/node/cluster/member_admin.h"
 #include "walrus/node/cluster/operations.h"

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "walrus/cluster/member/trace.h"
-#include "walrus/node/admin_json.h"
+#include "walrus/node/admin/admin_json.h"
 #include "walrus/node/cluster/member_admin.h"
 
 namespace walrus::node {

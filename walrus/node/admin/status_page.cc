@@ -1,4 +1,4 @@
-#include "walrus/node/status_page.h"
+#include "walrus/node/admin/status_page.h"
 
 namespace walrus::node {
 namespace {

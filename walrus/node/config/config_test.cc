@@ -1,4 +1,4 @@
-#include "walrus/node/config.h"
+#include "walrus/node/config/config.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

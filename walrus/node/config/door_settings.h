@@ -5,8 +5,8 @@
 #include "walrus/base/result.h"
 #include "walrus/net/frame_server.h"
 #include "walrus/node/access/rules.h"
-#include "walrus/node/admin_access.h"
-#include "walrus/node/config.h"
+#include "walrus/node/admin/admin_access.h"
+#include "walrus/node/config/config.h"
 #include "walrus/node/kafka/users.h"
 
 namespace walrus::node {

@@ -1,8 +1,8 @@
-#include "walrus/node/log_metrics.h"
+#include "walrus/node/admin/log_metrics.h"
 
 #include <string_view>
 
-#include "walrus/node/exposition.h"
+#include "walrus/node/admin/exposition.h"
 
 namespace walrus::node {
 

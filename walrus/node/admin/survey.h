@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "walrus/broker/broker.h"
-#include "walrus/node/admin_source.h"
+#include "walrus/node/admin/admin_source.h"
 
 namespace walrus::node {
 

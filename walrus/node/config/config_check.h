@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "walrus/node/config.h"
+#include "walrus/node/config/config.h"
 
 namespace walrus::node {
 

@@ -1,4 +1,4 @@
-#include "walrus/node/config.h"
+#include "walrus/node/config/config.h"
 
 #include <fmt/format.h>
 
@@ -10,7 +10,7 @@
 
 #include "walrus/base/amount.h"
 #include "walrus/base/text.h"
-#include "walrus/node/config_check.h"
+#include "walrus/node/config/config_check.h"
 
 namespace walrus::node {
 namespace {

@@ -1,4 +1,4 @@
-#include "walrus/node/admin_documents.h"
+#include "walrus/node/admin/admin_documents.h"
 
 #include <algorithm>
 #include <memory>
@@ -7,8 +7,8 @@
 
 #include "walrus/base/version.h"
 #include "walrus/broker/partition/batch_cursor.h"
-#include "walrus/node/admin_json.h"
-#include "walrus/node/survey.h"
+#include "walrus/node/admin/admin_json.h"
+#include "walrus/node/admin/survey.h"
 #include "walrus/protocol/utf8.h"
 #include "walrus/records/record_reader.h"
 

@@ -13,8 +13,8 @@
 #include <string>
 
 #include "walrus/base/result.h"
-#include "walrus/node/admin_access.h"
-#include "walrus/node/admin_source.h"
+#include "walrus/node/admin/admin_access.h"
+#include "walrus/node/admin/admin_source.h"
 
 namespace walrus::node {
 

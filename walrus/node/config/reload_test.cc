@@ -1,4 +1,4 @@
-#include "walrus/node/reload.h"
+#include "walrus/node/config/reload.h"
 
 #include <gtest/gtest.h>
 

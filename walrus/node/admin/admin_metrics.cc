@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "walrus/base/version.h"
-#include "walrus/node/admin_documents.h"
-#include "walrus/node/exposition.h"
-#include "walrus/node/log_metrics.h"
-#include "walrus/node/survey.h"
+#include "walrus/node/admin/admin_documents.h"
+#include "walrus/node/admin/exposition.h"
+#include "walrus/node/admin/log_metrics.h"
+#include "walrus/node/admin/survey.h"
 
 namespace walrus::node {
 namespace {

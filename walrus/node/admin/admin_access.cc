@@ -1,4 +1,4 @@
-#include "walrus/node/admin_access.h"
+#include "walrus/node/admin/admin_access.h"
 
 namespace walrus::node {
 namespace {

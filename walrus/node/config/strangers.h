@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "walrus/node/config.h"
+#include "walrus/node/config/config.h"
 #include "walrus/node/server.h"
 
 namespace walrus::node {

@@ -7,7 +7,7 @@
 #include <fstream>
 #include <system_error>
 
-#include "walrus/node/config.h"
+#include "walrus/node/config/config.h"
 
 namespace walrus::node {
 namespace {

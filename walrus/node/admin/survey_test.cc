@@ -1,5 +1,5 @@
 // Pages about very many partitions: gathered in many turns of the loop, and right.
-#include "walrus/node/survey.h"
+#include "walrus/node/admin/survey.h"
 
 #include <gtest/gtest.h>
 
@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "walrus/node/admin_documents.h"
+#include "walrus/node/admin/admin_documents.h"
 
 namespace walrus::node {
 namespace {

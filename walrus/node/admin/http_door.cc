@@ -1,4 +1,4 @@
-#include "walrus/node/http_door.h"
+#include "walrus/node/admin/http_door.h"
 
 #include <fcntl.h>
 #include <netdb.h>

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "walrus/node/config.h"
+#include "walrus/node/config/config.h"
 
 namespace walrus::node {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "walrus/node/admin_source.h"
+#include "walrus/node/admin/admin_source.h"
 
 namespace walrus::node {
 namespace {

@@ -1,4 +1,4 @@
-#include "walrus/node/strangers.h"
+#include "walrus/node/config/strangers.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "walrus/node/door_settings.h"
+#include "walrus/node/config/door_settings.h"
 
 #include <fstream>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "walrus/node/admin_server.h"
+#include "walrus/node/admin/admin_server.h"
 
 #include <fmt/format.h>
 #include <httplib.h>
@@ -21,9 +21,9 @@
 
 #include "walrus/base/clock.h"
 #include "walrus/broker/notes.h"
-#include "walrus/node/admin_documents.h"
-#include "walrus/node/http_door.h"
-#include "walrus/node/status_page.h"
+#include "walrus/node/admin/admin_documents.h"
+#include "walrus/node/admin/http_door.h"
+#include "walrus/node/admin/status_page.h"
 
 namespace walrus::node {
 namespace {

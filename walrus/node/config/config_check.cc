@@ -1,4 +1,4 @@
-#include "walrus/node/config_check.h"
+#include "walrus/node/config/config_check.h"
 
 #include <fmt/format.h>
 

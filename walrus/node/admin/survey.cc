@@ -1,4 +1,4 @@
-#include "walrus/node/survey.h"
+#include "walrus/node/admin/survey.h"
 
 #include <algorithm>
 #include <tuple>

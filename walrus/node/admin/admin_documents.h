@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "walrus/base/result.h"
-#include "walrus/node/admin_page.h"
-#include "walrus/node/admin_source.h"
+#include "walrus/node/admin/admin_page.h"
+#include "walrus/node/admin/admin_source.h"
 
 namespace walrus::node {
 

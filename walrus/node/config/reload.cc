@@ -1,8 +1,8 @@
-#include "walrus/node/reload.h"
+#include "walrus/node/config/reload.h"
 
 #include <fmt/format.h>
 
-#include "walrus/node/door_settings.h"
+#include "walrus/node/config/door_settings.h"
 
 namespace walrus::node {
 

@@ -1,4 +1,4 @@
-#include "walrus/node/exposition.h"
+#include "walrus/node/admin/exposition.h"
 
 namespace walrus::node {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "walrus/base/result.h"
 #include "walrus/broker/counters.h"
-#include "walrus/node/admin_page.h"
+#include "walrus/node/admin/admin_page.h"
 
 namespace walrus::node {
 

@@ -10,8 +10,8 @@
 #include "walrus/broker/timed_env.h"
 #include "walrus/net/frame_server.h"
 #include "walrus/net/loop.h"
-#include "walrus/node/cluster_admin.h"
-#include "walrus/node/config.h"
+#include "walrus/node/admin/cluster_admin.h"
+#include "walrus/node/config/config.h"
 #include "walrus/node/disk_watch.h"
 #include "walrus/node/text/text_handler.h"
 

@@ -1,10 +1,10 @@
-#include "walrus/node/strangers.h"
+#include "walrus/node/config/strangers.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "walrus/node/door_settings.h"
+#include "walrus/node/config/door_settings.h"
 #include "walrus/node/kafka/listener.h"
 
 namespace walrus::node {
