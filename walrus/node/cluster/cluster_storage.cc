@@ -13,9 +13,9 @@
 #include "walrus/cluster/member/batch_limit.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/net/peers/peer_transport.h"
-#include "walrus/node/cluster/adoption.h"
 #include "walrus/node/cluster/member_admin.h"
 #include "walrus/node/cluster/peer_options.h"
+#include "walrus/node/cluster/upgrade/adoption.h"
 
 namespace walrus::node {
 namespace {

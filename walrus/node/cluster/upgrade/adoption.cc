@@ -1,4 +1,4 @@
-#include "walrus/node/cluster/adoption.h"
+#include "walrus/node/cluster/upgrade/adoption.h"
 
 #include <fmt/format.h>
 

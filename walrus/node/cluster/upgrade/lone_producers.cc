@@ -1,4 +1,4 @@
-#include "walrus/node/cluster/lone_producers.h"
+#include "walrus/node/cluster/upgrade/lone_producers.h"
 
 #include <optional>
 #include <utility>

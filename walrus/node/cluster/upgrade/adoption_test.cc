@@ -1,4 +1,4 @@
-#include "walrus/node/cluster/adoption.h"
+#include "walrus/node/cluster/upgrade/adoption.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "walrus/node/cluster/lone_catalogue.h"
+#include "walrus/node/cluster/upgrade/lone_catalogue.h"
 
 #include <algorithm>
 #include <variant>

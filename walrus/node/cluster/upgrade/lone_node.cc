@@ -1,4 +1,4 @@
-#include "walrus/node/cluster/lone_node.h"
+#include "walrus/node/cluster/upgrade/lone_node.h"
 
 #include <algorithm>
 #include <array>
@@ -8,8 +8,8 @@
 
 #include "walrus/base/log.h"
 #include "walrus/broker/upgrade/group_offsets.h"
-#include "walrus/node/cluster/lone_catalogue.h"
-#include "walrus/node/cluster/lone_producers.h"
+#include "walrus/node/cluster/upgrade/lone_catalogue.h"
+#include "walrus/node/cluster/upgrade/lone_producers.h"
 #include "walrus/records/batch_check.h"
 #include "walrus/records/record_batch.h"
 #include "walrus/wal/wal.h"

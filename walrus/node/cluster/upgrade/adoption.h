@@ -11,7 +11,7 @@
 #include "walrus/base/result.h"
 #include "walrus/broker/topics/cluster_configs.h"
 #include "walrus/cluster/member/first_member.h"
-#include "walrus/node/cluster/lone_node.h"
+#include "walrus/node/cluster/upgrade/lone_node.h"
 #include "walrus/node/storage.h"
 
 namespace walrus::node {
