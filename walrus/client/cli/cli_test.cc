@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "walrus/client/cli/test_program.h"
+#include "walrus/client/cli/testing/test_program.h"
 #include "walrus/client/test_text_server.h"
 
 namespace walrus::client {

@@ -6,11 +6,11 @@
 #include <optional>
 
 #include "walrus/base/version.h"
-#include "walrus/client/cli/line_editor.h"
 #include "walrus/client/cli/line_source.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/record_text.h"
-#include "walrus/client/cli/repl_session.h"
+#include "walrus/client/cli/repl/line_editor.h"
+#include "walrus/client/cli/repl/repl_session.h"
 #include "walrus/client/cli/verbs.h"
 
 namespace walrus::client {

@@ -1,4 +1,4 @@
-#include "walrus/client/cli/line_editor.h"
+#include "walrus/client/cli/repl/line_editor.h"
 
 #include <errno.h>
 #include <histedit.h>

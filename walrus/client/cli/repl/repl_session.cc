@@ -1,4 +1,4 @@
-#include "walrus/client/cli/repl_session.h"
+#include "walrus/client/cli/repl/repl_session.h"
 
 #include <algorithm>
 #include <array>
