@@ -39,6 +39,8 @@ ROOMS = {
     "node": "env records net protocol wal raft raft/storage cluster/metadata cluster/segments"
     " cluster/store cluster/member broker client",
     "testing": "env net",
+    # Tests of whole programs, and the server with deliberate defects.
+    "tests": "wal cluster/metadata",
     # Whole clusters in virtual time.
     "simulator": "env net wal raft raft/storage records cluster/metadata cluster/segments"
     " cluster/store testing",

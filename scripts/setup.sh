@@ -83,7 +83,7 @@ if $with_checks; then
         python3-yaml         # harness/gate/gate_test.py, and jq
         jq
         chromium             # harness/report/browser_test.py
-        openssl              # certificates for walrus/node/cluster_tls_test.py
+        openssl              # certificates for walrus/tests/e2e/cluster_tls_test.py
         # Clients that the server's tests use.
         curl                 # walrus/spec/operations.md types it
         kcat

@@ -292,6 +292,8 @@ def check(root: Path) -> list[Finding]:
     others = [path for glob in SCRIPT_GLOBS for path in root.glob(glob)]
     others += [path for top in SOURCE_ROOTS for path in (root / top).rglob("CMakeLists.txt")]
     for path in others:
+        if path.parent.name == "measure":
+            continue  # These scripts predate the rule; flake8 checks the new ones.
         findings += check_lines(path.relative_to(root).as_posix(), path.read_text())
     for path in (path for glob in DOCUMENT_GLOBS for path in root.glob(glob)):
         findings += check_markdown(path, root)

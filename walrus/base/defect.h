@@ -1,6 +1,6 @@
 // Deliberate defects of a server, each compiled in only for the harness's mutation matrix.
 //
-// Checks that never fail prove nothing.  The program walrusd-mutant (walrus/node/mutant) holds
+// Checks that never fail prove nothing.  The program walrusd-mutant (walrus/tests/mutant) holds
 // second copies of the few sources that ask here, built with WALRUS_DEFECTS, and chooses one defect
 // at its start; scenarios must then find it.  In every other build defect_on() is constant false.
 #pragma once

@@ -31,33 +31,3 @@ if(WALRUS_INSTALL)
   include(GNUInstallDirs)
   install(TARGETS walrusd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 endif()
-if(WALRUS_BUILD_TESTS)
-  find_program(WALRUS_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
-  find_program(WALRUS_PYTHON python3 REQUIRED)
-  add_test(NAME node.walrusd
-           COMMAND ${WALRUS_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/walrusd_test.py
-                   $<TARGET_FILE:walrusd>)
-  add_test(NAME node.cluster
-           COMMAND ${WALRUS_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/cluster_test.py
-                   $<TARGET_FILE:walrusd>)
-  add_test(NAME node.cluster_identity
-           COMMAND ${WALRUS_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/cluster_identity_test.py
-                   $<TARGET_FILE:walrusd>)
-  add_test(NAME node.cluster_tls
-           COMMAND ${WALRUS_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/cluster_tls_test.py
-                   $<TARGET_FILE:walrusd>)
-  add_test(NAME node.cluster_refusal
-           COMMAND ${WALRUS_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/cluster_refusal_test.py
-                   $<TARGET_FILE:walrusd>)
-  add_test(NAME node.operating
-           COMMAND ${WALRUS_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/operating_test.py
-                   $<TARGET_FILE:walrusd>)
-  add_test(NAME node.cluster_operating
-           COMMAND ${WALRUS_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/cluster_operating_test.py
-                   $<TARGET_FILE:walrusd>)
-  set_tests_properties(node.walrusd node.operating node.cluster node.cluster_identity
-                       node.cluster_operating node.cluster_tls node.cluster_refusal
-                       PROPERTIES LABELS system TIMEOUT 300)
-endif()
-add_subdirectory(e2e)
-add_subdirectory(mutant)

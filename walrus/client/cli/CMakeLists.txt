@@ -31,16 +31,4 @@ if(WALRUS_BUILD_TESTS)
   add_dependencies(walrus_cli_test walrus-cli)
   target_compile_definitions(walrus_cli_test PRIVATE
     WALRUS_CLI_PATH="$<TARGET_FILE:walrus-cli>")
-
-  if(TARGET walrusd)
-    find_program(WALRUS_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
-    find_program(WALRUS_PYTHON python3 REQUIRED)
-    add_test(NAME client.walrusd
-             COMMAND ${WALRUS_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/cli_system_test.py
-                     $<TARGET_FILE:walrusd> $<TARGET_FILE:walrus-cli>)
-    add_test(NAME client.cluster
-             COMMAND ${WALRUS_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/cli_cluster_test.py
-                     $<TARGET_FILE:walrusd> $<TARGET_FILE:walrus-cli>)
-    set_tests_properties(client.walrusd client.cluster PROPERTIES LABELS system TIMEOUT 300)
-  endif()
 endif()

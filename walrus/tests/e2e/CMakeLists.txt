@@ -1,0 +1,68 @@
+# Real clients against a real walrusd.
+if(NOT WALRUS_BUILD_TESTS OR NOT TARGET walrusd)
+  return()
+endif()
+
+pkg_check_modules(rdkafka_cpp REQUIRED IMPORTED_TARGET rdkafka++ rdkafka)
+walrus_test(walrus_rdkafka_test LABEL system SOURCES rdkafka_test.cc
+            DEPS walrus::base PkgConfig::rdkafka_cpp)
+target_compile_definitions(walrus_rdkafka_test PRIVATE WALRUSD_PROGRAM="$<TARGET_FILE:walrusd>")
+add_dependencies(walrus_rdkafka_test walrusd)
+
+# Debian's own interpreter has Debian's kafka-python.
+find_program(WALRUS_SYSTEM_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
+find_program(WALRUS_SYSTEM_PYTHON python3 REQUIRED)
+set(programs
+  access_test
+  admin_token_test
+  backup_test
+  bad_client_test
+  client_login_test
+  client_tls_test
+  configs_test
+  containers_test
+  doors_test
+  groups_test
+  growth_test
+  kafka_python_test
+  kcat_test
+  keeping_test
+  limits_test
+  operations_test
+  ordering_test
+  power_cut_test
+  producers_test
+  released_test
+  released_transactions_test
+  times_test
+  transactions_test
+  watching_test
+)
+set(environment WALRUSD=$<TARGET_FILE:walrusd> WALRUS_CLI=$<TARGET_FILE:walrus-cli>)
+foreach(name IN LISTS programs)
+  add_test(NAME e2e.${name}
+           COMMAND ${WALRUS_SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py)
+  set_tests_properties(e2e.${name} PROPERTIES LABELS system TIMEOUT 300 SKIP_RETURN_CODE 77
+                       ENVIRONMENT "${environment}")
+endforeach()
+
+# These tests take the programs as arguments.
+foreach(name IN ITEMS walrusd cluster cluster_identity cluster_tls cluster_refusal operating
+                      cluster_operating)
+  add_test(NAME node.${name} COMMAND ${WALRUS_SYSTEM_PYTHON} -B
+           ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py $<TARGET_FILE:walrusd>)
+  set_tests_properties(node.${name} PROPERTIES LABELS system TIMEOUT 300)
+endforeach()
+foreach(name IN ITEMS system cluster)
+  add_test(NAME client.${name} COMMAND ${WALRUS_SYSTEM_PYTHON} -B
+           ${CMAKE_CURRENT_SOURCE_DIR}/cli_${name}_test.py $<TARGET_FILE:walrusd>
+           $<TARGET_FILE:walrus-cli>)
+  set_tests_properties(client.${name} PROPERTIES LABELS system TIMEOUT 300)
+endforeach()
+
+# What earlier releases left behind: of the engine, too.
+add_executable(walrus_log_contents log_contents.cc)
+walrus_target(walrus_log_contents COLD)
+target_link_libraries(walrus_log_contents PRIVATE walrus::wal fmt::fmt)
+set_property(TEST e2e.released_test APPEND PROPERTY
+             ENVIRONMENT "WALRUS_LOG_CONTENTS=$<TARGET_FILE:walrus_log_contents>")

@@ -1,0 +1,274 @@
+#!/usr/bin/env python3
+"""What a cluster of walrusd does not take: clear words on both sides, nothing lost or half done.
+
+cluster_refusal_test.py WALRUSD [unittest arguments]
+"""
+
+import json
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import threading
+import unittest
+import urllib.error
+
+from lib import peer_bytes
+import walrusd_test
+from cluster_test import FAST, ClusterTest
+from lib.ports import free_port
+from walrusd_test import ANY_PORTS, PATIENCE_S, Walrusd, run
+
+
+class FakeNode:
+    """Listens at a peer port and answers each connection's first frame with the given bytes."""
+
+    def __init__(self, *answers: bytes):
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.port = self.listener.getsockname()[1]
+        self.answers = answers
+        self.thread = threading.Thread(target=self.serve, daemon=True)
+        self.thread.start()
+
+    def serve(self) -> None:
+        for answer in self.answers:
+            connection, _ = self.listener.accept()
+            with connection, connection.makefile("rb") as stream:
+                if peer_bytes.receive(stream) is not None:
+                    connection.sendall(answer)
+                    stream.read()
+        self.listener.close()
+
+    def close(self) -> None:
+        self.listener.close()
+        self.thread.join(PATIENCE_S)
+
+
+class RefusalTest(ClusterTest):
+    def cluster_dir(self, number: int) -> str:
+        return os.path.join(self.data_dir, f"node_{number}", "cluster")
+
+    def fake(self, *answers: bytes) -> FakeNode:
+        node = FakeNode(*answers)
+        self.addCleanup(node.close)
+        return node
+
+    def cannot_join(self, code: int, port: int, number: int = 2) -> str:
+        text = self.refused(code, f"--node-id={number}", f"--join=127.0.0.1:{port}")
+        self.assertIn("cannot join by way of", text)
+        return text
+
+    def nodes_known(self, number: int) -> list[int]:
+        nodes = json.loads(self.nodes[number].get("/v1/nodes"))["nodes"]
+        return [node["node_id"] for node in nodes]
+
+    def kill(self, number: int) -> None:
+        self.nodes.pop(number).stop(signal.SIGKILL)
+
+
+class AnotherCluster(RefusalTest):
+    def test_where_a_member_was_another_cluster_is_now(self) -> None:
+        """Neither takes the other in, and the first cluster goes on where it was."""
+        self.three()
+        with self.nodes[2].client() as client:
+            self.assertEqual(client.ask("REGISTER logs"), "OK")
+            self.put(client, "logs", "ours")
+        self.assertEqual(self.nodes.pop(1).stop(), 0)
+        # It was begun elsewhere: with an empty disk it would take itself for what node 1 has lost.
+        self.assertEqual(self.other(free_port()).stop(), 0)
+        other = self.other(self.peer_ports[1])
+        self.wait_for_log(self.nodes[2], "belongs to another cluster: correct the address")
+        self.wait_for_log(other, "refuses node 2 from 127.0.0.1:")
+        self.assertEqual(json.loads(other.get("/v1/cluster"))["nodes"], 1)
+        with other.client() as client:
+            self.assertEqual(client.ask("GET logs"), "ERR unknown topic logs")
+        with self.nodes[3].client() as client:
+            self.put(client, "logs", "without node 1")
+        self.assertEqual(other.stop(), 0)
+        self.node(1)
+        self.assertEqual(self.read_all(1, "logs"), ["ours", "without node 1"])
+
+    def other(self, peer_port: int) -> Walrusd:
+        server = Walrusd(os.path.join(self.directory, "other"), "--node-id=1", "--bootstrap",
+                         f"--raft-port={peer_port}", *FAST)
+        self.addCleanup(lambda: server.process.poll() is None and server.stop(signal.SIGKILL))
+        return server
+
+    def test_a_join_that_another_cluster_began_is_not_finished_here(self) -> None:
+        self.node(1)
+        other = self.fake(peer_bytes.join_answer(peer_bytes.MAKE_DISK, cluster=77),
+                          peer_bytes.refusal(peer_bytes.OTHER_VERSION, version=9))
+        self.cannot_join(1, other.port)
+        text = self.cannot_join(78, self.peer_ports[1])
+        self.assertIn("the directory of node 2 belongs to another cluster; use an empty one", text)
+        self.assertEqual(self.nodes_known(1), [1])
+        shutil.rmtree(self.cluster_dir(2))
+        self.node(2)
+
+    def test_a_member_is_not_moved_to_another_cluster_by_join(self) -> None:
+        """It says that it goes on where it is, and it does."""
+        self.node(1)
+        self.node(2)
+        self.assertEqual(self.nodes.pop(2).stop(), 0)
+        other = self.fake()
+        again = Walrusd(self.data_dir, "--node-id=2", f"--join=127.0.0.1:{other.port}", *FAST,
+                        f"--raft-port={self.peer_ports[2]}")
+        self.addCleanup(lambda: again.process.poll() is None and again.stop(signal.SIGKILL))
+        self.wait_for_log(again, "holds node 2 of cluster")
+        self.assertEqual(json.loads(again.get("/v1/cluster"))["cluster_id"],
+                         json.loads(self.nodes[1].get("/v1/cluster"))["cluster_id"])
+
+
+class AnotherVersion(RefusalTest):
+    def test_a_peer_of_another_version_is_told_which_one_this_is(self) -> None:
+        one = self.node(1)
+        for kind in (peer_bytes.HELLO, peer_bytes.QUESTION):
+            answer = peer_bytes.ask(
+                self.peer_ports[1], peer_bytes.frame(kind, peer_bytes.preamble(9) + b"whatever"),
+                PATIENCE_S)
+            self.assertIsNotNone(answer)
+            self.assertEqual(answer[0], peer_bytes.REFUSAL)
+            self.assertEqual(answer[1][:5],
+                             bytes([peer_bytes.OTHER_VERSION, peer_bytes.VERSION, 0, 0, 0]))
+        self.assertEqual(one.get("/readyz"), "ok\n")
+
+    def test_nobody_joins_a_cluster_of_another_version(self) -> None:
+        other = self.fake(peer_bytes.refusal(peer_bytes.OTHER_VERSION, version=9))
+        text = self.cannot_join(1, other.port)
+        self.assertIn("speaks version 9 of the protocol between nodes, this one "
+                      f"{peer_bytes.VERSION}", text)
+        self.assertIn("run builds of walrusd that speak the same on all nodes", text)
+        self.assertFalse(os.path.exists(self.cluster_dir(2)))
+
+
+class WrongAddress(RefusalTest):
+    def test_a_door_for_clients_is_not_where_one_joins(self) -> None:
+        one = self.node(1)
+        for door, reason in (("client", "perhaps it is a port for clients"),
+                             ("kafka", "closed by the peer")):
+            text = self.cannot_join(75, one.port(door))
+            self.assertIn(f"ask 127.0.0.1:{one.port(door)}: ", text)
+            self.assertIn(reason, text)
+            self.assertIn("and at its peer port (raft_port)", text)
+        self.assertEqual(one.get("/readyz"), "ok\n")
+        self.assertEqual(self.nodes_known(1), [1])
+        self.assertFalse(os.path.exists(self.cluster_dir(2)))
+
+    def test_a_host_that_does_not_exist_is_named(self) -> None:
+        text = self.refused(75, "--node-id=2", "--join=no-such-host.invalid:6000")
+        self.assertIn("no-such-host.invalid:6000", text)
+        self.assertIn("look whether that node is up and reachable", text)
+
+
+class UsedDirectory(RefusalTest):
+    def test_a_store_without_its_owner_does_not_join(self) -> None:
+        self.node(1)
+        self.node(2)
+        self.assertEqual(self.nodes.pop(2).stop(), 0)
+        os.remove(os.path.join(self.cluster_dir(2), "member"))
+        text = self.cannot_join(78, self.peer_ports[1])
+        self.assertIn("a store is here whose member file is gone", text)
+        # The records may be wanted: nothing of them was touched.
+        self.assertTrue(os.listdir(os.path.join(self.cluster_dir(2), "replicas")))
+
+    def test_an_id_does_not_come_back_with_a_blank_disk(self) -> None:
+        self.three()
+        self.kill(3)
+        shutil.rmtree(self.cluster_dir(3))
+        text = self.cannot_join(78, self.peer_ports[1], number=3)
+        self.assertIn("node id 3 is taken; ids are never used again: choose another", text)
+        self.node(4)
+        self.assertEqual(self.nodes_known(1), [1, 2, 3, 4])
+
+    def test_a_removed_node_stays_outside(self) -> None:
+        self.three()
+        self.assertIn("was removed", self.until_done(1, "/v1/nodes/3/remove"))
+        removed = self.nodes.pop(3)
+        self.assertNotEqual(removed.wait(), 0)
+        self.assertTrue(any("removed from the cluster" in line for line in removed.log),
+                        removed.log)
+        # With what it had, and with nothing.
+        text = self.refused(78, "--node-id=3")
+        self.assertIn("was removed from the cluster: join again with a new node_id", text)
+        shutil.rmtree(self.cluster_dir(3))
+        text = self.cannot_join(78, self.peer_ports[1], number=3)
+        self.assertIn("node id 3 was removed; ids are never used again", text)
+
+
+class TooFewNodes(RefusalTest):
+    """A node that cannot serve says so in time, and what it said holds."""
+
+    def test_a_node_without_the_others_refuses_and_serves_again_when_they_are_back(self) -> None:
+        self.three()
+        with self.nodes[1].client() as client:
+            self.assertEqual(client.ask("REGISTER logs"), "OK")
+            self.put(client, "logs", "before")
+        self.kill(2)
+        self.kill(3)
+        one = self.nodes[1]
+        with one.client() as client:
+            replies = {value: client.ask(f"PUT logs {value}") for value in ("one", "two")}
+            self.assertIn("ERR read failed for logs", client.ask("GET logs"))
+            self.assertIn("the cluster's metadata cannot be reached", client.ask("GET unknown"))
+            self.assertIn("ERR no raft leader known", client.ask("REGISTER later"))
+        self.assertEqual(self.not_ready(one), "no controller is known: too few nodes of the "
+                                              "cluster are up or reachable")
+        # Down is not gone: what was acknowledged is there, what was refused is not.
+        self.node(2)
+        self.node(3)
+        with self.nodes[3].client() as client:
+            self.put(client, "logs", "after")
+        values = self.read_all(3, "logs")
+        self.assertEqual([value for value in values if value not in replies], ["before", "after"])
+        for value, reply in replies.items():
+            self.assertRegex(reply, "ERR (forward )?append failed")
+            self.assertRegex(reply, "nothing was appended|may or may not be there")
+            self.assertLessEqual(values.count(value), 0 if "nothing was appended" in reply else 1)
+
+    def not_ready(self, server: Walrusd) -> str:
+        with self.assertRaises(urllib.error.HTTPError) as error:
+            server.get("/readyz")
+        with error.exception as answer:
+            return json.loads(answer.read())["checks"]["cluster"]
+
+    def test_a_node_that_starts_alone_answers_while_it_waits(self) -> None:
+        self.three()
+        with self.nodes[1].client() as client:
+            self.assertEqual(client.ask("REGISTER logs"), "OK")
+            self.put(client, "logs", "before")
+        for number in (1, 2, 3):
+            self.kill(number)
+        door = free_port()
+        alone = subprocess.Popen(
+            [walrusd_test.WALRUSD, f"--data-dir={self.data_dir}", *ANY_PORTS, "--node-id=1",
+             f"--client-port={door}", f"--raft-port={self.peer_ports[1]}", *FAST],
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+            env=walrusd_test.clean_environment())
+        self.wait_for("its door", lambda: self.is_open(door))
+        client = walrusd_test.Client(door)
+        self.assertIn("ERR forward append failed", client.ask("PUT logs refused"))
+        client.close()
+        self.node(2)  # It is ready when there are two, and so is the first.
+        one = Walrusd.adopt(alone)
+        self.addCleanup(lambda: one.process.poll() is None and one.stop(signal.SIGKILL))
+        self.nodes[1] = one
+        with one.client() as client:
+            self.put(client, "logs", "after")
+        values = self.read_all(1, "logs")
+        self.assertEqual([value for value in values if value != "refused"], ["before", "after"])
+
+    def is_open(self, port: int) -> bool:
+        try:
+            socket.create_connection(("127.0.0.1", port), 1).close()
+        except OSError:
+            return False
+        return True
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 2:
+        sys.exit(__doc__)
+    walrusd_test.WALRUSD = sys.argv.pop(1)
+    unittest.main(verbosity=2)

@@ -1,0 +1,174 @@
+#!/usr/bin/env python3
+"""Topic configs as scripts and tools of Kafka set and read them, on one node and on three."""
+
+import struct
+import time
+
+from lib.kafka_wire import Answer, Wire, batch, text
+from lib.one_and_three import on_one_and_three, run_tests
+
+DESCRIBE_CONFIGS, INCREMENTAL_ALTER = 32, 44
+MESSAGE_TOO_LARGE, INVALID_CONFIG = 10, 40
+SET, APPEND = 0, 2
+OF_THE_TOPIC, DEFAULT = 1, 5
+LONG, LIST = 5, 7
+BROKER, GROUP = 4, 32
+
+# Every name that Kafka 4.1 has, with a value that create scripts give it.
+KAFKAS = {
+    "cleanup.policy": "delete",
+    "compression.gzip.level": "6",
+    "compression.lz4.level": "9",
+    "compression.type": "zstd",
+    "compression.zstd.level": "-5",
+    "delete.retention.ms": "86400000",
+    "file.delete.delay.ms": "60000",
+    "flush.messages": "1",
+    "flush.ms": "0",
+    "follower.replication.throttled.replicas": "0:1,0:2",
+    "index.interval.bytes": "4096",
+    "leader.replication.throttled.replicas": "",
+    "local.retention.bytes": "-2",
+    "local.retention.ms": "-2",
+    "max.compaction.lag.ms": "9223372036854775807",
+    "max.message.bytes": "10485760",
+    "message.timestamp.after.max.ms": "3600000",
+    "message.timestamp.before.max.ms": "9223372036854775807",
+    "message.timestamp.type": "LogAppendTime",
+    "min.cleanable.dirty.ratio": "0.5",
+    "min.compaction.lag.ms": "0",
+    "min.insync.replicas": "2",
+    "preallocate": "false",
+    "remote.log.copy.disable": "false",
+    "remote.log.delete.on.disable": "false",
+    "remote.storage.enable": "false",
+    "retention.bytes": "-1",
+    "retention.ms": "604800000",
+    "segment.bytes": "1073741824",
+    "segment.index.bytes": "10485760",
+    "segment.jitter.ms": "0",
+    "segment.ms": "604800000",
+    "unclean.leader.election.enable": "false",
+}
+
+
+@on_one_and_three
+class Configs:
+    def configs(self, topic: str, *names: str, kind: int = 2) -> dict[str, tuple[str, int, int]]:
+        """Value, who set it, and type, of DescribeConfigs version 3."""
+        body = (struct.pack(">ib", 1, kind) + text(topic) + struct.pack(">i", len(names)) +
+                b"".join(text(name) for name in names) + b"\0\0")
+        with Wire(self.servers[0].kafka) as client:
+            answer = Answer(client.ask(DESCRIBE_CONFIGS, 3, body))
+        answer.take("i"), answer.take("i")
+        self.assertEqual(answer.take("h"), 0)
+        answer.text(), answer.take("b"), answer.text()
+        found = {}
+        for _ in range(answer.take("i")):
+            name, value = answer.text(), answer.text()
+            answer.take("b")
+            source = answer.take("b")
+            answer.take("b"), answer.take("i")
+            found[name] = value, source, answer.take("b")
+            answer.text()
+        return found
+
+    def alter(self, topic: str, name: str, value: str, operation: int = SET, kind: int = 2) -> int:
+        body = (struct.pack(">ib", 1, kind) + text(topic) + struct.pack(">i", 1) + text(name) +
+                struct.pack(">b", operation) + text(value) + b"\0")
+        with Wire(self.servers[0].kafka) as client:
+            return struct.unpack_from(">h", client.ask(INCREMENTAL_ALTER, 0, body), 8)[0]
+
+    def create(self, configs: dict[str, str]) -> tuple[str, int, str | None]:
+        name = f"configs-{time.monotonic_ns()}"
+        with Wire(self.servers[0].kafka) as client:
+            return name, *client.create_topic(name, 1, configs)
+
+    def test_whatever_kafka_takes_is_taken_and_shown(self) -> None:
+        for name, value in KAFKAS.items():
+            with self.subTest(name):
+                topic, error, message = self.create({name: value})
+                self.assertEqual(error, 0, message)
+                self.assertEqual(self.configs(topic)[name][:2], (value, OF_THE_TOPIC))
+
+    def test_a_group_keeps_times_that_fit_together(self) -> None:
+        session = "consumer.session.timeout.ms"
+        self.assertEqual(self.alter("g", session, "9000", kind=GROUP), 0)
+        for name, value in (("consumer.heartbeat.interval.ms", "9000"), (session, "x"), ("y", "1")):
+            self.assertEqual(self.alter("g", name, value, kind=GROUP), INVALID_CONFIG)
+        self.assertEqual(self.configs("g", kind=GROUP)[session][0], "9000")
+        self.assertEqual(self.configs("h", kind=GROUP)[session][:2], ("45000", DEFAULT))
+
+    def test_a_broker_keeps_only_what_does_no_harm_without_effect(self) -> None:
+        self.assertEqual(self.alter("1", "num.io.threads", "9", kind=BROKER), 0)
+        self.assertEqual(self.configs("1", kind=BROKER)["num.io.threads"][0], "9")
+        self.assertIn("num.io.threads is kept and has no effect", self.servers[0].log())
+        self.assertNotEqual(self.alter("1", "log.retention.ms", "-1", kind=BROKER), 0)
+
+    def test_a_broker_tells_what_new_topics_get(self) -> None:
+        told, got = self.configs("1", kind=BROKER), self.configs(self.topic())
+        for of_broker, of_topic in (("log.retention.ms", "retention.ms"),
+                                    ("message.max.bytes", "max.message.bytes"),
+                                    ("default.replication.factor", "walrus.replication.factor")):
+            self.assertEqual(told[of_broker][0], got[of_topic][0], of_broker)
+
+    def test_a_batch_may_take_a_quarter_of_the_ring(self) -> None:
+        topic = self.topic()
+        largest = batch(b"x" * ((1 << 20) - 256 - 72))
+        with self.wire(topic) as client:
+            for offset in range(6):
+                self.assertEqual(client.produce(topic, largest), (0, offset))
+            self.assertEqual(client.produce(topic, batch(b"x" * (1 << 20)))[0], MESSAGE_TOO_LARGE)
+
+    def test_no_override_shows_that_nobody_set(self) -> None:
+        shown = self.configs(self.topic())
+        self.assertEqual({n: c for n, c in shown.items() if c[1] != DEFAULT}, {})
+        self.assertLessEqual(KAFKAS.keys(), shown.keys())
+        self.assertEqual((shown["retention.ms"][2], shown["cleanup.policy"][2]), (LONG, LIST))
+
+    def test_what_is_set_to_the_default_is_an_override_until_it_is_deleted(self) -> None:
+        topic = self.topic()
+        self.assertEqual(self.alter(topic, "retention.ms", "604800000"), 0)
+        self.until("the change", lambda: self.configs(topic)["retention.ms"][1] == OF_THE_TOPIC)
+
+    def test_what_has_no_effect_is_said(self) -> None:
+        _, error, message = self.create({"compression.type": "lz4", "retention.ms": "5"})
+        self.assertEqual(error, 0)
+        self.assertIn("compression.type=lz4 is kept and has no effect", message)
+        self.assertNotIn("retention.ms", message)
+        self.assertIn(message, "".join(server.log() for server in self.servers))
+
+    def test_compaction_is_taken_without_a_warning(self) -> None:
+        for policy in ("compact", "compact,delete"):
+            _, error, message = self.create({"cleanup.policy": policy})
+            self.assertEqual(error, 0)
+            self.assertIsNone(message)
+        topic = self.topic()
+        self.assertEqual(self.alter(topic, "cleanup.policy", "keep", APPEND), INVALID_CONFIG)
+        self.assertEqual(self.alter(topic, "cleanup.policy", "compact", APPEND), 0)
+        self.until("the change",
+                   lambda: self.configs(topic)["cleanup.policy"][0] == "delete,compact")
+
+    def test_a_topic_has_its_own_limit_of_a_batch(self) -> None:
+        topic = self.topic(max_message_bytes="200")
+        with self.wire(topic) as client:
+            self.assertEqual(client.produce(topic, batch(b"x" * 300))[0], MESSAGE_TOO_LARGE)
+            self.assertEqual(client.produce(topic, batch(b"x" * 10))[0], 0)
+
+    def test_no_topic_waits_for_more_copies_than_it_may_have(self) -> None:
+        topic = self.topic(min_insync_replicas="9")
+        with self.wire(topic) as client:
+            self.assertEqual(client.produce(topic, batch(b"x"))[0], 0)
+
+    def test_a_topic_may_want_the_time_of_the_server(self) -> None:
+        topic = self.topic(message_timestamp_type="LogAppendTime")
+        with self.wire(topic) as client:
+            before_ms = time.time_ns() // 1_000_000
+            self.assertEqual(client.produce(topic, batch(b"x"))[0], 0)
+            error, records = client.fetch(topic, 0)
+        self.assertEqual(error, 0)
+        self.assertGreaterEqual(struct.unpack_from(">q", records, 35)[0], before_ms)
+
+
+if __name__ == "__main__":
+    run_tests()

@@ -1,0 +1,180 @@
+#!/usr/bin/env python3
+"""The clusters of scripts/deploy, started as a container engine would: with the arguments and the
+environment that the files say, io_uring refused, and each container begun again when it ends.
+
+In a network of its own each node has a loopback address instead of a container's.
+"""
+
+import ctypes
+import json
+import os
+import shutil
+import struct
+import subprocess
+import tempfile
+import time
+import unittest
+from pathlib import Path
+
+import yaml
+
+from lib import private_network
+from lib.one_and_three import SMALL
+from lib.walrusd_process import PATIENCE_S
+
+DEPLOY = Path(__file__).resolve().parents[3] / "scripts" / "deploy"
+MEMBER = DEPLOY / "container" / "walrus-member"
+
+
+def refuse_io_uring() -> None:
+    """As the default profiles of Docker and containerd do: seccomp answers EPERM."""
+    def instruction(code: int, if_true: int, if_false: int, value: int) -> bytes:
+        return struct.pack("HBBI", code, if_true, if_false, value)
+
+    calls = (425, 426, 427)  # io_uring_setup, _enter, _register.
+    program = instruction(0x20, 0, 0, 0)
+    for left, call in zip(range(len(calls), 0, -1), calls):
+        program += instruction(0x15, left, 0, call)
+    program += instruction(0x06, 0, 0, 0x7FFF0000) + instruction(0x06, 0, 0, 0x00050001)
+    code = ctypes.create_string_buffer(program)
+    filters = struct.pack("HxxxxxxP", len(program) // 8, ctypes.addressof(code))
+    libc = ctypes.CDLL(None, use_errno=True)
+    if libc.prctl(38, 1, 0, 0, 0) != 0 or libc.prctl(22, 2, filters, 0, 0) != 0:
+        raise OSError(ctypes.get_errno(), "seccomp")
+
+
+class Container:
+    """Its disk outlives it."""
+
+    def __init__(self, name: str, address: str, arguments: list[str], environment: dict[str, str]):
+        self.name, self.address, self.arguments = name, address, arguments
+        self.disk = Path(tempfile.mkdtemp(prefix=f"{name}-"))
+        self.environment = {key: address if value == "0.0.0.0" else str(value)
+                            for key, value in environment.items()}
+        self.process: subprocess.Popen | None = None
+        self.start()
+
+    def start(self) -> None:
+        programs = {str(Path(os.environ[name]).parent) for name in ("WALRUSD", "WALRUS_CLI")}
+        environment = {**self.environment, "HOSTNAME": self.name,
+                       "WALRUS_DATA_DIR": str(self.disk / "data"),
+                       "PATH": ":".join([*programs, os.environ["PATH"]])}
+        with open(self.disk / "log", "ab") as log:
+            self.process = subprocess.Popen([MEMBER, *self.arguments, "--", *SMALL], env=environment,
+                                            stdout=log, stderr=log, preexec_fn=refuse_io_uring)
+
+    def tend(self) -> None:
+        if self.process.poll() is not None:
+            self.start()
+
+    def end(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def log(self) -> str:
+        return (self.disk / "log").read_text(errors="replace")
+
+
+class Deployed:
+    """Tests of a cluster of three; `pods` are their names, arguments and environments."""
+
+    pods: list[tuple[str, list[str], dict[str, str]]] = []
+    first_address = 0
+
+    def setUp(self) -> None:
+        self.containers = [Container(name, f"127.0.0.{self.first_address + number}", *more)
+                           for number, (name, *more) in enumerate(self.pods)]
+        for container in self.containers:
+            self.addCleanup(shutil.rmtree, container.disk)
+            self.addCleanup(container.end)
+
+    def cli(self, at: Container, *arguments: str, **more) -> subprocess.CompletedProcess:
+        port = at.environment.get("WALRUS_KAFKA_PORT", "9092")
+        return subprocess.run([os.environ["WALRUS_CLI"], "--admin", f"{at.address}:9090", "--kafka",
+                               f"{at.address}:{port}", *arguments],
+                              capture_output=True, text=True, timeout=PATIENCE_S, **more)
+
+    def until(self, what: str, condition):
+        end = time.monotonic() + 2 * PATIENCE_S
+        while not (answer := condition()):
+            logs = "\n".join(container.log()[-2000:] for container in self.containers)
+            self.assertLess(time.monotonic(), end, f"{what}: waited in vain\n{logs}")
+            for container in self.containers:
+                container.tend()
+            time.sleep(0.05)
+        return answer
+
+    def nodes(self, at: Container) -> dict[int, str]:
+        done = self.cli(at, "-o", "json", "cluster", "nodes")
+        return {node["node_id"]: node["state"] for node in json.loads(done.stdout or "[]")}
+
+    def test_it_begins_by_itself_and_survives_the_loss_of_any_disk(self) -> None:
+        first, second, third = self.containers
+        live = {1: "live", 2: "live", 3: "live"}
+        for container in self.containers:
+            self.until("three nodes", lambda at=container: self.nodes(at) == live)
+            self.until("it is ready", lambda at=container: self.cli(at, "health").returncode == 0)
+        self.assertEqual(self.cli(third, "topics", "create", "kept", "-r", "3").returncode, 0)
+        records = "".join(f"{number}\n" for number in range(500))
+        self.assertEqual(self.cli(first, "produce", "kept", input=records).returncode, 0)
+
+        # The one that has begun the cluster, too, must not begin another.
+        for lost, old, new, other in ((second, 2, 4, first), (first, 1, 5, third)):
+            self.until("it may be stopped", lambda n=old, at=other: self.cli(
+                at, "cluster", "may-stop", str(n)).returncode == 0)
+            lost.end()
+            shutil.rmtree(lost.disk / "data")
+            self.until("a new node", lambda n=new, at=other: self.nodes(at).get(n) == "live")
+            self.assertIn(f"joins as node {new}", lost.log())
+            self.until("the lost one is removed", lambda n=old, at=other: self.cli(
+                at, "--yes", "cluster", "remove", str(n)).returncode == 0)
+        read = self.until("all is read", lambda: self.cli(third, "consume", "kept", "-e").stdout)
+        self.assertEqual(read, records)
+
+
+def from_kubernetes() -> list[tuple[str, list[str], dict[str, str]]]:
+    documents = yaml.safe_load_all((DEPLOY / "kubernetes" / "walrus.yaml").read_text())
+    (spec,) = (each["spec"] for each in documents if each["kind"] == "StatefulSet")
+    (container,) = spec["template"]["spec"]["containers"]
+    assert Path(container["command"][0]).name == MEMBER.name
+    pods = []
+    for number in range(spec["replicas"]):
+        name = f"walrus-{number}"
+        environment = {each["name"]: each.get("value", name).replace("$(POD_NAME)", name)
+                       for each in container["env"]}
+        pods.append((name, container["args"], environment))
+    return pods
+
+
+def from_compose() -> list[tuple[str, list[str], dict[str, str]]]:
+    file = yaml.safe_load((DEPLOY / "container" / "compose-cluster.yaml").read_text())
+    pods = []
+    for name, service in file["services"].items():
+        program, *arguments = service["entrypoint"]
+        assert Path(program).name == MEMBER.name and service["hostname"] == name
+        # What the host's clients are told is the container's address here.
+        environment = {**service["environment"], "WALRUS_KAFKA_ADVERTISE_HOST": "0.0.0.0"}
+        pods.append((name, arguments, environment))
+    return pods
+
+
+class Kubernetes(Deployed, unittest.TestCase):
+    pods, first_address = from_kubernetes(), 10
+
+
+class Compose(Deployed, unittest.TestCase):
+    pods, first_address = from_compose(), 20
+
+
+def hosts() -> dict[str, str]:
+    """The names of all containers, short and with their domain."""
+    found = {}
+    for kind in (Kubernetes, Compose):
+        for number, name in enumerate(kind.pods[0][1]):
+            found[f"{name} {name.partition('.')[0]}"] = f"127.0.0.{kind.first_address + number}"
+    return found
+
+
+if __name__ == "__main__":
+    private_network.enter(hosts())
+    unittest.main(verbosity=2)

@@ -1,0 +1,260 @@
+#!/usr/bin/env python3
+"""Consumer groups as clients and tools of Kafka meet them, on one node and on three."""
+
+import struct
+
+from lib.kafka_wire import Answer, Wire, batch, request, text
+from lib.one_and_three import Served, on_one_and_three, run_tests
+
+FETCH, OFFSET_COMMIT, OFFSET_FETCH, JOIN, HEARTBEAT, LEAVE, SYNC, LIST = 1, 8, 9, 11, 12, 13, 14, 16
+DELETE_GROUPS, OFFSET_DELETE = 42, 47
+
+UNKNOWN_MEMBER_ID, INVALID_SESSION_TIMEOUT, MEMBER_ID_REQUIRED = 25, 26, 79
+TRY_AGAIN = (14, 15, 16)  # The coordinator is new, or another node.
+HOURS_MS = 1_800_000  # Longer than a test waits; the most that a session may last.
+
+
+def blob(data: bytes) -> bytes:
+    return struct.pack(">i", len(data)) + data
+
+
+def optional(value: str | None) -> bytes:
+    return struct.pack(">h", -1) if value is None else text(value)
+
+
+def subscription(topic: str) -> bytes:
+    """What a consumer sends of itself: version 1, one topic, no data, no partitions yet."""
+    return struct.pack(">hi", 1, 1) + text(topic) + struct.pack(">ii", -1, 0)
+
+
+class Member:
+    """One consumer of a group, in the protocol's own steps."""
+
+    def __init__(self, address: str, group: str, instance: str | None = None):
+        self.wire, self.group, self.instance = Wire(address), group, instance
+        self.id, self.generation, self.leader = "", -1, ""
+
+    def ask_to_join(self, topic: str = "t", session_ms: int = HOURS_MS) -> None:
+        body = (text(self.group) + struct.pack(">ii", session_ms, 60_000) + text(self.id) +
+                optional(self.instance) + text("consumer") + struct.pack(">i", 1) + text("range") +
+                blob(subscription(topic)))
+        self.wire.send(request(JOIN, 5, body))
+
+    def joined(self) -> int:
+        """The error code of the answer, which comes when the group is complete."""
+        answer = Answer(self.wire.receive())
+        answer.take("i")
+        error, self.generation = answer.take("h"), answer.take("i")
+        answer.text()
+        self.leader, self.id = answer.text(), answer.text()
+        return error
+
+    def join(self, topic: str = "t") -> None:
+        """As clients do: with the id that they are given first."""
+        self.ask_to_join(topic)
+        if (error := self.joined()) == MEMBER_ID_REQUIRED:
+            self.ask_to_join(topic)
+            error = self.joined()
+        assert error == 0, error
+
+    def who(self) -> bytes:
+        return (text(self.group) + struct.pack(">i", self.generation) + text(self.id) +
+                optional(self.instance))
+
+    def sync(self, parts: dict[str, bytes] | None = None) -> bytes:
+        given = b"".join(text(member) + blob(part) for member, part in (parts or {}).items())
+        answer = Answer(self.wire.ask(SYNC, 3, self.who() + struct.pack(">i", len(parts or {})) +
+                                      given))
+        answer.take("i")
+        assert (error := answer.take("h")) == 0, error
+        return answer.data[answer.at + 4:]
+
+    def heartbeat(self) -> int:
+        return struct.unpack(">h", self.wire.ask(HEARTBEAT, 3, self.who())[-2:])[0]
+
+    def commit(self, topic: str, offset: int) -> int:
+        body = (self.who() + struct.pack(">i", 1) + text(topic) +
+                struct.pack(">iiqi", 1, 0, offset, -1) + text(""))
+        return struct.unpack(">h", self.wire.ask(OFFSET_COMMIT, 7, body)[-2:])[0]
+
+    def leave(self, member: str | None = None, instance: str | None = None) -> int:
+        """By itself, or as a tool takes out another one by its instance id."""
+        body = (text(self.group) + struct.pack(">i", 1) +
+                text(self.id if member is None else member) + optional(instance))
+        return struct.unpack(">h", self.wire.ask(LEAVE, 3, body)[-2:])[0]
+
+
+class WithGroups:
+    """To be mixed with Served."""
+
+    def coordinated(self, ask):
+        """What `ask` gets from the node that coordinates groups: (error code, anything else)."""
+
+        def answer():
+            for server in self.servers:
+                with Wire(server.kafka) as client:
+                    error, *rest = ask(client)
+                    if error not in TRY_AGAIN:
+                        self.coordinator = server.kafka
+                        return error, *rest
+            return None
+
+        return self.until("a coordinator", answer)
+
+    def member(self, group: str, instance: str | None = None) -> Member:
+        self.committed(group, "t")
+        member = Member(self.coordinator, group, instance)
+        self.addCleanup(member.wire.close)
+        return member
+
+    def commit(self, group: str, topic: str, offset: int) -> int:
+        """The error code of OffsetCommit version 2, sent from outside of the group."""
+
+        def ask(client: Wire) -> tuple[int]:
+            body = (text(group) + struct.pack(">i", -1) + text("") + struct.pack(">qi", -1, 1) +
+                    text(topic) + struct.pack(">iiq", 1, 0, offset) + text(""))
+            return struct.unpack(">h", client.ask(OFFSET_COMMIT, 2, body)[-2:])
+
+        return self.coordinated(ask)[0]
+
+    def committed(self, group: str, topic: str) -> int:
+        """The offset of OffsetFetch version 1; -1: none."""
+
+        def ask(client: Wire) -> tuple[int, int]:
+            body = text(group) + struct.pack(">i", 1) + text(topic) + struct.pack(">ii", 1, 0)
+            answer = Answer(client.ask(OFFSET_FETCH, 1, body))
+            answer.take("i"), answer.text(), answer.take("i"), answer.take("i")
+            offset, _ = answer.take("q"), answer.text()
+            return answer.take("h"), offset
+
+        return self.coordinated(ask)[1]
+
+    def listed(self) -> dict[str, str]:
+        """The protocol type of every group, of ListGroups version 2."""
+
+        def ask(client: Wire) -> tuple[int, dict[str, str]]:
+            answer = Answer(client.ask(LIST, 2, b""))
+            answer.take("i")
+            error = answer.take("h")
+            return error, dict(answer.list(lambda: (answer.text(), answer.text())))
+
+        found = {}
+        for server in self.servers:  # Each tells what it coordinates.
+            with Wire(server.kafka) as client:
+                found.update(ask(client)[1])
+        return found
+
+
+@on_one_and_three
+class Groups(WithGroups):
+    # kafkajs does that for "latest" and "earliest".
+    def test_a_negative_offset_is_committed_and_given_back_as_it_came(self) -> None:
+        topic = self.topic()
+        for offset in (-2, 7, -1):
+            self.assertEqual(self.commit("negative", topic, offset), 0)
+            self.assertEqual(self.committed("negative", topic), offset)
+
+    def test_who_got_an_id_and_vanished_holds_up_nobody(self) -> None:
+        vanished = self.member("vanished")
+        vanished.ask_to_join()
+        self.assertEqual(vanished.joined(), MEMBER_ID_REQUIRED)
+        member = self.member("vanished")
+        member.join()  # The other one's session lasts longer than the test waits.
+        self.assertEqual(member.leader, member.id)
+
+    def test_static_members_that_restart_disturb_nobody_not_even_the_leader(self) -> None:
+        members = {name: self.member("static", name) for name in "ab"}
+        for member in members.values():
+            member.ask_to_join()
+        for member in members.values():
+            self.assertEqual(member.joined(), 0)
+        leader = next(m for m in members.values() if m.id == m.leader)
+        follower = next(m for m in members.values() if m.id != m.leader)
+        leader.sync({leader.id: b"one", follower.id: b"two"})
+        self.assertEqual(follower.sync(), b"two")
+        for old, part in ((leader, b"one"), (follower, b"two")):
+            new = self.member("static", old.instance)
+            new.join()
+            self.assertEqual(new.generation, old.generation)
+            self.assertNotEqual(new.leader, new.id)
+            self.assertEqual(new.sync(), part)
+        self.assertEqual(new.heartbeat(), 0)
+
+    def test_a_group_without_members_is_an_ordinary_one(self) -> None:
+        topic = self.topic()
+        member = self.member("left")
+        member.join()
+        member.sync({member.id: b"all"})
+        self.assertEqual(member.commit(topic, 5), 0)
+        self.assertEqual(member.leave(), 0)
+        self.assertEqual(self.listed()["left"], "consumer")
+        self.assertEqual(self.commit("by-hand", topic, 5), 0)
+        self.assertEqual(self.listed()["by-hand"], "")
+        with Wire(self.coordinator) as client:
+            answer = client.ask(DELETE_GROUPS, 1, struct.pack(">i", 1) + text("left"))
+        self.assertEqual(answer[-2:], b"\0\0")
+        self.assertNotIn("left", self.listed())
+
+    def test_a_static_member_is_taken_out_by_its_name(self) -> None:
+        member = self.member("removed", "name")
+        member.join()
+        tool = self.member("removed")
+        self.assertEqual(tool.leave("", "nobody"), UNKNOWN_MEMBER_ID)
+        self.assertEqual(tool.leave("", "name"), 0)
+        self.assertEqual(member.heartbeat(), UNKNOWN_MEMBER_ID)
+
+    def test_offsets_are_deleted_one_by_one(self) -> None:
+        kept, gone = self.topic(), self.topic()
+        for topic in (kept, gone):
+            self.assertEqual(self.commit("some", topic, 5), 0)
+        with Wire(self.coordinator) as client:
+            answer = client.ask(OFFSET_DELETE, 0, text("some") + struct.pack(">i", 1) +
+                                text(gone) + struct.pack(">ii", 1, 0))
+        self.assertEqual(struct.unpack(">h", answer[:2])[0], 0)
+        self.assertEqual(struct.unpack(">ih", answer[-6:]), (0, 0))
+        self.assertEqual(self.committed("some", gone), -1)
+        self.assertEqual(self.committed("some", kept), 5)
+
+    # More than a partition gives lies ready, so there is nothing to wait for.
+    def test_a_fetch_does_not_wait_for_more_bytes_than_it_may_get(self) -> None:
+        topic = self.topic()
+        with self.wire(topic) as client:
+            for _ in range(3):
+                self.assertEqual(client.produce(topic, batch(b"x" * 500))[0], 0)
+            body = (struct.pack(">iiiibi", -1, HOURS_MS, 1 << 20, 50 << 20, 0, 1) + text(topic) +
+                    struct.pack(">iiqi", 1, 0, 0, 1_200))
+            client.socket.settimeout(30)
+            self.assertGreater(len(client.ask(FETCH, 4, body)), 1_000)
+
+
+class Alone(WithGroups, Served):
+    """What a cluster does not keep."""
+
+    def test_members_go_on_after_a_restart_as_if_there_had_been_none(self) -> None:
+        topic = self.topic()
+        member = self.member("kept")
+        member.join()
+        member.sync({member.id: b"all"})
+        self.servers[0].kill()
+        self.servers[0].start()
+        member.wire = Wire(self.servers[0].kafka)
+        self.addCleanup(member.wire.close)
+        self.assertEqual(member.heartbeat(), 0)
+        self.assertEqual(member.commit(topic, 5), 0)
+        self.assertEqual(member.sync(), b"all")
+
+
+class WithBounds(WithGroups, Served):
+    flags = ("--group-min-session-timeout-ms=1s", "--group-max-session-timeout-ms=1h")
+
+    def test_a_session_lies_within_what_the_operator_allows(self) -> None:
+        for session_ms, answer in ((999, INVALID_SESSION_TIMEOUT), (1_000, MEMBER_ID_REQUIRED),
+                                   (3_600_000, MEMBER_ID_REQUIRED),
+                                   (3_600_001, INVALID_SESSION_TIMEOUT)):
+            member = self.member("bounded")
+            member.ask_to_join(session_ms=session_ms)
+            self.assertEqual(member.joined(), answer, session_ms)
+
+
+if __name__ == "__main__":
+    run_tests()

@@ -1,0 +1,108 @@
+"""What clients meet is the same on one node and on three: each test here runs against both.
+
+    @on_one_and_three
+    class Ordering:
+        def test_something(self) -> None:
+            with self.wire() as client: ...
+
+    if __name__ == "__main__":
+        run_tests()
+
+A class has its servers to itself, a test a topic of its own (`self.topic()`).
+"""
+
+import os
+import signal
+import sys
+import time
+import unittest
+import uuid
+
+from lib.kafka_wire import Wire
+from lib.ports import free_port
+from lib.walrusd_process import PATIENCE_S, Walrusd
+
+SMALL = ("--ring-size-bytes=4194304", "--log-file-bytes=8388608")
+
+
+def start_cluster(program: str, nodes: int, *flags: str) -> list[Walrusd]:
+    """A lone node without any flag of a cluster, or so many members of one."""
+    if nodes == 1:
+        return [Walrusd(program, *SMALL, *flags)]
+    peers = [free_port() for _ in range(nodes)]
+    servers = []
+    for number, port in enumerate(peers, start=1):
+        entry = "--bootstrap" if number == 1 else f"--join=127.0.0.1:{peers[0]}"
+        servers.append(Walrusd(program, f"--node-id={number}", f"--raft-port={port}", entry, *SMALL,
+                               *flags))
+    return servers
+
+
+class Served(unittest.TestCase):
+    """Tests against `self.servers`; `flags` and `nodes` are the class's."""
+
+    nodes = 1
+    flags: tuple[str, ...] = ()
+    servers: list[Walrusd] = []
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.servers = start_cluster(os.environ["WALRUSD"], cls.nodes, *cls.flags)
+
+    @classmethod
+    def tearDownClass(cls) -> None:
+        for server in cls.servers:
+            server.close()
+
+    @property
+    def bootstrap(self) -> str:
+        return ",".join(server.kafka for server in self.servers)
+
+    def until(self, what: str, condition):
+        """Asks again until the answer is true, and returns it."""
+        end = time.monotonic() + PATIENCE_S
+        while not (answer := condition()):
+            self.assertLess(time.monotonic(), end, f"{what}: waited in vain")
+            time.sleep(0.02)
+        return answer
+
+    def reload(self, expected: str) -> None:
+        """All servers read their settings and files again, and say so."""
+        for server in self.servers:
+            before = server.log().count(expected)
+            server.process.send_signal(signal.SIGHUP)
+            self.until(expected, lambda one=server, so_far=before:
+                       one.log().count(expected) > so_far)
+
+    def topic(self, partitions: int = 1, **configs: str) -> str:
+        """A new topic that can be written; a config's name has _ for the dots in it."""
+        name = f"{self.id().rpartition('.')[2]}-{uuid.uuid4().hex[:8]}"
+        named = {key.replace("_", "."): value for key, value in configs.items()}
+        with Wire(self.servers[0].kafka) as client:
+            self.assertEqual(client.create_topic(name, partitions, named), (0, None))
+        for partition in range(partitions):
+            self.until("a leader", lambda part=partition: self.leader(name, part))
+        return name
+
+    def leader(self, topic: str, partition: int = 0) -> str | None:
+        """The address of the node that leads the partition, when there is one."""
+        with Wire(self.servers[0].kafka) as client:
+            return client.leader(topic, partition)
+
+    def wire(self, topic: str, partition: int = 0) -> Wire:
+        """A connection to the leader."""
+        return Wire(self.until("a leader", lambda: self.leader(topic, partition)))
+
+
+def on_one_and_three(tests: type) -> type:
+    """Puts into the module of `tests` one class for each kind of server."""
+    module = sys.modules[tests.__module__]
+    for suffix, nodes in (("OnOneNode", 1), ("OnThreeNodes", 3)):
+        name = tests.__name__ + suffix
+        members = {"nodes": nodes, "__module__": tests.__module__}
+        setattr(module, name, type(name, (tests, Served), members))
+    return tests
+
+
+def run_tests() -> None:
+    unittest.main(verbosity=2)

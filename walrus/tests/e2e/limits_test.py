@@ -1,0 +1,169 @@
+#!/usr/bin/python3
+"""Many at once: partitions in a fetch, topics in a request, offsets on a page, readers that leave."""
+
+import json
+import os
+import re
+import signal
+import struct
+import time
+import unittest
+import urllib.request
+from pathlib import Path
+
+from lib.kafka_wire import (CREATE_TOPICS, FETCH, METADATA, PRODUCE, Answer, Wire, batch, fetch,
+                        request, text)
+from lib.one_and_three import SMALL, on_one_and_three, run_tests
+from lib.ports import free_port
+from lib.walrusd_process import PATIENCE_S, Walrusd
+
+OFFSET_COMMIT = 8
+MIB = 1 << 20
+
+
+def partitions(topic: str, bodies: list[bytes]) -> bytes:
+    """An array of one topic, with a body for each partition behind its number."""
+    numbered = b"".join(struct.pack(">i", i) + body for i, body in enumerate(bodies))
+    return struct.pack(">i", 1) + text(topic) + struct.pack(">i", len(bodies)) + numbered
+
+
+def fetch_all(topic: str, count: int) -> bytes:
+    """As clients ask by default: 50 MB in all, 1 MB of each partition."""
+    return (struct.pack(">iiiibi", -1, 500, 1, 50 * MIB, 0, 1) +
+            partitions(topic, [struct.pack(">qi", 0, MIB)] * count)[4:])
+
+
+def create_many(names: list[str]) -> bytes:
+    topics = b"".join(text(name) + struct.pack(">ihii", 1, -1, 0, 0) for name in names)
+    return struct.pack(">i", len(names)) + topics + struct.pack(">i?", 60_000, False)
+
+
+def errors_of_topics(answer: bytes) -> set[int]:
+    """Of CreateTopics version 2."""
+    reader = Answer(answer)
+    reader.take("i")
+
+    def one() -> int:
+        reader.text()
+        error = reader.take("h")
+        reader.text()
+        return error
+
+    return set(reader.list(one))
+
+
+def page(server: Walrusd, path: str) -> str:
+    with urllib.request.urlopen(f"http://{server.admin}{path}", timeout=60) as answer:
+        return answer.read().decode()
+
+
+def peak_memory(server: Walrusd) -> int:
+    """The most that was resident since the last call, in bytes."""
+    process = Path(f"/proc/{server.process.pid}")
+    peak = re.search(r"VmHWM:\s+(\d+) kB", (process / "status").read_text())
+    (process / "clear_refs").write_text("5")
+    return int(peak[1]) * 1024
+
+
+@on_one_and_three
+class Limits:
+    def syncs(self) -> int:
+        found = re.compile(r"^walrus_fsync_duration_seconds_count (\d+)$", re.M)
+        return sum(int(found.search(page(server, "/metrics"))[1]) for server in self.servers)
+
+    def test_a_fetch_of_many_partitions_takes_the_memory_of_its_answer(self) -> None:
+        count = 400
+        topic = self.topic(count)
+        one = batch(b"x" * 50)
+        for server in self.servers:
+            with Wire(server.kafka) as client:
+                client.ask(PRODUCE, 3, struct.pack(">hhi", -1, -1, 30_000) +
+                           partitions(topic, [struct.pack(">i", len(one)) + one] * count))
+                client.produce(topic, batch(bytes(300_000)))  # A log reads on as far as that.
+        found = 0
+        for server in self.servers:
+            with Wire(server.kafka) as client:
+                client.ask(FETCH, 4, fetch_all(topic, 1))
+                peak_memory(server)
+                before = peak_memory(server)
+                found += client.ask(FETCH, 4, fetch_all(topic, count)).count(b"x" * 50)
+                self.assertLess(peak_memory(server) - before, 40 * MIB)
+        self.assertEqual(found, count)
+
+    def test_a_thousand_topics_of_one_request_are_a_few_syncs(self) -> None:
+        before = self.syncs()
+        with Wire(self.servers[0].kafka) as client:
+            names = [f"many-{i}" for i in range(1000)]
+            self.assertEqual(errors_of_topics(client.ask(CREATE_TOPICS, 2, create_many(names))),
+                             {0})
+        self.assertLess(self.syncs() - before, 300)
+
+    def test_unknown_names_are_made_with_a_few_syncs(self) -> None:
+        before = self.syncs()
+        with Wire(self.servers[0].kafka) as client:
+            names = b"".join(text(f"asked-{i}") for i in range(500))
+            client.ask(METADATA, 4, struct.pack(">i", 500) + names + b"\1")
+            self.until("the last one", lambda: self.leader("asked-499"))
+        self.assertLess(self.syncs() - before, 300)
+
+    def test_pages_tell_of_very_many_offsets(self) -> None:
+        topic = self.topic(100)
+        offsets = partitions(topic, [struct.pack(">q", 0) + text("")] * 100)
+        coordinator = self.servers[0]
+        for server in self.servers:
+            state = json.loads(page(server, "/v1/node"))
+            if len(self.servers) == 1 or json.loads(page(server, "/v1/cluster"))["is_controller"]:
+                coordinator = server
+            self.assertGreater(state["node_id"], -1)
+        with Wire(coordinator.kafka) as client:
+            for i in range(40):
+                client.send(request(OFFSET_COMMIT, 2, text(f"group-{i}") +
+                                    struct.pack(">i", -1) + text("") + struct.pack(">q", -1) +
+                                    offsets))
+            for _ in range(40):
+                client.receive()
+        groups = json.loads(page(coordinator, "/v1/groups"))["groups"]
+        ours = [group for group in groups if group["group"].startswith("group-")]
+        self.assertEqual(len(ours), 40)
+        self.assertEqual({len(group["offsets"]) for group in ours}, {100})
+        rows = page(coordinator, "/metrics").count(f'topic="{topic}",partition="99"')
+        self.assertEqual(rows, 40 + 3)
+
+
+class ReadersThatLeave(unittest.TestCase):
+    """Clients that asked for much and closed their connections hold nobody up, nor the end."""
+
+    def leave_and_stop(self, *flags: str) -> None:
+        server = Walrusd(os.environ["WALRUSD"], *SMALL, *flags)
+        self.addCleanup(server.close)
+        large = batch(bytes(500_000))
+        with Wire(server.kafka) as client:
+            client.create_topic("deep")
+            while client.leader("deep") is None:
+                pass
+            for _ in range(60):
+                self.assertEqual(client.produce("deep", large)[0], 0)
+        asked = request(FETCH, 4, fetch("deep", 0))
+        for _ in range(50):
+            reader = Wire(server.kafka)
+            reader.send(asked * 50)
+            reader.close()
+        self.until_left(server)
+        self.assertEqual(server.end(signal.SIGTERM), 0)
+        self.assertNotIn("the deadline cuts off", server.log())
+
+    def until_left(self, server: Walrusd) -> None:
+        """Waits until the server has no connection of readers that have left."""
+        end = time.monotonic() + PATIENCE_S
+        while 'walrus_connections{door="kafka"} 0' not in page(server, "/metrics"):
+            self.assertLess(time.monotonic(), end, "connections stay")
+
+    def test_of_a_lone_node(self) -> None:
+        self.leave_and_stop()
+
+    def test_of_a_member(self) -> None:
+        self.leave_and_stop("--node-id=1", f"--raft-port={free_port()}", "--bootstrap")
+
+
+if __name__ == "__main__":
+    run_tests()

@@ -1,0 +1,26 @@
+# --- walrusd-mutant: walrusd with deliberate defects, for the mutation matrix; never installed ---
+#
+# It is walrusd but for second copies of the sources that ask for a defect; the rest comes from the
+# same archives.  The linker takes what it is given as objects before it looks into archives, so
+# such a source must be an object of its own there: it is left out of unity builds.
+if(WALRUS_BUILD_TESTS)
+  set(walrus ${PROJECT_SOURCE_DIR}/walrus)
+  set(wal_sources ${walrus}/wal/write/log_writer_commit.cc)
+  set(broker_sources partition.cc partition_read.cc partition_transactions.cc placed_batches.cc)
+  list(TRANSFORM broker_sources PREPEND ${walrus}/broker/partition/)
+  foreach(room wal broker)
+    set_source_files_properties(${${room}_sources} TARGET_DIRECTORY walrus_${room}
+                                PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  endforeach()
+
+  add_executable(walrusd-mutant mutant_main.cc defects.cc ${walrus}/node/main.cc ${wal_sources}
+                 ${broker_sources})
+  walrus_target(walrusd-mutant)
+  set_target_properties(walrusd-mutant PROPERTIES WALRUS_BATCH_SIZE 0
+                        RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/walrus/node)
+  set_source_files_properties(${walrus}/node/main.cc PROPERTIES SKIP_PRECOMPILE_HEADERS ON
+                              COMPILE_DEFINITIONS main=walrusd_main)
+  target_compile_definitions(walrusd-mutant PRIVATE WALRUS_DEFECTS)
+  target_link_libraries(walrusd-mutant PRIVATE walrus_cluster_mutants walrus::node_cluster
+                                               CLI11::CLI11 fmt::fmt)
+endif()
