@@ -1,5 +1,7 @@
 #include "walrus/cluster/member/admission.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 namespace walrus::member {
@@ -39,6 +41,10 @@ void Admission::step(const std::shared_ptr<Joining>& joining, std::uint64_t now_
     Joining& it = *joining;
     if (it.over) return;
     if (!leads()) return finish(it, redirect());
+    // The first broker of a cluster sets the cluster version before it registers.
+    if (parts_.state.node(parts_.self.node) == nullptr) {
+        return finish(it, {.kind = JoinAnswer::Kind::kNotNow, .text = "the cluster is starting"});
+    }
     if (!may_join(it)) return;
     const cluster::Node* known = parts_.state.node(it.question.node);
     if (it.question.disk == 0) {
@@ -72,6 +78,14 @@ bool Admission::may_join(Joining& joining) {
         self != nullptr && is_any_address(self->peer_address)) {
         refuse(joining, Errc::kInvalidArgument,
                "it does not know where other nodes find it: start it with --raft-advertise-host");
+        return false;
+    }
+    const cluster::ClusterVersion required = cluster::version_state(parts_.state.data()).target;
+    if (question.max_cluster_version < required) {
+        refuse(joining, Errc::kInvalidArgument,
+               fmt::format("broker {} supports cluster versions up to {}, but the cluster requires "
+                           "version {}; install the release that the other brokers run",
+                           question.node, question.max_cluster_version, required));
         return false;
     }
     const cluster::Node* known = parts_.state.node(question.node);
@@ -120,7 +134,9 @@ void Admission::step_registered(Joining& joining) {
         return;  // Else it is tried again at the next tick.
     }
     if (!parts_.raft.conf_at(parts_.raft.log().commit_index()).contains(node)) return;
-    JoinAnswer answer{.kind = JoinAnswer::Kind::kAccepted, .cluster = parts_.self.cluster};
+    JoinAnswer answer{.kind = JoinAnswer::Kind::kAccepted,
+                      .cluster = parts_.self.cluster,
+                      .cluster_version = cluster::version_state(parts_.state.data()).target};
     for (const auto& [id, each] : parts_.state.data().nodes) {
         if (id == node || each.state == cluster::NodeState::kRemoved) continue;
         answer.peers[id] = each.peer_address;

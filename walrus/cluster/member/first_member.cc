@@ -61,6 +61,7 @@ Status make_first_member(const MemberOptions& given, const MakeFirstContent& mak
                              : format_raft_store(options, file->cluster, {.voters = {options.id}});
     if (!made) return made;
     file->phase = MemberPhase::kMade;
+    if (!options.hold_cluster_version) file->cluster_version = options.max_cluster_version;
     return write_member_file(*options.env, options.directory, *file);
 }
 

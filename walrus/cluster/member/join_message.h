@@ -1,11 +1,13 @@
 // What a node that wants to join asks, and what it is told.  Carried by Transport::ask().
 //
 //   question   version u8 | cluster u64 | node u64 | boot u64 | disk u64 | three addresses
+//              | highest supported cluster version u32
 //   answer     version u8 | kind u8 | code u8 | cluster u64 | text | peers u32 | peers x (node u64
-//              | address)
+//              | address) | cluster version u32
 //
-// Little-endian; texts stand behind a u32 length.  Another version of the question is answered with
-// a refusal of this version, which every version must be able to read.
+// Little-endian; texts stand behind a u32 length.  Version 1 has no cluster versions, and is used
+// whenever the cluster version in a message is 1.  A question of an unknown version gets a refusal
+// of version 1, which every build can read.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +16,7 @@
 #include <string_view>
 
 #include "walrus/base/result.h"
+#include "walrus/cluster/metadata/cluster_version.h"
 #include "walrus/cluster/metadata/types.h"
 
 namespace walrus::member {
@@ -26,6 +29,7 @@ struct JoinQuestion {
     std::string peer_address = {};
     std::string text_address = {};
     std::string kafka_address = {};
+    cluster::ClusterVersion max_cluster_version = cluster::kClusterVersion1;
 
     bool operator==(const JoinQuestion&) const = default;
 };
@@ -43,6 +47,8 @@ struct JoinAnswer {
     std::uint64_t cluster = 0;
     std::string text = {};
     std::map<cluster::NodeId, std::string> peers = {};  // Their addresses.
+    // With kAccepted: the version that the new member's file has to require.
+    cluster::ClusterVersion cluster_version = cluster::kClusterVersion1;
 
     bool operator==(const JoinAnswer&) const = default;
 };

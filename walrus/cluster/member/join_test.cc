@@ -203,7 +203,7 @@ TEST_F(JoinTest, AnotherVersionIsRefused) {
     start_first();
     auto transport = members_.network().attach(2, "stranger");
     std::string question = encode(JoinQuestion{.node = 2, .boot = 1, .peer_address = "stranger"});
-    question[0] = 2;
+    question[0] = 3;
     std::optional<Result<std::string>> answer;
     transport->ask(TestMembers::address_of(1), question, 1'000,
                    [&](Result<std::string> bytes) { answer = std::move(bytes); });
@@ -211,7 +211,7 @@ TEST_F(JoinTest, AnotherVersionIsRefused) {
     ASSERT_TRUE(*answer);
     EXPECT_EQ(decode_join_answer(**answer)->code, Errc::kUnsupported);
     std::string other = **answer;
-    other[0] = 2;
+    other[0] = 3;
     EXPECT_EQ(decode_join_answer(other).error().code, Errc::kUnsupported);
 }
 

@@ -35,6 +35,7 @@ public:
         if (const Status prepared = prepare(); !prepared) return finish(prepared);
         deadline_ms_ = loop_.now_ms() + options_.join_timeout_ms;
         last_error_ = {Errc::kTimeout, "nobody answered"};
+        max_version_ = options_.max_cluster_version;
         ask(addresses_.front());
     }
 
@@ -77,7 +78,8 @@ private:
                                     .disk = disk_,
                                     .peer_address = options_.peer_address,
                                     .text_address = options_.text_address,
-                                    .kafka_address = options_.kafka_address};
+                                    .kafka_address = options_.kafka_address,
+                                    .max_cluster_version = max_version_};
         transport_.ask(address, encode(question),
                        std::min(deadline_ms_ - now, options_.propose_timeout_ms + 1000),
                        [self = shared_from_this(), address](const Result<std::string>& answer) {
@@ -104,6 +106,15 @@ private:
         const Result<JoinAnswer> answer = decode_join_answer(*bytes);
         if (!answer) return finish(answer.error());
         using AnswerKind = JoinAnswer::Kind;
+        // A broker without cluster versions understands only the question that it would ask itself.
+        // Any other broker gets the full question again.
+        const cluster::ClusterVersion asked =
+            std::exchange(max_version_, options_.max_cluster_version);
+        if (answer->kind == AnswerKind::kRefused && answer->code == Errc::kUnsupported &&
+            asked > cluster::kClusterVersion1) {
+            max_version_ = cluster::kClusterVersion1;
+            return ask(address);
+        }
         switch (answer->kind) {
             case AnswerKind::kRefused: return finish(Error{answer->code, "join: " + answer->text});
             case AnswerKind::kNotNow:
@@ -126,7 +137,8 @@ private:
                                  {.phase = MemberPhase::kMade,
                                   .cluster = cluster_,
                                   .node = options_.id,
-                                  .peers = answer.peers});
+                                  .peers = answer.peers,
+                                  .cluster_version = answer.cluster_version});
     }
 
     void finish(Status status) {
@@ -145,6 +157,7 @@ private:
     std::uint64_t cluster_ = 0;
     cluster::BootId boot_ = 0;
     cluster::DiskId disk_ = 0;
+    cluster::ClusterVersion max_version_ = 0;  // What the next question announces.
 };
 
 }  // namespace

@@ -56,6 +56,10 @@ struct MemberOptions {
     std::uint64_t snapshot_entries = 10'000;  // Of the metadata log, between two snapshots of it.
     std::uint64_t join_timeout_ms = 10'000;
     bool is_new = false;  // The cluster was made for this run, on an empty disk (claims.h).
+    // The highest cluster version that this broker supports.  Only tests change it.
+    cluster::ClusterVersion max_cluster_version = cluster::kMaxClusterVersion;
+    // The cluster version is not raised while this broker runs.  A new cluster starts at version 1.
+    bool hold_cluster_version = false;
 
     // Blocking reads run here and come back by themselves; null: in place.
     std::function<void(std::function<void()>)> run_elsewhere;

@@ -8,7 +8,8 @@ namespace walrus::member {
 namespace {
 
 constexpr std::string_view kMagic = "WMBR";
-constexpr std::uint8_t kFileVersion = 4;
+constexpr std::uint8_t kFileVersionOfClusterVersion1 = 4;
+constexpr std::uint8_t kFileVersion = 5;
 constexpr const char* kFileName = "member";
 
 Error damaged(const std::string& cause) {
@@ -23,10 +24,13 @@ constexpr MemberPhase last_of(MemberPhase) {
 template <class Io>
 void fields(Io& io, wire::Like<Io, MemberFile>& v) {
     io(v.phase, v.drained, v.cluster, v.node, v.peers);
+    if (io.version() >= kFileVersion) io(v.cluster_version);
 }
 
 std::string encode(const MemberFile& file) {
-    std::string out = std::string(kMagic) + wire::encode(kFileVersion, file);
+    const bool is_old = file.cluster_version == cluster::kClusterVersion1;
+    std::string out = std::string(kMagic) +
+                      wire::encode(is_old ? kFileVersionOfClusterVersion1 : kFileVersion, file);
     put(out, crc32c(as_bytes(out)));
     return out;
 }
@@ -41,8 +45,8 @@ Result<MemberFile> decode_member_file(std::string_view bytes) {
     if (as_text(fields.take_bytes(kMagic.size())) != kMagic) return damaged("another kind of file");
     const auto version = fields.take<std::uint8_t>();
     if (version == 0 || version > kFileVersion) return damaged("of another version");
-    MemberFile file{.of_older_build = version != kFileVersion};
-    wire::Reader reader(fields.take_rest());
+    MemberFile file{.of_older_build = version < kFileVersionOfClusterVersion1};
+    wire::Reader reader(fields.take_rest(), version);
     reader(file);
     if (!reader.done()) return damaged("its fields make no sense");
     return file;

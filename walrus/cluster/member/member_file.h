@@ -1,11 +1,13 @@
 // MemberFile: the small file that says whose directory it is and where the others are.
 //
 //   "WMBR" version u8 | phase u8 | drained u8 | cluster u64 | node u64 | peers u32 |
-//   peers x (node u64 | address length u32 | address) | CRC-32C of all before u32
+//   peers x (node u64 | address length u32 | address) | cluster version u32 |
+//   CRC-32C of all before u32
 //
-// Earlier versions are the same; a build that reads no newer one cannot read the metadata of this
-// one, and this keeps it from trying.  Little-endian.  It is replaced as a whole: temporary name,
-// sync, rename, sync of the directory.
+// Versions 1 to 4 have no cluster version.  Version 4 is written for cluster version 1, so that the
+// broker can be rolled back, and version 5 for any higher one.  A build that does not know the
+// file's version does not open the directory.  Little-endian.  The file is replaced as a whole:
+// temporary name, sync, rename, sync of the directory.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +16,7 @@
 #include <string>
 
 #include "walrus/base/result.h"
+#include "walrus/cluster/metadata/cluster_version.h"
 #include "walrus/cluster/metadata/types.h"
 #include "walrus/env/env.h"
 
@@ -31,7 +34,9 @@ struct MemberFile {
     std::uint64_t cluster = 0;
     cluster::NodeId node = cluster::kNobody;
     std::map<cluster::NodeId, std::string> peers = {};  // "host:port", of the transport.
-    bool of_older_build = false;                        // Not stored.  An older build may open it.
+    // Only a build that supports this cluster version may open the directory.
+    cluster::ClusterVersion cluster_version = cluster::kClusterVersion1;
+    bool of_older_build = false;  // Not stored.  An older build may open it.
 
     bool operator==(const MemberFile&) const = default;
 };

@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::uint64_t kRegisterTicks = 10;
 constexpr std::uint64_t kDepartTicks = 40;
+constexpr std::uint64_t kFileRetryTicks = 200;
 constexpr std::uint64_t kRoomMs = 1;  // A log without room is tried again after it.
 
 // Nobody was asked.
@@ -156,6 +157,15 @@ void ClusterMember::Impl::make_parts() {
                                         .propose = propose,
                                         .now_ms = [this] { return loop_.now_ms(); },
                                         .wall_ms = [this] { return loop_.wall_ms(); }});
+    version_upgrade_.emplace(VersionUpgrade::Parts{
+        .state = state_,
+        .self = {options_.id, boot_},
+        .max_version = options_.max_cluster_version,
+        .holds = options_.hold_cluster_version,
+        .propose = propose,
+        .require_in_file =
+            [this](cluster::ClusterVersion version) { return require_in_file(version); },
+    });
     claims_.emplace(Claims::Options{.is_new = options_.is_new,
                                     .peer_address = options_.peer_address,
                                     .directory = options_.directory,
@@ -204,6 +214,7 @@ void ClusterMember::Impl::tick() {
     departure_->tick(now, registered_);
     operator_calls_->tick(now);
     operators_->tick();
+    if (registered_) version_upgrade_->tick(leads_);
     drop_departed();
     if (ticks_ % kRegisterTicks == 1) register_self();
     turn();
@@ -378,6 +389,9 @@ Status ClusterMember::Impl::restore(Bytes snapshot) {
 // Registers this run until the state says so.
 void ClusterMember::Impl::register_self() {
     if (registered_ || registering_) return;
+    if (file_.cluster_version > cluster::kClusterVersion1 &&
+        cluster::version_state(state_.data()).entry_version == 0)
+        return set_first_version();
     const cluster::Node* known = state_.node(options_.id);
     registering_ = true;
     proposals_->add(
@@ -399,6 +413,28 @@ void ClusterMember::Impl::register_self() {
                                              "; a node that lost its disk must join as another"});
             }
         });
+}
+
+// A broker that has not caught up yet also finds no version.  Its command is rejected, because the
+// command expects that the entry does not exist.
+void ClusterMember::Impl::set_first_version() {
+    registering_ = true;
+    const cluster::ClusterVersion version = file_.cluster_version;
+    proposals_->add(cluster::set_version_state({.current = version, .target = version}),
+                    loop_.now_ms() + options_.propose_timeout_ms,
+                    [this](const Result<cluster::CommandResult>& result) {
+                        registering_ = false;
+                        if (!result || result->outcome == cluster::Outcome::kLimit) return;
+                        register_self();
+                        (*wake_)();
+                    });
+}
+
+bool ClusterMember::Impl::require_in_file(cluster::ClusterVersion version) {
+    if (std::exchange(file_.cluster_version, version) != version)
+        file_stale_ = nodes_changed_ = true;
+    if (file_stale_ && ticks_ % kFileRetryTicks == 0) nodes_changed_ = true;
+    return !file_stale_ && !file_busy_;
 }
 
 // --- peers ---

@@ -25,6 +25,7 @@
 #include "walrus/cluster/member/proposals.h"
 #include "walrus/cluster/member/raft_host.h"
 #include "walrus/cluster/member/segment_host.h"
+#include "walrus/cluster/member/version_upgrade.h"
 #include "walrus/cluster/member/wake.h"
 
 namespace walrus::member {
@@ -64,6 +65,10 @@ private:
     void lost(net::PeerId peer);
     void claimed(const net::PeerClaim& claim);
     void register_self();
+    // Gives a new cluster the version that its first broker was created with, then registers.
+    void set_first_version();
+    // Makes the member file require `version`.  Returns true once that is durable.
+    bool require_in_file(cluster::ClusterVersion version);
     void fail(const Error& error);
 
     // Peers: what the state says about the nodes, for the transport and the file.
@@ -92,6 +97,7 @@ private:
     std::optional<Calls> operator_calls_;
     std::optional<Operators> operators_;
     std::optional<Claims> claims_;
+    std::optional<VersionUpgrade> version_upgrade_;
 
     int watched_fd_ = -1;  // Of the log that the loop writes.
     net::TimerId timer_ = 0;

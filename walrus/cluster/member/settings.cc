@@ -1,5 +1,7 @@
 #include "walrus/cluster/member/settings.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -121,6 +123,13 @@ Result<MemberFile> read_made_member(const MemberOptions& options) {
     Result<std::optional<MemberFile>> file = read_member_file(*options.env, options.directory);
     if (!file) return std::move(file).error();
     if (!*file || (*file)->phase != MemberPhase::kMade) return no_member(options);
+    if ((*file)->cluster_version > options.max_cluster_version) {
+        return Error{
+            Errc::kUnsupported,
+            fmt::format("cannot open {}: it requires cluster version {}, and this build "
+                        "supports versions up to {}; install the newer release again",
+                        options.directory, (*file)->cluster_version, options.max_cluster_version)};
+    }
     if ((*file)->node == options.id) return **std::move(file);
     return Error{Errc::kInvalidArgument,
                  options.directory + ": belongs to node " + std::to_string((*file)->node) +

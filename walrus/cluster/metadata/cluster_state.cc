@@ -13,6 +13,7 @@ Result<ClusterState> ClusterState::restore(Bytes snapshot) {
     if (!data) return std::move(data).error();
     ClusterState state;
     state.data_ = *std::move(data);
+    state.cluster_version_ = version_state(state.data_).current;
     if (mutant_on(Mutant::kSnapshotForgets)) state.data_.dedup = {};
     return state;
 }
@@ -46,6 +47,8 @@ CommandResult ClusterState::run(Index index, const Command& command) {
     CommandResult result =
         std::visit([&](const auto& body) { return apply_body(data_, index, body); }, command.body);
     result.index = index;
+    if (const auto* set = std::get_if<SetNotes>(&command.body); set && sets_version_state(*set))
+        cluster_version_ = version_state(data_).current;
     if (remembers) data_.dedup.remember(command.id, result);
     return result;
 }

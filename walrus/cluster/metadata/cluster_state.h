@@ -12,6 +12,7 @@
 
 #include "walrus/base/bytes.h"
 #include "walrus/base/result.h"
+#include "walrus/cluster/metadata/cluster_version.h"
 #include "walrus/cluster/metadata/command.h"
 #include "walrus/cluster/metadata/dedup_table.h"
 #include "walrus/cluster/metadata/metadata.h"
@@ -72,6 +73,8 @@ public:
 
     const ClusterData& data() const { return data_; }
     Index applied_index() const { return data_.applied_index; }
+    // Formats and peer messages of a higher version must not be written (cluster_version.h).
+    ClusterVersion cluster_version() const { return cluster_version_; }
     // Over the whole state; costs as much as a snapshot.
     std::uint64_t state_hash() const;
 
@@ -89,6 +92,7 @@ private:
     void finish(Index index, Bytes encoded, const CommandResult& result);
 
     ClusterData data_;
+    ClusterVersion cluster_version_ = kClusterVersion1;  // Follows from `data_`.
 };
 
 }  // namespace walrus::cluster

@@ -13,7 +13,7 @@ namespace walrus::cluster {
 // The first byte of every command.  The log outlives the program: other fields of an existing
 // command are another version, a new command goes to the end of CommandBody, and all versions are
 // read for ever.  A node that does not know a version would make another state of the same log, so
-// whoever raises this raises net::kPeerVersion and the version of the member's file as well.
+// a newer version needs a new cluster version and is written only from then on (cluster_version.h).
 inline constexpr std::uint8_t kCommandVersion = 4;
 inline constexpr std::uint8_t kResultVersion = 1;
 
