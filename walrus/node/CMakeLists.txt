@@ -12,7 +12,7 @@ walrus_room(node COLD
           disk_facts.cc disk_watch.cc config/door_settings.cc admin/exposition.cc
           admin/log_metrics.cc log_output.cc admin/process_facts.cc ready_watch.cc config/reload.cc
           server.cc service_manager.cc admin/status_page.cc storage.cc config/strangers.cc
-          admin/survey.cc
+          admin/survey.cc config/environment.cc config/settings.cc
   DEPS    walrus::base walrus::broker walrus::env walrus::net walrus::node_access walrus::node_kafka
           walrus::node_text walrus::protocol walrus::wal
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json PkgConfig::httplib

@@ -16,6 +16,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -57,25 +58,44 @@ constexpr const char* kSystemConfig = "/etc/walrus/walrus.toml";
 
 constexpr const char* kFooter = R"(
 Examples:
-  walrusd                                     text on 8080, Kafka on 9092, admin on 9090
-  walrusd --data-dir /var/lib/walrus --kafka-host 0.0.0.0 --kafka-advertise-host broker1
-  walrusd --durability process --topic-default retention.ms=86400000
-  walrusd --config walrus.toml --check-config
-  WALRUS_CLIENT_PORT=0 walrusd --print-config
-  walrusd --raft-host 10.0.0.1                the same, and other machines may join it:
-  walrusd --node-id 2 --join 10.0.0.1:6000 --raft-host 10.0.0.2
-  ... --peer-tls-cert node2.pem --peer-tls-key node2.key --peer-tls-ca ca.pem    TLS between nodes
-  walrusd --client-tls required --client-tls-cert server.pem --client-tls-key server.key
-  walrusd --client-login required --client-users users.txt    names and passwords
+  Start one broker on loopback (Kafka on 9092, text protocol on 8080, admin on 9090):
+    walrusd
+  Accept Kafka clients from other hosts:
+    walrusd --data-dir /var/lib/walrus --kafka-host 0.0.0.0 --kafka-advertise-host broker1
+  Start a cluster, then add a second broker:
+    walrusd --raft-host 10.0.0.1
+    walrusd --node-id 2 --raft-host 10.0.0.2 --join 10.0.0.1:6000
+  Use TLS between brokers:
+    walrusd --peer-tls-cert broker.pem --peer-tls-key broker.key --peer-tls-ca ca.pem
+  Require TLS from clients:
+    walrusd --client-tls required --client-tls-cert server.pem --client-tls-key server.key
+  Require a password and enforce ACLs:
+    walrusd --client-authentication required --users-file users.txt --acl-file acls.txt
+  Keep records for one day by default:
+    walrusd --topic-default retention.ms=86400000
+  Validate a configuration file, or show the effective configuration:
+    walrusd --config walrus.toml --check-config
+    WALRUS_CLIENT_PORT=0 walrusd --print-config
 
-A setting has one name: node_id in the file, WALRUS_NODE_ID in the environment, --node-id here.
-Flags win over the environment, that over the file (--config, WALRUS_CONFIG, or
-/etc/walrus/walrus.toml if there is one), that over the defaults.
-SIGTERM and SIGINT end it gently, a second one at once.  SIGHUP opens the log file anew and reads
-log_level, log_format, log_file, client_tls, client_login, users, token and certificates again;
-others need a restart.
-Exit codes: 0 clean, 1 runtime failure, 2 usage, 74 disk, 75 data directory locked, port in use or
-nobody to join, 78 bad configuration, or a node id or data directory that is in use.)";
+Configuration:
+  Each setting can be a flag (--node-id), an environment variable (WALRUS_NODE_ID) or a key in the
+  configuration file (node_id). Flags override the environment, which overrides the file.
+  If a flag lists two names, both work in all three places, and --print-config shows the older one.
+  BYTES and MS values accept a unit, such as 64MiB or 10s. Turn a switch off with --NAME=false.
+
+Signals:
+  SIGTERM or SIGINT starts a graceful shutdown. A second signal stops the broker immediately.
+  SIGHUP reopens the log file and reloads the server log settings, the TLS certificates, the
+  client TLS, authentication and authorization settings with the users and ACL files, and
+  admin_token_file, admin_tls_only and admin_allowed_hosts. Other settings require a restart.
+
+Exit codes:
+  0 clean shutdown
+  1 runtime failure
+  2 invalid command line
+  74 disk error
+  75 data directory locked, port in use, or no broker to join is reachable
+  78 bad configuration, or the broker ID or data directory belongs to another broker)";
 
 struct Arguments {
     std::string config_file;
@@ -91,11 +111,50 @@ int complain(int code, std::string_view message) {
 
 // --- the command line ---
 
-// The flag's names; a repeatable one is singular.
+constexpr std::size_t kHelpIndent = 22;  // help2man needs at least 20.
+constexpr std::size_t kHelpColumns = 100;
+
+// Returns the names of a setting's flag, with the preferred name first.
 std::string flag_names(const Setting& setting) {
-    if (setting.name == "client_port") return "--client-port,--port";
     if (setting.name == "topic_defaults") return "--topic-default,--topic-defaults";
-    return flag_of(setting.name);
+    std::string names = flag_of(setting.name);
+    if (!setting.standard_name.empty()) names = flag_of(setting.standard_name) + "," + names;
+    return setting.name == "client_port" ? names + ",--port" : names;
+}
+
+// Breaks a help text into lines that fit beside the column of flags.
+std::string wrapped(std::string text) {
+    constexpr std::size_t kWidth = kHelpColumns - kHelpIndent;
+    for (std::size_t line = 0; text.size() - line > kWidth;) {
+        const std::size_t space = text.rfind(' ', line + kWidth);
+        if (space == std::string::npos || space < line) break;
+        text[space] = '\n';
+        line = space + 1;
+    }
+    return text;
+}
+
+void add_flag(CLI::App& app, const Setting& setting, std::vector<std::string>& values) {
+    const std::string value = setting.show(Config{});
+    const bool is_unset = value == "\"\"" || value == "[]" || value == "{ }";
+    const std::string help = fmt::format("{}\nDefault: {}", wrapped(std::string(setting.help)),
+                                         is_unset ? "not set" : value);
+    CLI::Option* option = app.add_option(flag_names(setting), values, help);
+    option->group(std::string(setting.group))->type_name("")->allow_extra_args(false);
+    option->option_text(std::string(setting.value_name));
+    if (setting.is_switch) option->expected(0, 1);
+    if (!setting.is_list) option->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
+}
+
+// Returns the name by which the command line refers to a setting, for use in messages.
+std::string name_used(const Setting& setting, std::span<const char* const> words) {
+    const std::string flag = flag_of(setting.standard_name);
+    const auto is_standard = [&flag](std::string_view word) {
+        return word.substr(0, word.find('=')) == flag;
+    };
+    const bool uses_standard =
+        !setting.standard_name.empty() && std::ranges::any_of(words, is_standard);
+    return std::string(uses_standard ? setting.standard_name : setting.name);
 }
 
 // The exit code when there is nothing more to do.
@@ -104,23 +163,20 @@ std::optional<int> parse_arguments(int argc, char** argv, Arguments& arguments) 
     app.footer(kFooter);
     app.allow_extras();
     app.set_version_flag("--version", fmt::format("walrusd {} ({})", kVersion, build_commit()));
-    app.add_option("--config", arguments.config_file, "Configuration file (TOML)")
+    app.get_formatter()->column_width(kHelpIndent);
+    app.add_option(
+           "--config", arguments.config_file,
+           wrapped("Configuration file in TOML format. Without this flag, walrusd reads the file "
+                   "named by WALRUS_CONFIG, or /etc/walrus/walrus.toml if it exists."))
         ->type_name("FILE");
     app.add_flag("--check-config", arguments.check_config,
-                 "Check the configuration and exit: 0 or 78");
-    app.add_flag("--print-config", arguments.print_config,
-                 "Print the configuration with the origin of each value and exit");
+                 wrapped("Validate the configuration and exit with 0 if it is valid, or with 78."));
+    app.add_flag(
+        "--print-config", arguments.print_config,
+        wrapped("Print the effective configuration with the source of each value, and exit."));
 
     std::map<std::string_view, std::vector<std::string>> values;
-    const Config defaults;
-    for (const Setting& setting : settings()) {
-        const std::string help = fmt::format("{} [{}]", setting.help, setting.show(defaults));
-        const std::string names = flag_names(setting);
-        CLI::Option* option = app.add_option(names, values[setting.name], help);
-        option->type_name("")->allow_extra_args(false);
-        if (setting.is_switch) option->expected(0, 1);
-        if (!setting.is_list) option->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
-    }
+    for (const Setting& setting : settings()) add_flag(app, setting, values[setting.name]);
     const std::vector<const char*> words(argv + std::min(argc, 1), argv + argc);
     const auto is_flag = [](std::string_view text) { return text.starts_with("--"); };
     if (const std::string flag = client::flag_without_value(app, words, is_flag); !flag.empty())
@@ -132,14 +188,16 @@ std::optional<int> parse_arguments(int argc, char** argv, Arguments& arguments) 
     }
     if (const std::vector<std::string> extras = app.remaining(); !extras.empty()) {
         std::vector<std::string> known = {"--config", "--check-config", "--print-config"};
-        for (const Setting& setting : settings()) known.push_back(flag_of(setting.name));
+        for (const std::string& name : setting_names()) known.push_back(flag_of(name));
         const std::string flag = extras.front().substr(0, extras.front().find('='));
-        return complain(kUsage, fmt::format("{} is not known{} (see walrusd --help)", flag,
+        return complain(kUsage, fmt::format("unknown flag {}{} (see walrusd --help)", flag,
                                             suggestion(flag, known)));
     }
-    for (auto& [name, given] : values)
-        if (!given.empty())
-            arguments.flags.push_back({std::string(name), std::move(given), flag_of(name)});
+    for (auto& [name, given] : values) {
+        if (given.empty()) continue;
+        const std::string used = name_used(*find_setting(name), words);
+        arguments.flags.push_back({used, std::move(given), flag_of(used)});
+    }
     return std::nullopt;
 }
 
@@ -167,7 +225,10 @@ Result<ResolvedConfig> load_config(const Arguments& arguments, Reading reading) 
         std::error_code ignored;
         if (reading == Reading::kAgain && std::filesystem::exists(file, ignored) &&
             !std::filesystem::is_regular_file(file, ignored))
-            return Error{Errc::kUnsupported, file + " is no file that can be read again"};
+            return Error{
+                Errc::kUnsupported,
+                fmt::format("cannot reload configuration file {} because it is not a regular file",
+                            file)};
         auto from_file = read_config_file(file);
         if (!from_file) return from_file.error();
         given = *std::move(from_file);

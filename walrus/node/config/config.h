@@ -1,7 +1,8 @@
 // Config: what a walrusd is told, by whom, and how it is checked.
 //
-// Defaults, then the file, then the environment, then flags; a later one wins.  A setting has one
-// name everywhere: node_id in the file, WALRUS_NODE_ID in the environment, --node-id as a flag.
+// Defaults, then the file, then the environment, then flags; a later one wins.  A setting has the
+// same name everywhere: node_id in the file, WALRUS_NODE_ID in the environment, --node-id as a
+// flag. The table of settings is in settings.cc.
 #pragma once
 
 #include <cstdint>
@@ -43,6 +44,8 @@ struct Config {
     Port admin_port = 9090;
     std::string admin_token_file;
     bool admin_tls_only = false;
+    std::vector<std::string> admin_allowed_hosts;  // In lower case.
+    std::uint32_t admin_max_connections = 512;
 
     ClientUse client_tls = ClientUse::kOff;
     net::TlsFiles client_tls_files;
@@ -50,11 +53,14 @@ struct Config {
     ClientUse client_login = ClientUse::kOff;
     std::string client_users;  // These two: files.
     std::string client_rules;  // "": clients may do everything.
+    std::string ssl_principal_mapping_rules = "DEFAULT";
 
     bool auto_create_topics = true;  // When a Kafka client asks for one.
     std::uint32_t default_partitions = 1;
     std::uint64_t group_min_session_timeout_ms = 6'000;
     std::uint64_t group_max_session_timeout_ms = 1'800'000;
+    std::uint64_t transaction_max_timeout_ms = 900'000;
+    std::uint64_t transactional_id_expiration_ms = 604'800'000;
     std::uint32_t max_connections = 10'000;       // Of each protocol.
     std::uint64_t max_request_bytes = 100 << 20;  // Of a Kafka request.
     std::uint64_t idle_timeout_ms = 600'000;
@@ -90,6 +96,7 @@ struct Config {
     std::uint64_t first_start_wait_ms = 5'000;
     std::uint64_t monitor_check_ms = 10'000;
     std::uint64_t max_segment_entries = 1'000'000;
+    bool hold_cluster_version = false;
 
     // <data_dir>/node_<id>
     std::string node_dir() const;
@@ -101,13 +108,17 @@ struct Config {
 
 // One setting as somebody gave it; a list may have several values.
 struct Given {
-    std::string name;  // As in the file.
+    std::string name;  // Either name of the setting, as in the file.
     std::vector<std::string> values;
     std::string origin;  // "walrus.toml:3", "WALRUS_NODE_ID", "--node-id"
 };
 
 struct Setting {
-    std::string_view name;
+    std::string_view name;  // The key in --print-config, /v1/config and ResolvedConfig::origins.
+    std::string_view standard_name = {};  // A clearer name for a released setting, or empty.
+    std::string_view group = {};          // The heading in --help.
+    std::string_view value_name =
+        {};  // "BYTES", "FILE", "off|allowed|required"; empty for a switch.
     std::string_view help;
     bool is_list = false;
     bool is_switch = false;  // A flag may stand without a value: true.
@@ -118,7 +129,10 @@ struct Setting {
 
 // All of them, in the order in which they are printed.
 std::span<const Setting> settings();
+// Finds a setting by either of its names.  Returns null if there is none.
 const Setting* find_setting(std::string_view name);
+// Returns the names and standard names of all settings.
+std::vector<std::string> setting_names();
 // ", did you mean 'x'?" or nothing.
 std::string suggestion(std::string_view name, std::span<const std::string> known);
 
@@ -134,8 +148,8 @@ struct ResolvedConfig {
 // is unknown; the message has a line for each problem.
 Result<std::vector<Given>> read_config_file(const std::string& path);
 
-// What the environment says, from its "NAME=value" lines.  A variable that is nobody's is left
-// alone; one that looks like a slip of the pen is told in `warnings`.
+// Returns the settings among the "NAME=value" lines of an environment.  Ignores unknown variables
+// and the service links of Kubernetes and Docker.  Adds a warning for each likely typo.
 std::vector<Given> read_environment(std::span<const std::string> variables,
                                     std::vector<std::string>& warnings);
 

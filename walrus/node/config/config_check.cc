@@ -27,20 +27,23 @@ bool is_peer_address(std::string_view text) {
 void check_cluster(const Config& config, std::vector<std::string>& problems) {
     if (config.bootstrap && !config.join.empty())
         problems.emplace_back(
-            "bootstrap, join: a node begins a cluster or joins one; leave one of them out");
+            "bootstrap, join: a broker either creates a cluster or joins one; remove one of the "
+            "two settings");
     std::vector<std::string> peers = config.initial_peer;
     if (!config.join.empty() && (peers.empty() || peers.front() != config.join))
         peers.push_back(config.join);
     for (const std::string& peer : peers)
         if (!is_peer_address(peer))
-            problems.push_back("join: '" + peer +
-                               "': must be HOST:PORT of a member's peer port, such as "
-                               "10.0.0.1:6000");
+            problems.push_back(fmt::format(
+                "join: '{}': must be HOST:PORT of a broker's peer listener, such as 10.0.0.1:6000",
+                peer));
     const std::string advertised = config.advertised_raft_host();
     const bool is_in_cluster = config.bootstrap || !config.join.empty();
     if (is_in_cluster && is_any_address(advertised))
         problems.push_back(
-            "raft_advertise_host: is needed, because other nodes cannot connect to " + advertised);
+            fmt::format("raft_advertise_host: must be set to this broker's address, because other "
+                        "brokers cannot connect to {}",
+                        advertised));
 }
 
 void check_peer_tls(const Config& config, std::vector<std::string>& problems) {
@@ -54,44 +57,53 @@ void check_peer_tls(const Config& config, std::vector<std::string>& problems) {
     const bool is_none =
         config.peer_tls_cert.empty() && config.peer_tls_key.empty() && config.peer_tls_ca.empty();
     if (!absent.empty() && !is_none)
-        problems.push_back(absent +
-                           ": must be given, too: TLS between nodes takes a certificate, its "
-                           "key and the authority, or none of them");
+        problems.push_back(
+            fmt::format("{}: must be set, because TLS between brokers requires a certificate, its "
+                        "private key and a CA",
+                        absent));
 }
 
 void check_client_tls(const Config& config, std::vector<std::string>& problems) {
     const net::TlsFiles& files = config.client_tls_files;
     if (config.admin_tls_only && config.client_tls == ClientUse::kOff)
         problems.emplace_back(
-            "admin_tls_only: needs client_tls, whose certificate the admin port shows");
+            "admin_tls_only: requires client_tls, because the admin listener presents "
+            "client_tls_cert");
     if (config.client_tls == ClientUse::kOff) return;
     std::string absent = files.certificate.empty() ? "client_tls_cert" : "";
     if (files.key.empty()) absent += (absent.empty() ? "" : ", ") + std::string("client_tls_key");
     if (!absent.empty())
-        problems.push_back(absent + ": must be given: clients that speak TLS want to see it");
+        problems.push_back(
+            fmt::format("{}: must be set when client_tls is allowed or required", absent));
     if (config.client_tls_auth != net::ClientProof::kNone && files.authority.empty())
         problems.emplace_back(
-            "client_tls_ca: must be given: it tells whose certificates clients may show");
+            "client_tls_ca: must be set when client_tls_auth is asked or required, so that client "
+            "certificates can be verified");
     constexpr std::uint32_t kLikeTls = net::shortest_like_tls(net::LengthOrder::kBigEndian);
     if (config.client_tls == ClientUse::kAllowed && config.max_request_bytes >= kLikeTls)
-        problems.push_back(
-            fmt::format("max_request_bytes: must be below {} while client_tls is "
-                        "allowed: longer requests begin like TLS",
-                        kLikeTls));
+        problems.push_back(fmt::format(
+            "max_request_bytes: must be below {} while client_tls is "
+            "allowed, because a larger request cannot be distinguished from a TLS handshake",
+            kLikeTls));
 }
 
 void check_client_login(const Config& config, std::vector<std::string>& problems) {
     if (config.client_login != ClientUse::kOff && config.client_users.empty())
-        problems.emplace_back("client_users: must be given: it tells who may log in");
+        problems.emplace_back(
+            "users_file (client_users): must be set when client_authentication (client_login) is "
+            "allowed or required");
     const auto listeners = kafka::parse_listeners(config.kafka_listeners);
     if (!listeners) return problems.push_back(listeners.error().message);
     for (const kafka::Listener& each : *listeners) {
         if (each.has_tls && config.client_tls == ClientUse::kOff)
-            problems.push_back("kafka_listeners: " + each.name +
-                               " needs client_tls and its certificate");
+            problems.push_back(fmt::format(
+                "kafka_listeners: listener {} uses TLS, so client_tls must be allowed or required",
+                each.name));
         if (each.needs_login && config.client_login == ClientUse::kOff)
-            problems.push_back("kafka_listeners: " + each.name +
-                               " needs client_login and its users");
+            problems.push_back(
+                fmt::format("kafka_listeners: listener {} uses SASL, so client_authentication "
+                            "(client_login) must be allowed or required",
+                            each.name));
     }
 }
 
@@ -113,15 +125,19 @@ void check_doors(const Config& config, std::vector<std::string>& problems) {
             const bool meet = doors[i].host == doors[j].host || is_any_address(doors[i].host) ||
                               is_any_address(doors[j].host);
             if (doors[i].port != 0 && doors[i].port == doors[j].port && meet)
-                problems.push_back(fmt::format("{}, {}: both are {}; each needs a port of its own",
-                                               doors[i].name, doors[j].name, doors[i].port));
+                problems.push_back(
+                    fmt::format("{}, {}: both are {}; each listener needs its own port",
+                                doors[i].name, doors[j].name, doors[i].port));
         }
     if (!config.client_port && !config.kafka_port)
-        problems.emplace_back("client_port, kafka_port: one of them must not be off");
+        problems.emplace_back(
+            "client_port, kafka_port: both are off; enable at least one client listener");
     const std::string advertised = config.advertised_kafka_host();
     if (config.kafka_port && is_any_address(advertised))
-        problems.push_back("kafka_advertise_host: is needed, because clients cannot connect to " +
-                           advertised);
+        problems.push_back(
+            fmt::format("kafka_advertise_host: must be set to this broker's address, because "
+                        "clients cannot connect to {}",
+                        advertised));
 }
 
 }  // namespace
@@ -134,14 +150,17 @@ std::vector<std::string> problems_of(const Config& config) {
     check_client_tls(config, problems);
     check_client_login(config, problems);
     if (config.io_backend == wal::Backend::kUring && config.disable_io_uring)
-        problems.emplace_back("io_backend, disable_io_uring: uring cannot be used without it");
-    if (config.ring_size_bytes % 4096 != 0 || config.log_file_bytes % 4096 != 0)
-        problems.emplace_back("ring_size_bytes, log_file_bytes: must be multiples of 4096");
-    if (config.log_file_bytes < config.ring_size_bytes)
         problems.emplace_back(
-            "log_file_bytes: must not be below ring_size_bytes: batches of a quarter of the ring "
-            "lie "
-            "in one file");
+            "io_backend, disable_io_uring: the uring backend requires io_uring; change one of the "
+            "two settings");
+    if (config.ring_size_bytes % 4096 != 0 || config.log_file_bytes % 4096 != 0)
+        problems.emplace_back(
+            "ring_size_bytes, wal_file_bytes (log_file_bytes): must be multiples of 4096");
+    if (config.log_file_bytes < config.ring_size_bytes)
+        problems.push_back(
+            fmt::format("wal_file_bytes (log_file_bytes): {} must not be below ring_size_bytes "
+                        "({}), because the largest record batch must fit into one WAL file",
+                        config.log_file_bytes, config.ring_size_bytes));
     if (config.group_min_session_timeout_ms > config.group_max_session_timeout_ms)
         problems.emplace_back(
             "group_min_session_timeout_ms: must not be above group_max_session_timeout_ms");

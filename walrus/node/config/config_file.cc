@@ -61,20 +61,24 @@ Result<std::string> read_text(const std::string& path) {
     constexpr std::size_t kMostBytes = 1 << 20;
     std::error_code ignored;  // Opening it says more.
     if (std::filesystem::is_directory(path, ignored))
-        return Error{Errc::kInvalidArgument,
-                     "config: " + path + ": is a directory; name the file in it"};
+        return Error{
+            Errc::kInvalidArgument,
+            fmt::format("configuration file {} is a directory; give the path of a TOML file",
+                        path)};
     errno = 0;
     std::ifstream file(path, std::ios::binary);
     if (!file) {
         const Errc code = errno == ENOENT ? Errc::kNotFound : Errc::kIo;
-        return Error{code, "config: " + path + ": " + std::strerror(errno)};
+        return Error{
+            code, fmt::format("cannot open configuration file {}: {}", path, std::strerror(errno))};
     }
     std::string text(kMostBytes + 1, '\0');
     file.read(text.data(), static_cast<std::streamsize>(text.size()));
-    if (file.bad()) return Error{Errc::kIo, "config: " + path + ": cannot be read"};
+    if (file.bad()) return Error{Errc::kIo, fmt::format("cannot read configuration file {}", path)};
     text.resize(static_cast<std::size_t>(file.gcount()));
     if (text.size() > kMostBytes)
-        return Error{Errc::kTooLarge, "config: " + path + ": is no configuration: over 1 MiB"};
+        return Error{Errc::kTooLarge,
+                     fmt::format("configuration file {} is larger than the limit of 1 MiB", path)};
     return text;
 }
 
@@ -92,8 +96,7 @@ Result<std::vector<Given>> read_config_file(const std::string& path) {
             fmt::format("{}:{}: {}", path, error.source().begin.line, error.description())};
     }
 
-    std::vector<std::string> known;
-    for (const Setting& setting : settings()) known.emplace_back(setting.name);
+    const std::vector<std::string> known = setting_names();
     std::vector<Given> given;
     std::vector<std::string> problems;
     for (const auto& [key, node] : table) {
@@ -102,14 +105,19 @@ Result<std::vector<Given>> read_config_file(const std::string& path) {
         const Setting* setting = find_setting(name);
         if (setting == nullptr) {
             problems.push_back(
-                fmt::format("{}: {} is not known{}", origin, name, suggestion(name, known)));
+                fmt::format("{}: unknown setting {}{}", origin, name, suggestion(name, known)));
+            continue;
+        }
+        if (name != setting->name && table.contains(setting->name)) {
+            problems.push_back(fmt::format("{}: {} and {} are the same setting; remove one of them",
+                                           origin, name, setting->name));
             continue;
         }
         auto values = values_of(node, setting->is_list);
         if (!values) {
-            problems.push_back(fmt::format("{}: {}: must be a text, a number, true or false{}",
+            problems.push_back(fmt::format("{}: {}: must be a string, an integer, true or false{}",
                                            origin, name,
-                                           setting->is_list ? ", or several of them" : ""));
+                                           setting->is_list ? ", or a list of such values" : ""));
             continue;
         }
         if (values->empty()) continue;  // A list without elements changes nothing.

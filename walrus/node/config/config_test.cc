@@ -104,7 +104,8 @@ TEST_F(ConfigTest, ATableMayHaveItsDotsAsTomlReadsThem) {
         EXPECT_EQ(defaults[0].name + "=" + defaults[0].value, "max.message.bytes=5000");
         EXPECT_EQ(defaults[1].name + "=" + defaults[1].value, "retention.ms=60000");
     }
-    EXPECT_THAT(file_error("[topic_defaults]\nretention.ms = 1.5\n"), HasSubstr("must be a text"));
+    EXPECT_THAT(file_error("[topic_defaults]\nretention.ms = 1.5\n"),
+                HasSubstr("must be a string"));
 }
 
 TEST_F(ConfigTest, SizesAndTimesMayHaveUnitsAndWordsAnyCase) {
@@ -129,29 +130,90 @@ TEST_F(ConfigTest, SizesAndTimesMayHaveUnitsAndWordsAnyCase) {
     EXPECT_THAT(error_of(flag("node_id", {"1k"})), HasSubstr("must be a number"));
 }
 
-TEST_F(ConfigTest, EverySettingHasOneNameAndSomeHelp) {
-    std::set<std::string_view> names;
+TEST_F(ConfigTest, EverySettingHasUniqueNamesHelpAGroupAndAValueType) {
+    std::set<std::string> names;
+    for (const std::string& name : setting_names()) EXPECT_TRUE(names.insert(name).second) << name;
     for (const Setting& setting : settings()) {
-        EXPECT_TRUE(names.insert(setting.name).second) << setting.name;
-        EXPECT_FALSE(setting.help.empty()) << setting.name;
+        EXPECT_TRUE(setting.help.ends_with('.')) << setting.name;
+        EXPECT_FALSE(setting.group.empty()) << setting.name;
+        EXPECT_EQ(setting.value_name.empty(), setting.is_switch) << setting.name;
     }
     EXPECT_EQ(flag_of("node_id"), "--node-id");
     EXPECT_EQ(variable_of("node_id"), "WALRUS_NODE_ID");
+}
+
+TEST_F(ConfigTest, StandardNamesSetTheReleasedSettings) {
+    auto given = *read_config_file(file("acl_file = \"acls\"\nsort_percent = 5\n"));
+    std::vector<std::string> warnings;
+    const std::vector<std::string> variables = {"WALRUS_WAL_REWRITE_PERCENT=20",
+                                                "WALRUS_WAL_FILE_BYTES=1GiB"};
+    for (const Given& one : read_environment(variables, warnings)) given.push_back(one);
+    const auto resolved = resolve_config(given);
+    ASSERT_TRUE(resolved) << resolved.error().message;
+    EXPECT_EQ(resolved->config.client_rules, "acls");
+    EXPECT_EQ(resolved->config.sort_percent, 20U);
+    EXPECT_EQ(resolved->config.log_file_bytes, 1U << 30);
+    EXPECT_THAT(line_of(print_config(*resolved), "sort_percent"),
+                HasSubstr("# WALRUS_WAL_REWRITE_PERCENT"));
+}
+
+TEST_F(ConfigTest, BothNamesOfASettingAreRejectedInAFileAndReportedInTheEnvironment) {
+    EXPECT_THAT(file_error("acl_file = \"a\"\nclient_rules = \"\"\n"),
+                HasSubstr("acl_file and client_rules are the same setting"));
+    std::vector<std::string> warnings;
+    const std::vector<std::string> variables = {"WALRUS_ACL_FILE=a", "WALRUS_CLIENT_RULES="};
+    EXPECT_EQ(resolve_config(read_environment(variables, warnings)).value().config.client_rules,
+              "a");
+    EXPECT_THAT(warnings, ::testing::ElementsAre(HasSubstr("using WALRUS_ACL_FILE")));
+}
+
+TEST_F(ConfigTest, ServiceLinksAreIgnoredWithoutAWarning) {
+    std::vector<std::string> variables;
+    for (const std::string service :
+         {"WALRUS", "WALRUS_KAFKA", "WALRUS_ADMIN", "WALRUS_CLIENT", "WALRUS_TEXT", "WALRUS_RAFT",
+          "WALRUS_KAFKA_ADVERTISE", "WALRUS_KAFKA_0"})
+        for (const char* link :
+             {"_PORT=tcp://10.96.0.12:9092", "_PORT=udp://[fd00::1]:9092",
+              "_PORT=sctp://10.96.0.12:1", "_SERVICE_HOST=10.96.0.12", "_SERVICE_PORT=9092",
+              "_SERVICE_PORT_KAFKA=9092", "_PORT_9092_TCP=tcp://10.96.0.12:9092",
+              "_PORT_9092_TCP_PORT=9092", "_PORT_9092_TCP_ADDR=10.96.0.12",
+              "_PORT_9092_TCP_PROTO=tcp", "_NAME=/app/walrus", "_ENV_PORT=1"})
+            variables.push_back(service + link);
+    std::vector<std::string> warnings;
+    EXPECT_TRUE(read_environment(variables, warnings).empty());
+    EXPECT_THAT(warnings, ::testing::IsEmpty());
+}
+
+TEST_F(ConfigTest, NoSettingIsMistakenForAServiceLink) {
+    std::vector<std::string> warnings;
+    for (const std::string& name : setting_names())
+        EXPECT_EQ(read_environment(std::vector{variable_of(name) + "=/1"}, warnings).size(), 1U)
+            << name;
+}
+
+TEST_F(ConfigTest, AllowedHostsAreNamesSeparatedByCommas) {
+    const auto resolved =
+        resolve_config(std::vector{flag("admin_allowed_hosts", {"A.example, *.svc", "b"})});
+    EXPECT_THAT(resolved.value().config.admin_allowed_hosts,
+                ::testing::ElementsAre("a.example", "*.svc", "b"));
+    for (const char* host : {"a.example:9090", "http://a.example", "a*", "*."})
+        EXPECT_THAT(error_of(flag("admin_allowed_hosts", {host})), HasSubstr("must be a host name"))
+            << host;
 }
 
 // --- error paths ---
 
 TEST_F(ConfigTest, AnUnknownKeyIsAnErrorWithASuggestion) {
     EXPECT_THAT(file_error("node_id = 1\nkafak_port = 1\n"),
-                HasSubstr(":2: kafak_port is not known, did you mean 'kafka_port'?"));
-    EXPECT_THAT(file_error("zzzzzzzzzzzzz = 1\n"), HasSubstr("zzzzzzzzzzzzz is not known"));
+                HasSubstr(":2: unknown setting kafak_port, did you mean 'kafka_port'?"));
+    EXPECT_THAT(file_error("zzzzzzzzzzzzz = 1\n"), HasSubstr("unknown setting zzzzzzzzzzzzz"));
     EXPECT_EQ(file_error("zzzzzzzzzzzzz = 1\n").find("did you mean"), std::string::npos);
 }
 
 TEST_F(ConfigTest, AFileThatIsNoTomlIsToldWithItsLine) {
     EXPECT_THAT(file_error("node_id = 1\nclient_port = = 2\n"), HasSubstr(".toml:2: "));
-    EXPECT_THAT(file_error("node_id = [1]\n"), HasSubstr("node_id: must be a text"));
-    EXPECT_THAT(file_error("node_id = 1.5\n"), HasSubstr("node_id: must be a text"));
+    EXPECT_THAT(file_error("node_id = [1]\n"), HasSubstr("node_id: must be a string"));
+    EXPECT_THAT(file_error("node_id = 1.5\n"), HasSubstr("node_id: must be a string"));
     const auto directory = read_config_file(::testing::TempDir());
     ASSERT_FALSE(directory);
     EXPECT_THAT(directory.error().message, HasSubstr("is a directory"));
@@ -185,10 +247,10 @@ TEST_F(ConfigTest, AClusterIsRefusedRatherThanPretended) {
     EXPECT_THAT(error_of(flag("initial_peer", {"a:1", "b"})), HasSubstr("'b': must be HOST:PORT"));
     const auto both =
         resolve_config(std::vector{flag("bootstrap", {""}), flag("join", {"10.0.0.1:6001"})});
-    EXPECT_THAT(both.error().message, HasSubstr("leave one of them out"));
+    EXPECT_THAT(both.error().message, HasSubstr("remove one of the two"));
     const auto nowhere =
         resolve_config(std::vector{flag("bootstrap", {""}), flag("raft_host", {"0.0.0.0"})});
-    EXPECT_THAT(nowhere.error().message, HasSubstr("raft_advertise_host: is needed"));
+    EXPECT_THAT(nowhere.error().message, HasSubstr("raft_advertise_host: must be set"));
     EXPECT_EQ(error_of(flag("raft_port", {"6001"})), "no error");
 }
 
@@ -197,9 +259,9 @@ TEST_F(ConfigTest, TlsBetweenNodesTakesAllOfItsFilesOrNone) {
                                     flag("peer_tls_ca", {"ca.pem"})};
     EXPECT_TRUE(resolve_config(all));
     EXPECT_THAT(error_of(flag("peer_tls_ca", {"ca.pem"})),
-                HasSubstr("peer_tls_cert, peer_tls_key: must be given, too"));
+                HasSubstr("peer_tls_cert, peer_tls_key: must be set"));
     EXPECT_THAT(resolve_config(std::vector{all[0], all[2]}).error().message,
-                HasSubstr("peer_tls_key: must be given, too"));
+                HasSubstr("peer_tls_key: must be set"));
 }
 
 TEST_F(ConfigTest, TlsForClientsTakesACertificateAndItsKey) {
@@ -210,9 +272,9 @@ TEST_F(ConfigTest, TlsForClientsTakesACertificateAndItsKey) {
     ASSERT_TRUE(resolved) << resolved.error().message;
     EXPECT_EQ(resolved->config.client_tls, ClientUse::kAllowed);
     EXPECT_EQ(resolved->config.client_tls_auth, net::ClientProof::kNone);
-    EXPECT_THAT(error_of(allowed), HasSubstr("client_tls_cert, client_tls_key: must be given"));
+    EXPECT_THAT(error_of(allowed), HasSubstr("client_tls_cert, client_tls_key: must be set"));
     EXPECT_THAT(resolve_config(std::vector{allowed, cert}).error().message,
-                HasSubstr("client_tls_key: must be given"));
+                HasSubstr("client_tls_key: must be set"));
     EXPECT_THAT(error_of(flag("client_tls", {"yes"})), HasSubstr("off, allowed or required"));
 }
 
@@ -233,7 +295,7 @@ TEST_F(ConfigTest, ClientsAreAskedForCertificatesOfAnAuthority) {
     EXPECT_EQ(auth_with(authority, flag("client_tls_auth", {"required"})), "\"required\"");
     EXPECT_EQ(auth_with(authority, flag("client_tls_auth", {"none"})), "\"none\"");
     EXPECT_THAT(auth_with(given[0], flag("client_tls_auth", {"required"})),
-                HasSubstr("client_tls_ca: must be given"));
+                HasSubstr("client_tls_ca: must be set"));
 }
 
 // A request of 0x160301.. bytes begins like TLS.
@@ -265,7 +327,7 @@ TEST_F(ConfigTest, TwoDoorsNeedTwoPorts) {
         return resolved ? "no error" : resolved.error().message;
     };
     EXPECT_EQ(both("127.0.0.1"),
-              "client_port, admin_port: both are 9000; each needs a port of its own");
+              "client_port, admin_port: both are 9000; each listener needs its own port");
     EXPECT_THAT(both("0.0.0.0"), HasSubstr("both are 9000"));
     EXPECT_EQ(both("127.0.0.2"), "no error");
     EXPECT_EQ(error_of(flag("client_port", {"6000"})), "no error") << "raft_port is of clusters";

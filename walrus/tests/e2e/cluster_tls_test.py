@@ -191,8 +191,8 @@ class Refusing(TlsTest):
         other = self.ours.issue("node2")
         absent = "--peer-tls-key=/no/such.key"
         for flags, reason in (
-                (good[:2], "peer_tls_ca: must be given, too"),
-                (good[2:], "peer_tls_cert, peer_tls_key: must be given, too"),
+                (good[:2], "peer_tls_ca: must be set"),
+                (good[2:], "peer_tls_cert, peer_tls_key: must be set"),
                 ((good[0], absent, good[2]), "key /no/such.key: No such file or directory"),
                 ((good[0], other[1], good[2]), "key values mismatch"),
                 ((*good[:2], self.theirs.flags("", "")[2]), "would refuse it")):

@@ -138,7 +138,8 @@ class Configuring(WalrusdTest):
     def test_no_flag_takes_another_for_its_value(self) -> None:
         names = [line.split(" ")[0] for line in run("--print-config").stdout.splitlines()]
         self.assertIn("data_dir", names)
-        switches = ("auto_create_topics", "disable_io_uring", "bootstrap", "admin_tls_only")
+        switches = ("auto_create_topics", "disable_io_uring", "bootstrap", "admin_tls_only",
+                    "hold_cluster_version")
         for name in ("config", *names):
             if name in switches:
                 continue

@@ -1,0 +1,478 @@
+// The table of all settings: their names, help texts, ranges and parsers.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "walrus/base/amount.h"
+#include "walrus/node/config/config.h"
+#include "walrus/node/config/setting_kinds.h"
+
+namespace walrus::node {
+namespace {
+
+using namespace setting_kinds;
+
+std::string_view log_format_name(LogFormat format) {
+    return format == LogFormat::kJson ? "json" : "logfmt";
+}
+
+Result<LogFormat> parse_log_format(std::string_view name) {
+    if (name == "logfmt") return LogFormat::kLogfmt;
+    if (name == "json") return LogFormat::kJson;
+    return expected("logfmt or json", name);
+}
+
+Result<LogLevel> parse_log_level(std::string_view name) {
+    for (const LogLevel level :
+         {LogLevel::kDebug, LogLevel::kInfo, LogLevel::kWarn, LogLevel::kError})
+        if (name == log_level_name(level)) return level;
+    return expected("debug, info, warn or error", name);
+}
+
+std::string_view client_use_name(ClientUse use) {
+    switch (use) {
+        case ClientUse::kOff: return "off";
+        case ClientUse::kAllowed: return "allowed";
+        case ClientUse::kRequired: break;
+    }
+    return "required";
+}
+
+Result<ClientUse> parse_client_use(std::string_view name) {
+    for (const ClientUse use : {ClientUse::kOff, ClientUse::kAllowed, ClientUse::kRequired})
+        if (name == client_use_name(use)) return use;
+    return expected("off, allowed or required", name);
+}
+
+std::string_view client_proof_name(net::ClientProof proof) {
+    switch (proof) {
+        case net::ClientProof::kNone: return "none";
+        case net::ClientProof::kAsked: return "asked";
+        case net::ClientProof::kRequired: break;
+    }
+    return "required";
+}
+
+Result<net::ClientProof> parse_client_proof(std::string_view name) {
+    using Proof = net::ClientProof;
+    for (const Proof proof : {Proof::kNone, Proof::kAsked, Proof::kRequired})
+        if (name == client_proof_name(proof)) return proof;
+    return expected("none, asked or required", name);
+}
+
+template <std::string net::TlsFiles::*File>
+Setting client_tls_file(std::string_view name, std::string_view help) {
+    return {.name = name,
+            .value_name = "FILE",
+            .help = help,
+            .set = [](Config& config, std::span<const std::string> values) -> Status {
+                config.client_tls_files.*File = values.back();
+                return {};
+            },
+            .show = [](const Config& config) { return in_quotes(config.client_tls_files.*File); }};
+}
+
+Status set_peers(Config& config, std::span<const std::string> values) {
+    config.initial_peer.assign(values.begin(), values.end());
+    if (config.join.empty() && !values.empty()) config.join = values.front();
+    return {};
+}
+
+template <auto Member>
+std::string show_list(const Config& config) {
+    std::string out;
+    for (const std::string& item : config.*Member)
+        out += (out.empty() ? "" : ", ") + in_quotes(item);
+    return "[" + out + "]";
+}
+
+// Each value may hold several names, separated by commas or spaces, because an environment variable
+// cannot be repeated.
+Status set_allowed_hosts(Config& config, std::span<const std::string> values) {
+    constexpr std::string_view kSeparators = ", \t";
+    config.admin_allowed_hosts.clear();
+    for (const std::string& value : values) {
+        std::size_t end = 0;
+        for (std::size_t begin = value.find_first_not_of(kSeparators); begin != std::string::npos;
+             begin = value.find_first_not_of(kSeparators, end)) {
+            end = value.find_first_of(kSeparators, begin);
+            std::string host = lower_case(value.substr(begin, end - begin));
+            const std::size_t name_begin = host.starts_with("*.") ? 2 : 0;
+            const bool is_name = host.size() > name_begin &&
+                                 host.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-_",
+                                                        name_begin) == std::string::npos;
+            if (host != "*" && !is_name)
+                return expected("a host name without scheme or port, *.DOMAIN or *", host);
+            config.admin_allowed_hosts.push_back(std::move(host));
+        }
+    }
+    return {};
+}
+
+Status set_topic_defaults(Config& config, std::span<const std::string> values) {
+    for (const std::string& value : values) {
+        const std::size_t equals = value.find('=');
+        if (equals == 0 || equals == std::string::npos)
+            return expected("NAME=VALUE, such as retention.ms=604800000", value);
+        std::string name = value.substr(0, equals);
+        std::erase_if(config.topic_defaults, [&](const auto& entry) { return entry.name == name; });
+        std::string plain = without_unit(name, value.substr(equals + 1));
+        config.topic_defaults.push_back({.name = std::move(name), .value = std::move(plain)});
+    }
+    std::ranges::sort(config.topic_defaults, {}, &broker::ConfigEntry::name);
+    return {};
+}
+
+std::string show_topic_defaults(const Config& config) {
+    std::string out;
+    for (const broker::ConfigEntry& entry : config.topic_defaults)
+        out += fmt::format("{} {} = {}", out.empty() ? "" : ",", in_quotes(entry.name),
+                           in_quotes(entry.value));
+    return "{" + out + " }";
+}
+
+// Gives a released setting its standard name.  Both names are accepted everywhere.
+Setting also_named(std::string_view standard_name, Setting setting) {
+    setting.standard_name = standard_name;
+    return setting;
+}
+
+// --- all settings ---
+
+constexpr std::uint64_t kMiB = 1 << 20;
+constexpr std::uint64_t kDayMs = 86'400'000;
+constexpr std::uint64_t kMaxInt32 = 0x7FFF'FFFF;
+
+using C = Config;
+
+std::vector<Setting> broker_settings() {
+    return {
+        number<&C::node_id, 1, kMaxInt32>(
+            "node_id",
+            "ID of this broker. Each broker in a cluster needs its own ID (Kafka: node.id)."),
+        text<&C::data_dir>("data_dir", "DIR",
+                           "Data directory. The broker stores its data in the subdirectory "
+                           "node_<id> (Kafka: log.dirs)."),
+        number<&C::shutdown_timeout_ms, 0, kDayMs>(
+            "shutdown_timeout_ms",
+            "Maximum duration of a graceful shutdown, in milliseconds. The broker uses this time "
+            "to transfer partition leadership and to finish the requests in flight."),
+    };
+}
+
+std::vector<Setting> listener_settings() {
+    return {
+        text<&C::kafka_host>("kafka_host", "HOST",
+                             "Address that the Kafka listener binds to (Kafka: listeners)."),
+        port<&C::kafka_port>(
+            "kafka_port",
+            "Port of the Kafka listener. 0 picks a free port, and \"off\" disables the listener."),
+        text<&C::kafka_advertise_host>(
+            "kafka_advertise_host", "HOST",
+            "Host name or address that Kafka clients use to reach this broker. If it is not set, "
+            "kafka_host is advertised. Required if kafka_host is 0.0.0.0 or :: (Kafka: "
+            "advertised.listeners)."),
+        number<&C::kafka_advertise_port, 0, 65'535>(
+            "kafka_advertise_port",
+            "Port that Kafka clients use to reach this broker. 0 advertises the port of the Kafka "
+            "listener."),
+        text<&C::kafka_listeners>(
+            "kafka_listeners", "LIST",
+            "Additional Kafka listeners, separated by commas. Each has the form "
+            "NAME=PROTOCOL://HOST:PORT[=ADVERTISED_HOST:PORT], where PROTOCOL is PLAINTEXT, SSL, "
+            "SASL_PLAINTEXT or SASL_SSL (Kafka: listeners, advertised.listeners)."),
+        also_named("text_host",
+                   text<&C::client_host>("client_host", "HOST",
+                                         "Address that the text protocol listener binds to.")),
+        also_named("text_port",
+                   port<&C::client_port>("client_port",
+                                         "Port of the text protocol listener. 0 picks a free port, "
+                                         "and \"off\" disables the listener.")),
+        number<&C::max_connections, 1, 1'000'000>(
+            "max_connections",
+            "Maximum number of open connections at each Kafka or text listener. Further "
+            "connections are closed (Kafka: max.connections)."),
+        number<&C::max_request_bytes, 65'536, kMaxInt32>(
+            "max_request_bytes",
+            "Maximum size of a Kafka request, in bytes (Kafka: socket.request.max.bytes)."),
+        number<&C::idle_timeout_ms, 0, kDayMs>(
+            "idle_timeout_ms",
+            "Close a Kafka or text connection that has been idle for this many milliseconds. 0 "
+            "keeps idle connections open (Kafka: connections.max.idle.ms)."),
+    };
+}
+
+std::vector<Setting> admin_settings() {
+    return {
+        text<&C::admin_host>("admin_host", "HOST",
+                             "Address that the admin listener binds to. It serves health checks, "
+                             "metrics, the admin API and the status page over HTTP."),
+        port<&C::admin_port>(
+            "admin_port",
+            "Port of the admin listener. 0 picks a free port, and \"off\" disables the listener."),
+        text<&C::admin_token_file>(
+            "admin_token_file", "FILE",
+            "File whose first line is the admin token. If it is set, admin requests from other "
+            "hosts must send the token, except for health checks."),
+        on_off<&C::admin_tls_only>("admin_tls_only",
+                                   "Require HTTPS for admin requests from other hosts, except for "
+                                   "health checks. The admin listener presents client_tls_cert."),
+        {.name = "admin_allowed_hosts",
+         .value_name = "HOST,...",
+         .help =
+             "Additional host names that an admin request without credentials may use in its Host "
+             "header. IP addresses, localhost, this host's name and the broker's configured and "
+             "advertised names are always allowed. *.DOMAIN allows all names in a domain, and * "
+             "allows any name. The check stops web pages from reading data through DNS rebinding.",
+         .is_list = true,
+         .set = set_allowed_hosts,
+         .show = show_list<&C::admin_allowed_hosts>},
+        number<&C::admin_max_connections, 8, 65'536>(
+            "admin_max_connections",
+            "Maximum number of open connections at the admin listener. At the limit, a new "
+            "connection replaces the connection that has waited longest for its client."),
+    };
+}
+
+std::vector<Setting> client_tls_settings() {
+    return {
+        choice<&C::client_tls, &parse_client_use, &client_use_name>(
+            "client_tls", "off|allowed|required",
+            "Whether the Kafka and text listeners use TLS. With \"allowed\", they accept both TLS "
+            "and plaintext connections."),
+        client_tls_file<&net::TlsFiles::certificate>(
+            "client_tls_cert",
+            "PEM file with the certificate chain that the broker presents to clients (Kafka: "
+            "ssl.keystore.location)."),
+        client_tls_file<&net::TlsFiles::key>(
+            "client_tls_key", "PEM file with the unencrypted private key for client_tls_cert."),
+        client_tls_file<&net::TlsFiles::authority>(
+            "client_tls_ca",
+            "PEM file with the certificate authorities (CAs) that are trusted to issue client "
+            "certificates (Kafka: ssl.truststore.location)."),
+        choice<&C::client_tls_auth, &parse_client_proof, &client_proof_name>(
+            "client_tls_auth", "none|asked|required",
+            "Whether TLS clients must present a client certificate (mTLS). With \"asked\", the "
+            "certificate is optional. Setting client_tls_ca changes the default to \"asked\" "
+            "(Kafka: ssl.client.auth)."),
+    };
+}
+
+std::vector<Setting> authentication_settings() {
+    return {
+        also_named("client_authentication",
+                   choice<&C::client_login, &parse_client_use, &client_use_name>(
+                       "client_login", "off|allowed|required",
+                       "Whether clients authenticate with a user name and password (SASL). With "
+                       "\"allowed\", unauthenticated clients are also accepted. With \"required\", "
+                       "a client needs a password or a client certificate.")),
+        also_named("users_file",
+                   text<&C::client_users>(
+                       "client_users", "FILE",
+                       "File with the SCRAM credentials of users, one per line. `walrus-cli users` "
+                       "generates the lines. Required if client_authentication is not \"off\".")),
+        also_named(
+            "acl_file",
+            text<&C::client_rules>(
+                "client_rules", "FILE",
+                "File with ACLs, one per line, such as 'allow alice read topic:orders'. Setting it "
+                "turns authorization on. Without it, every client has full access.")),
+        text<&C::ssl_principal_mapping_rules>(
+            "ssl_principal_mapping_rules", "RULES",
+            "Rules that map the subject of a client certificate to a principal name, separated by "
+            "commas. A rule is RULE:pattern/replacement/[LU] or DEFAULT, and the first matching "
+            "rule applies. DEFAULT uses the whole subject (Kafka: ssl.principal.mapping.rules)."),
+    };
+}
+
+std::vector<Setting> topic_settings() {
+    return {
+        on_off<&C::auto_create_topics>("auto_create_topics",
+                                       "Create a missing topic when a Kafka client requests its "
+                                       "metadata (Kafka: auto.create.topics.enable)."),
+        number<&C::default_partitions, 1, 10'000>(
+            "default_partitions",
+            "Default number of partitions for new topics (Kafka: num.partitions)."),
+        number<&C::max_topics, 1, 1'000'000>("max_topics",
+                                             "Maximum number of topics in the cluster."),
+        {.name = "topic_defaults",
+         .value_name = "NAME=VALUE",
+         .help = "Default value of a topic config, such as retention.ms=86400000. It applies to "
+                 "topics that do not set the config. Repeat the flag to set several defaults.",
+         .is_list = true,
+         .set = set_topic_defaults,
+         .show = show_topic_defaults},
+        number<&C::max_segment_entries, 1, std::uint64_t{1} << 40>(
+            "max_segment_entries",
+            "Roll a partition's segment after this many records. This is the default of the topic "
+            "config walrus.segment.records."),
+        number<&C::retention_check_interval_ms, 1, kDayMs>(
+            "retention_check_interval_ms",
+            "Interval between checks for expired records, in milliseconds (Kafka: "
+            "log.retention.check.interval.ms)."),
+    };
+}
+
+std::vector<Setting> coordinator_settings() {
+    return {
+        number<&C::group_min_session_timeout_ms, 1, kDayMs>(
+            "group_min_session_timeout_ms",
+            "Minimum session.timeout.ms that a consumer may request, in milliseconds (Kafka: "
+            "group.min.session.timeout.ms)."),
+        number<&C::group_max_session_timeout_ms, 1, kDayMs>(
+            "group_max_session_timeout_ms",
+            "Maximum session.timeout.ms that a consumer may request, in milliseconds (Kafka: "
+            "group.max.session.timeout.ms)."),
+        number<&C::transaction_max_timeout_ms, 1, kMaxInt32>(
+            "transaction_max_timeout_ms",
+            "Maximum transaction.timeout.ms that a producer may request, in milliseconds (Kafka: "
+            "transaction.max.timeout.ms)."),
+        number<&C::transactional_id_expiration_ms, 1, kMaxInt32>(
+            "transactional_id_expiration_ms",
+            "Delete a transactional ID that has no open transaction and has been unused for this "
+            "many milliseconds (Kafka: transactional.id.expiration.ms)."),
+    };
+}
+
+std::vector<Setting> storage_settings() {
+    return {
+        choice<&C::durability, &wal::parse_durability_class, &wal::durability_class_name>(
+            "durability", "process|os-interval|disk",
+            "Default durability class of topics, which decides when a replica acknowledges a "
+            "record. \"disk\" waits until the record is synced. \"process\" waits until the "
+            "operating system has the record, so it survives a crash of the broker but not a power "
+            "failure. \"os-interval\" also syncs periodically. The topic config walrus.durability "
+            "overrides this setting."),
+        number<&C::sync_interval_ms, 1, kDayMs>(
+            "sync_interval_ms",
+            "Interval between syncs for the durability class os-interval, in milliseconds (Kafka: "
+            "log.flush.interval.ms)."),
+        choice<&C::io_backend, &wal::parse_backend, &wal::backend_name>(
+            "io_backend", "auto|uring|direct|buffered|mmap",
+            "I/O method for writing write-ahead log (WAL) files. \"auto\" picks a method that the "
+            "kernel and the file system support."),
+        on_off<&C::disable_io_uring>(
+            "disable_io_uring",
+            "Do not use io_uring. The io_backend \"auto\" then means \"buffered\"."),
+        number<&C::ring_size_bytes, kMiB, 16'384 * kMiB>(
+            "ring_size_bytes",
+            "Size of the in-memory write buffer of each durability class, in bytes. A record batch "
+            "can use at most about a quarter of it. Must be a multiple of 4096."),
+        also_named("wal_file_bytes",
+                   number<&C::log_file_bytes, kMiB, 16'384 * kMiB>(
+                       "log_file_bytes",
+                       "Size of each write-ahead log (WAL) file, in bytes. Must be a multiple of "
+                       "4096 and at least ring_size_bytes. Unrelated to log_file.")),
+        also_named("wal_rewrite_percent",
+                   number<&C::sort_percent, 0, 100>(
+                       "sort_percent",
+                       "Maximum percentage of time spent rewriting old WAL files while producers "
+                       "are writing. Rewriting reclaims disk space. With 0, files are rewritten "
+                       "only while the broker is idle.")),
+        number<&C::workers, 1, 64>("workers",
+                                   "Number of threads that read records from disk when they are "
+                                   "not in memory (Kafka: num.io.threads)."),
+    };
+}
+
+std::vector<Setting> cluster_settings() {
+    return {
+        on_off<&C::bootstrap>("bootstrap",
+                              "Create a new cluster with this broker as its first member. A broker "
+                              "with an empty data directory also does this if join is not set. "
+                              "Ignored once the data directory belongs to a cluster."),
+        text<&C::join>(
+            "join", "HOST:PORT",
+            "Join an existing cluster through the broker that has this peer address (its raft_host "
+            "and raft_port). Ignored once the data directory belongs to a cluster."),
+        {.name = "initial_peer",
+         .value_name = "HOST:PORT",
+         .help = "Peer address of a broker to join through, like join. Repeat the flag, or use a "
+                 "list in the file, to give several brokers to try.",
+         .is_list = true,
+         .set = set_peers,
+         .show = show_list<&C::initial_peer>},
+        text<&C::raft_host>("raft_host", "HOST",
+                            "Address that the peer listener binds to. The peer listener carries "
+                            "Raft and replication traffic between brokers."),
+        number<&C::raft_port, 0, 65'535>("raft_port",
+                                         "Port of the peer listener. 0 picks a free port."),
+        text<&C::raft_advertise_host>("raft_advertise_host", "HOST",
+                                      "Host name or address that other brokers use to reach this "
+                                      "broker. If it is not set, raft_host is advertised."),
+        number<&C::raft_advertise_port, 0, 65'535>(
+            "raft_advertise_port",
+            "Port that other brokers use to reach this broker. 0 advertises the port of the peer "
+            "listener."),
+        number<&C::first_start_wait_ms, 0, kDayMs>(
+            "first_start_wait_ms",
+            "With an empty data directory, wait this many milliseconds for an existing cluster to "
+            "contact this broker before creating a new cluster. This detects a lost or unmounted "
+            "disk. Applies only if the peer, Kafka or text listener is bound to a non-loopback "
+            "address. 0 disables the wait."),
+        number<&C::monitor_check_ms, 10, kDayMs>(
+            "monitor_check_ms",
+            "Interval at which the cluster checks for segments to roll, replicas to repair and "
+            "segments past their retention, in milliseconds."),
+        on_off<&C::hold_cluster_version>(
+            "hold_cluster_version",
+            "Keep the cluster at its current cluster version while this broker runs, so that "
+            "brokers can be rolled back to the previous release."),
+    };
+}
+
+std::vector<Setting> peer_tls_settings() {
+    return {
+        text<&C::peer_tls_cert>("peer_tls_cert", "FILE",
+                                "PEM file with the certificate chain that this broker presents to "
+                                "other brokers. Setting it turns on mutual TLS at the peer "
+                                "listener, which all brokers of the cluster must then use."),
+        text<&C::peer_tls_key>("peer_tls_key", "FILE",
+                               "PEM file with the unencrypted private key for peer_tls_cert."),
+        text<&C::peer_tls_ca>("peer_tls_ca", "FILE",
+                              "PEM file with the certificate authorities (CAs) that issue broker "
+                              "certificates. Any holder of such a certificate can join the "
+                              "cluster, so do not use the same CA for clients."),
+    };
+}
+
+std::vector<Setting> logging_settings() {
+    return {
+        text<&C::log_file>("log_file", "FILE",
+                           "Write the server log to this file instead of standard error."),
+        choice<&C::log_level, &parse_log_level, &log_level_name>(
+            "log_level", "debug|info|warn|error",
+            "Lowest severity that is written to the server log."),
+        choice<&C::log_format, &parse_log_format, &log_format_name>(
+            "log_format", "logfmt|json", "Format of the lines in the server log."),
+    };
+}
+
+std::vector<Setting> make_settings() {
+    std::vector<Setting> all;
+    const auto add = [&all](std::string_view group, const std::vector<Setting>& members) {
+        for (const Setting& setting : members) all.emplace_back(setting).group = group;
+    };
+    add("Broker", broker_settings());
+    add("Client listeners", listener_settings());
+    add("Admin listener", admin_settings());
+    add("TLS for clients", client_tls_settings());
+    add("Authentication and authorization", authentication_settings());
+    add("Topics", topic_settings());
+    add("Consumer groups and transactions", coordinator_settings());
+    add("Storage", storage_settings());
+    add("Cluster", cluster_settings());
+    add("TLS between brokers", peer_tls_settings());
+    add("Server log", logging_settings());
+    return all;
+}
+
+}  // namespace
+
+std::span<const Setting> settings() {
+    static const std::vector<Setting> all = make_settings();
+    return all;
+}
+
+}  // namespace walrus::node
