@@ -23,6 +23,7 @@ Errc errc_from_errno(int error) {
         case EDQUOT: return Errc::kNoSpace;
         case EMFILE: return Errc::kResourceExhausted;
         case ENFILE: return Errc::kResourceExhausted;
+        case ENOMEM: return Errc::kResourceExhausted;
         default: return Errc::kIo;
     }
 }

@@ -12,8 +12,10 @@ namespace {
 
 constexpr std::size_t kReadBuffer = 1 << 20;
 constexpr std::size_t kEverybody = ~std::size_t{0};
-// Admission keeps the topic table below a quarter of ring and file (find_or_create); a third leaves
-// room for what is not admitted one by one, such as retention settings.
+// A roll to the next file passes the topic table and two batches of a quarter each through the ring
+// at once.  So the table may take this many twelfths of the ring and of a file.
+constexpr std::uint64_t kTableTwelfths = 5;
+// A ring of another size has to leave the table some space to grow.
 constexpr std::uint64_t kSnapshotShareOfRing = 3;
 // The rest is for two batches.  A log whose ring was memory may have come as far.
 constexpr std::uint64_t kSnapshotShareAtMost = 2;
@@ -258,7 +260,7 @@ Result<TopicState*> Shard::find_or_create(MutexLock& lock, std::string_view name
         if (!creating) continue;  // Deleted while we waited for room.
         if (table_.size() >= options_.limits.max_topics ||
             table_.snapshot_bytes() + create_bytes >
-                std::min(options_.ring_size, config_.file_size) / 4)
+                std::min(options_.ring_size, config_.file_size) / 12 * kTableTwelfths)
             return Error{Errc::kResourceExhausted,
                          "topic " + std::string(name) + ": the log holds " +
                              std::to_string(table_.size()) +

@@ -160,6 +160,26 @@ bool ClusterMember::out_of_space() const {
     return impl_->raft_->out_of_space() || impl_->segments_->out_of_space();
 }
 
+Status ClusterMember::space() const {
+    if (!impl_->raft_->out_of_space()) return impl_->segments_->store().space();
+    return Error{Errc::kNoSpace, "the metadata log cannot be written"};
+}
+
+Status ClusterMember::check_replica_capacity(cluster::Durability durability) const {
+    return impl_->segments_->check_capacity(durability);
+}
+
+Status ClusterMember::check_replica_capacity(const cluster::Topic& topic) const {
+    const SegmentHost& segments = *impl_->segments_;
+    Status capacity = segments.check_capacity(topic.last().durability);
+    if (capacity || segments.store().has_replica({topic.id, topic.last().number})) return {};
+    return capacity;
+}
+
+replica_store::ReplicaUsage ClusterMember::replica_usage() const {
+    return impl_->segments_->store().usage();
+}
+
 Trace& ClusterMember::trace() {
     return impl_->trace_;
 }

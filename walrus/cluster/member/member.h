@@ -22,6 +22,7 @@
 #include "walrus/cluster/member/trace.h"
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/segments/output.h"
+#include "walrus/cluster/store/replica_limit.h"
 #include "walrus/net/loop.h"
 #include "walrus/net/peers/transport.h"
 #include "walrus/wal/options.h"
@@ -44,7 +45,8 @@ struct MemberOptions {
     std::uint64_t propose_timeout_ms = 5'000;
     std::uint64_t ring_size_bytes = 32 << 20;  // Of the records' log.
     std::uint64_t log_file_bytes = 64 << 20;
-    std::uint32_t sort_percent = 10;  // As in wal::Options.
+    std::uint32_t sort_percent = 10;       // As in wal::Options.
+    std::uint64_t sync_interval_ms = 200;  // For the durability class os-interval.
     wal::Backend backend = wal::Backend::kAuto;
     // With kInline everything that was submitted is made durable, on the loop, a post later: for
     // deterministic tests.
@@ -224,6 +226,14 @@ public:
     MetadataFacts metadata_facts() const;
     // What this node shall write waits until its disk has space again.
     bool out_of_space() const;
+    // kNoSpace, with the cause, while out_of_space() is true.
+    Status space() const;
+    // kNoSpace: this broker has reached its limit of segment replicas in that durability class.
+    Status check_replica_capacity(cluster::Durability durability) const;
+    // The same for an append to `topic`, which needs no capacity if its open segment is stored
+    // here.
+    Status check_replica_capacity(const cluster::Topic& topic) const;
+    replica_store::ReplicaUsage replica_usage() const;
     // By the names of their classes, and "meta", that of the metadata.
     std::vector<std::pair<std::string, wal::Stats>> logs() const;
     std::uint64_t cold_reads() const;  // Reads of records that went to the disk.

@@ -5,6 +5,7 @@
 #include "walrus/base/log.h"
 #include "walrus/cluster/member/channels.h"
 #include "walrus/cluster/member/settings.h"
+#include "walrus/env/shortage_env.h"
 
 namespace walrus::member {
 namespace {
@@ -13,6 +14,11 @@ constexpr std::uint64_t kRegisterTicks = 10;
 constexpr std::uint64_t kDepartTicks = 40;
 constexpr std::uint64_t kFileRetryTicks = 200;
 constexpr std::uint64_t kRoomMs = 1;  // A log without room is tried again after it.
+
+MemberOptions with_env(MemberOptions options, env::Env& env) {
+    options.env = &env;
+    return options;
+}
 
 // Nobody was asked.
 void tell_of_loss(const cluster::ClusterState& state, const cluster::CommandBody& body) {
@@ -30,7 +36,8 @@ void tell_of_loss(const cluster::ClusterState& state, const cluster::CommandBody
 
 ClusterMember::Impl::Impl(MemberOptions options, net::Loop& loop, net::Transport& transport,
                           MemberWatcher& watcher)
-    : options_(std::move(options)),
+    : disk_(env::report_shortages_as_no_space(*options.env)),
+      options_(with_env(std::move(options), *disk_)),
       loop_(loop),
       transport_(transport),
       watcher_(watcher),

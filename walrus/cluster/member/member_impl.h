@@ -76,6 +76,7 @@ private:
     void drop_departed();
     void write_file();
 
+    const std::unique_ptr<env::Env> disk_;  // It is options_.env.
     const MemberOptions options_;
     net::Loop& loop_;
     PlausibleTime calendar_;  // Retention goes by it.

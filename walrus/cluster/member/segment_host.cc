@@ -1,5 +1,7 @@
 #include "walrus/cluster/member/segment_host.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -62,7 +64,8 @@ Status SegmentHost::open_all() {
 
 void SegmentHost::tick(std::uint64_t wall_ms) {
     ++ticks_;
-    if (store_->out_of_space()) store_->retry();
+    if (store_->out_of_space() || store_->deferred_bytes() > 0) store_->retry();
+    if (ticks_ % kMaintainTicks == 0) watch_capacity();
     node_->tick(wall_ms);
     write_checkpoint();
 }
@@ -84,6 +87,7 @@ Status SegmentHost::receive(net::PeerId from, const Payload& frame) {
                      "segments: a batch that this node's log cannot hold; give "
                      "all nodes the same ring size"};
     }
+    if (exceeds_capacity(*message)) return {};  // The sender repeats it, or uses other replicas.
     if (const cluster::SegmentKey* key = key_of(*message)) touched_.push_back(*key);
     trace_copy(*message);
     node_->step(*std::move(message));
@@ -167,7 +171,7 @@ void SegmentHost::write(cluster::DiskWrite write) {
 
 void SegmentHost::write_held() {
     const std::uint64_t most = options_.store.ring_size_bytes / 4;
-    while (!held_.empty() && written_bytes_ < most) {
+    while (!held_.empty() && written_bytes_ - store_->deferred_bytes() < most) {
         const std::uint64_t size = replica_store::cost_bytes(held_.front());
         trace_write(held_.front());
         store_->write(std::move(held_.front()));
@@ -188,6 +192,58 @@ Status SegmentHost::report_durable() {
         touched_.push_back(done.key);
     }
     return store_->status();
+}
+
+// --- the limit on replicas ---
+
+Status SegmentHost::check_capacity(cluster::Durability durability) const {
+    if (store_->has_capacity(durability, replica_store::ReplicaOrigin::kOwnRequest)) return {};
+    const replica_store::ReplicaUsage usage = store_->usage();
+    return Error{Errc::kNoSpace,
+                 fmt::format("broker {} cannot start another segment: it stores {} segment "
+                             "replicas, and the limit is {}; delete topics, shorten retention, or "
+                             "raise ring_size_bytes",
+                             options_.node.id, usage.replicas, usage.limit)};
+}
+
+bool SegmentHost::exceeds_capacity(const cluster::Message& message) const {
+    using replica_store::ReplicaOrigin;
+    const bool is_repair = std::holds_alternative<cluster::CopyRequest>(message.body);
+    const auto* append = std::get_if<cluster::AppendRequest>(&message.body);
+    if (!is_repair && (append == nullptr || append->batches.empty())) return false;
+    const cluster::SegmentKey& key = *key_of(message);
+    if (store_->has_replica(key)) return false;
+    const cluster::Segment* segment = state_.segment(key);
+    const auto origin = is_repair ? ReplicaOrigin::kOwnRequest : ReplicaOrigin::kOtherLeader;
+    return segment != nullptr && !store_->has_capacity(segment->durability, origin);
+}
+
+void SegmentHost::watch_capacity() {
+    const replica_store::ReplicaUsage usage = store_->usage();
+    Capacity now = Capacity::kAvailable;
+    if (usage.replicas >= usage.limit / 5 * 4) now = Capacity::kLow;
+    if (usage.replicas >= usage.limit || store_->deferred_bytes() > 0) now = Capacity::kExhausted;
+    if (std::exchange(logged_capacity_, now) != now) {
+        if (now == Capacity::kAvailable) {
+            log(LogLevel::kInfo, fmt::format("this broker stores {} of at most {} segment replicas",
+                                             usage.replicas, usage.limit));
+        } else {
+            log(now == Capacity::kLow ? LogLevel::kWarn : LogLevel::kError,
+                fmt::format("this broker stores {} of at most {} segment replicas; at the limit it "
+                            "rejects new partitions and writes that start a segment; delete "
+                            "topics, shorten retention, or raise ring_size_bytes",
+                            usage.replicas, usage.limit));
+        }
+    }
+    if (now != Capacity::kExhausted || out_of_space()) return;
+    // Each failover fences the empty open segments, which would use up the reserve.  A sealed
+    // segment rejects appends by itself, so its fence is no longer needed.
+    for (const cluster::SegmentKey& key : store_->empty_replicas()) {
+        const cluster::Segment* segment = state_.segment(key);
+        if (segment == nullptr || segment->state != cluster::SegmentState::kSealed) continue;
+        if (segment->length > 0 || !held_.empty() || store_->waits_for_room()) continue;
+        store_->write({.key = key, .ticket = 0, .operation = cluster::RemoveCopy{}});
+    }
 }
 
 // --- for who looks ---

@@ -80,7 +80,10 @@ public:
 
     cluster::DiskId disk() const { return store_->disk(); }
     const cluster::SegmentNode& node() const { return *node_; }
+    const replica_store::ReplicaStore& store() const { return *store_; }
     bool out_of_space() const { return store_->out_of_space(); }
+    // kNoSpace: the limit of segment replicas is reached in that durability class.
+    Status check_capacity(cluster::Durability durability) const;
     std::vector<std::pair<std::string, wal::Stats>> log_stats() const {
         return store_->log_stats();
     }
@@ -93,7 +96,7 @@ public:
     bool waits_for_room() const { return store_->waits_for_room(); }
 
     // Something waits for the disk, with Threading::kInline for flush().
-    bool unsynced() const { return written_bytes_ > 0; }
+    bool unsynced() const { return written_bytes_ > store_->deferred_bytes(); }
     // A full disk is no error.
     Status flush();
     Status close() { return store_->close(replica_store::trusted_by(*node_)); }
@@ -112,6 +115,10 @@ private:
     std::optional<Offset> traced(const cluster::SegmentKey& key, std::uint64_t length) const;
     void trace_write(const cluster::DiskWrite& write) const;
     void trace_copy(const cluster::Message& message) const;
+    // Returns true if the message would start a replica for which there is no capacity.
+    bool exceeds_capacity(const cluster::Message& message) const;
+    // Logs how close the limit of replicas is.  At the limit it frees the empty sealed replicas.
+    void watch_capacity();
     void sync_promises();
     Status maintain();
     void read_for_peer(const cluster::DiskRead& request);
@@ -145,6 +152,8 @@ private:
     std::uint64_t held_bytes_ = 0;
     std::uint64_t written_bytes_ = 0;  // What writes cost that the store has and are not durable.
     std::uint64_t cold_reads_ = 0;
+    enum class Capacity : std::uint8_t { kAvailable, kLow, kExhausted };
+    Capacity logged_capacity_ = Capacity::kAvailable;
 
     TicketTable<AppendCallback> appends_;
     std::uint64_t last_confirm_ = 0;

@@ -43,6 +43,7 @@ Status ReplicaStore::restore(CopyLog& log, const wal::TopicInfo& topic, SavedCop
         WALRUS_RETURN_IF_ERROR(adopted_->open(*copy->copy.adopted));
     const auto [at, fresh] = copies_.emplace(stream->key, std::move(copy->copy));
     if (!fresh) return corrupt(options_, "two copies of " + topic.name);
+    ++replica_count(at->second);
     list_unsaved(at->second, copy->read_bytes);
     copy->replica.lossy = logs_->may_lack_end(log, topic.name);
     restored_.emplace(stream->key, std::move(copy->replica));

@@ -1,6 +1,7 @@
 #include "walrus/cluster/store/store.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "walrus/base/assert.h"
@@ -29,6 +30,7 @@ wal::Options log_options(const Options& options) {
     log.file_size = options.file_size_bytes;
     log.ring_size = options.ring_size_bytes;
     log.sort_percent = options.sort_percent;
+    log.sync_interval_ms = options.sync_interval_ms;
     // Acknowledgements in order over all its copies, one flush for all that wait.
     log.shards = 1;
     log.spare_files = 1;
@@ -36,6 +38,8 @@ wal::Options log_options(const Options& options) {
     log.read_ahead_bytes = std::min<std::uint64_t>(log.read_ahead_bytes, options.file_size_bytes);
     log.limits.max_batch_bytes = log.limits.max_record_bytes = max_frame_bytes(options);
     log.limits.max_outstanding_bytes = options.ring_size_bytes / 2;
+    // The size of the topic table is the only limit (replica_limit.h).
+    log.limits.max_topics = std::numeric_limits<std::uint32_t>::max();
     log.threading = options.threading;
     log.env = options.env;
     log.clock = options.clock;
@@ -213,6 +217,7 @@ void ReplicaStore::write(cluster::DiskWrite write) {
 bool ReplicaStore::write_now(const cluster::DirectAppend& direct, const cluster::Batch& batch) {
     const auto found = copies_.find(direct.key);
     if (found == copies_.end() || !waiting_.empty() || !health_) return false;
+    if (!deferred_.empty() && deferred_.contains(direct.key)) return false;
     Copy& copy = found->second;
     if (!copy.log->can_send_now()) return false;
     head_.clear();
@@ -224,7 +229,8 @@ bool ReplicaStore::write_now(const cluster::DirectAppend& direct, const cluster:
         {.topic = copy.topic, .heads = {&head, 1}, .rests = {&rest, 1}, .crcs = {&crc, 1}});
     if (!at) {
         const Errc code = at.error().code;
-        if (code != Errc::kBusy && code != Errc::kNoSpace) health_ = at.error();
+        if (code != Errc::kBusy && code != Errc::kNoSpace && code != Errc::kResourceExhausted)
+            health_ = at.error();
         return false;
     }
     list_unsaved(copy, head.size() + rest.size());
@@ -272,15 +278,31 @@ void ReplicaStore::split(const cluster::DiskWrite& write, cluster::StoreBatches&
     waiting_.push_back(std::move(frame));
 }
 
+void ReplicaStore::retry() {
+    submit_waiting();
+    resume_deferred();
+}
+
 void ReplicaStore::submit_waiting() {
-    while (!waiting_.empty() && health_) {
-        const Status submitted = submit(waiting_.front());
+    for (; !waiting_.empty() && health_; waiting_.pop_front()) {
+        Frame& frame = waiting_.front();
+        if (!deferred_.empty() && deferred_.contains(frame.done.key)) {
+            defer(std::move(frame));
+            continue;
+        }
+        const Status submitted = submit(frame);
         // A log that has no room for the moment may be trying to get a file from a full disk.
         if (!submitted && submitted.error().code == Errc::kBusy) return;
-        lacks_space_ = !submitted && submitted.error().code == Errc::kNoSpace;
-        if (lacks_space_) return;
-        if (!submitted) health_ = submitted;
-        waiting_.pop_front();
+        if (!submitted && submitted.error().code == Errc::kNoSpace) {
+            space_ = submitted;
+            return;
+        }
+        space_ = {};
+        if (submitted) continue;
+        if (submitted.error().code == Errc::kResourceExhausted)
+            defer(std::move(frame));
+        else
+            health_ = submitted;
     }
 }
 
@@ -304,6 +326,7 @@ Result<ReplicaStore::Copy*> ReplicaStore::copy_for(const cluster::SegmentKey& ke
     if (++last_life_ == 0) ++last_life_;
     copy.stream = {key, last_life_};
     copy.log = *log;
+    ++replica_count(copy);
     copy.topic = topic_name(copy.stream);
     copy.base.chain = cluster::chain_start(key);
     return &copy;
@@ -338,6 +361,7 @@ Status ReplicaStore::submit(const Frame& frame) {
     garbage_.push_back(
         {log.sent(), frame.done.key, &log, std::move(copy.topic), copy.adopted != nullptr});
     unsaved_bytes_ -= copy.unsaved_bytes;
+    --replica_count(copy);
     copies_.erase(frame.done.key);
     return {};
 }

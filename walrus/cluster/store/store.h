@@ -32,6 +32,7 @@
 #include "walrus/cluster/store/copy_logs.h"
 #include "walrus/cluster/store/found.h"
 #include "walrus/cluster/store/record.h"
+#include "walrus/cluster/store/replica_limit.h"
 #include "walrus/wal/wal.h"
 
 namespace walrus::replica_store {
@@ -43,6 +44,7 @@ struct Options {
     std::uint64_t file_size_bytes = 256 << 20;
     std::uint64_t ring_size_bytes = 64 << 20;  // A batch takes at most a quarter of it.
     std::uint32_t sort_percent = 10;           // As in wal::Options.
+    std::uint64_t sync_interval_ms = 200;      // For the durability class os-interval.
     wal::Backend backend = wal::Backend::kAuto;
     wal::Threading threading = wal::Threading::kBackground;
     // So much is written between two checkpoints, and read again after a crash; more when a
@@ -85,7 +87,8 @@ FindTrusted trusted_by(const cluster::SegmentNode& node);
 //
 // Failure: after the first failed write status() is an error, nothing more becomes durable and the
 // process must end; the next open() decides what survived.  A full disk is no such failure: writes
-// wait for space, in order, and go on with retry().
+// wait for space, in order, and go on with retry().  Nor is a WAL that can hold no further replica:
+// the writes of new replicas are deferred until retry() finds capacity, and all others continue.
 class ReplicaStore {
 public:
     // Recovers, or makes a new store under a new disk id where there is none.
@@ -121,8 +124,20 @@ public:
     // What promises in logs of weaker classes wait for, unless flush() is called.
     std::optional<CopyLog::Sync> next_sync();
     // Tries again what found no space.
-    void retry() { submit_waiting(); }
-    bool out_of_space() const { return lacks_space_; }
+    void retry();
+    bool out_of_space() const { return !space_; }
+    // kNoSpace, with the cause, while writes wait for space.
+    const Status& space() const { return space_; }
+
+    // --- the limit on replicas (replica_limit.h) ---
+    ReplicaUsage usage() const;
+    bool has_replica(const cluster::SegmentKey& key) const { return copies_.contains(key); }
+    // Returns true if batches may start a further replica in the durability class `kept`.
+    bool has_capacity(cluster::Durability kept, ReplicaOrigin origin) const;
+    // The cost of the writes that wait for capacity.
+    std::uint64_t deferred_bytes() const { return deferred_bytes_; }
+    // Returns the replicas that have a stream but no batch.  It visits every replica.
+    std::vector<cluster::SegmentKey> empty_replicas() const;
 
     // From now on the calling thread writes the log itself, which saves waking others: drive() has
     // to be called after write(), when event_fd() is readable and after on_progress; maintain() and
@@ -134,7 +149,7 @@ public:
     // Starts writing and notices what is durable.
     void drive();
     // A log has no room for the moment, and nothing may tell when it has: drive() again soon.
-    bool waits_for_room() const { return !waiting_.empty() && !lacks_space_; }
+    bool waits_for_room() const { return !waiting_.empty() && !out_of_space(); }
     // By the names of their classes.
     std::vector<std::pair<std::string, wal::Stats>> log_stats() const { return logs_->stats(); }
     // Waits until everything submitted is durable.  With Threading::kInline nothing becomes durable
@@ -259,6 +274,13 @@ private:
     void note_sent(Copy& copy, const Frame& frame, Offset at);
     Result<Found> look(const ReadPlan& plan, bool recent) const;
 
+    // replica_limit.cc
+    std::uint64_t& replica_count(const Copy& copy);
+    // Keeps the frame, and so every later one of its replica, until there is capacity.
+    void defer(Frame frame);
+    // Submits the deferred writes, replica by replica, until one is deferred again.
+    void resume_deferred();
+
     // checkpoints.cc
     void list_unsaved(Copy& copy, std::uint64_t bytes);
     bool save(Copy& copy, const FindTrusted& find);
@@ -278,7 +300,10 @@ private:
     std::vector<Bytes> rests_;
     std::string head_;                                // Of write_now().
     std::vector<std::optional<std::uint32_t>> crcs_;  // Of the rests.
-    bool lacks_space_ = false;
+    Status space_;
+    std::array<std::uint64_t, 3> replica_counts_ = {};  // By durability class.
+    std::map<cluster::SegmentKey, std::vector<Frame>> deferred_;
+    std::uint64_t deferred_bytes_ = 0;
     std::vector<Done> done_;  // Of the last take_done().
     std::deque<Removed> garbage_;
     bool needs_release_ = false;  // Of adopted logs.

@@ -1,0 +1,33 @@
+// The limit on the segment replicas of one broker.
+//
+// Each replica is an entry in the topic table of a WAL, and that table has to fit into a part of
+// the WAL's ring and of one WAL file.  The limit is below what fits.  The remainder is a reserve
+// for writes that cannot be rejected: the fences of a failover, and the batches of other leaders.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+namespace walrus::replica_store {
+
+// Returns the number of replicas per durability class above which a broker starts no new replica
+// for its own clients and accepts no repair.
+constexpr std::uint64_t max_segment_replicas(std::uint64_t ring_size_bytes,
+                                             std::uint64_t file_size_bytes) {
+    constexpr std::uint64_t kBytesPerReplica = 300;  // Three times its entry in the table.
+    return std::min(ring_size_bytes, file_size_bytes) / kBytesPerReplica;
+}
+
+// The reason for which a new replica is needed.
+enum class ReplicaOrigin : std::uint8_t {
+    kOwnRequest,   // An append or a repair that this broker can reject.
+    kOtherLeader,  // Another broker has accepted the batch already.
+};
+
+// How close a broker is to the limit, in its fullest durability class.
+struct ReplicaUsage {
+    std::uint64_t replicas = 0;
+    std::uint64_t limit = 0;
+};
+
+}  // namespace walrus::replica_store
