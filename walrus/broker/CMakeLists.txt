@@ -1,10 +1,16 @@
 walrus_room(broker
-  HEADERS partition/batch_cursor.h broker.h cluster_broker.h topics/cluster_configs.h
-          groups/consumer_group.h counters.h partition/expiry.h upgrade/group_offsets.h
-          groups/group_types.h groups/groups.h latency_histogram.h notes.h upgrade/offset_record.h
-          text/record_service.h text/shared_cursor.h partition/time_index.h timed_env.h
+  HEADERS broker.h broker_options.h call_codec.h cluster_broker.h cluster_notebook.h core.h
+          counters.h latency_histogram.h notes.h outcomes.h proposer.h timed_env.h turns.h types.h
+          worker_pool.h compaction/compaction.h compaction/compaction_plan.h compaction/compactor.h
+          compaction/key_sieve.h groups/consumer_group.h groups/group_types.h groups/groups.h
+          groups/kept_groups.h groups/offsets.h partition/abort_search.h partition/batch_cursor.h
+          partition/expiry.h partition/local_reads.h partition/partition.h
+          partition/partition_trim.h partition/placed_batches.h partition/reader.h
+          partition/tail_cache.h partition/time_index.h partition/waiting_room.h text/put_queue.h
+          text/record_service.h text/records.h text/shared_cursor.h topics/cluster_configs.h
           topics/topic_config_table.h topics/topic_names.h topics/topic_uuids.h
-          transactions/transactions.h turns.h types.h partition/waiting_room.h worker_pool.h
+          transactions/transaction.h transactions/transaction_coordinator.h
+          transactions/transactions.h upgrade/group_offsets.h upgrade/offset_record.h
   SOURCES partition/abort_search.cc groups/assignments.cc groups/assignors.cc
           partition/batch_cursor.cc call_codec.cc cluster_broker.cc topics/cluster_configs.cc
           compaction/compaction.cc compaction/compaction_plan.cc compaction/compactor.cc
@@ -21,6 +27,7 @@ walrus_room(broker
           partition/waiting_room.cc worker_pool.cc groups/offsets_feed.cc partition/tail_cache.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
           walrus::protocol walrus::records walrus::wal
+  PRIVATE_DEPS fmt::fmt
   TESTS   call_codec_test.cc cluster_broker_test.cc topics/cluster_configs_test.cc
           compaction/compaction_test.cc groups/consumer_group_test.cc groups/group_image_test.cc
           groups/groups_random_test.cc groups/groups_test.cc latency_histogram_test.cc
@@ -29,6 +36,7 @@ walrus_room(broker
           timed_env_test.cc partition/times_test.cc topics/topic_names_test.cc
           topics/topic_uuids_test.cc transactions/transactions_test.cc turns_test.cc
           partition/only_copy_test.cc partition/tail_cache_test.cc partition/waiting_room_test.cc
+          text/shared_cursor_test.cc
   TEST_DEPS walrus::testing
   FUZZERS call_fuzz.cc upgrade/offset_record_fuzz.cc
 )

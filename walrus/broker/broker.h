@@ -46,36 +46,32 @@ public:
 
     virtual PartitionInfo info() const = 0;
     // info().client_epoch, without the cost of the rest.
-    virtual std::int32_t client_epoch() const { return info().client_epoch; }
-    virtual bool is_led_here() const { return true; }
+    virtual std::int32_t client_epoch() const = 0;
+    virtual bool is_led_here() const = 0;
 
-    // Checks the batch (one, whole) and appends it, behind those of earlier calls.  The bytes are
-    // copied before this returns.  It waits when there is no room; see Broker::room().
-    virtual void append(Bytes batch, Acks acks, AppendCallback done) = 0;
-    // The same for who can make the bytes last, which spares a copy of them.
-    virtual void append_kept(Bytes batch, const KeepBytes& /*keep*/, Acks acks,
-                             AppendCallback done) {
-        append(batch, acks, done);
+    // Validates one complete batch and appends it after the batches of earlier calls.  `keep` can
+    // extend the lifetime of the bytes; otherwise they are copied before this returns.  The append
+    // waits under backpressure; see Broker::room().
+    virtual void append_kept(Bytes batch, const KeepBytes& keep, Acks acks,
+                             AppendCallback done) = 0;
+    // Like append_kept(), but always copies the bytes.
+    void append(Bytes batch, Acks acks, AppendCallback done) {
+        const KeepBytes copy = [](Bytes) { return nullptr; };
+        append_kept(batch, copy, acks, done);
     }
 
-    // Whole batches from the one that holds `from`, up to about `max_bytes` and at least one if
-    // there is any.  At the high watermark: none.
-    virtual void fetch(Offset from, std::uint64_t max_bytes, FetchCallback done) = 0;
-    // The same for one who may leave: when `reader` is gone nothing is read for it any more, and
-    // nobody is called.
+    // Reads whole batches, starting with the batch that contains `from`, up to about `max_bytes`.
+    // Returns at least one batch unless `from` is the high watermark.  Once `reader` has expired,
+    // reading stops and `done` is not called.
     virtual void fetch_for(std::weak_ptr<const void> reader, Offset from, std::uint64_t max_bytes,
-                           FetchCallback done) {
-        fetch(from, max_bytes,
-              [reader = std::move(reader), done = std::move(done)](FetchedBatches fetched) {
-                  if (!reader.expired()) done(std::move(fetched));
-              });
+                           FetchCallback done) = 0;
+    // Like fetch_for(), for a caller that lives as long as the partition.
+    void fetch(Offset from, std::uint64_t max_bytes, FetchCallback done) {
+        fetch_for(weak_from_this(), from, max_bytes, std::move(done));
     }
-
-    // The same up to the last stable offset, with what was aborted there.
+    // Like fetch_for(), but stops at the last stable offset and lists the aborted transactions.
     virtual void fetch_committed(std::weak_ptr<const void> reader, Offset from,
-                                 std::uint64_t max_bytes, FetchCallback done) {
-        fetch_for(std::move(reader), from, max_bytes, std::move(done));
-    }
+                                 std::uint64_t max_bytes, FetchCallback done) = 0;
 
     // Calls once when the high watermark has passed `offset`, or the topic is gone; the partition
     // is there until then.
@@ -91,15 +87,13 @@ public:
 
     // The high watermark, not older than this call: whatever was acknowledged before, by any node,
     // lies below it.  Who is the only one to append knows it at once.
-    virtual void end_offset(OffsetCallback done) { done(info().high_watermark); }
+    virtual void end_offset(OffsetCallback done) = 0;
     // The last stable offset, as fresh as that.
-    virtual void stable_offset(OffsetCallback done) { end_offset(std::move(done)); }
+    virtual void stable_offset(OffsetCallback done) = 0;
 
     // kNotLeader.
-    virtual Result<std::vector<ProducerInfo>> producers() const {
-        return std::vector<ProducerInfo>();
-    }
-    virtual Assignment assignment() const { return {}; }
+    virtual Result<std::vector<ProducerInfo>> producers() const = 0;
+    virtual Assignment assignment() const = 0;
 };
 
 // Texts that the cluster keeps for its servers, under the names of notes.h.
@@ -131,9 +125,9 @@ public:
     // Null: there is no such topic or partition.  Allocates nothing.
     virtual Partition* find(std::string_view topic, std::int32_t partition) const = 0;
     // Which of all that ever had this name it is.  Zeros: there is none.
-    virtual TopicUuid topic_uuid(std::string_view /*topic*/) const { return {}; }
+    virtual TopicUuid topic_uuid(std::string_view topic) const = 0;
     // Null: there is no such topic.  Valid for this turn of the loop.
-    virtual const std::string* topic_name(const TopicUuid& /*uuid*/) const { return nullptr; }
+    virtual const std::string* topic_name(const TopicUuid& uuid) const = 0;
 
     // Durable when answered.  kAlreadyExists; kInvalidArgument: a name, number or config that
     // cannot be; kResourceExhausted: too many topics.
@@ -144,35 +138,31 @@ public:
     virtual WaitingRoom& room() = 0;
     // What who sets such configs should know: which are kept and have no effect, and why.  "":
     // fine.
-    virtual std::string config_warning(const std::vector<ConfigEntry>& /*configs*/) const {
-        return {};
-    }
-    virtual BrokerCounters counters() const { return {}; }
+    virtual std::string config_warning(const std::vector<ConfigEntry>& configs) const = 0;
+    virtual BrokerCounters counters() const = 0;
     // A number that no producer of this cluster has had.
     virtual void new_producer_id(std::function<void(Result<std::int64_t>)> done) = 0;
     // Null: there are none.
-    virtual Transactions* transactions() { return nullptr; }
-    virtual Notebook* notebook() { return nullptr; }
+    virtual Transactions* transactions() = 0;
+    virtual Notebook* notebook() = 0;
 
     // The partition moves to these nodes in the background, and stays; none: it is free again.
     // kNotFound; kInvalidArgument: no such nodes.
-    virtual void assign(const TopicPartition& /*place*/, std::vector<BrokerId> /*nodes*/,
-                        StatusCallback done) {
-        done(Error{Errc::kUnsupported, "partitions stay where they are"});
-    }
+    virtual void assign(const TopicPartition& place, std::vector<BrokerId> nodes,
+                        StatusCallback done) = 0;
     // The first of its assigned nodes leads it when this is answered.  kAlreadyExists: it did, or
     // none is assigned.
-    virtual void elect_preferred(const TopicPartition& /*place*/, StatusCallback done) {
-        done(Error{Errc::kAlreadyExists, "the preferred node leads it"});
-    }
+    virtual void elect_preferred(const TopicPartition& place, StatusCallback done) = 0;
 };
 
-// What groups have read, kept for ever.  The group "" is the shared cursor of the text protocol.
+// The committed offsets of consumer groups.  Deleting a topic deletes its offsets.  The group "" is
+// the shared cursor of the text protocol.
 class OffsetStore {
 public:
     virtual ~OffsetStore() = default;
 
-    // All or nothing; durable when answered.
+    // Commits the offsets, which are durable when `done` reports success.  The commit is not
+    // atomic: after an error, some of the offsets may have been stored.
     virtual void commit(std::string_view group, std::vector<OffsetCommit> offsets,
                         StatusCallback done) = 0;
     virtual std::optional<CommittedOffset> committed(std::string_view group, std::string_view topic,
@@ -183,39 +173,25 @@ public:
     // Everything of all groups, a piece at a time, for who must not hold up the loop.  Adds the
     // piece behind `at` to `all`, in any order, and moves `at`, which is nothing at first.  False:
     // there is none.
-    virtual bool next_offsets(std::optional<std::string>& at, std::vector<GroupOffset>& all) const {
-        if (at) return false;
-        at.emplace();
-        for (const std::string& group : groups())
-            for (OffsetCommit& commit : of_group(group)) all.push_back({group, std::move(commit)});
-        return true;
-    }
+    virtual bool next_offsets(std::optional<std::string>& at,
+                              std::vector<GroupOffset>& all) const = 0;
     virtual void forget_group(std::string_view group, StatusCallback done) = 0;
-    virtual void forget_topic(std::string_view topic, StatusCallback done) = 0;
     // Of a group in these places; what it has not committed is fine.
-    virtual void forget_offsets(std::string_view /*group*/, std::vector<TopicPartition> /*places*/,
-                                StatusCallback done) {
-        done(Error{Errc::kUnsupported, "offsets: this store forgets groups only"});
-    }
+    virtual void forget_offsets(std::string_view group, std::vector<TopicPartition> places,
+                                StatusCallback done) = 0;
 
     // What the coordinator of a group must know after a restart, in bytes of its own; "": nothing,
-    // and forget_group() ends it, too.  Durable when answered.  A store may keep none of it.
-    virtual void keep_group(std::string_view /*group*/, std::string /*image*/,
-                            StatusCallback done) {
-        done({});
-    }
-    virtual std::string kept_group(std::string_view /*group*/) const { return {}; }
-    virtual std::vector<std::string> kept_groups() const { return {}; }
+    // and forget_group() ends it, too.  Durable when answered.
+    virtual void keep_group(std::string_view group, std::string image, StatusCallback done) = 0;
+    virtual std::string kept_group(std::string_view group) const = 0;
+    virtual std::vector<std::string> kept_groups() const = 0;
 
     // To be called before committed() is relied upon to give each record out once: from then on
-    // nobody else moves this position, or commits of this store fail.  A store that has no others
-    // answers at once.
-    virtual void acquire(std::string_view /*group*/, std::string_view /*topic*/,
-                         std::int32_t /*partition*/, StatusCallback done) {
-        done({});
-    }
+    // nobody else moves this position, or commits of this store fail.
+    virtual void acquire(std::string_view group, std::string_view topic, std::int32_t partition,
+                         StatusCallback done) = 0;
     // May this node coordinate groups?  kNotLeader: another one does; kBusy: it will in a moment.
-    virtual Status coordinates() const { return {}; }
+    virtual Status coordinates() const = 0;
 };
 
 }  // namespace walrus::broker

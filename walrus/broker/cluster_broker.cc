@@ -5,7 +5,6 @@
 #include <limits>
 #include <utility>
 
-#include "walrus/broker/cluster_broker_impl.h"
 #include "walrus/broker/groups/offsets_feed.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/topics/topic_names.h"
@@ -68,11 +67,10 @@ Result<std::unique_ptr<ClusterBroker>> ClusterBroker::open(ClusterBrokerOptions 
     auto configs = configs_of(options);
     if (!configs) return configs.error();
     return std::unique_ptr<ClusterBroker>(
-        std::make_unique<ClusterBrokerImpl>(std::move(options), loop, *std::move(configs)));
+        new ClusterBroker(std::move(options), loop, *std::move(configs)));
 }
 
-ClusterBrokerImpl::ClusterBrokerImpl(ClusterBrokerOptions options, net::Loop& loop,
-                                     ClusterConfigs configs)
+ClusterBroker::ClusterBroker(ClusterBrokerOptions options, net::Loop& loop, ClusterConfigs configs)
     : core_{.options = std::move(options), .loop = loop, .configs = std::move(configs)},
       proposer_(core_),
       offsets_(core_),
@@ -84,11 +82,11 @@ ClusterBrokerImpl::ClusterBrokerImpl(ClusterBrokerOptions options, net::Loop& lo
     core_.trims = &trims_;
 }
 
-ClusterBrokerImpl::~ClusterBrokerImpl() {
+ClusterBroker::~ClusterBroker() {
     core_.loop.cancel(retired_timer_);
 }
 
-void ClusterBrokerImpl::start(member::ClusterMember& member) {
+void ClusterBroker::start(member::ClusterMember& member) {
     core_.member = &member;
     spread_ = core_.self();  // Not all nodes begin with the same.
     member.set_call_handler(
@@ -100,7 +98,7 @@ void ClusterBrokerImpl::start(member::ClusterMember& member) {
     compactor_.wait();
 }
 
-void ClusterBrokerImpl::close() {
+void ClusterBroker::close() {
     if (core_.member == nullptr) return;
     core_.member->set_call_handler(
         [](cluster::NodeId, std::string_view, const std::function<void(std::string)>&) {});
@@ -118,7 +116,7 @@ void ClusterBrokerImpl::close() {
 
 // --- what the member tells ---
 
-void ClusterBrokerImpl::topic_changed(cluster::TopicId id) {
+void ClusterBroker::topic_changed(cluster::TopicId id) {
     if (core_.member == nullptr) return;
     const cluster::Topic* topic = core_.topic(id);
     const auto found = partitions_.find(id);
@@ -128,7 +126,7 @@ void ClusterBrokerImpl::topic_changed(cluster::TopicId id) {
     records_.topic_changed(id);
 }
 
-void ClusterBrokerImpl::add_partition(const cluster::Topic& topic) {
+void ClusterBroker::add_partition(const cluster::Topic& topic) {
     const auto place = parse_cluster_topic(topic.name);
     if (!place) return;  // Made by something else than a broker.
     auto partition = std::make_shared<ClusterPartition>(
@@ -140,7 +138,7 @@ void ClusterBrokerImpl::add_partition(const cluster::Topic& topic) {
     partitions_.emplace(topic.id, std::move(partition));
 }
 
-void ClusterBrokerImpl::remove_partition(cluster::TopicId id) {
+void ClusterBroker::remove_partition(cluster::TopicId id) {
     constexpr std::uint64_t kFreeMs = 1'000;
     auto removed = partitions_.extract(id);
     ClusterPartition* const partition = removed.mapped().get();
@@ -155,13 +153,13 @@ void ClusterBrokerImpl::remove_partition(cluster::TopicId id) {
 }
 
 // Those that are idle go; the others are looked at again when the next topic is deleted.
-void ClusterBrokerImpl::free_retired() {
+void ClusterBroker::free_retired() {
     retired_timer_ = 0;
     records_.free_retired();  // It holds partitions.
     std::erase_if(retired_, [](const auto& partition) { return partition->is_idle(); });
 }
 
-void ClusterBrokerImpl::state_replaced() {
+void ClusterBroker::state_replaced() {
     if (core_.member == nullptr) return;
     std::vector<cluster::TopicId> ids;
     for (const auto& [id, partition] : partitions_) ids.push_back(id);
@@ -170,31 +168,31 @@ void ClusterBrokerImpl::state_replaced() {
     for (const cluster::TopicId id : ids) topic_changed(id);
 }
 
-void ClusterBrokerImpl::space_is_gone() {
+void ClusterBroker::space_is_gone() {
     // An answer may lead to other topics.
     const std::map<cluster::TopicId, std::shared_ptr<ClusterPartition>> all = partitions_;
     for (const auto& [id, partition] : all) partition->space_is_gone();
 }
 
-void ClusterBrokerImpl::readable(const cluster::SegmentKey& key) {
+void ClusterBroker::readable(const cluster::SegmentKey& key) {
     const auto found = partitions_.find(key.topic);
     if (core_.member != nullptr && found != partitions_.end()) found->second->grown();
 }
 
-void ClusterBrokerImpl::controller_changed() {
+void ClusterBroker::controller_changed() {
     if (core_.member == nullptr) return;
     offsets_.controller_changed();
     transactions_.reset();
     if (core_.options.coordinator_changed) core_.options.coordinator_changed();
 }
 
-void ClusterBrokerImpl::failed(const Error& error) {
+void ClusterBroker::failed(const Error& error) {
     if (core_.options.failed) core_.options.failed(error);
 }
 
 // --- looking ---
 
-void ClusterBrokerImpl::Partitions::put(std::size_t index, ClusterPartition* partition) {
+void ClusterBroker::Partitions::put(std::size_t index, ClusterPartition* partition) {
     if (by_index.size() <= index) by_index.resize(index + 1);
     by_index[index] = partition;
     if (partition == nullptr) count = std::min(count, index);
@@ -204,12 +202,12 @@ void ClusterBrokerImpl::Partitions::put(std::size_t index, ClusterPartition* par
 
 // librdkafka that is told of a new leader and of the old one's disappearance in one answer forgets
 // the leader again, and asks a second later: so a node that went stays listed for a while.
-bool ClusterBrokerImpl::went_lately(cluster::NodeId node) const {
+bool ClusterBroker::went_lately(cluster::NodeId node) const {
     const std::uint64_t now = core_.loop.now_ms();
     return now - down_since_ms_.try_emplace(node, now).first->second < kListedDownMs;
 }
 
-ClusterDescription ClusterBrokerImpl::cluster() const {
+ClusterDescription ClusterBroker::cluster() const {
     ClusterDescription cluster;
     if (core_.member == nullptr) return cluster;
     cluster.cluster_id = cluster_id();
@@ -235,14 +233,14 @@ ClusterDescription ClusterBrokerImpl::cluster() const {
     return cluster;
 }
 
-std::vector<std::string> ClusterBrokerImpl::topic_names() const {
+std::vector<std::string> ClusterBroker::topic_names() const {
     std::vector<std::string> names;
     for (const auto& [name, partitions] : topics_)
         if (partitions.count > 0) names.push_back(name);
     return names;
 }
 
-Result<TopicDescription> ClusterBrokerImpl::describe(std::string_view name) const {
+Result<TopicDescription> ClusterBroker::describe(std::string_view name) const {
     const auto found = topics_.find(name);
     if (found == topics_.end() || found->second.count == 0) return no_topic(name);
     const Partitions& partitions = found->second;
@@ -258,14 +256,14 @@ Result<TopicDescription> ClusterBrokerImpl::describe(std::string_view name) cons
     return description;
 }
 
-Partition* ClusterBrokerImpl::find(std::string_view name, std::int32_t partition) const {
+Partition* ClusterBroker::find(std::string_view name, std::int32_t partition) const {
     const auto found = topics_.find(name);
     if (found == topics_.end() || partition < 0) return nullptr;
     const auto index = static_cast<std::size_t>(partition);
     return index < found->second.count ? found->second.by_index[index] : nullptr;
 }
 
-BrokerCounters ClusterBrokerImpl::counters() const {
+BrokerCounters ClusterBroker::counters() const {
     BrokerCounters counters = core_.counters;
     if (core_.member != nullptr) counters.cold_fetches = core_.member->cold_reads();
     for (const auto& [name, partitions] : topics_) {
@@ -277,22 +275,22 @@ BrokerCounters ClusterBrokerImpl::counters() const {
 }
 
 // A joiner hears of the note a moment after its start.
-std::string ClusterBrokerImpl::cluster_id() const {
+std::string ClusterBroker::cluster_id() const {
     const std::string& kept = core_.state().note(kClusterIdNote).text;
     return kept.empty() ? hex(core_.member->identity().cluster) : kept;
 }
 
-TopicUuids ClusterBrokerImpl::uuids() const {
+TopicUuids ClusterBroker::uuids() const {
     return core_.member == nullptr ? TopicUuids() : TopicUuids(cluster_id());
 }
 
-TopicUuid ClusterBrokerImpl::topic_uuid(std::string_view name) const {
+TopicUuid ClusterBroker::topic_uuid(std::string_view name) const {
     const auto found = topics_.find(name);
     if (found == topics_.end() || found->second.count == 0) return {};
     return uuids().uuid_of(found->second.by_index.front()->place().topic);
 }
 
-const std::string* ClusterBrokerImpl::topic_name(const TopicUuid& uuid) const {
+const std::string* ClusterBroker::topic_name(const TopicUuid& uuid) const {
     const auto found = partitions_.find(uuids().number_of(uuid));
     if (found == partitions_.end() || found->second->place().index != 0) return nullptr;
     return &found->second->place().name;

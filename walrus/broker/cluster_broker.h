@@ -15,70 +15,136 @@
 //   member->close();          then the member goes, then the broker
 #pragma once
 
-#include <cstdint>
-#include <functional>
+#include <map>
 #include <memory>
-#include <string_view>
+#include <optional>
+#include <string>
 #include <vector>
 
-#include "walrus/base/clock.h"
-#include "walrus/base/result.h"
-#include "walrus/broker/broker.h"
-#include "walrus/broker/text/record_service.h"
-#include "walrus/broker/topics/cluster_configs.h"
-#include "walrus/cluster/member/member.h"
-#include "walrus/net/loop.h"
+#include "walrus/broker/broker_options.h"
+#include "walrus/broker/cluster_notebook.h"
+#include "walrus/broker/compaction/compactor.h"
+#include "walrus/broker/core.h"
+#include "walrus/broker/groups/offsets.h"
+#include "walrus/broker/partition/partition.h"
+#include "walrus/broker/partition/partition_trim.h"
+#include "walrus/broker/proposer.h"
+#include "walrus/broker/text/records.h"
+#include "walrus/broker/topics/topic_uuids.h"
+#include "walrus/broker/transactions/transaction_coordinator.h"
+#include "walrus/cluster/metadata/placement.h"
 
 namespace walrus::broker {
 
-struct ClusterBrokerOptions {
-    // What a topic has that says nothing else, by config name; "walrus.replication.factor" is
-    // otherwise 3, or the number of nodes if there are fewer.
-    std::vector<ConfigEntry> topic_defaults = {};
-    std::uint32_t max_topics = 10'000;
-    std::uint32_t max_partitions = 1'000;       // Of one topic.
-    std::uint64_t max_batch_bytes = 1'048'588;  // Of topics that do not say it; as Kafka has it.
-    std::uint64_t most_batch_bytes = 4 << 20;   // That go into the nodes' logs.
-    // Of appends and PUTs that wait for leaders; beyond, no more are begun (waiting_room.h).
-    std::uint64_t max_waiting_bytes = 32 << 20;
-    // How long a request of the text protocol, a change of a topic, or an append that finds its
-    // leader changing segments, is tried.
-    std::uint64_t patience_ms = 10'000;
-    // One call to another node; its answer was lost, or the node is.
-    std::uint64_t call_timeout_ms = 2'000;
-    std::uint64_t compaction_interval_ms = 15'000;
-    // Memory for the keys of one compaction; where there are more, the next one goes on.
-    std::uint64_t compaction_key_bytes = 128 << 20;
-
-    // This node begins or ends to coordinate groups: their members in memory are to be forgotten.
-    std::function<void()> coordinator_changed = {};
-    // The node cannot go on; the process must end.
-    std::function<void(const Error&)> failed = {};
-    Clock* clock = nullptr;  // For how long appends take; null: the real one.
-};
-
-// For member::MemberOptions: of a record batch.
-std::int64_t latest_ms(std::string_view batch);
-cluster::ProducerStamp stamp_of(std::string_view batch);
-
-// What they say of topics.  kInvalidArgument: a default that cannot be.
+// Returns the topic defaults and limits of `options`.  kInvalidArgument: a default is invalid.
 Result<ClusterConfigs> configs_of(const ClusterBrokerOptions& options);
 
-// Used on the loop, which outlives it.
-class ClusterBroker : public Broker, public RecordService {
+// Used on the event loop, which must outlive the broker.
+class ClusterBroker final : public Broker, public RecordService, private member::MemberWatcher {
 public:
-    // kInvalidArgument: a default that cannot be.
+    // Fails with kInvalidArgument if a topic default in `options` is invalid.
     static Result<std::unique_ptr<ClusterBroker>> open(ClusterBrokerOptions options,
                                                        net::Loop& loop);
+    ~ClusterBroker() override;
 
-    // To be given to ClusterMember::open(); what it is told before start() is made up for there.
-    virtual member::MemberWatcher& watcher() = 0;
-    // `member` is not destroyed before close().  Takes its call handler.
-    virtual void start(member::ClusterMember& member) = 0;
-    // Answers everything that waits with kClosed, and later calls too; leaves the member alone.
-    virtual void close() = 0;
+    // Returns the watcher to pass to ClusterMember::open().  Notifications before start() are
+    // ignored, because start() reads the whole state.
+    member::MemberWatcher& watcher() { return *this; }
+    // Starts serving and installs the call handler of `member`, which must live until close().
+    void start(member::ClusterMember& member);
+    // Fails all pending and later calls with kClosed.  Does not close the member.
+    void close();
 
-    virtual OffsetStore& offsets() = 0;
+    OffsetStore& offsets() { return offsets_; }
+
+    // --- Broker ---
+    ClusterDescription cluster() const override;
+    std::vector<std::string> topic_names() const override;
+    Result<TopicDescription> describe(std::string_view topic) const override;
+    Partition* find(std::string_view topic, std::int32_t partition) const override;
+    TopicUuid topic_uuid(std::string_view topic) const override;
+    const std::string* topic_name(const TopicUuid& uuid) const override;
+    void create_topic(TopicSpec spec, bool validate_only, StatusCallback done) override;
+    void delete_topic(std::string_view topic, StatusCallback done) override;
+    std::string config_warning(const std::vector<ConfigEntry>& configs) const override {
+        return core_.configs.warning(configs);
+    }
+    void change_topic(std::string_view topic, TopicChange asked, StatusCallback done) override;
+    WaitingRoom& room() override { return core_.room; }
+    BrokerCounters counters() const override;
+    void new_producer_id(std::function<void(Result<std::int64_t>)> done) override;
+    Transactions* transactions() override { return &transactions_; }
+    Notebook* notebook() override { return &notebook_; }
+    void assign(const TopicPartition& place, std::vector<BrokerId> nodes,
+                StatusCallback done) override;
+    void elect_preferred(const TopicPartition& place, StatusCallback done) override;
+
+    // --- RecordService ---
+    void put(std::string_view topic, Bytes value, StatusCallback done) override {
+        records_.put(topic, value, std::move(done));
+    }
+    void get(std::string_view topic, RecordCallback done) override {
+        records_.get(topic, std::move(done));
+    }
+
+private:
+    ClusterBroker(ClusterBrokerOptions options, net::Loop& loop, ClusterConfigs configs);
+
+    // --- MemberWatcher ---
+    void topic_changed(cluster::TopicId topic) override;
+    void state_replaced() override;
+    void readable(const cluster::SegmentKey& key) override;
+    void controller_changed() override;
+    void space_is_gone() override;
+    void failed(const Error& error) override;
+
+    struct Partitions {
+        std::vector<ClusterPartition*> by_index;  // Null: there is none.
+        std::size_t count = 0;                    // As clients see them: up to the first gap.
+
+        void put(std::size_t index, ClusterPartition* partition);
+    };
+    bool went_lately(cluster::NodeId node) const;
+    // Only while there is a member.
+    std::string cluster_id() const;
+    TopicUuids uuids() const;  // Of a topic's partition 0.
+
+    void add_partition(const cluster::Topic& topic);
+    void remove_partition(cluster::TopicId id);
+    void free_retired();
+
+    // --- changes of topics (topics.cc) ---
+    struct Change;
+    Result<cluster::TopicConfig> check_new(const TopicSpec& spec) const;
+    std::uint32_t node_count() const;
+    Result<cluster::NextSegment> place(const Change& change, const cluster::TopicConfig& config);
+    Result<cluster::TopicConfig> assigned_to(cluster::TopicConfig config,
+                                             const std::vector<BrokerId>& nodes) const;
+    Status check_change(const Partitions& partitions, const std::string& name,
+                        const TopicChange& asked) const;
+    void configure(const std::shared_ptr<Change>& change, const std::vector<ConfigEntry>& configs);
+    void make_partitions(const std::shared_ptr<Change>& change);
+    void make_partition(const std::shared_ptr<Change>& change, std::int32_t index);
+    void drop_partition(const std::shared_ptr<Change>& change, cluster::TopicId id);
+    void adopt_partition(const std::shared_ptr<Change>& change, cluster::TopicId id);
+
+    Core core_;
+    Proposer proposer_;
+    ClusterOffsets offsets_;
+    TrimQueue trims_;
+    TransactionCoordinator transactions_{core_};
+    Compactor compactor_{core_};
+    ClusterNotebook notebook_{core_, proposer_};
+    std::map<cluster::TopicId, std::shared_ptr<ClusterPartition>> partitions_;
+    std::map<std::string, Partitions, std::less<>> topics_;   // Also such as do not exist yet.
+    std::vector<std::shared_ptr<ClusterPartition>> retired_;  // Somebody may still be answered.
+    net::TimerId retired_timer_ = 0;
+    ClusterRecords records_;
+    // Nodes that are down, and when that was seen first.
+    mutable std::map<cluster::NodeId, std::uint64_t> down_since_ms_;
+    std::uint64_t spread_ = 0;  // Says who is the first to lead the next partition that is made.
+    // What the nodes hold, counted now and then, and what was placed here since.
+    cluster::KnownLoads loads_;
 };
 
 }  // namespace walrus::broker

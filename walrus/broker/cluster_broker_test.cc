@@ -609,6 +609,15 @@ TEST_F(ClusterBrokerTest, AForgottenGroupIsGone) {
     EXPECT_TRUE(world_[coordinator].offsets().groups().empty());
 }
 
+TEST_F(ClusterBrokerTest, DeletingATopicDeletesItsCommittedOffsets) {
+    make(1);
+    ASSERT_TRUE(world_.commit(world_.controller(), "g", "t", 0));
+    ASSERT_TRUE(world_[1].offsets().committed("g", "t", 0));
+    ASSERT_TRUE(world_.drop(1, "t"));
+    ASSERT_TRUE(world_.create(1, {.name = "t"}));
+    EXPECT_FALSE(world_[1].offsets().committed("g", "t", 0));
+}
+
 TEST_F(ClusterBrokerTest, ManyCommitsShareProposals) {
     make();
     for (int i = 0; i < 100; ++i) ASSERT_TRUE(world_.put(1, "t", "x"));

@@ -8,19 +8,26 @@
 #include <utility>
 
 #include "walrus/base/clock.h"
-#include "walrus/broker/cluster_broker.h"
+#include "walrus/broker/broker.h"
+#include "walrus/broker/broker_options.h"
 #include "walrus/broker/counters.h"
 #include "walrus/broker/partition/local_reads.h"
 #include "walrus/broker/partition/tail_cache.h"
 #include "walrus/broker/partition/waiting_room.h"
 #include "walrus/broker/topics/cluster_configs.h"
 #include "walrus/broker/topics/topic_names.h"
+#include "walrus/cluster/member/member.h"
+#include "walrus/net/loop.h"
 
 namespace walrus::broker {
 
 class TrimQueue;
 
 inline constexpr std::uint64_t kClientsAskMs = 330'000;
+
+// For member::MemberOptions: of a record batch.
+std::int64_t latest_ms(std::string_view batch);
+cluster::ProducerStamp stamp_of(std::string_view batch);
 
 struct Core {
     const ClusterBrokerOptions options;

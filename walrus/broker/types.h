@@ -26,7 +26,6 @@ inline constexpr std::int32_t kNoClientEpoch = -1;
 
 // When an append is answered.  The class is the topic's, or weaker if the client asked for less.
 enum class Acks : std::uint8_t {
-    kNone,    // At once, and nobody waits for it.
     kLeader,  // When the leader has it in its log, in the topic's class.
     kAll,     // When the topic's durability policy is satisfied.
 };
@@ -175,6 +174,7 @@ struct ProducerInfo {
     std::int32_t epoch = -1;
     std::int32_t last_sequence = -1;
     std::optional<Offset> transaction_from = {};  // Of one that is open.
+    Offset last_batch_offset = {};  // Base offset of the last batch that the producer appended.
 };
 
 // Where an operator wants a partition, and what is missing for that.

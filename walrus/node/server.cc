@@ -358,12 +358,7 @@ Status NodeServer::open_storage() {
 void NodeServer::serve() {
     guard_.follow(storage_->broker().notebook());
     expiry_.emplace(storage_->broker(), loop_, config_.retention_check_interval_ms);
-    text_ = std::make_unique<TextService>(
-        storage_->broker(), storage_->offsets(), loop_,
-        TextServiceOptions{
-            .address = OpenPort{config_.advertised_raft_host(), config_.raft_port}.text(),
-            .records = storage_->records(),
-            .guard = &guard_});
+    text_ = std::make_unique<TextService>(storage_->broker(), *storage_->records(), &guard_);
     kafka_ = std::make_unique<kafka::KafkaService>(
         kafka::KafkaService::Parts{storage_->broker(), storage_->offsets(), loop_, random_,
                                    &guard_},

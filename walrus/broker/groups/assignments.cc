@@ -1,7 +1,7 @@
 // Partitions that an operator wants on certain nodes.  The controller moves them there.
 #include <set>
 
-#include "walrus/broker/cluster_broker_impl.h"
+#include "walrus/broker/cluster_broker.h"
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/cluster/metadata/placement.h"
@@ -29,8 +29,8 @@ Assignment ClusterPartition::assignment() const {
             {removing.begin(), removing.end()}};
 }
 
-Result<cluster::TopicConfig> ClusterBrokerImpl::assigned_to(
-    cluster::TopicConfig config, const std::vector<BrokerId>& nodes) const {
+Result<cluster::TopicConfig> ClusterBroker::assigned_to(cluster::TopicConfig config,
+                                                        const std::vector<BrokerId>& nodes) const {
     if (!nodes.empty() && nodes.size() != config.replication_factor) {
         auto changed = core_.configs.changed(
             config, {{std::string(kReplicationConfig), std::to_string(nodes.size())}});
@@ -47,8 +47,8 @@ Result<cluster::TopicConfig> ClusterBrokerImpl::assigned_to(
     return config;
 }
 
-void ClusterBrokerImpl::assign(const TopicPartition& place, std::vector<BrokerId> nodes,
-                               StatusCallback done) {
+void ClusterBroker::assign(const TopicPartition& place, std::vector<BrokerId> nodes,
+                           StatusCallback done) {
     if (find(place.topic, place.partition) == nullptr) return done(no_topic(place.topic));
     auto make = [this, place, nodes = std::move(nodes)]() -> Result<cluster::CommandBody> {
         const cluster::Topic* const topic = core_.find(place.topic, place.partition);
@@ -64,12 +64,12 @@ void ClusterBrokerImpl::assign(const TopicPartition& place, std::vector<BrokerId
         });
 }
 
-void ClusterBrokerImpl::elect_preferred(const TopicPartition& place, StatusCallback done) {
+void ClusterBroker::elect_preferred(const TopicPartition& place, StatusCallback done) {
     const cluster::Topic* const topic = core_.find(place.topic, place.partition);
     if (topic == nullptr) return done(no_topic(place.topic));
     const std::vector<cluster::NodeId>& assigned = topic->config.assigned;
     if (assigned.empty() || assigned.front() == core_.leader_of(*topic))
-        return Broker::elect_preferred(place, std::move(done));
+        return done(Error{Errc::kAlreadyExists, "the preferred node leads it"});
     core_.member->operate({member::OperationKind::kTransferTopic, assigned.front(), topic->name},
                           core_.options.patience_ms,
                           [done = std::move(done)](const Result<std::string>& said) {

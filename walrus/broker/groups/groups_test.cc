@@ -584,37 +584,16 @@ TEST(Groups, WhoseMembersWereForgottenJoinAgain) {
     EXPECT_EQ(again->generation, 1);
 }
 
-// An offset store of a node that is told whether it coordinates.
-class TestPlace final : public OffsetStore {
-public:
-    void commit(std::string_view, std::vector<OffsetCommit>, StatusCallback done) override {
-        ++commits;
-        done({});
-    }
-    std::optional<CommittedOffset> committed(std::string_view, std::string_view,
-                                             std::int32_t) const override {
-        return std::nullopt;
-    }
-    std::vector<OffsetCommit> of_group(std::string_view) const override { return {}; }
-    std::vector<std::string> groups() const override { return {}; }
-    void forget_group(std::string_view, StatusCallback done) override { done({}); }
-    void forget_topic(std::string_view, StatusCallback done) override { done({}); }
-    Status coordinates() const override { return here; }
-
-    Status here;
-    int commits = 0;
-};
-
 TEST(Groups, ANodeThatDoesNotCoordinateSaysSoToEverything) {
     testing::ManualLoop loop;
     SeededRandom random(1);
-    TestPlace place;
-    GroupCoordinator groups(loop, random, place, {});
+    TestOffsetStore store(loop);
+    GroupCoordinator groups(loop, random, store, {});
     for (const auto& [reason, expected] :
          {std::pair{Errc::kNotLeader, ErrorCode::kNotCoordinator},
           std::pair{Errc::kBusy, ErrorCode::kCoordinatorLoadInProgress},
           std::pair{Errc::kClosed, ErrorCode::kCoordinatorNotAvailable}}) {
-        place.here = Error{reason, "elsewhere"};
+        store.coordinator_status = Error{reason, "elsewhere"};
         EXPECT_EQ(groups.refusal(), expected);
         Answered<JoinAnswer> joined;
         groups.join(join_request(), joined.callback());
@@ -628,7 +607,7 @@ TEST(Groups, ANodeThatDoesNotCoordinateSaysSoToEverything) {
         groups.commit({.group = "g"}, {}, committed.callback());
         EXPECT_EQ(*committed, expected);
     }
-    EXPECT_EQ(place.commits, 0);
+    EXPECT_EQ(store.commit_calls, 0);
     EXPECT_EQ(loop.timers(), 0u);
 }
 

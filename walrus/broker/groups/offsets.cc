@@ -257,10 +257,6 @@ void ClusterOffsets::delete_cursors(const std::string& group,
     job->end_part();
 }
 
-void ClusterOffsets::forget_topic(std::string_view /*topic*/, StatusCallback done) {
-    done({});
-}
-
 // --- looking ---
 
 std::optional<CommittedOffset> ClusterOffsets::committed(std::string_view group,

@@ -43,8 +43,6 @@ public:
     // A partition is a piece.
     bool next_offsets(std::optional<std::string>& at, std::vector<GroupOffset>& all) const override;
     void forget_group(std::string_view group, StatusCallback done) override;
-    // A topic's cursors go with it.
-    void forget_topic(std::string_view topic, StatusCallback done) override;
     void forget_offsets(std::string_view group, std::vector<TopicPartition> places,
                         StatusCallback done) override;
     void acquire(std::string_view group, std::string_view topic, std::int32_t partition,

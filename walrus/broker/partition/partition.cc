@@ -165,7 +165,7 @@ PartitionInfo ClusterPartition::describe() const {
 
 // --- appending ---
 
-void ClusterPartition::append_kept(Bytes batch, const KeepBytes& keep, Acks acks,
+void ClusterPartition::append_kept(Bytes batch, const KeepBytes& keep, Acks /*acks*/,
                                    AppendCallback done) {
     const auto tell = telling(done);
     const auto fail = [&](const Error& error) {
@@ -201,11 +201,6 @@ void ClusterPartition::append_kept(Bytes batch, const KeepBytes& keep, Acks acks
             if (is_changed)
                 records::restamp(std::as_writable_bytes(copy), *checked, append_time_ms);
         });
-    }
-    if (acks == Acks::kNone) {
-        take(found,
-             {.batch = std::move(stored), .done = [](const AppendResult&) {}, .may_forward = true});
-        return tell({.outcome = AppendOutcome::kAppended});
     }
     // Whoever wants the leader alone gets the quorum: the leader knows of no weaker answer.
     if (!append_time_ms)

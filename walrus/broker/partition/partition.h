@@ -40,14 +40,7 @@ public:
     PartitionInfo info() const override;
     std::int32_t client_epoch() const override;
     bool is_led_here() const override { return led_; }
-    void append(Bytes batch, Acks acks, AppendCallback done) override {
-        append_kept(
-            batch, [](Bytes) { return nullptr; }, acks, done);
-    }
     void append_kept(Bytes batch, const KeepBytes& keep, Acks acks, AppendCallback done) override;
-    void fetch(Offset from, std::uint64_t max_bytes, FetchCallback done) override {
-        fetch_for(weak_from_this(), from, max_bytes, std::move(done));
-    }
     void fetch_for(std::weak_ptr<const void> reader, Offset from, std::uint64_t max_bytes,
                    FetchCallback done) override;
     WatchId watch(Offset offset, std::function<void()> readable) override;

@@ -20,7 +20,8 @@ public:
 
     void commit(std::string_view group, std::vector<OffsetCommit> offsets,
                 StatusCallback done) override {
-        if (offsets.empty()) return done({});
+        ++commit_calls;
+        if (offsets.empty() || !commit_status) return done(commit_status);
         write({OffsetRecordKind::kCommit, std::string(group), std::move(offsets)}, std::move(done));
     }
     std::optional<CommittedOffset> committed(std::string_view group, std::string_view topic,
@@ -41,12 +42,19 @@ public:
         for (const auto& [name, positions] : offsets_->groups) names.push_back(name);
         return names;
     }
+    // Returns one group per call, with its offsets in descending order.
+    bool next_offsets(std::optional<std::string>& at,
+                      std::vector<GroupOffset>& all) const override {
+        const auto next = at ? offsets_->groups.upper_bound(*at) : offsets_->groups.begin();
+        if (next == offsets_->groups.end()) return false;
+        at = next->first;
+        const std::vector<OffsetCommit> commits = of_group(*at);
+        for (auto commit = commits.rbegin(); commit != commits.rend(); ++commit)
+            all.push_back({*at, *commit});
+        return true;
+    }
     void forget_group(std::string_view group, StatusCallback done) override {
         write({.kind = OffsetRecordKind::kForgetGroup, .name = std::string(group)},
-              std::move(done));
-    }
-    void forget_topic(std::string_view topic, StatusCallback done) override {
-        write({.kind = OffsetRecordKind::kForgetTopic, .name = std::string(topic)},
               std::move(done));
     }
     void forget_offsets(std::string_view group, std::vector<TopicPartition> places,
@@ -71,6 +79,15 @@ public:
         for (const auto& [name, image] : offsets_->images) names.push_back(name);
         return names;
     }
+    void acquire(std::string_view /*group*/, std::string_view /*topic*/, std::int32_t /*partition*/,
+                 StatusCallback done) override {
+        done({});
+    }
+    Status coordinates() const override { return coordinator_status; }
+
+    Status commit_status = {};  // An error makes every commit fail.
+    Status coordinator_status = {};
+    int commit_calls = 0;
 
 private:
     void write(OffsetRecord record, StatusCallback done) {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "walrus/broker/cluster_broker_impl.h"
+#include "walrus/broker/cluster_broker.h"
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/broker/topics/topic_names.h"
@@ -14,7 +14,7 @@ namespace walrus::broker {
 using cluster::Outcome;
 
 // A creation, deletion or configuration, shared by the callbacks of its parts.
-struct ClusterBrokerImpl::Change {
+struct ClusterBroker::Change {
     TopicSpec spec;
     cluster::TopicConfig config = {};
     StatusCallback done;
@@ -30,7 +30,7 @@ struct ClusterBrokerImpl::Change {
     }
 };
 
-std::uint32_t ClusterBrokerImpl::node_count() const {
+std::uint32_t ClusterBroker::node_count() const {
     const auto counts = [](const auto& entry) {
         return entry.second.state == cluster::NodeState::kLive ||
                entry.second.state == cluster::NodeState::kDown;
@@ -38,7 +38,7 @@ std::uint32_t ClusterBrokerImpl::node_count() const {
     return static_cast<std::uint32_t>(std::ranges::count_if(core_.state().data().nodes, counts));
 }
 
-Result<cluster::TopicConfig> ClusterBrokerImpl::check_new(const TopicSpec& spec) const {
+Result<cluster::TopicConfig> ClusterBroker::check_new(const TopicSpec& spec) const {
     if (core_.member == nullptr) return broker_closed();
     WALRUS_RETURN_IF_ERROR(check_topic_name(spec.name));
     if (find(spec.name, 0) != nullptr)
@@ -56,7 +56,7 @@ Result<cluster::TopicConfig> ClusterBrokerImpl::check_new(const TopicSpec& spec)
 
 // --- making ---
 
-void ClusterBrokerImpl::create_topic(TopicSpec spec, bool validate_only, StatusCallback done) {
+void ClusterBroker::create_topic(TopicSpec spec, bool validate_only, StatusCallback done) {
     Result<cluster::TopicConfig> config = check_new(spec);
     if (!config) return done(config.error());
     if (validate_only) return done({});
@@ -69,7 +69,7 @@ void ClusterBrokerImpl::create_topic(TopicSpec spec, bool validate_only, StatusC
 
 // All but the first, then the first.  Partitions that an earlier creation left behind were never
 // seen by anybody, so they are empty: they are taken, or dropped if there are too many.
-void ClusterBrokerImpl::make_partitions(const std::shared_ptr<Change>& change) {
+void ClusterBroker::make_partitions(const std::shared_ptr<Change>& change) {
     const auto wanted = static_cast<std::int32_t>(change->spec.partitions);
     change->then = [this, change = std::weak_ptr<Change>(change)] {
         const auto kept = change.lock();
@@ -88,8 +88,8 @@ void ClusterBrokerImpl::make_partitions(const std::shared_ptr<Change>& change) {
 }
 
 // Many partitions are made at once, so what they add to the nodes does not follow from the state.
-Result<cluster::NextSegment> ClusterBrokerImpl::place(const Change& change,
-                                                      const cluster::TopicConfig& config) {
+Result<cluster::NextSegment> ClusterBroker::place(const Change& change,
+                                                  const cluster::TopicConfig& config) {
     constexpr std::uint64_t kTickMs = 50;
     const cluster::ClusterData& data = core_.state().data();
     auto next = loads_.count(
@@ -104,7 +104,7 @@ Result<cluster::NextSegment> ClusterBrokerImpl::place(const Change& change,
     return *std::move(next);
 }
 
-void ClusterBrokerImpl::make_partition(const std::shared_ptr<Change>& change, std::int32_t index) {
+void ClusterBroker::make_partition(const std::shared_ptr<Change>& change, std::int32_t index) {
     auto make = [this, change, index]() -> Result<cluster::CommandBody> {
         const auto& assignments = change->spec.assignments;
         const std::size_t from_end = change->spec.partitions - static_cast<std::size_t>(index);
@@ -127,8 +127,7 @@ void ClusterBrokerImpl::make_partition(const std::shared_ptr<Change>& change, st
         });
 }
 
-void ClusterBrokerImpl::adopt_partition(const std::shared_ptr<Change>& change,
-                                        cluster::TopicId id) {
+void ClusterBroker::adopt_partition(const std::shared_ptr<Change>& change, cluster::TopicId id) {
     const cluster::Topic* topic = core_.topic(id);
     if (topic == nullptr || topic->config == change->config) return change->end_part();
     proposer_.propose(
@@ -146,7 +145,7 @@ void ClusterBrokerImpl::adopt_partition(const std::shared_ptr<Change>& change,
 
 // --- dropping ---
 
-void ClusterBrokerImpl::drop_partition(const std::shared_ptr<Change>& change, cluster::TopicId id) {
+void ClusterBroker::drop_partition(const std::shared_ptr<Change>& change, cluster::TopicId id) {
     proposer_.propose(
         [this, id]() -> Result<cluster::CommandBody> {
             const cluster::Topic* topic = core_.topic(id);
@@ -162,7 +161,7 @@ void ClusterBrokerImpl::drop_partition(const std::shared_ptr<Change>& change, cl
 
 // The first partition goes last, so that what is left after a crash is still a topic, which can be
 // dropped again: no records are left behind under a name that may come back.
-void ClusterBrokerImpl::delete_topic(std::string_view name, StatusCallback done) {
+void ClusterBroker::delete_topic(std::string_view name, StatusCallback done) {
     if (core_.member == nullptr) return done(broker_closed());
     const auto found = topics_.find(name);
     if (found == topics_.end() || found->second.count == 0) return done(no_topic(name));
@@ -185,8 +184,8 @@ void ClusterBrokerImpl::delete_topic(std::string_view name, StatusCallback done)
 
 // --- changing ---
 
-Status ClusterBrokerImpl::check_change(const Partitions& partitions, const std::string& name,
-                                       const TopicChange& asked) const {
+Status ClusterBroker::check_change(const Partitions& partitions, const std::string& name,
+                                   const TopicChange& asked) const {
     const cluster::Topic* first = core_.topic(partitions.by_index.front()->place().topic);
     if (first == nullptr) return no_topic(name);
     const auto config = core_.configs.changed(first->config, asked.configs);
@@ -210,8 +209,7 @@ Status ClusterBrokerImpl::check_change(const Partitions& partitions, const std::
 
 // A partition is seen when all before it are there.  What an earlier growth left behind is empty;
 // it is taken, also when it is more than was asked for now: others may be about to use it.
-void ClusterBrokerImpl::change_topic(std::string_view topic, TopicChange asked,
-                                     StatusCallback done) {
+void ClusterBroker::change_topic(std::string_view topic, TopicChange asked, StatusCallback done) {
     if (core_.member == nullptr) return done(broker_closed());
     const auto found = topics_.find(topic);
     if (found == topics_.end() || found->second.count == 0) return done(no_topic(topic));
@@ -238,8 +236,8 @@ void ClusterBrokerImpl::change_topic(std::string_view topic, TopicChange asked,
     change->end_part();
 }
 
-void ClusterBrokerImpl::configure(const std::shared_ptr<Change>& change,
-                                  const std::vector<ConfigEntry>& configs) {
+void ClusterBroker::configure(const std::shared_ptr<Change>& change,
+                              const std::vector<ConfigEntry>& configs) {
     const auto found = topics_.find(change->spec.name);
     std::vector<cluster::TopicId> ids;
     if (found != topics_.end() && !configs.empty())
@@ -263,7 +261,7 @@ void ClusterBrokerImpl::configure(const std::shared_ptr<Change>& change,
     change->end_part();
 }
 
-void ClusterBrokerImpl::new_producer_id(std::function<void(Result<std::int64_t>)> done) {
+void ClusterBroker::new_producer_id(std::function<void(Result<std::int64_t>)> done) {
     proposer_.propose(
         []() -> Result<cluster::CommandBody> {
             return cluster::CommandBody(cluster::InitProducer{});

@@ -376,15 +376,13 @@ TEST_F(RequestsTest, ValidatingMakesNothing) {
     EXPECT_FALSE(broker.describe("a"));
 }
 
-TEST_F(RequestsTest, ADeletedTopicTakesItsOffsetsAlong) {
-    ASSERT_EQ(call<OffsetCommitResponse>(7, commit_request(1)).topics[0].partitions[0].error,
-              ErrorCode::kNone);
+TEST_F(RequestsTest, DeleteTopicsReportsAResultPerTopic) {
     DeleteTopicsRequest request;
     request.topic_names = {"t", "nothing"};
     const auto response = call<DeleteTopicsResponse>(3, request);
     EXPECT_EQ(response.topics[0].error, ErrorCode::kNone);
     EXPECT_EQ(response.topics[1].error, ErrorCode::kUnknownTopicOrPartition);
-    EXPECT_FALSE(offsets->committed("g", "t", 1));
+    EXPECT_FALSE(broker.describe("t"));
 }
 
 TEST(Requests, ConfigsOfTopicsAndOfTheBrokerAreTold) {

@@ -10,13 +10,16 @@
 
 #include "walrus/base/assert.h"
 #include "walrus/base/random.h"
+#include "walrus/broker/testing/test_memory_broker.h"
 #include "walrus/broker/testing/test_offset_store.h"
 #include "walrus/node/kafka/requests.h"
-#include "walrus/node/kafka/test_memory_broker.h"
 #include "walrus/records/record_batch_builder.h"
 #include "walrus/testing/manual_loop.h"
 
 namespace walrus::node::kafka {
+
+using broker::MemoryBroker;
+using broker::MemoryPartition;
 
 // A connection's end of the replies.
 class Replies final : public net::ReplySink {

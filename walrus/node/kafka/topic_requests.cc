@@ -195,17 +195,10 @@ void handle(const Context& context, DeleteTopicsRequest request, Call call) {
             continue;
         }
         result.error = ErrorCode::kRequestTimedOut;  // Should nobody ever say.
-        context.broker.delete_topic(name, [context, answer, i, name](const Status& status) {
+        context.broker.delete_topic(name, [answer, i](const Status& status) {
             DeleteTopicResult& done = answer->response.topics[i];
             done.error = admin_error(status);
-            if (!status) {
-                done.error_message = status.error().message.substr(0, kMaxMessage);
-                return;
-            }
-            // Else a topic that comes again under the name would be read from the middle.
-            context.offsets.forget_topic(name, [answer, i](const Status& forgotten) {
-                if (!forgotten) answer->response.topics[i].error = admin_error(forgotten);
-            });
+            if (!status) done.error_message = status.error().message.substr(0, kMaxMessage);
         });
     }
 }

@@ -7,29 +7,16 @@
 #include "walrus/node/access/pace.h"
 #include "walrus/node/text/text_reply.h"
 #include "walrus/protocol/text_error.h"
-#include "walrus/records/record_batch_builder.h"
 
 namespace walrus::node {
-
-// A PUT that waits for the log; reused.
-struct TextService::Put {
-    TextService* service = nullptr;
-    net::ReplySlot slot;
-    std::string topic;
-
-    static void on_append(void* context, const broker::AppendResult& result) {
-        Put& put = *static_cast<Put*>(context);
-        put.service->on_appended(put, result);
-    }
-};
 
 class TextService::Handler final : public net::ConnectionHandler,
                                    private broker::WaitingRoom::Guest {
 public:
     Handler(TextService& service, std::string_view peer) : service_(service) {
-        if (service.options_.guard == nullptr) return;
-        caller_.emplace(*service.options_.guard, peer);
-        pace_.emplace(*service.options_.guard, [this] { ask_again(); });
+        if (service.guard_ == nullptr) return;
+        caller_.emplace(*service.guard_, peer);
+        pace_.emplace(*service.guard_, [this] { ask_again(); });
     }
     ~Handler() override { service_.broker_.room().forget(*this); }
 
@@ -98,12 +85,6 @@ private:
     bool gone_ = false;
 };
 
-TextService::TextService(broker::Broker& broker, broker::OffsetStore& offsets, net::Loop& loop,
-                         TextServiceOptions options)
-    : broker_(broker), loop_(loop), options_(std::move(options)), cursors_(offsets, loop) {}
-
-TextService::~TextService() = default;
-
 std::unique_ptr<net::ConnectionHandler> TextService::make_handler(std::string_view peer) {
     return std::make_unique<Handler>(*this, peer);
 }
@@ -138,8 +119,7 @@ void TextService::serve(const protocol::TextRequest& request, net::ReplySlot slo
         case TextCommand::kState: return state(request.topic, std::move(slot));
         case TextCommand::kMetrics:
             ++counters_.metrics;
-            return slot.send(
-                protocol::encode_text_frame(metrics_document(broker_.cluster(), options_.address)));
+            return slot.send(protocol::encode_text_frame(metrics_document(broker_.cluster())));
     }
 }
 
@@ -155,30 +135,13 @@ void TextService::register_topic(std::string_view topic, net::ReplySlot slot) {
 
 void TextService::put(const protocol::TextRequest& request, net::ReplySlot slot) {
     ++counters_.puts;
-    if (options_.records != nullptr) return put_elsewhere(request, std::move(slot));
-    broker::Partition* partition = broker_.find(request.topic, 0);
-    if (partition == nullptr) return slot.send(unknown_topic_reply(request.topic));
-    if (free_puts_.empty()) {
-        free_puts_.push_back(puts_.emplace_back(std::make_unique<Put>()).get());
-        free_puts_.back()->service = this;
-    }
-    Put* const put = free_puts_.back();
-    free_puts_.pop_back();
-    put->slot = std::move(slot);
-    put->topic = request.topic;
-    const std::string batch = records::one_record_batch(as_bytes(request.payload),
-                                                        static_cast<std::int64_t>(loop_.wall_ms()));
-    partition->append(as_bytes(batch), broker::Acks::kAll, {&Put::on_append, put});
-}
-
-void TextService::put_elsewhere(const protocol::TextRequest& request, net::ReplySlot slot) {
     auto answer = [this, shared = std::make_shared<net::ReplySlot>(std::move(slot)),
                    topic = std::string(request.topic)](const Status& status) {
         if (status) return shared->send(protocol::encode_text_ok());
         const auto reply = is_led_elsewhere(topic) ? forward_error_reply : append_error_reply;
         shared->send(reply(topic, segment_of(topic), status.error()));
     };
-    options_.records->put(request.topic, as_bytes(request.payload), std::move(answer));
+    records_.put(request.topic, as_bytes(request.payload), std::move(answer));
 }
 
 bool TextService::is_led_elsewhere(std::string_view topic) const {
@@ -193,20 +156,6 @@ std::uint64_t TextService::segment_of(std::string_view topic) const {
     return partition == nullptr ? 1 : current_segment(partition->info());
 }
 
-void TextService::on_appended(Put& put, const broker::AppendResult& result) {
-    net::ReplySlot slot = std::move(put.slot);
-    if (result.outcome == broker::AppendOutcome::kAppended) {
-        slot.send(protocol::encode_text_ok());
-    } else {
-        const Error error = result.status
-                                ? Error{Errc::kInvalidArgument,
-                                        std::string(broker::append_outcome_name(result.outcome))}
-                                : result.status.error();
-        slot.send(append_error_reply(put.topic, segment_of(put.topic), error));
-    }
-    free_puts_.push_back(&put);
-}
-
 void TextService::get(std::string_view topic, net::ReplySlot slot) {
     ++counters_.gets;
     auto answer = [shared = std::make_shared<net::ReplySlot>(std::move(slot)),
@@ -214,10 +163,7 @@ void TextService::get(std::string_view topic, net::ReplySlot slot) {
         if (!record) return shared->send(read_error_reply(topic, record.error()));
         shared->send(*record ? protocol::encode_text_ok(**record) : protocol::encode_text_empty());
     };
-    if (options_.records != nullptr) return options_.records->get(topic, std::move(answer));
-    broker::Partition* partition = broker_.find(topic, 0);
-    if (partition == nullptr) return answer(Error{Errc::kNotFound, "no such topic"});
-    cursors_.of(topic, *partition).get(std::move(answer));
+    records_.get(topic, std::move(answer));
 }
 
 void TextService::state(std::string_view topic, net::ReplySlot slot) {

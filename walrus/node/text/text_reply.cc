@@ -53,7 +53,7 @@ std::string forward_error_reply(std::string_view topic, std::uint64_t segment, c
 std::string register_error_reply(const broker::ClusterDescription& cluster, const Error& error) {
     const bool no_answer =
         error.code == Errc::kTimeout || error.code == Errc::kBusy || error.code == Errc::kNotLeader;
-    if (!cluster.metadata || !no_answer) return protocol::encode_text_error(error.message);
+    if (!no_answer) return protocol::encode_text_error(error.message);
     return protocol::encode_text_error(cluster.controller < 0 ? text_error::kNoLeader
                                                               : text_error::kProposeTimedOut);
 }
@@ -89,40 +89,9 @@ void add_segments(const broker::PartitionInfo& partition, Json& state) {
     state["high_watermark"] = partition.high_watermark.value;
 }
 
-// A cluster of one has a leader without an election and no log of metadata: term 1, index 0.
-Json metrics_of_one(const broker::ClusterDescription& cluster, std::string_view address) {
-    constexpr int kTerm = 1;
-    const auto id = cluster.self;
-    const std::string key = std::to_string(id);
-    const Json leader = {{"term", kTerm}, {"node_id", id}};
-    const Json log_id = {{"leader_id", leader}, {"index", 0}};
-    return {
-        {"running_state", {{"Ok", nullptr}}},
-        {"id", id},
-        {"current_term", kTerm},
-        {"vote", {{"leader_id", leader}, {"committed", true}}},
-        {"last_log_index", 0},
-        {"last_applied", log_id},
-        {"snapshot", nullptr},
-        {"purged", nullptr},
-        {"state", "Leader"},
-        {"current_leader", id},
-        {"millis_since_quorum_ack", 0},
-        {"last_quorum_acked", nullptr},
-        {"membership_config",
-         {{"log_id", log_id},
-          {"membership",
-           {{"configs", Json::array({Json::array({id})})},
-            {"nodes", {{key, {{"addr", address}}}}}}}}},
-        {"heartbeat", {{key, nullptr}}},
-        {"replication", {{key, log_id}}},
-    };
-}
-
 // Of the log of metadata, as this node sees it.  Indexes carry the present term: older ones are not
 // kept apart.
-Json metrics_of_many(const broker::ClusterDescription& cluster,
-                     const broker::MetadataLogInfo& log) {
+Json raft_metrics(const broker::ClusterDescription& cluster, const broker::MetadataLogInfo& log) {
     const bool is_known = cluster.controller >= 0;
     const bool leads = cluster.controller == cluster.self;
     const Json leader_node = is_known ? Json(cluster.controller) : Json(nullptr);
@@ -161,7 +130,6 @@ Json metrics_of_many(const broker::ClusterDescription& cluster,
 std::string state_document(const broker::TopicDescription& topic) {
     const broker::PartitionInfo& partition = topic.partitions.front();
     const std::uint64_t segment = current_segment(partition);
-    // One machine never changes the leader, so it has sealed nothing.
     Json state = {
         {"current_segment", segment},        {"leader_node", partition.leader},
         {"last_sealed_entry_offset", 0},     {"sealed_segments", Json::object()},
@@ -174,10 +142,8 @@ std::string state_document(const broker::TopicDescription& topic) {
     return dump(state, -1);
 }
 
-std::string metrics_document(const broker::ClusterDescription& cluster, std::string_view address) {
-    return dump(cluster.metadata ? metrics_of_many(cluster, *cluster.metadata)
-                                 : metrics_of_one(cluster, address),
-                2);
+std::string metrics_document(const broker::ClusterDescription& cluster) {
+    return dump(raft_metrics(cluster, cluster.metadata.value_or(broker::MetadataLogInfo())), 2);
 }
 
 }  // namespace walrus::node

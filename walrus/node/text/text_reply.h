@@ -24,6 +24,6 @@ std::uint64_t current_segment(const broker::PartitionInfo& partition);
 
 // JSON: of a topic, in one line; of this node, indented.
 std::string state_document(const broker::TopicDescription& topic);
-std::string metrics_document(const broker::ClusterDescription& cluster, std::string_view address);
+std::string metrics_document(const broker::ClusterDescription& cluster);
 
 }  // namespace walrus::node

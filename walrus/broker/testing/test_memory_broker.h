@@ -4,6 +4,7 @@
 // Batches are checked and placed as the real one does; nothing survives, nobody is idempotent.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <functional>
 #include <map>
@@ -13,19 +14,19 @@
 #include <vector>
 
 #include "walrus/broker/broker.h"
+#include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/broker/topics/topic_uuids.h"
-#include "walrus/node/kafka/requests.h"
 #include "walrus/records/record_batch.h"
 #include "walrus/records/record_scan.h"
 
-namespace walrus::node::kafka {
+namespace walrus::broker {
 
-class MemoryPartition final : public broker::Partition {
+class MemoryPartition final : public Partition {
 public:
     explicit MemoryPartition(std::int32_t index) : index_(index) {}
 
-    broker::PartitionInfo info() const override {
-        broker::PartitionInfo info;
+    PartitionInfo info() const override {
+        PartitionInfo info;
         info.index = index_;
         info.leader = leader;
         info.client_epoch = epoch;
@@ -34,21 +35,39 @@ public:
         info.high_watermark = info.log_end_offset = end_;
         return info;
     }
+    std::int32_t client_epoch() const override { return epoch; }
+    bool is_led_here() const override { return true; }
 
-    void append(Bytes batch, broker::Acks acks, broker::AppendCallback done) override {
-        broker::AppendResult result = check(batch);
+    void append_kept(Bytes batch, const KeepBytes& /*keep*/, Acks acks,
+                     AppendCallback done) override {
+        AppendResult result = check(batch);
         last_acks = acks;
-        if (!hold_appends || acks == broker::Acks::kNone) return finish(result, done);
+        if (!hold_appends) return finish(result, done);
         held_.emplace_back([this, result, done] { finish(result, done); });
     }
 
-    void fetch(Offset from, std::uint64_t max_bytes, broker::FetchCallback done) override {
+    void fetch_for(std::weak_ptr<const void> reader, Offset from, std::uint64_t max_bytes,
+                   FetchCallback done) override {
         fetched.push_back(from.value);
-        if (!hold_fetches) return done(read(from, max_bytes));
-        held_.emplace_back([this, from, max_bytes, done] { done(read(from, max_bytes)); });
+        auto respond = [this, reader, from, max_bytes, done] {
+            if (!reader.expired()) done(read(from, max_bytes));
+        };
+        if (!hold_fetches) return respond();
+        held_.emplace_back(std::move(respond));
     }
+    // There are no transactions here, so every record is committed.
+    void fetch_committed(std::weak_ptr<const void> reader, Offset from, std::uint64_t max_bytes,
+                         FetchCallback done) override {
+        fetch_for(std::move(reader), from, max_bytes, std::move(done));
+    }
+    void end_offset(OffsetCallback done) override { done(end_); }
+    void stable_offset(OffsetCallback done) override { done(end_); }
+    Result<std::vector<ProducerInfo>> producers() const override {
+        return std::vector<ProducerInfo>();
+    }
+    Assignment assignment() const override { return {}; }
 
-    broker::WatchId watch(Offset offset, std::function<void()> readable) override {
+    WatchId watch(Offset offset, std::function<void()> readable) override {
         if (is_gone || end_ > offset) {
             readable();
             return 0;
@@ -56,27 +75,32 @@ public:
         watches_.emplace(++last_watch_, std::pair(offset, std::move(readable)));
         return last_watch_;
     }
-    void unwatch(broker::WatchId watch) override { watches_.erase(watch); }
+    void unwatch(WatchId watch) override { watches_.erase(watch); }
 
-    void offset_at(std::int64_t timestamp_ms, broker::TimeCallback done) override {
+    void offset_at(std::int64_t timestamp_ms, TimeCallback done) override {
         for (const auto& [base, bytes] : batches_) {
             const auto batch = records::RecordBatchView::parse(as_bytes(*bytes));
             const auto found =
                 records::find_record(*batch, static_cast<std::int64_t>(start_.value), timestamp_ms);
             if (!found) return done(found.error());
             if (*found)
-                return done(broker::TimedOffset{
-                    Offset{static_cast<std::uint64_t>((*found)->offset)}, (*found)->timestamp_ms});
+                return done(TimedOffset{Offset{static_cast<std::uint64_t>((*found)->offset)},
+                                        (*found)->timestamp_ms});
         }
-        done(broker::TimedOffset{end_, {}});
+        done(TimedOffset{end_, {}});
     }
 
-    void delete_records(Offset offset, broker::StatusCallback done) override {
+    void delete_records(Offset offset, StatusCallback done) override {
         if (offset > end_) return done(Error{Errc::kOutOfRange, "past the end"});
         start_ = std::max(start_, offset);
         done({});
     }
 
+    // Appends a batch without verifying its checksum or its records.
+    void add_unchecked(std::string batch) {
+        store(std::move(batch));
+        end_ = written_;
+    }
     // Answers what was held back, in order.
     void release() {
         for (std::deque<std::function<void()>> held = std::exchange(held_, {}); !held.empty();
@@ -94,34 +118,39 @@ public:
     bool hold_appends = false;
     bool hold_fetches = false;
     bool is_gone = false;
-    broker::Acks last_acks = broker::Acks::kAll;
-    broker::AppendOutcome next_outcome = broker::AppendOutcome::kAppended;
+    Acks last_acks = Acks::kAll;
+    AppendOutcome next_outcome = AppendOutcome::kAppended;
     Status next_status = {};  // Of kFailed.
+    Status fetch_status = {};
+    std::size_t piece_bytes = 1 << 30;  // Fetched batches are split into pieces of this size.
     std::int32_t epoch = 3;
-    broker::BrokerId leader = 1;
+    BrokerId leader = 1;
     std::vector<std::uint64_t> fetched;  // From where, each time.
 
 private:
-    broker::AppendResult check(Bytes bytes) {
-        broker::AppendResult result;
+    AppendResult check(Bytes bytes) {
+        AppendResult result;
         const auto batch = records::RecordBatchView::parse_only(bytes);
         result.status = is_gone ? Error{Errc::kNotFound, "deleted"}
                                 : (batch ? batch->verify() : Status{batch.error()});
         if (!result.status) return result;
         result.outcome = next_outcome;
         result.status = next_status;
-        if (result.outcome != broker::AppendOutcome::kAppended) return result;
-        auto copy = std::make_shared<std::string>(as_text(bytes));
-        records::place_batch(std::as_writable_bytes(std::span(*copy)),
-                             static_cast<std::int64_t>(written_.value), epoch);
+        if (result.outcome != AppendOutcome::kAppended) return result;
         result.base_offset = written_;
         result.log_start_offset = start_;
-        batches_.emplace(written_.value, std::move(copy));
-        written_ = written_ + static_cast<std::uint64_t>(batch->record_count());
+        store(std::string(as_text(bytes)));
         return result;
     }
-    void finish(const broker::AppendResult& result, broker::AppendCallback done) {
-        if (result.outcome == broker::AppendOutcome::kAppended) end_ = written_;
+    void store(std::string batch) {
+        records::place_batch(std::as_writable_bytes(std::span(batch)),
+                             static_cast<std::int64_t>(written_.value), epoch);
+        const auto count = records::RecordBatchView::parse(as_bytes(batch))->record_count();
+        batches_.emplace(written_.value, std::make_shared<std::string>(std::move(batch)));
+        written_ = written_ + static_cast<std::uint64_t>(count);
+    }
+    void finish(const AppendResult& result, AppendCallback done) {
+        if (result.outcome == AppendOutcome::kAppended) end_ = written_;
         if (done.function != nullptr) done.function(done.context, result);
         wake();
     }
@@ -137,8 +166,9 @@ private:
             at = watches_.begin();  // It may have changed them.
         }
     }
-    broker::FetchedBatches read(Offset from, std::uint64_t max_bytes) const {
-        broker::FetchedBatches found;
+    FetchedBatches read(Offset from, std::uint64_t max_bytes) const {
+        FetchedBatches found;
+        found.status = fetch_status;
         found.log_start_offset = start_;
         found.high_watermark = end_;
         if (is_gone) found.status = Error{Errc::kNotFound, "deleted"};
@@ -148,7 +178,9 @@ private:
         for (auto at = std::prev(batches_.upper_bound(from.value));
              at != batches_.end() && Offset{at->first} < end_; ++at) {
             if (!found.pieces.empty() && found.size_bytes + at->second->size() > max_bytes) break;
-            found.pieces.push_back(as_bytes(*at->second));
+            for (Bytes rest = as_bytes(*at->second); !rest.empty();
+                 rest = rest.subspan(found.pieces.back().size()))
+                found.pieces.push_back(rest.first(std::min(piece_bytes, rest.size())));
             found.size_bytes += at->second->size();
             const auto next = std::next(at);
             found.end = next == batches_.end() ? written_ : Offset{next->first};
@@ -164,18 +196,18 @@ private:
     Offset end_;      // Readable.
     Offset written_;  // And what waits for its answer.
     std::map<std::uint64_t, std::shared_ptr<std::string>> batches_;
-    std::map<broker::WatchId, std::pair<Offset, std::function<void()>>> watches_;
-    broker::WatchId last_watch_ = 0;
+    std::map<WatchId, std::pair<Offset, std::function<void()>>> watches_;
+    WatchId last_watch_ = 0;
     mutable std::weak_ptr<const void> given_;
     std::deque<std::function<void()>> held_;
 };
 
-class MemoryBroker final : public broker::Broker {
+class MemoryBroker final : public Broker {
 public:
-    broker::ClusterDescription cluster() const override { return described; }
-    broker::Notebook* notebook() override { return notes; }
-    broker::Notebook* notes = nullptr;
-    broker::ClusterDescription described = {
+    ClusterDescription cluster() const override { return described; }
+    Notebook* notebook() override { return notes; }
+    Notebook* notes = nullptr;
+    ClusterDescription described = {
         .cluster_id = "memory",
         .controller = 1,
         .self = 1,
@@ -186,10 +218,11 @@ public:
         for (const auto& [name, topic] : topics_) names.push_back(name);
         return names;
     }
-    Result<broker::TopicDescription> describe(std::string_view name) const override {
+    Result<TopicDescription> describe(std::string_view name) const override {
+        ++describe_calls;
         const auto found = topics_.find(name);
         if (found == topics_.end()) return Error{Errc::kNotFound, "no such topic"};
-        broker::TopicDescription description;
+        TopicDescription description;
         description.spec = found->second.spec;
         for (const auto& partition : found->second.partitions)
             description.partitions.push_back(partition->info());
@@ -203,26 +236,25 @@ public:
         return partitions[static_cast<std::size_t>(index)].get();
     }
 
-    broker::TopicUuid topic_uuid(std::string_view name) const override {
+    TopicUuid topic_uuid(std::string_view name) const override {
         const auto found = topics_.find(name);
-        return found == topics_.end() ? broker::TopicUuid{} : found->second.uuid;
+        return found == topics_.end() ? TopicUuid{} : found->second.uuid;
     }
-    const std::string* topic_name(const broker::TopicUuid& uuid) const override {
+    const std::string* topic_name(const TopicUuid& uuid) const override {
         for (const auto& [name, topic] : topics_)
             if (topic.uuid == uuid) return &name;
         return nullptr;
     }
 
-    void create_topic(broker::TopicSpec spec, bool validate_only,
-                      broker::StatusCallback done) override {
+    void create_topic(TopicSpec spec, bool validate_only, StatusCallback done) override {
         if (!create_error) return done(create_error);
-        if (!is_topic_name(spec.name) || spec.partitions == 0 || spec.partitions > 1000)
+        if (!check_topic_name(spec.name) || spec.partitions == 0 || spec.partitions > 1000)
             return done(Error{Errc::kInvalidArgument, "a name or number that cannot be"});
-        for (const broker::ConfigEntry& config : spec.configs)
+        for (const ConfigEntry& config : spec.configs)
             if (config.name != "retention.ms")
                 return done(Error{Errc::kInvalidArgument, "unknown config " + config.name});
         if (topics_.contains(spec.name)) return done(Error{Errc::kAlreadyExists, "exists"});
-        if (topics_.size() >= kMaxTopics)
+        if (topics_.size() >= max_topics)
             return done(Error{Errc::kResourceExhausted, "too many topics"});
         if (validate_only) return done({});
         Topic topic{.spec = spec, .uuid = uuids_.uuid_of(++last_topic_)};
@@ -234,7 +266,7 @@ public:
         topics_.emplace(spec.name, std::move(topic));
         done({});
     }
-    void delete_topic(std::string_view name, broker::StatusCallback done) override {
+    void delete_topic(std::string_view name, StatusCallback done) override {
         const auto found = topics_.find(name);
         if (found == topics_.end()) return done(Error{Errc::kNotFound, "no such topic"});
         // What they hold back may still be released.
@@ -246,19 +278,18 @@ public:
         }
         done({});
     }
-    void change_topic(std::string_view name, broker::TopicChange change,
-                      broker::StatusCallback done) override {
+    void change_topic(std::string_view name, TopicChange change, StatusCallback done) override {
         const auto found = topics_.find(name);
         if (found == topics_.end()) return done(Error{Errc::kNotFound, "no such topic"});
         Topic& topic = found->second;
-        for (const broker::ConfigEntry& config : change.configs)
+        for (const ConfigEntry& config : change.configs)
             if (config.name != "retention.ms")
                 return done(Error{Errc::kInvalidArgument, "unknown config " + config.name});
         if (change.partitions > kMaxPartitions)
             return done(Error{Errc::kResourceExhausted, "too many partitions"});
         last_change = change;
         if (change.validate_only) return done({});
-        for (const broker::ConfigEntry& config : change.configs)
+        for (const ConfigEntry& config : change.configs)
             topic.spec.configs = {
                 {config.name, config.is_default ? "-1" : config.value, config.is_default}};
         for (std::size_t i = topic.partitions.size(); i < change.partitions; ++i)
@@ -266,34 +297,44 @@ public:
                 std::make_shared<MemoryPartition>(static_cast<std::int32_t>(i)));
         done({});
     }
-    broker::WaitingRoom& room() override { return waiting_room; }
+    WaitingRoom& room() override { return waiting_room; }
     void new_producer_id(std::function<void(Result<std::int64_t>)> done) override {
         done(++last_producer_id_);
     }
 
-    std::string config_warning(const std::vector<broker::ConfigEntry>& configs) const override {
+    std::string config_warning(const std::vector<ConfigEntry>& configs) const override {
         return configs.empty() ? "" : warning;
     }
+    BrokerCounters counters() const override { return {}; }
+    Transactions* transactions() override { return nullptr; }
+    void assign(const TopicPartition& /*place*/, std::vector<BrokerId> /*nodes*/,
+                StatusCallback done) override {
+        done(Error{Errc::kUnsupported, "partitions stay where they are"});
+    }
+    void elect_preferred(const TopicPartition& /*place*/, StatusCallback done) override {
+        done(Error{Errc::kAlreadyExists, "the preferred node leads it"});
+    }
 
+    std::size_t max_topics = 100;
+    mutable std::size_t describe_calls = 0;
     Status create_error = {};
-    broker::WaitingRoom waiting_room{1000};
+    WaitingRoom waiting_room{1000};
     std::string warning = {};
-    broker::TopicChange last_change = {};
+    TopicChange last_change = {};
 
 private:
     struct Topic {
-        broker::TopicSpec spec = {};
-        broker::TopicUuid uuid = {};
+        TopicSpec spec = {};
+        TopicUuid uuid = {};
         std::vector<std::shared_ptr<MemoryPartition>> partitions = {};
     };
-    static constexpr std::size_t kMaxTopics = 100;
     static constexpr std::uint32_t kMaxPartitions = 1000;
 
-    const broker::TopicUuids uuids_{"memory"};
+    const TopicUuids uuids_{"memory"};
     std::uint64_t last_topic_ = 0;
     std::map<std::string, Topic, std::less<>> topics_;
     std::vector<std::shared_ptr<MemoryPartition>> removed_;
     std::int64_t last_producer_id_ = 999;
 };
 
-}  // namespace walrus::node::kafka
+}  // namespace walrus::broker

@@ -1,0 +1,47 @@
+// The settings of a ClusterBroker.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <vector>
+
+#include "walrus/base/clock.h"
+#include "walrus/base/result.h"
+#include "walrus/broker/types.h"
+
+namespace walrus::broker {
+
+struct ClusterBrokerOptions {
+    // What a topic has that says nothing else, by config name; "walrus.replication.factor" is
+    // otherwise 3, or the number of nodes if there are fewer.
+    std::vector<ConfigEntry> topic_defaults = {};
+    std::uint32_t max_topics = 10'000;
+    std::uint32_t max_partitions = 1'000;       // Of one topic.
+    std::uint64_t max_batch_bytes = 1'048'588;  // Of topics that do not say it; as Kafka has it.
+    std::uint64_t most_batch_bytes = 4 << 20;   // That go into the nodes' logs.
+    // Of appends and PUTs that wait for leaders; beyond, no more are begun (waiting_room.h).
+    std::uint64_t max_waiting_bytes = 32 << 20;
+    // How long a request of the text protocol, a change of a topic, or an append that finds its
+    // leader changing segments, is tried.
+    std::uint64_t patience_ms = 10'000;
+    // One call to another node; its answer was lost, or the node is.
+    std::uint64_t call_timeout_ms = 2'000;
+    std::uint64_t compaction_interval_ms = 15'000;
+    // Memory for the keys of one compaction; where there are more, the next one goes on.
+    std::uint64_t compaction_key_bytes = 128 << 20;
+    // Kafka: transaction.max.timeout.ms.
+    std::uint64_t transaction_max_timeout_ms = 900'000;
+    // Kafka: transactional.id.expiration.ms.
+    std::uint64_t transactional_id_expiration_ms = 604'800'000;
+    // Metadata bytes for transactional ids.  Near this limit, the least recently used ids are
+    // evicted.
+    std::uint64_t transactional_id_bytes = 32 << 20;
+
+    // This node begins or ends to coordinate groups: their members in memory are to be forgotten.
+    std::function<void()> coordinator_changed = {};
+    // The node cannot go on; the process must end.
+    std::function<void(const Error&)> failed = {};
+    Clock* clock = nullptr;  // For how long appends take; null: the real one.
+};
+
+}  // namespace walrus::broker
