@@ -222,8 +222,7 @@ void ClusterStorage::on_peer_event(const net::PeerEvent& event) {
 // --- serving ---
 
 Status ClusterStorage::space() const {
-    if (!member_->out_of_space()) return {};
-    return Error{Errc::kNoSpace, "what this node shall write waits"};
+    return member_->space();
 }
 
 std::string ClusterStorage::not_ready() const {
