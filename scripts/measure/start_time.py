@@ -19,7 +19,6 @@ from statistics import median
 
 import e2e_path  # noqa: F401
 from lib.kafka_wire import PRODUCE, Wire, batch, text
-from limits_test import page
 from lib.ports import free_port
 from lib.walrusd_process import Walrusd
 
@@ -67,7 +66,7 @@ def fill(server: Walrusd, gib: float, count: int) -> None:
 
 def wait_until_sorted(server: Walrusd) -> None:
     def waits() -> bool:
-        lines = page(server, "/metrics").splitlines()
+        lines = server.get("/metrics").splitlines()
         return any(line.startswith("walrus_sort_waiting_bytes{") and not line.endswith(" 0")
                    for line in lines)
     while waits():

@@ -17,8 +17,15 @@ set(programs
   admin_token_test
   backup_test
   bad_client_test
+  cli_cluster_test
+  cli_system_test
   client_login_test
   client_tls_test
+  cluster_identity_test
+  cluster_operating_test
+  cluster_refusal_test
+  cluster_test
+  cluster_tls_test
   configs_test
   containers_test
   doors_test
@@ -28,14 +35,17 @@ set(programs
   kcat_test
   keeping_test
   limits_test
+  operating_test
   operations_test
   ordering_test
   power_cut_test
   producers_test
   released_test
   released_transactions_test
+  sanitizer_report_test
   times_test
   transactions_test
+  walrusd_test
   watching_test
 )
 set(environment WALRUSD=$<TARGET_FILE:walrusd> WALRUS_CLI=$<TARGET_FILE:walrus-cli>)
@@ -44,20 +54,6 @@ foreach(name IN LISTS programs)
            COMMAND ${WALRUS_SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py)
   set_tests_properties(e2e.${name} PROPERTIES LABELS system TIMEOUT 300 SKIP_RETURN_CODE 77
                        ENVIRONMENT "${environment}")
-endforeach()
-
-# These tests take the programs as arguments.
-foreach(name IN ITEMS walrusd cluster cluster_identity cluster_tls cluster_refusal operating
-                      cluster_operating)
-  add_test(NAME node.${name} COMMAND ${WALRUS_SYSTEM_PYTHON} -B
-           ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py $<TARGET_FILE:walrusd>)
-  set_tests_properties(node.${name} PROPERTIES LABELS system TIMEOUT 300)
-endforeach()
-foreach(name IN ITEMS system cluster)
-  add_test(NAME client.${name} COMMAND ${WALRUS_SYSTEM_PYTHON} -B
-           ${CMAKE_CURRENT_SOURCE_DIR}/cli_${name}_test.py $<TARGET_FILE:walrusd>
-           $<TARGET_FILE:walrus-cli>)
-  set_tests_properties(client.${name} PROPERTIES LABELS system TIMEOUT 300)
 endforeach()
 
 # What earlier releases left behind: of the engine, too.

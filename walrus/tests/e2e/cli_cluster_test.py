@@ -1,59 +1,47 @@
 #!/usr/bin/env python3
-"""`walrus-cli cluster` against three real walrusd: what an operator sees, moves and gives up.
-
-cli_cluster_test.py WALRUSD WALRUS_CLI [unittest arguments]
-"""
+"""`walrus-cli cluster` against three real walrusd: what an operator sees, moves and gives up."""
 
 import json
-import signal
+import os
 import subprocess
-import sys
-import tempfile
-import time
 import unittest
 
-import cli_system_test
-from cli_system_test import PATIENCE_S, Walrusd
+from lib.one_and_three import SMALL
+from lib.server_case import ServerCase
+from lib.waiting import PATIENCE_S, until
+from lib.walrusd_process import Walrusd
 
+CLI = os.environ["WALRUS_CLI"]
 # What does not get on is told in seconds.
 EAGER = ("--monitor-check-ms=200",)
 
 
-class ClusterCase(unittest.TestCase):
+class ClusterCase(ServerCase):
     def setUp(self) -> None:
-        self.scratch = tempfile.TemporaryDirectory()
-        self.addCleanup(self.scratch.cleanup)
+        super().setUp()
         self.nodes: dict[int, Walrusd] = {}
-        self.addCleanup(self.stop_all)
-        self.start(1, "--bootstrap")
+        self.start_node(1, "--bootstrap")
         for number in (2, 3):
-            self.start(number)
-        self.wait_for("three voters", lambda: self.json(
+            self.start_node(number)
+        until("three voters", lambda: self.json(
             "cluster", "status")["metadata"]["voters"] == [1, 2, 3])
 
-    def start(self, number: int, *flags: str) -> None:
+    def start_node(self, number: int, *flags: str) -> None:
         """Begins a cluster, or joins by the command that `cluster add` shows."""
         if not flags:
             command = self.json("cluster", "add", str(number))["command"].split()
             self.assertEqual(command[0], "walrusd")
             flags = tuple(command[1:])
-        self.nodes[number] = Walrusd(self.scratch.name, "--raft-port=0", *EAGER, *flags)
-
-    def stop_all(self) -> None:
-        for server in self.nodes.values():
-            if server.process.poll() is None:
-                server.process.kill()
-            server.stop()
+        self.nodes[number] = self.start("--raft-port=0", *SMALL, *EAGER, *flags)
 
     def kill(self, number: int) -> None:
-        self.nodes[number].process.send_signal(signal.SIGKILL)
-        self.nodes.pop(number).stop()
+        self.nodes.pop(number).kill()
 
     def run_at(self, number: int, *arguments: str) -> subprocess.CompletedProcess:
         patience = () if "--timeout" in arguments else ("--timeout", "30s")
-        return subprocess.run([cli_system_test.CLI, *patience, *arguments],
+        return subprocess.run([CLI, *patience, *arguments],
                               capture_output=True, text=True, timeout=PATIENCE_S,
-                              env=self.nodes[number].environment())
+                              env=self.nodes[number].cli_environment())
 
     def cli(self, *arguments: str, at: int = 0, code: int = 0) -> str:
         """Standard output of a run that ends so; asks the first node that runs."""
@@ -64,12 +52,6 @@ class ClusterCase(unittest.TestCase):
 
     def json(self, *arguments: str, at: int = 0):
         return json.loads(self.cli("-o", "json", *arguments, at=at))
-
-    def wait_for(self, what: str, is_true) -> None:
-        deadline = time.monotonic() + PATIENCE_S
-        while not is_true():
-            self.assertLess(time.monotonic(), deadline, f"{what}: waited in vain")
-            time.sleep(0.02)
 
     def leader(self, topic: str, at: int = 0) -> int:
         return next(row["leader"] for row in self.json("cluster", "topics", at=at)
@@ -116,17 +98,17 @@ class Looking(ClusterCase):
         self.cli("topics", "create", "logs", "-r", "3")
         self.assertEqual(self.cli("cluster", "may-stop", "3"), "node 3 may be stopped now\n")
         self.assertEqual(self.json("cluster", "may-stop", at=2)["node_id"], 2)
-        self.nodes.pop(3).stop()
-        self.wait_for("no second one", lambda: self.run_at(
+        self.nodes.pop(3).end()
+        until("no second one", lambda: self.run_at(
             1, "cluster", "may-stop", "2").returncode == 1)
         said = self.cli("cluster", "may-stop", "2", code=1)
         self.assertIn("node 2 must not be stopped now\n  ", said)
         self.assertIn("logs", said)
         self.cli("--timeout", "300ms", "cluster", "may-stop", "2", "--wait", code=4)
-        waiting = subprocess.Popen([cli_system_test.CLI, "--timeout", f"{PATIENCE_S}s", "cluster",
+        waiting = subprocess.Popen([CLI, "--timeout", f"{PATIENCE_S}s", "cluster",
                                     "may-stop", "2", "--wait"], stdout=subprocess.PIPE, text=True,
-                                   env=self.nodes[1].environment())
-        self.start(3, "--node-id=3")
+                                   env=self.nodes[1].cli_environment())
+        self.start_node(3, "--node-id=3")
         self.assertEqual(waiting.communicate(timeout=PATIENCE_S)[0], "node 2 may be stopped now\n")
         self.assertEqual(waiting.returncode, 0)
         self.cli("cluster", "may-stop", "9", code=3)
@@ -137,7 +119,7 @@ class Looking(ClusterCase):
             self.assertIn("the replication factor must be 1 to 3", self.last_error)
         self.assertEqual(self.json("topics", "list"), [])
         # What cannot be spread now must be asked for with fewer, or later.
-        self.start(4)
+        self.start_node(4)
         self.cli("cluster", "add", "4", "--wait")
         self.cli("topics", "create", "big", "-r", "4")
         self.assertEqual(sorted(self.segments("big")[0]["replicas"]), [1, 2, 3, 4])
@@ -182,18 +164,18 @@ class Changing(ClusterCase):
         self.assertIn("node 1 is drained", self.cli("cluster", "drain", "1"))
         self.assertNotEqual(self.leader("logs"), 1)
         self.assertEqual(self.cli("cluster", "undrain", "1"), "node 1 is live\n")
-        self.start(4)
+        self.start_node(4)
         self.cli("cluster", "add", "4", "--wait")
         self.cli("cluster", "add", "4", code=1)
         self.assertIn("node id 4 is taken", self.last_error)
         self.assertIn("node 1 was removed",
                       self.json("--yes", "cluster", "remove", "1", at=2)["message"])
-        self.assertNotEqual(self.nodes[1].process.wait(PATIENCE_S), 0)
-        self.nodes.pop(1).stop()
+        self.assertNotEqual(self.nodes[1].wait(), 0)
+        self.nodes.pop(1).end()
         self.assertNotIn(1, [node["node_id"] for node in self.json("cluster", "nodes")
                              if node["state"] != "removed"])
         # What was begun while only two could lead gets its third copy, too.
-        self.wait_for("three copies of all", lambda: all(
+        until("three copies of all", lambda: all(
             sorted(segment["replicas"]) == [2, 3, 4] for segment in self.segments("logs")))
         self.assertEqual(self.cli("cluster", "repair"),
                          f"0 of {len(self.segments('logs'))} segments have fewer copies than their "
@@ -202,7 +184,6 @@ class Changing(ClusterCase):
         self.assertEqual(values, ["one", "led by 2", "led by 3", "led by 1"])
         self.cli("cluster", "add", "1", code=1)
         self.assertIn("ids are never used again", self.last_error)
-
 
     def test_leaders_are_spread_again(self) -> None:
         self.cli("topics", "create", "even", "-p", "6", "-r", "3")
@@ -232,7 +213,7 @@ class GivingUp(ClusterCase):
 
     def test_the_last_copy_leaves_only_by_an_explicit_word(self) -> None:
         self.kill(self.holder)
-        self.wait_for("it is down", lambda: self.is_down(self.holder))
+        until("it is down", lambda: self.is_down(self.holder))
         # The node cannot be removed, for nobody else has these records.
         self.cli("--yes", "cluster", "remove", str(self.holder), at=self.other, code=2)
         self.assertIn("of topic single waits for copies that are down", self.last_error)
@@ -252,9 +233,8 @@ class GivingUp(ClusterCase):
         lost = self.segments("single")[0]
         self.assertEqual((lost["state"], lost["records"]), ("sealed", 0))
         self.assertGreater(lost["lost_records"], 0)
-        self.assertTrue(any("node burnt down" in line for server in self.nodes.values()
-                            for line in list(server.log)))
-        self.wait_for("a segment behind it", lambda: self.segments("single")[-1]["state"] == "open")
+        self.assertTrue(any("node burnt down" in server.log() for server in self.nodes.values()))
+        until("a segment behind it", lambda: self.segments("single")[-1]["state"] == "open")
         self.assertEqual(self.segments("single")[-1]["base_offset"], lost["lost_records"])
         self.cli("put", "single", "anew", at=self.other)
         self.assertEqual(self.cli("get", "single", at=self.other), "anew\n")
@@ -263,17 +243,12 @@ class GivingUp(ClusterCase):
 
     def test_a_node_that_comes_back_brings_what_was_waited_for(self) -> None:
         self.kill(self.holder)
-        self.wait_for("it is down", lambda: self.is_down(self.holder))
-        self.nodes[self.holder] = Walrusd(self.scratch.name, "--raft-port=0", *EAGER,
-                                          f"--node-id={self.holder}")
+        until("it is down", lambda: self.is_down(self.holder))
+        self.start_node(self.holder, f"--node-id={self.holder}")
         self.cli("put", "single", "two")
         self.assertEqual([self.cli("get", "single") for _ in range(2)], ["one\n", "two\n"])
         self.assertEqual(self.segments("single")[0]["lost_records"], 0)
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 3:
-        sys.exit(__doc__)
-    cli_system_test.WALRUSD = sys.argv.pop(1)
-    cli_system_test.CLI = sys.argv.pop(1)
     unittest.main(verbosity=2)

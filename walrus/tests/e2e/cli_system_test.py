@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""walrus-cli against a real walrusd: every verb, its forms of output, its exit codes, the REPL.
-
-cli_system_test.py WALRUSD WALRUS_CLI [unittest arguments]
-"""
+"""walrus-cli against a real walrusd: every verb, its forms of output, its exit codes, the REPL."""
 
 import json
 import os
@@ -10,59 +7,15 @@ import pty
 import select
 import signal
 import subprocess
-import sys
 import tempfile
-import threading
 import unittest
 from pathlib import Path
 
-PATIENCE_S = 60
-WALRUSD = ""
-CLI = ""
-ANY_PORTS = ("--client-port=0", "--kafka-port=0", "--admin-port=0")
-SMALL = ("--ring-size-bytes=4194304", "--log-file-bytes=4194304")
+from lib.one_and_three import SMALL
+from lib.waiting import PATIENCE_S
+from lib.walrusd_process import Walrusd
 
-
-def clean_environment(**more: str) -> dict[str, str]:
-    kept = {name: value for name, value in os.environ.items() if not name.startswith("WALRUS_")}
-    return {**kept, **more}
-
-
-class Walrusd:
-    """A running server.  Its first line of output says where its doors are."""
-
-    def __init__(self, data_dir: str, *flags: str):
-        self.process = subprocess.Popen(
-            [WALRUSD, f"--data-dir={data_dir}", *ANY_PORTS, *SMALL, *flags],
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            text=True,
-            env=clean_environment(),
-        )
-        self.log: list[str] = []
-        self.reader = threading.Thread(
-            target=lambda: self.log.extend(self.process.stderr), daemon=True
-        )
-        self.reader.start()
-        words = self.process.stdout.readline().split()
-        if not words:
-            self.stop()
-            raise AssertionError(f"walrusd did not start: {self.log}")
-        self.doors = dict(word.split("=", 1) for word in words if "=" in word)
-
-    def environment(self) -> dict[str, str]:
-        return clean_environment(
-            WALRUS_ADDR=self.doors["client"],
-            WALRUS_KAFKA=self.doors["kafka"],
-            WALRUS_ADMIN=self.doors["admin"],
-        )
-
-    def stop(self) -> None:
-        self.process.send_signal(signal.SIGTERM)
-        self.process.wait(PATIENCE_S)
-        self.reader.join(PATIENCE_S)
-        self.process.stdout.close()
-        self.process.stderr.close()
+CLI = os.environ["WALRUS_CLI"]
 
 
 class Case(unittest.TestCase):
@@ -70,13 +23,10 @@ class Case(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.scratch = tempfile.TemporaryDirectory()
-        cls.server = Walrusd(cls.scratch.name, *cls.FLAGS)
-
-    @classmethod
-    def tearDownClass(cls):
-        cls.server.stop()
-        cls.scratch.cleanup()
+        cls.scratch = cls.enterClassContext(tempfile.TemporaryDirectory())
+        cls.server = Walrusd(os.environ["WALRUSD"], *SMALL, *cls.FLAGS, data_dir=cls.scratch)
+        cls.addClassCleanup(cls.server.close)
+        cls.addClassCleanup(cls.server.end)
 
     def cli(self, *arguments: str, stdin: str = "", code: int = 0) -> str:
         """Standard output of a run that ends with this exit code."""
@@ -86,7 +36,7 @@ class Case(unittest.TestCase):
             capture_output=True,
             text=True,
             timeout=PATIENCE_S,
-            env=self.server.environment(),
+            env=self.server.cli_environment(),
         )
         self.assertEqual(done.returncode, code, f"{arguments}: {done.stdout}{done.stderr}")
         self.last_error = done.stderr
@@ -141,7 +91,7 @@ class ClusterVerbs(Case):
 class TextVerbs(Case):
     def test_the_originals_verbs(self):
         self.assertEqual(self.cli("register", "text"), "")
-        self.assertEqual(self.last_error, f"→ connected target: {self.server.doors['client']}\n")
+        self.assertEqual(self.last_error, f"→ connected target: {self.server.client}\n")
         self.assertEqual(self.cli("put", "text", " two  spaces "), "")
         self.assertEqual(self.cli("put", "text", ""), "")
         self.assertEqual(self.cli("get", "text"), " two  spaces \n")
@@ -190,8 +140,8 @@ class Topics(Case):
         settings = {entry["name"]: entry for entry in self.json("topics", "config", "b")}
         self.assertEqual(settings["max.message.bytes"]["value"], "5000")
         self.assertEqual(settings["retention.ms"]["value"], "60000")
-        self.assertIs(self.json("topics", "alter", "b", "--unset", "max.message.bytes")[0]["altered"],
-                      True)
+        altered = self.json("topics", "alter", "b", "--unset", "max.message.bytes")
+        self.assertIs(altered[0]["altered"], True)
         settings = {entry["name"]: entry for entry in self.json("topics", "config", "b")}
         self.assertIs(settings["max.message.bytes"]["default"], True)
         self.cli("topics", "alter", "b", code=2)
@@ -254,7 +204,7 @@ class Records(Case):
         self.assertNotIn("ended", self.last_error)
         self.assertEqual([record["value"] for record in self.json("consume", "lines", "-e")],
                          ["one", "two", "thr\ree", "last\r", "\ufeffexact\r"])
-        wide = Path(self.scratch.name, "wide.txt")
+        wide = Path(self.scratch, "wide.txt")
         wide.write_text("one\n", encoding="utf-16")
         self.cli("produce", "lines", str(wide), code=2)
         self.assertIn("is UTF-16", self.last_error)
@@ -326,7 +276,7 @@ class Groups(Case):
             stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL,
             text=True,
-            env=self.server.environment(),
+            env=self.server.cli_environment(),
         )
         self.assertEqual(member.stdout.readline(), "seen\n")
         group = self.json("groups", "describe", "watchers")[0]
@@ -345,7 +295,7 @@ class Groups(Case):
         self.cli("groups", "delete", "watchers", "--yes", code=3)
 
     def test_a_topic_comes_back_from_a_backup(self):
-        backups = f"{self.scratch.name}/backups"
+        backups = f"{self.scratch}/backups"
         self.cli("topics", "create", "saved", "-c", "retention.ms=-1")
         self.cli("produce", "saved", stdin="a\nb\n")
         self.cli("consume", "saved", "-g", "savers", "-n", "1")
@@ -362,9 +312,9 @@ class Groups(Case):
 
     def test_what_is_no_backup_is_told(self):
         self.cli("backup", code=2)
-        self.cli("restore", f"{self.scratch.name}/nowhere", code=3)
-        self.cli("restore", self.scratch.name, code=3)
-        self.cli("backup", self.scratch.name, code=2)  # The server's.
+        self.cli("restore", f"{self.scratch}/nowhere", code=3)
+        self.cli("restore", self.scratch, code=3)
+        self.cli("backup", self.scratch, code=2)  # The server's.
         self.assertIn("name a new directory", self.last_error)
 
 
@@ -377,7 +327,7 @@ class Looking(Case):
         self.assertIn("librdkafka", self.cli("doctor"))
 
     def test_the_admin_port_may_be_a_url_and_a_forgotten_value_is_told(self):
-        url = f"http://{self.server.environment()['WALRUS_ADMIN']}/"
+        url = f"http://{self.server.admin}/"
         self.assertEqual(self.cli("--admin", url, "health"), "ready\n")
         for arguments in (("--admin", "--quiet", "health"), ("topics", "list", "--admin"),
                           ("produce", "t", "--key", "--partition", "1")):
@@ -394,15 +344,16 @@ class Looking(Case):
 
     def test_a_log_is_verified_when_the_server_is_gone(self):
         with tempfile.TemporaryDirectory() as data:
-            server = Walrusd(data)
-            environment = server.environment()
+            server = Walrusd(os.environ["WALRUSD"], *SMALL, data_dir=data)
+            self.addCleanup(server.close)
+            environment = server.cli_environment()
             subprocess.run([CLI, "produce", "t"], input="x\n" * 10, text=True, check=True,
                            env=environment, capture_output=True)
             logs = sorted(path.parent for path in Path(data).rglob("FORMAT"))
             self.assertTrue(logs)
             for log in logs:
                 self.cli("wal", "verify", str(log), code=1)  # The server has it open.
-            server.stop()
+            server.end()
             records = 0
             for log in logs:
                 report = self.json("wal", "verify", str(log))
@@ -429,7 +380,7 @@ class Repl(Case):
             start_new_session=True,
             # The terminal becomes the session's own, so that Ctrl-C is a signal.
             preexec_fn=lambda: os.close(os.open(os.ttyname(0), os.O_RDWR)),
-            env={**self.server.environment(), "HOME": home, "TERM": "xterm",
+            env={**self.server.cli_environment(), "HOME": home, "TERM": "xterm",
                  "XDG_STATE_HOME": home + "/state", "LC_ALL": "C.UTF-8"},
         )
         os.close(theirs)
@@ -491,5 +442,4 @@ class Repl(Case):
 
 
 if __name__ == "__main__":
-    WALRUSD, CLI = sys.argv[1:3]
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]])
+    unittest.main(verbosity=2)

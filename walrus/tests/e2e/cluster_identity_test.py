@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Whom a walrusd is: what starts on an empty disk in the place of a cluster's node serves nobody.
 
-cluster_identity_test.py WALRUSD [unittest arguments]
-
 Runs in a network namespace of its own, with addresses as if of several machines, where it may make
 one; elsewhere it leaves out what needs them.
 """
@@ -10,16 +8,17 @@ one; elsewhere it leaves out what needs them.
 import json
 import os
 import shutil
-import signal
 import subprocess
 import sys
 import unittest
+from pathlib import Path
 
-import walrusd_test
-from cluster_test import FAST, ClusterTest
+from lib.certificates import Authority
+from lib.one_and_three import SMALL
 from lib.ports import free_port
-from cluster_tls_test import Authority
-from walrusd_test import ANY_PORTS, Walrusd, run
+from lib.server_case import ClusterCase
+from lib.waiting import until
+from lib.walrusd_process import ANY_PORTS, Walrusd, run_walrusd
 
 IN_NAMESPACE = "WALRUS_TEST_NAMESPACE"
 # Of the machines of this test; all of them are this one.
@@ -44,9 +43,9 @@ def make_machines() -> None:
         subprocess.run(["ip", "address", "add", f"{address}/32", "dev", "lo"], check=True)
 
 
-class IdentityTest(ClusterTest):
+class IdentityTest(ClusterCase):
     def lose_disk(self, number: int) -> None:
-        self.nodes.pop(number).stop(signal.SIGKILL)
+        self.nodes.pop(number).kill()
         shutil.rmtree(self.node_dir(number))
 
     def node_dir(self, number: int) -> str:
@@ -57,18 +56,16 @@ class IdentityTest(ClusterTest):
         return (f"--node-id={number}", f"--raft-port={self.peer_ports[number]}", *flags)
 
     def start_at(self, data_dir: str, *flags: str) -> Walrusd:
-        server = Walrusd(data_dir, *FAST, *flags)
-        self.addCleanup(lambda: server.process.poll() is None and server.stop(signal.SIGKILL))
-        return server
+        return self.start(*SMALL, *flags, data_dir=data_dir)
 
     def members(self, server: Walrusd) -> list[int]:
-        with server.client() as client:
+        with server.text_client() as client:
             metrics = json.loads(client.ask("METRICS"))
         return metrics["membership_config"]["membership"]["configs"][0]
 
     def cluster_serves(self) -> None:
         number = next(iter(self.nodes))
-        with self.nodes[number].client() as client:
+        with self.nodes[number].text_client() as client:
             self.assertEqual(client.ask("REGISTER after"), "OK")
             self.put(client, "after", "still here")
 
@@ -87,8 +84,9 @@ class LostDisk(IdentityTest):
     def ends(self, number: int, *flags: str) -> None:
         """Started as a service manager starts it each time."""
         text = self.refused(78, *self.at(number, *flags))
-        self.assertRegex(text, r"node \d of cluster [0-9a-f]{16} at 127.0.0.1:\d+ takes this server "
-                               rf"at 127.0.0.1:{self.peer_ports[number]} for its node {number}")
+        self.assertRegex(text, r"node \d of cluster [0-9a-f]{16} at 127.0.0.1:\d+ takes this "
+                               rf"server at 127.0.0.1:{self.peer_ports[number]} "
+                               f"for its node {number}")
         self.assertIn(f"cluster remove {number}", text)
         self.assertIn("--join 127.0.0.1:", text)
         self.assertIn("give it another --raft-port", text)
@@ -105,8 +103,8 @@ class LostDisk(IdentityTest):
 
     @unittest.skipUnless(shutil.which("openssl"), "openssl is not installed")
     def test_it_hears_nodes_that_talk_tls(self) -> None:
-        authority = Authority(self.directory, "ours")
-        flags = {number: authority.issue(f"node{number}") for number in (1, 2)}
+        authority = Authority(Path(self.directory, "ours"))
+        flags = {number: authority.peer_flags(f"node{number}") for number in (1, 2)}
         for number in (1, 2):
             self.node(number, *flags[number])
         self.lose_disk(2)
@@ -120,19 +118,19 @@ class MixedUp(IdentityTest):
         """It has served elsewhere, and comes to where node `number` was."""
         directory = os.path.join(self.directory, "other")
         other = self.start_at(directory, f"--raft-port={free_port()}", *flags)
-        with other.client() as client:
+        with other.text_client() as client:
             self.assertEqual(client.ask("REGISTER own"), "OK")
             self.put(client, "own", "record")
-        self.assertEqual(other.stop(), 0)
-        self.nodes.pop(number).stop(signal.SIGKILL)
+        self.assertEqual(other.end(), 0)
+        self.nodes.pop(number).kill()
         return self.start_at(directory, f"--raft-port={self.peer_ports[number]}", *flags)
 
     def goes_on(self, other: Walrusd) -> None:
-        self.wait_for_log(other, "for its node 2, which it is not: it goes on with what it has")
-        with other.client() as client:
+        other.wait_for_log("for its node 2, which it is not: it goes on with what it has")
+        with other.text_client() as client:
             self.assertEqual(client.ask("GET own"), "OK record")
             self.put(client, "own", "another")
-        self.assertEqual(other.stop(), 0)
+        self.assertEqual(other.end(), 0)
 
     def test_who_has_data_goes_on_and_tells(self) -> None:
         self.node(1)
@@ -145,9 +143,10 @@ class MixedUp(IdentityTest):
     def test_who_was_new_starts_elsewhere_with_what_it_had(self) -> None:
         self.node(1)
         self.node(2)
-        self.nodes.pop(2).stop(signal.SIGKILL)
+        self.nodes.pop(2).kill()
         other = os.path.join(self.directory, "other")
-        result = run(f"--data-dir={other}", *ANY_PORTS, *FAST, f"--raft-port={self.peer_ports[2]}")
+        result = run_walrusd(f"--data-dir={other}", *ANY_PORTS, *SMALL,
+                             f"--raft-port={self.peer_ports[2]}")
         self.assertEqual(result.returncode, 78, result.stderr)
         server = self.start_at(other, f"--raft-port={free_port()}")
         self.assertEqual(server.get("/readyz"), "ok\n")
@@ -165,32 +164,32 @@ class UpstreamsWay(IdentityTest):
         first = self.lone()
         self.node(2)
         self.node(3)
-        self.wait_for("three members", lambda: self.members(self.nodes[3]) == [1, 2, 3])
+        until("three members", lambda: self.members(self.nodes[3]) == [1, 2, 3])
         # Its doors are where they were.
-        with first.client() as client:
+        with first.text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
             self.put(client, "logs", "record")
         self.assertEqual(self.members(first), [1, 2, 3])
-        self.assertEqual(first.stop(), 0)
+        self.assertEqual(first.end(), 0)
         self.nodes[1] = self.start_at(self.data_dir, f"--raft-port={self.peer_ports[1]}")
         self.assertEqual(self.read_all(1, "logs"), ["record"])
 
     def test_who_runs_alone_and_has_topics_brings_them_along(self) -> None:
         first = self.lone()
-        with first.client() as client:
+        with first.text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
             for value in ("first", "second"):
                 self.put(client, "logs", value)
             self.assertEqual(client.ask("GET logs"), "OK first")
         self.node(2)
-        with self.nodes[2].client() as client:
+        with self.nodes[2].text_client() as client:
             self.assertEqual(client.ask("GET logs"), "OK second")
 
     def test_an_id_that_the_first_has_is_refused(self) -> None:
         first = self.lone()
         other = os.path.join(self.directory, "other")
-        result = run(f"--data-dir={other}", *ANY_PORTS, *FAST, "--raft-port=0",
-                     f"--join=127.0.0.1:{self.peer_ports[1]}")
+        result = run_walrusd(f"--data-dir={other}", *ANY_PORTS, *SMALL, "--raft-port=0",
+                             f"--join=127.0.0.1:{self.peer_ports[1]}")
         self.assertEqual(result.returncode, 78, result.stderr)
         self.assertIn("node id 1 is taken", result.stderr)
         self.assertEqual(first.get("/readyz"), "ok\n")
@@ -199,7 +198,7 @@ class UpstreamsWay(IdentityTest):
         first = self.lone()
         second = self.start_at(os.path.join(self.directory, "second"),
                                f"--raft-port={self.peer_ports[1]}")
-        self.wait_for_log(second, "nodes that want to join find this one at")
+        second.wait_for_log("nodes that want to join find this one at")
         self.assertEqual(second.get("/readyz"), "ok\n")
         self.assertEqual(first.get("/readyz"), "ok\n")
 
@@ -210,7 +209,7 @@ class ToldOfPeers(IdentityTest):
         server = self.start_at(self.data_dir, "--node-id=2", "--raft-port=0",
                                f"--initial-peer=127.0.0.1:{free_port()}",
                                f"--initial-peer=127.0.0.1:{self.peer_ports[1]}")
-        self.wait_for("two members", lambda: self.members(server) == [1, 2])
+        until("two members", lambda: self.members(server) == [1, 2])
 
     def test_nothing_begins_while_they_are_silent(self) -> None:
         text = self.refused(75, f"--initial-peer=127.0.0.1:{free_port()}",
@@ -232,7 +231,8 @@ class OnMachinesOfTheirOwn(IdentityTest):
         return self.nodes[number]
 
     def refused_at(self, number: int, *flags: str) -> str:
-        result = run(f"--data-dir={self.data_dir}", *ANY_PORTS, *FAST, *self.machine(number, *flags))
+        result = run_walrusd(f"--data-dir={self.data_dir}", *ANY_PORTS, *SMALL,
+                             *self.machine(number, *flags))
         self.assertEqual(result.returncode, 78, result.stderr)
         return result.stderr
 
@@ -240,7 +240,7 @@ class OnMachinesOfTheirOwn(IdentityTest):
         self.up(1, "--bootstrap", SHORT_WAIT)
         for number in (2, 3):
             self.up(number, f"--join={MACHINES[1]}:6000")
-        self.wait_for("three members", lambda: self.members(self.nodes[3]) == [1, 2, 3])
+        until("three members", lambda: self.members(self.nodes[3]) == [1, 2, 3])
         self.lose_disk(1)
         self.lose_disk(2)
         for number, flag in ((1, "--bootstrap"), (2, LONG_WAIT)):
@@ -252,40 +252,33 @@ class OnMachinesOfTheirOwn(IdentityTest):
 
     def test_nobody_misses_the_first_one_and_it_waits_once(self) -> None:
         first = self.up(1, SHORT_WAIT)
-        self.wait_for_log(first, "the disk is empty: listens at 10.55.0.1:6000 for 300 ms")
-        self.assertEqual(first.stop(), 0)
+        first.wait_for_log("the disk is empty: listens at 10.55.0.1:6000 for 300 ms")
+        self.assertEqual(first.end(), 0)
         again = self.up(1, LONG_WAIT)  # It would not be ready.
         self.assertEqual(again.get("/readyz"), "ok\n")
 
     def test_who_is_asked_while_it_listens_begins_the_cluster(self) -> None:
         """As upstream's containers start: all at once, at every address."""
-        first = subprocess.Popen(
-            [walrusd_test.WALRUSD, f"--data-dir={self.data_dir}", *ANY_PORTS, *FAST,
-             "--raft-host=0.0.0.0", f"--raft-advertise-host={MACHINES[1]}", SHORT_WAIT],
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-            env=walrusd_test.clean_environment())
+        first = self.start(*SMALL, "--raft-host=0.0.0.0", f"--raft-advertise-host={MACHINES[1]}",
+                           SHORT_WAIT, wait=False)
         second = self.up(2, f"--join={MACHINES[1]}:6000", "--raft-port=6002")
-        first = Walrusd.adopt(first)
-        self.addCleanup(lambda: first.process.poll() is None and first.stop(signal.SIGKILL))
-        self.wait_for("two members", lambda: self.members(second) == [1, 2])
+        first.wait_until_ready()
+        until("two members", lambda: self.members(second) == [1, 2])
 
     def test_a_member_that_others_cannot_reach_is_told_of_on_both_sides(self) -> None:
         first = self.up(1, "--bootstrap", SHORT_WAIT)
         joined = self.start_at(self.data_dir, "--node-id=2", "--raft-port=6002",
                                f"--join={MACHINES[1]}:6000")
-        self.wait_for_log(joined, "nodes on other machines are told 127.0.0.1:6002")
-        self.wait_for_log(first, "says that it listens at 127.0.0.1:6002, where others cannot")
-        self.assertEqual(joined.stop(), 0)
+        joined.wait_for_log("nodes on other machines are told 127.0.0.1:6002")
+        first.wait_for_log("says that it listens at 127.0.0.1:6002, where others cannot")
+        self.assertEqual(joined.end(), 0)
         deaf = self.start_at(os.path.join(self.directory, "deaf"), "--bootstrap",
                              "--raft-port=6003", f"--raft-advertise-host={MACHINES[3]}")
-        self.wait_for_log(deaf, "but this one listens at 127.0.0.1 alone: set raft_host, too")
+        deaf.wait_for_log("but this one listens at 127.0.0.1 alone: set raft_host, too")
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 2:
-        sys.exit(__doc__)
     enter_namespace()
     if IN_NAMESPACE in os.environ:
         make_machines()
-    walrusd_test.WALRUSD = sys.argv.pop(1)
     unittest.main(verbosity=2)

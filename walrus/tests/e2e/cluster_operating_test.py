@@ -1,25 +1,19 @@
 #!/usr/bin/env python3
-"""What an operator sees of a cluster that loses nodes: which may be stopped, what waits, and why.
-
-cluster_operating_test.py WALRUSD [unittest arguments]
-"""
+"""What an operator sees of a cluster that loses brokers, and which of them may be stopped."""
 
 import json
 import os
-import signal
 import socket
-import subprocess
-import sys
 import unittest
 import urllib.error
 from unittest import mock
 
-import walrusd_test
-from cluster_test import FAST, ClusterTest
-from walrusd_test import PATIENCE_S, Walrusd
+from lib.one_and_three import SMALL
+from lib.server_case import ClusterCase
+from lib.waiting import PATIENCE_S, until
 
 
-class LosingNodes(ClusterTest):
+class LosingNodes(ClusterCase):
     def page(self, number: int, path: str) -> tuple[int, dict]:
         try:
             return 200, json.loads(self.nodes[number].get(path))
@@ -43,7 +37,7 @@ class LosingNodes(ClusterTest):
         return address, manager
 
     def logged(self, number: int, text: str) -> int:
-        return sum(text in line for line in list(self.nodes[number].log))
+        return self.nodes[number].log().count(text)
 
     def test_one_at_a_time_may_be_stopped_and_a_lost_quorum_is_told(self) -> None:
         address, manager = self.manager()
@@ -53,56 +47,52 @@ class LosingNodes(ClusterTest):
         self.assertTrue(self.may_stop(1, 1), "nobody else could keep anything up")
         self.node(2)
         self.node(3)
-        with self.nodes[1].client() as client:
+        with self.nodes[1].text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
             self.put(client, "logs", "one")
         for asked in (1, 2, 3):
             for node in (1, 2, 3):
-                self.wait_for("three voters", lambda: self.may_stop(asked, node))
+                until("three voters", lambda: self.may_stop(asked, node))
         self.assertEqual(self.page(2, "/v1/may-stop")[1]["node_id"], 2)
         self.assertEqual(self.page(1, "/v1/may-stop?node=9")[0], 404)
         self.assertEqual(self.page(1, "/v1/may-stop?node=x")[0], 400)
 
-        self.nodes[3].stop()
-        self.wait_for("no second one", lambda: not self.may_stop(1, 2))
+        self.nodes[3].end()
+        until("no second one", lambda: not self.may_stop(1, 2))
         self.assertFalse(self.may_stop(1, 1))
         self.assertTrue(self.may_stop(1, 3))
 
-        self.nodes[2].stop(signal.SIGKILL)
+        self.nodes[2].kill()
         reason = "clients have to wait: no controller is known"
-        self.wait_for("the log says so", lambda: self.logged(1, reason))
+        until("the log says so", lambda: self.logged(1, reason))
         self.assertIn(b"STATUS=no controller is known", manager.recv(1000))
         self.assertEqual(self.page(1, "/readyz?verbose")[0], 503)
         self.assertFalse(self.may_stop(1, 1))
         self.node(2)
-        self.wait_for("it is over", lambda: self.logged(1, "clients no longer have to wait"))
+        until("it is over", lambda: self.logged(1, "clients no longer have to wait"))
         self.assertEqual(manager.recv(1000), b"STATUS=serves clients")
         self.assertEqual(self.logged(1, reason), 1)
         self.node(3)
-        self.wait_for("all are back", lambda: self.may_stop(1, 2))
+        until("all are back", lambda: self.may_stop(1, 2))
 
     def test_the_manager_is_told_what_a_start_waits_for(self) -> None:
         for number in (1, 2):
             self.node(number)
         for number in (1, 2):  # Before, the first one may go on alone.
-            self.wait_for("two voters", lambda: self.page(number, "/v1/cluster")[1][
+            until("two voters", lambda: self.page(number, "/v1/cluster")[1][
                 "metadata"]["voters"] == [1, 2])
         for server in self.nodes.values():
-            server.stop(signal.SIGKILL)
+            server.kill()
         address, manager = self.manager()
-        alone = subprocess.Popen(
-            [walrusd_test.WALRUSD, f"--data-dir={self.data_dir}", *walrusd_test.ANY_PORTS, *FAST,
-             f"--raft-port={self.peer_ports[1]}"], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-            text=True, env=walrusd_test.clean_environment(NOTIFY_SOCKET=address))
-        self.addCleanup(alone.kill)
+        alone = self.start(*SMALL, f"--raft-port={self.peer_ports[1]}", wait=False,
+                           NOTIFY_SOCKET=address)
         while b"STATUS=starts: no controller is known" not in (said := manager.recv(1000)):
             self.assertTrue(said.startswith(b"EXTEND_TIMEOUT_USEC="), said)
         self.node(2)
-        self.nodes[1] = Walrusd.adopt(alone)
+        alone.wait_until_ready()
         while (said := manager.recv(1000)).startswith(b"EXTEND_TIMEOUT_USEC="):
             pass
         self.assertEqual(said, b"READY=1\nSTATUS=serves clients")
-        self.nodes[1].stop(signal.SIGKILL)
 
     def test_a_node_that_runs_alone_may_always_be_stopped(self) -> None:
         self.nodes[1] = self.start()
@@ -111,7 +101,4 @@ class LosingNodes(ClusterTest):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 2:
-        sys.exit(__doc__)
-    walrusd_test.WALRUSD = sys.argv.pop(1)
     unittest.main(verbosity=2)

@@ -1,25 +1,21 @@
 #!/usr/bin/env python3
-"""What a cluster of walrusd does not take: clear words on both sides, nothing lost or half done.
-
-cluster_refusal_test.py WALRUSD [unittest arguments]
-"""
+"""What a cluster of walrusd does not take: clear words on both sides, nothing lost or half done."""
 
 import json
 import os
 import shutil
-import signal
 import socket
-import subprocess
-import sys
 import threading
 import unittest
 import urllib.error
 
 from lib import peer_bytes
-import walrusd_test
-from cluster_test import FAST, ClusterTest
+from lib.one_and_three import SMALL
 from lib.ports import free_port
-from walrusd_test import ANY_PORTS, PATIENCE_S, Walrusd, run
+from lib.server_case import ClusterCase
+from lib.text_client import TextClient
+from lib.waiting import PATIENCE_S, until
+from lib.walrusd_process import Walrusd
 
 
 class FakeNode:
@@ -46,7 +42,7 @@ class FakeNode:
         self.thread.join(PATIENCE_S)
 
 
-class RefusalTest(ClusterTest):
+class RefusalTest(ClusterCase):
     def cluster_dir(self, number: int) -> str:
         return os.path.join(self.data_dir, f"node_{number}", "cluster")
 
@@ -65,36 +61,34 @@ class RefusalTest(ClusterTest):
         return [node["node_id"] for node in nodes]
 
     def kill(self, number: int) -> None:
-        self.nodes.pop(number).stop(signal.SIGKILL)
+        self.nodes.pop(number).kill()
 
 
 class AnotherCluster(RefusalTest):
     def test_where_a_member_was_another_cluster_is_now(self) -> None:
         """Neither takes the other in, and the first cluster goes on where it was."""
         self.three()
-        with self.nodes[2].client() as client:
+        with self.nodes[2].text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
             self.put(client, "logs", "ours")
-        self.assertEqual(self.nodes.pop(1).stop(), 0)
+        self.assertEqual(self.nodes.pop(1).end(), 0)
         # It was begun elsewhere: with an empty disk it would take itself for what node 1 has lost.
-        self.assertEqual(self.other(free_port()).stop(), 0)
+        self.assertEqual(self.other(free_port()).end(), 0)
         other = self.other(self.peer_ports[1])
-        self.wait_for_log(self.nodes[2], "belongs to another cluster: correct the address")
-        self.wait_for_log(other, "refuses node 2 from 127.0.0.1:")
+        self.nodes[2].wait_for_log("belongs to another cluster: correct the address")
+        other.wait_for_log("refuses node 2 from 127.0.0.1:")
         self.assertEqual(json.loads(other.get("/v1/cluster"))["nodes"], 1)
-        with other.client() as client:
+        with other.text_client() as client:
             self.assertEqual(client.ask("GET logs"), "ERR unknown topic logs")
-        with self.nodes[3].client() as client:
+        with self.nodes[3].text_client() as client:
             self.put(client, "logs", "without node 1")
-        self.assertEqual(other.stop(), 0)
+        self.assertEqual(other.end(), 0)
         self.node(1)
         self.assertEqual(self.read_all(1, "logs"), ["ours", "without node 1"])
 
     def other(self, peer_port: int) -> Walrusd:
-        server = Walrusd(os.path.join(self.directory, "other"), "--node-id=1", "--bootstrap",
-                         f"--raft-port={peer_port}", *FAST)
-        self.addCleanup(lambda: server.process.poll() is None and server.stop(signal.SIGKILL))
-        return server
+        return self.start("--node-id=1", "--bootstrap", f"--raft-port={peer_port}", *SMALL,
+                          data_dir=os.path.join(self.directory, "other"))
 
     def test_a_join_that_another_cluster_began_is_not_finished_here(self) -> None:
         self.node(1)
@@ -111,12 +105,11 @@ class AnotherCluster(RefusalTest):
         """It says that it goes on where it is, and it does."""
         self.node(1)
         self.node(2)
-        self.assertEqual(self.nodes.pop(2).stop(), 0)
+        self.assertEqual(self.nodes.pop(2).end(), 0)
         other = self.fake()
-        again = Walrusd(self.data_dir, "--node-id=2", f"--join=127.0.0.1:{other.port}", *FAST,
-                        f"--raft-port={self.peer_ports[2]}")
-        self.addCleanup(lambda: again.process.poll() is None and again.stop(signal.SIGKILL))
-        self.wait_for_log(again, "holds node 2 of cluster")
+        again = self.start("--node-id=2", f"--join=127.0.0.1:{other.port}", *SMALL,
+                           f"--raft-port={self.peer_ports[2]}")
+        again.wait_for_log("holds node 2 of cluster")
         self.assertEqual(json.loads(again.get("/v1/cluster"))["cluster_id"],
                          json.loads(self.nodes[1].get("/v1/cluster"))["cluster_id"])
 
@@ -166,7 +159,7 @@ class UsedDirectory(RefusalTest):
     def test_a_store_without_its_owner_does_not_join(self) -> None:
         self.node(1)
         self.node(2)
-        self.assertEqual(self.nodes.pop(2).stop(), 0)
+        self.assertEqual(self.nodes.pop(2).end(), 0)
         os.remove(os.path.join(self.cluster_dir(2), "member"))
         text = self.cannot_join(78, self.peer_ports[1])
         self.assertIn("a store is here whose member file is gone", text)
@@ -187,8 +180,7 @@ class UsedDirectory(RefusalTest):
         self.assertIn("was removed", self.until_done(1, "/v1/nodes/3/remove"))
         removed = self.nodes.pop(3)
         self.assertNotEqual(removed.wait(), 0)
-        self.assertTrue(any("removed from the cluster" in line for line in removed.log),
-                        removed.log)
+        self.assertIn("removed from the cluster", removed.log())
         # With what it had, and with nothing.
         text = self.refused(78, "--node-id=3")
         self.assertIn("was removed from the cluster: join again with a new node_id", text)
@@ -202,13 +194,13 @@ class TooFewNodes(RefusalTest):
 
     def test_a_node_without_the_others_refuses_and_serves_again_when_they_are_back(self) -> None:
         self.three()
-        with self.nodes[1].client() as client:
+        with self.nodes[1].text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
             self.put(client, "logs", "before")
         self.kill(2)
         self.kill(3)
         one = self.nodes[1]
-        with one.client() as client:
+        with one.text_client() as client:
             replies = {value: client.ask(f"PUT logs {value}") for value in ("one", "two")}
             self.assertIn("ERR read failed for logs", client.ask("GET logs"))
             self.assertIn("the cluster's metadata cannot be reached", client.ask("GET unknown"))
@@ -218,7 +210,7 @@ class TooFewNodes(RefusalTest):
         # Down is not gone: what was acknowledged is there, what was refused is not.
         self.node(2)
         self.node(3)
-        with self.nodes[3].client() as client:
+        with self.nodes[3].text_client() as client:
             self.put(client, "logs", "after")
         values = self.read_all(3, "logs")
         self.assertEqual([value for value in values if value not in replies], ["before", "after"])
@@ -235,26 +227,21 @@ class TooFewNodes(RefusalTest):
 
     def test_a_node_that_starts_alone_answers_while_it_waits(self) -> None:
         self.three()
-        with self.nodes[1].client() as client:
+        with self.nodes[1].text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
             self.put(client, "logs", "before")
         for number in (1, 2, 3):
             self.kill(number)
         door = free_port()
-        alone = subprocess.Popen(
-            [walrusd_test.WALRUSD, f"--data-dir={self.data_dir}", *ANY_PORTS, "--node-id=1",
-             f"--client-port={door}", f"--raft-port={self.peer_ports[1]}", *FAST],
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-            env=walrusd_test.clean_environment())
-        self.wait_for("its door", lambda: self.is_open(door))
-        client = walrusd_test.Client(door)
+        one = self.nodes[1] = self.start("--node-id=1", f"--client-port={door}", *SMALL,
+                                         f"--raft-port={self.peer_ports[1]}", wait=False)
+        until("its door", lambda: self.is_open(door))
+        client = TextClient(f"127.0.0.1:{door}")
         self.assertIn("ERR forward append failed", client.ask("PUT logs refused"))
         client.close()
         self.node(2)  # It is ready when there are two, and so is the first.
-        one = Walrusd.adopt(alone)
-        self.addCleanup(lambda: one.process.poll() is None and one.stop(signal.SIGKILL))
-        self.nodes[1] = one
-        with one.client() as client:
+        one.wait_until_ready()
+        with one.text_client() as client:
             self.put(client, "logs", "after")
         values = self.read_all(1, "logs")
         self.assertEqual([value for value in values if value != "refused"], ["before", "after"])
@@ -268,7 +255,4 @@ class TooFewNodes(RefusalTest):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 2:
-        sys.exit(__doc__)
-    walrusd_test.WALRUSD = sys.argv.pop(1)
     unittest.main(verbosity=2)

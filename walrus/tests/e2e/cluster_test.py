@@ -1,126 +1,40 @@
 #!/usr/bin/env python3
-"""Three walrusd as a cluster: serve from every node, survive kill -9, come back, refuse, say why.
-
-cluster_test.py WALRUSD [unittest arguments]
-"""
+"""A cluster of three brokers: serving, crash recovery, rejected starts and admin operations."""
 
 import contextlib
 import http.client
 import json
 import os
 import shutil
-import signal
 import socket
 import subprocess
-import sys
-import time
 import unittest
 import urllib.error
 import urllib.request
 
-import walrusd_test
+from lib.one_and_three import SMALL
 from lib.ports import free_port
-from walrusd_test import ANY_PORTS, Client, Walrusd, WalrusdTest, run
+from lib.server_case import ClusterCase
+from lib.text_client import TextClient
+from lib.waiting import PATIENCE_S, until
+from lib.walrusd_process import ANY_PORTS, run_walrusd
 
-FAST = ("--ring-size-bytes=4194304", "--log-file-bytes=8388608")
 
-
-class ClusterTest(WalrusdTest):
-    def setUp(self) -> None:
-        super().setUp()
-        self.peer_ports: dict[int, int] = {}
-        self.nodes: dict[int, Walrusd] = {}
-
-    def node(self, number: int, *flags: str, data_dir: str = "") -> Walrusd:
-        """Starts it; the first one begins the cluster, others join by way of it."""
-        port = self.peer_ports.setdefault(number, free_port())
-        entry = "--bootstrap" if number == 1 else f"--join=127.0.0.1:{self.peer_ports[1]}"
-        server = Walrusd(data_dir or self.data_dir, f"--node-id={number}",
-                         f"--raft-port={port}", entry, *FAST, *flags)
-        self.addCleanup(lambda: server.process.poll() is None and server.stop(signal.SIGKILL))
-        self.nodes[number] = server
-        return server
-
-    def three(self) -> None:
-        for number in (1, 2, 3):
-            self.node(number)
-
-    def wait_for(self, what: str, is_true) -> None:
-        deadline = time.monotonic() + walrusd_test.PATIENCE_S
-        while not is_true():
-            self.assertLess(time.monotonic(), deadline, f"{what}: waited in vain")
-            time.sleep(0.02)
-
-    def voters(self, client: Client) -> list:
+class Serving(ClusterCase):
+    def voters(self, client: TextClient) -> list:
         return json.loads(client.ask("METRICS"))["membership_config"]["membership"]["configs"]
 
-    def knows_log_of_all(self, client: Client) -> bool:
+    def knows_log_of_all(self, client: TextClient) -> bool:
         """As upstream's scripts ask before they begin."""
         metrics = json.loads(client.ask("METRICS"))
         replication = metrics["replication"] or {}
         return set(replication) == {"1", "2", "3"} and all(
             at["index"] >= metrics["last_log_index"] for at in replication.values())
 
-    def put(self, client: Client, topic: str, value: str) -> None:
-        """Until it is acknowledged; an error says that it may be sent again."""
-        deadline = time.monotonic() + walrusd_test.PATIENCE_S
-        while (reply := client.ask(f"PUT {topic} {value}")) != "OK":
-            self.assertLess(time.monotonic(), deadline, reply)
-            time.sleep(0.02)
-
-    def get_all(self, client: Client, topic: str) -> list[str]:
-        values = []
-        while (reply := client.ask(f"GET {topic}")) != "EMPTY":
-            if reply.startswith("OK "):
-                values.append(reply[3:])
-        return values
-
-    def read_all(self, number: int, topic: str) -> list[str]:
-        """As get_all(), but it moves no cursor: what was not answered is read again."""
-        if not shutil.which("kcat"):
-            with self.nodes[number].client() as client:
-                return self.get_all(client, topic)
-        brokers = f"127.0.0.1:{self.nodes[number].port('kafka')}"
-        deadline = time.monotonic() + walrusd_test.PATIENCE_S
-        while (kcat := subprocess.run(
-                ["kcat", "-C", "-e", "-q", "-b", brokers, "-t", topic, "-o", "beginning"],
-                capture_output=True, text=True, timeout=walrusd_test.PATIENCE_S)).returncode != 0:
-            self.assertLess(time.monotonic(), deadline, kcat.stderr)
-        return kcat.stdout.splitlines()
-
-    def state(self, number: int, topic: str) -> dict:
-        with self.nodes[number].client() as client:
-            return json.loads(client.ask(f"STATE {topic}"))
-
-    def refused(self, code: int, *flags: str) -> str:
-        result = run(f"--data-dir={self.data_dir}", *ANY_PORTS, "--raft-port=0", *FAST, *flags)
-        self.assertEqual(result.returncode, code, result.stderr)
-        return result.stderr
-
-    def post(self, number: int, path: str) -> tuple[int, str]:
-        """Status, and what was done or why not."""
-        url = f"http://127.0.0.1:{self.nodes[number].port('admin')}{path}"
-        request = urllib.request.Request(url, data=b"", method="POST")
-        try:
-            with urllib.request.urlopen(request, timeout=walrusd_test.PATIENCE_S) as response:
-                return response.status, json.loads(response.read())["message"]
-        except urllib.error.HTTPError as error:
-            return error.code, json.loads(error.read())["error"]
-
-    def until_done(self, number: int, path: str) -> str:
-        """What takes longer than the server waits is asked for again."""
-        deadline = time.monotonic() + walrusd_test.PATIENCE_S
-        while (answer := self.post(number, path))[0] == 504:
-            self.assertLess(time.monotonic(), deadline, answer)
-        self.assertEqual(answer[0], 200, answer)
-        return answer[1]
-
-
-class Serving(ClusterTest):
     def test_every_node_serves_every_topic(self) -> None:
         self.three()
-        with self.nodes[1].client() as one, self.nodes[2].client() as two, \
-                self.nodes[3].client() as three:
+        with self.nodes[1].text_client() as one, self.nodes[2].text_client() as two, \
+                self.nodes[3].text_client() as three:
             self.assertEqual(two.ask("REGISTER logs"), "OK")
             for i, client in enumerate((one, two, three)):
                 self.put(client, "logs", f"record {i}")
@@ -133,12 +47,12 @@ class Serving(ClusterTest):
             self.assertEqual(states[0]["leader_node"], states[1]["leader_node"])
             self.assertEqual(states[0]["leader_node"], states[2]["leader_node"])
             # Who joined learns first, and votes once it has caught up.
-            self.wait_for("three voters", lambda: self.voters(three) == [[1, 2, 3]])
-            self.wait_for("a leader that knows all of them to have the log",
-                          lambda: any(map(self.knows_log_of_all, (one, two, three))))
+            until("three voters", lambda: self.voters(three) == [[1, 2, 3]])
+            until("a leader that knows all of them to have the log",
+                  lambda: any(map(self.knows_log_of_all, (one, two, three))))
         self.check_admin()
         for number in (3, 2, 1):
-            self.assertEqual(self.nodes[number].stop(), 0)
+            self.assertEqual(self.nodes[number].end(), 0)
 
     def check_admin(self) -> None:
         for server in self.nodes.values():
@@ -158,36 +72,35 @@ class Serving(ClusterTest):
 
     def test_a_cluster_of_one_serves_and_comes_back_without_flags(self) -> None:
         one = self.node(1)
-        with one.client() as client:
+        with one.text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
             self.put(client, "logs", "kept")
-        self.assertEqual(one.stop(), 0)
-        again = Walrusd(self.data_dir, f"--raft-port={self.peer_ports[1]}", *FAST)
-        self.addCleanup(lambda: again.process.poll() is None and again.stop(signal.SIGKILL))
-        with again.client() as client:
+        self.assertEqual(one.end(), 0)
+        again = self.start(f"--raft-port={self.peer_ports[1]}", *SMALL)
+        with again.text_client() as client:
             self.assertEqual(self.get_all(client, "logs"), ["kept"])
-        self.assertEqual(again.stop(), 0)
+        self.assertEqual(again.end(), 0)
 
 
-class Crashing(ClusterTest):
+class Crashing(ClusterCase):
     def test_what_was_acknowledged_survives_kill_9_of_the_leader(self) -> None:
         self.three()
-        with self.nodes[1].client() as client:
+        with self.nodes[1].text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
         leader = self.state(1, "logs")["leader_node"]
         others = [number for number in (1, 2, 3) if number != leader]
         acked = []
-        with self.nodes[others[0]].client() as client:
+        with self.nodes[others[0]].text_client() as client:
             for i in range(300):
                 if i == 150:
-                    self.nodes[leader].stop(signal.SIGKILL)
+                    self.nodes[leader].kill()
                 self.put(client, "logs", f"record {i}")
                 acked.append(f"record {i}")
         self.assertNotEqual(self.state(others[0], "logs")["leader_node"], leader)
         self.node(leader)  # Comes back and serves all of it, too.
-        self.wait_for("three live nodes", lambda: json.loads(
+        until("three live nodes", lambda: json.loads(
             self.nodes[others[1]].get("/v1/cluster"))["live_nodes"] == 3)
-        with self.nodes[leader].client() as client:
+        with self.nodes[leader].text_client() as client:
             got = self.get_all(client, "logs")
         self.assertEqual(set(acked) - set(got), set())
         self.assertEqual([record for record in got if got.count(record) > 1], [])
@@ -196,7 +109,7 @@ class Crashing(ClusterTest):
     @unittest.skipUnless(shutil.which("kcat"), "kcat is not installed")
     def test_kcat_goes_on_when_its_leader_is_killed(self) -> None:
         self.three()
-        with self.nodes[1].client() as client:
+        with self.nodes[1].text_client() as client:
             self.assertEqual(client.ask("REGISTER clicks"), "OK")
         leader = self.state(1, "clicks")["leader_node"]
         other = next(number for number in (1, 2, 3) if number != leader)
@@ -209,48 +122,42 @@ class Crashing(ClusterTest):
             kcat.stdin.write(f"click {i}\n")
             kcat.stdin.flush()
             if i == 1000:
-                self.nodes[leader].stop(signal.SIGKILL)
-        _, errors = kcat.communicate(timeout=walrusd_test.PATIENCE_S)
+                self.nodes[leader].kill()
+        _, errors = kcat.communicate(timeout=PATIENCE_S)
         self.assertEqual(kcat.returncode, 0, errors)
         consumed = subprocess.run(
             ["kcat", "-C", "-e", "-q", "-b", f"127.0.0.1:{self.nodes[other].port('kafka')}",
              "-t", "clicks", "-o", "beginning"],
-            capture_output=True, text=True, timeout=walrusd_test.PATIENCE_S)
+            capture_output=True, text=True, timeout=PATIENCE_S)
         self.assertEqual(consumed.stdout.split("\n")[:-1], [f"click {i}" for i in range(2000)])
 
     def test_the_whole_cluster_comes_back_after_kill_9_of_all(self) -> None:
         self.three()
-        with self.nodes[2].client() as client:
+        with self.nodes[2].text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
             for i in range(50):
                 self.put(client, "logs", f"record {i}")
         for server in self.nodes.values():
-            server.stop(signal.SIGKILL)
+            server.kill()
         self.restart_all()
-        with self.nodes[3].client() as client:
+        with self.nodes[3].text_client() as client:
             self.assertEqual(self.get_all(client, "logs"), [f"record {i}" for i in range(50)])
 
     def restart_all(self) -> None:
         """At once: one alone does not become ready, so its ready line is not waited for first."""
-        started = []
         for number in (1, 2, 3):
-            started.append(subprocess.Popen(
-                [walrusd_test.WALRUSD, f"--data-dir={self.data_dir}", *ANY_PORTS,
-                 f"--node-id={number}", f"--raft-port={self.peer_ports[number]}", *FAST],
-                stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-                env=walrusd_test.clean_environment()))
-        for number, process in zip((1, 2, 3), started):
-            server = Walrusd.adopt(process)
-            self.addCleanup(lambda s=server: s.process.poll() is None and s.stop(signal.SIGKILL))
-            self.nodes[number] = server
+            self.nodes[number] = self.start(
+                f"--node-id={number}", f"--raft-port={self.peer_ports[number]}", *SMALL, wait=False)
+        for server in self.nodes.values():
+            server.wait_until_ready()
 
 
-class Refusing(ClusterTest):
+class Refusing(ClusterCase):
     def test_a_node_id_that_is_taken_is_78(self) -> None:
         self.three()
         other = os.path.join(self.directory, "other")
-        result = run(f"--data-dir={other}", *ANY_PORTS, "--raft-port=0", *FAST, "--node-id=2",
-                     f"--join=127.0.0.1:{self.peer_ports[1]}")
+        result = run_walrusd(f"--data-dir={other}", *ANY_PORTS, "--raft-port=0", *SMALL,
+                             "--node-id=2", f"--join=127.0.0.1:{self.peer_ports[1]}")
         self.assertEqual(result.returncode, 78, result.stderr)
         self.assertIn("cannot join", result.stderr)
 
@@ -260,35 +167,36 @@ class Refusing(ClusterTest):
 
     def test_who_has_a_cluster_joins_no_other(self) -> None:
         alone = self.start()
-        self.assertEqual(alone.stop(), 0)
+        self.assertEqual(alone.end(), 0)
         again = self.start("--join=127.0.0.1:1", "--raft-port=0")
-        self.wait_for_log(again, "127.0.0.1:1 was not asked (join)")
+        again.wait_for_log("127.0.0.1:1 was not asked (join)")
         self.assertEqual(json.loads(again.get("/v1/cluster"))["nodes"], 1)
-        self.assertEqual(again.stop(), 0)
+        self.assertEqual(again.end(), 0)
 
     def test_a_peer_port_in_use_is_75(self) -> None:
         with socket.socket() as listener:
             listener.bind(("127.0.0.1", 0))
             listener.listen()
             port = listener.getsockname()[1]
-            result = run(f"--data-dir={self.data_dir}", *ANY_PORTS, f"--raft-port={port}", *FAST,
-                         "--bootstrap")
+            result = run_walrusd(f"--data-dir={self.data_dir}", *ANY_PORTS,
+                                 f"--raft-port={port}", *SMALL, "--bootstrap")
         self.assertEqual(result.returncode, 75, result.stderr)
 
     def test_a_copied_data_directory_is_78(self) -> None:
         self.three()
-        self.nodes[3].stop()
+        self.nodes[3].end()
         copy = os.path.join(self.directory, "copy")
         shutil.copytree(self.data_dir, copy)
         self.node(3)
         port = free_port()
-        result = run(f"--data-dir={copy}", *ANY_PORTS, f"--raft-port={port}", *FAST, "--node-id=3")
+        result = run_walrusd(f"--data-dir={copy}", *ANY_PORTS, f"--raft-port={port}", *SMALL,
+                             "--node-id=3")
         self.assertEqual(result.returncode, 78, result.stderr)
         self.assertIn("another living process", result.stderr)
         self.assertEqual(self.nodes[3].get("/readyz"), "ok\n")
 
 
-class Operating(ClusterTest):
+class Operating(ClusterCase):
     """The verbs of operators, over HTTP, from any node."""
 
     def other(self, number: int) -> int:
@@ -296,22 +204,22 @@ class Operating(ClusterTest):
 
     def test_a_node_is_drained_removed_and_replaced_under_a_writer(self) -> None:
         self.three()
-        with self.nodes[1].client() as client:
+        with self.nodes[1].text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
             self.put(client, "logs", "before")
         leader = self.state(1, "logs")["leader_node"]
         other = self.other(leader)
         self.assertIn("is drained", self.until_done(other, f"/v1/nodes/{leader}/drain"))
         self.assertNotEqual(self.state(other, "logs")["leader_node"], leader)
-        with self.nodes[leader].client() as client:
+        with self.nodes[leader].text_client() as client:
             self.put(client, "logs", "while it is drained")
         self.node(4)
-        self.wait_for("four voters", lambda: json.loads(
+        until("four voters", lambda: json.loads(
             self.nodes[other].get("/v1/cluster"))["metadata"]["voters"] == [1, 2, 3, 4])
         self.assertIn("was removed", self.until_done(other, f"/v1/nodes/{leader}/remove"))
         # Its process ends by itself: it could only do harm.
         self.assertNotEqual(self.nodes.pop(leader).wait(), 0)
-        with self.nodes[4].client() as client:
+        with self.nodes[4].text_client() as client:
             self.put(client, "logs", "after")
             self.assertEqual(self.get_all(client, "logs"),
                              ["before", "while it is drained", "after"])
@@ -324,13 +232,13 @@ class Operating(ClusterTest):
             f"http://127.0.0.1:{one.port('admin')}/v1/repair", data=b"", method="POST",
             headers={"Origin": "http://somewhere.test"})
         with self.assertRaises(urllib.error.HTTPError) as error:
-            urllib.request.urlopen(request, timeout=walrusd_test.PATIENCE_S)
+            urllib.request.urlopen(request, timeout=PATIENCE_S)
         self.assertEqual(error.exception.code, 403)
         error.exception.close()
 
     def test_leaders_move_where_they_are_wanted(self) -> None:
         self.three()
-        with self.nodes[1].client() as client:
+        with self.nodes[1].text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
             self.put(client, "logs", "one")
         for to in (3, 1, 2):
@@ -344,7 +252,7 @@ class Operating(ClusterTest):
 
     def test_what_cannot_be_is_refused_with_the_reason(self) -> None:
         self.three()
-        with self.nodes[1].client() as client:
+        with self.nodes[1].text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
         known = "the cluster's nodes are 1, 2, 3"
         for path, status, reason in (
@@ -378,7 +286,7 @@ class Operating(ClusterTest):
     def test_a_post_without_a_length_is_told_what_it_lacks(self) -> None:
         self.nodes[1] = self.start()
         admin = http.client.HTTPConnection("127.0.0.1", self.nodes[1].port("admin"),
-                                           timeout=walrusd_test.PATIENCE_S)
+                                           timeout=PATIENCE_S)
         with contextlib.closing(admin):
             admin.putrequest("POST", "/v1/nodes/1/drain")  # As `curl -X POST` does.
             admin.endheaders()
@@ -388,7 +296,4 @@ class Operating(ClusterTest):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 2:
-        sys.exit(__doc__)
-    walrusd_test.WALRUSD = sys.argv.pop(1)
     unittest.main(verbosity=2)

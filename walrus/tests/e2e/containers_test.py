@@ -12,7 +12,6 @@ import shutil
 import struct
 import subprocess
 import tempfile
-import time
 import unittest
 from pathlib import Path
 
@@ -20,7 +19,8 @@ import yaml
 
 from lib import private_network
 from lib.one_and_three import SMALL
-from lib.walrusd_process import PATIENCE_S
+from lib.waiting import PATIENCE_S, until
+from lib.walrusd_process import assert_no_sanitizer_report
 
 DEPLOY = Path(__file__).resolve().parents[3] / "scripts" / "deploy"
 MEMBER = DEPLOY / "container" / "walrus-member"
@@ -70,6 +70,7 @@ class Container:
     def end(self) -> None:
         self.process.kill()
         self.process.wait()
+        assert_no_sanitizer_report(self.log())
 
     def log(self) -> str:
         return (self.disk / "log").read_text(errors="replace")
@@ -95,14 +96,16 @@ class Deployed:
                               capture_output=True, text=True, timeout=PATIENCE_S, **more)
 
     def until(self, what: str, condition):
-        end = time.monotonic() + 2 * PATIENCE_S
-        while not (answer := condition()):
-            logs = "\n".join(container.log()[-2000:] for container in self.containers)
-            self.assertLess(time.monotonic(), end, f"{what}: waited in vain\n{logs}")
-            for container in self.containers:
-                container.tend()
-            time.sleep(0.05)
-        return answer
+        def check_or_restart():
+            if not (answer := condition()):
+                for container in self.containers:
+                    container.tend()
+            return answer
+
+        def with_logs() -> str:
+            return "\n".join([what, *(container.log()[-2000:] for container in self.containers)])
+
+        return until(with_logs, check_or_restart, 2 * PATIENCE_S)
 
     def nodes(self, at: Container) -> dict[int, str]:
         done = self.cli(at, "-o", "json", "cluster", "nodes")

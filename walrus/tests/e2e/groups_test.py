@@ -3,85 +3,16 @@
 
 import struct
 
-from lib.kafka_wire import Answer, Wire, batch, request, text
+from lib.group_member import Member
+from lib.kafka_wire import Answer, Wire, batch, text
 from lib.one_and_three import Served, on_one_and_three, run_tests
 
-FETCH, OFFSET_COMMIT, OFFSET_FETCH, JOIN, HEARTBEAT, LEAVE, SYNC, LIST = 1, 8, 9, 11, 12, 13, 14, 16
+FETCH, OFFSET_COMMIT, OFFSET_FETCH, LIST = 1, 8, 9, 16
 DELETE_GROUPS, OFFSET_DELETE = 42, 47
 
 UNKNOWN_MEMBER_ID, INVALID_SESSION_TIMEOUT, MEMBER_ID_REQUIRED = 25, 26, 79
 TRY_AGAIN = (14, 15, 16)  # The coordinator is new, or another node.
 HOURS_MS = 1_800_000  # Longer than a test waits; the most that a session may last.
-
-
-def blob(data: bytes) -> bytes:
-    return struct.pack(">i", len(data)) + data
-
-
-def optional(value: str | None) -> bytes:
-    return struct.pack(">h", -1) if value is None else text(value)
-
-
-def subscription(topic: str) -> bytes:
-    """What a consumer sends of itself: version 1, one topic, no data, no partitions yet."""
-    return struct.pack(">hi", 1, 1) + text(topic) + struct.pack(">ii", -1, 0)
-
-
-class Member:
-    """One consumer of a group, in the protocol's own steps."""
-
-    def __init__(self, address: str, group: str, instance: str | None = None):
-        self.wire, self.group, self.instance = Wire(address), group, instance
-        self.id, self.generation, self.leader = "", -1, ""
-
-    def ask_to_join(self, topic: str = "t", session_ms: int = HOURS_MS) -> None:
-        body = (text(self.group) + struct.pack(">ii", session_ms, 60_000) + text(self.id) +
-                optional(self.instance) + text("consumer") + struct.pack(">i", 1) + text("range") +
-                blob(subscription(topic)))
-        self.wire.send(request(JOIN, 5, body))
-
-    def joined(self) -> int:
-        """The error code of the answer, which comes when the group is complete."""
-        answer = Answer(self.wire.receive())
-        answer.take("i")
-        error, self.generation = answer.take("h"), answer.take("i")
-        answer.text()
-        self.leader, self.id = answer.text(), answer.text()
-        return error
-
-    def join(self, topic: str = "t") -> None:
-        """As clients do: with the id that they are given first."""
-        self.ask_to_join(topic)
-        if (error := self.joined()) == MEMBER_ID_REQUIRED:
-            self.ask_to_join(topic)
-            error = self.joined()
-        assert error == 0, error
-
-    def who(self) -> bytes:
-        return (text(self.group) + struct.pack(">i", self.generation) + text(self.id) +
-                optional(self.instance))
-
-    def sync(self, parts: dict[str, bytes] | None = None) -> bytes:
-        given = b"".join(text(member) + blob(part) for member, part in (parts or {}).items())
-        answer = Answer(self.wire.ask(SYNC, 3, self.who() + struct.pack(">i", len(parts or {})) +
-                                      given))
-        answer.take("i")
-        assert (error := answer.take("h")) == 0, error
-        return answer.data[answer.at + 4:]
-
-    def heartbeat(self) -> int:
-        return struct.unpack(">h", self.wire.ask(HEARTBEAT, 3, self.who())[-2:])[0]
-
-    def commit(self, topic: str, offset: int) -> int:
-        body = (self.who() + struct.pack(">i", 1) + text(topic) +
-                struct.pack(">iiqi", 1, 0, offset, -1) + text(""))
-        return struct.unpack(">h", self.wire.ask(OFFSET_COMMIT, 7, body)[-2:])[0]
-
-    def leave(self, member: str | None = None, instance: str | None = None) -> int:
-        """By itself, or as a tool takes out another one by its instance id."""
-        body = (text(self.group) + struct.pack(">i", 1) +
-                text(self.id if member is None else member) + optional(instance))
-        return struct.unpack(">h", self.wire.ask(LEAVE, 3, body)[-2:])[0]
 
 
 class WithGroups:

@@ -7,9 +7,9 @@ WALRUSD is the program.  Exit code 77: the library is not installed.
 import os
 import sys
 import threading
-import time
 import unittest
 
+from lib.waiting import until
 from lib.walrusd_process import PATIENCE_S, Walrusd
 
 try:
@@ -33,15 +33,6 @@ except ImportError:
     kafka = None
 
 SKIPPED = 77
-
-
-def until(condition, what: str):
-    """Asks again and again; the condition itself waits for the server."""
-    end = time.monotonic() + PATIENCE_S
-    while not (found := condition()):
-        if time.monotonic() > end:
-            raise AssertionError(f"still waiting for {what}")
-    return found
 
 
 class Member(threading.Thread):
@@ -104,7 +95,7 @@ class KafkaPythonTest(unittest.TestCase):
                 values.extend(record.value for record in records)
             return len(values) >= count
 
-        until(enough, f"{count} records, there are {len(values)}")
+        until(f"{count} records, there are {len(values)}", enough, interval_s=0)
         return values
 
     def test_what_is_sent_is_read(self):
@@ -170,9 +161,9 @@ class KafkaPythonTest(unittest.TestCase):
         try:
             for count in (1, 2, 3):
                 members.append(Member(make_consumer))
-                until(settled, f"{count} members")
+                until(f"{count} members", settled, interval_s=0)
             members.pop().leave()
-            until(settled, "two members after one left")
+            until("two members after one left", settled, interval_s=0)
         finally:
             for member in members:
                 member.leave()

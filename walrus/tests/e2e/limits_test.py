@@ -6,16 +6,15 @@ import os
 import re
 import signal
 import struct
-import time
 import unittest
-import urllib.request
 from pathlib import Path
 
 from lib.kafka_wire import (CREATE_TOPICS, FETCH, METADATA, PRODUCE, Answer, Wire, batch, fetch,
                         request, text)
 from lib.one_and_three import SMALL, on_one_and_three, run_tests
 from lib.ports import free_port
-from lib.walrusd_process import PATIENCE_S, Walrusd
+from lib.waiting import until
+from lib.walrusd_process import Walrusd
 
 OFFSET_COMMIT = 8
 MIB = 1 << 20
@@ -52,11 +51,6 @@ def errors_of_topics(answer: bytes) -> set[int]:
     return set(reader.list(one))
 
 
-def page(server: Walrusd, path: str) -> str:
-    with urllib.request.urlopen(f"http://{server.admin}{path}", timeout=60) as answer:
-        return answer.read().decode()
-
-
 def peak_memory(server: Walrusd) -> int:
     """The most that was resident since the last call, in bytes."""
     process = Path(f"/proc/{server.process.pid}")
@@ -69,7 +63,7 @@ def peak_memory(server: Walrusd) -> int:
 class Limits:
     def syncs(self) -> int:
         found = re.compile(r"^walrus_fsync_duration_seconds_count (\d+)$", re.M)
-        return sum(int(found.search(page(server, "/metrics"))[1]) for server in self.servers)
+        return sum(int(found.search(server.get("/metrics"))[1]) for server in self.servers)
 
     def test_a_fetch_of_many_partitions_takes_the_memory_of_its_answer(self) -> None:
         count = 400
@@ -111,8 +105,8 @@ class Limits:
         offsets = partitions(topic, [struct.pack(">q", 0) + text("")] * 100)
         coordinator = self.servers[0]
         for server in self.servers:
-            state = json.loads(page(server, "/v1/node"))
-            if len(self.servers) == 1 or json.loads(page(server, "/v1/cluster"))["is_controller"]:
+            state = json.loads(server.get("/v1/node"))
+            if len(self.servers) == 1 or json.loads(server.get("/v1/cluster"))["is_controller"]:
                 coordinator = server
             self.assertGreater(state["node_id"], -1)
         with Wire(coordinator.kafka) as client:
@@ -122,11 +116,11 @@ class Limits:
                                     offsets))
             for _ in range(40):
                 client.receive()
-        groups = json.loads(page(coordinator, "/v1/groups"))["groups"]
+        groups = json.loads(coordinator.get("/v1/groups"))["groups"]
         ours = [group for group in groups if group["group"].startswith("group-")]
         self.assertEqual(len(ours), 40)
         self.assertEqual({len(group["offsets"]) for group in ours}, {100})
-        rows = page(coordinator, "/metrics").count(f'topic="{topic}",partition="99"')
+        rows = coordinator.get("/metrics").count(f'topic="{topic}",partition="99"')
         self.assertEqual(rows, 40 + 3)
 
 
@@ -154,9 +148,8 @@ class ReadersThatLeave(unittest.TestCase):
 
     def until_left(self, server: Walrusd) -> None:
         """Waits until the server has no connection of readers that have left."""
-        end = time.monotonic() + PATIENCE_S
-        while 'walrus_connections{door="kafka"} 0' not in page(server, "/metrics"):
-            self.assertLess(time.monotonic(), end, "connections stay")
+        until("the connections to close",
+              lambda: 'walrus_connections{door="kafka"} 0' in server.get("/metrics"))
 
     def test_of_a_lone_node(self) -> None:
         self.leave_and_stop()

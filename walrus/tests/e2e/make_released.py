@@ -19,15 +19,14 @@ from pathlib import Path
 
 from confluent_kafka import Producer
 
-from groups_test import OFFSET_COMMIT, Member, optional
+from lib.group_member import FIND_COORDINATOR, OFFSET_COMMIT, Member, optional
 from lib.kafka_wire import Answer, Wire, text
-from keeping_test import DELETE_RECORDS
-from limits_test import page
 from lib.one_and_three import Served
 from lib.record_digest import RecordDigest
-from released_test import FIND_COORDINATOR, ask_text
+from lib.text_client import ask_text
 from lib.walrusd_process import Walrusd
 
+DELETE_RECORDS = 21
 START_MS = 1_700_000_000_000
 KEPT = {"retention_ms": "-1"}
 SETTINGS = ["--log-file-bytes=1048576", "--ring-size-bytes=1048576"]
@@ -150,7 +149,7 @@ class Maker(Served):
 
     def has_sorted(self, server: Walrusd) -> bool:
         """In the log of the records."""
-        shown = page(server, "/metrics")
+        shown = server.get("/metrics")
         written = re.findall(r"^walrus_sorted_bytes_total\S* (\d+)$", shown, re.MULTILINE)
         waiting = re.findall(r"^walrus_sort_waiting_bytes\S* (\d+)$", shown, re.MULTILINE)
         return any(map(int, written)) and not any(map(int, waiting))

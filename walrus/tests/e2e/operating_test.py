@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""What an operator does to a walrusd: configure, rotate its log, signal it, fill its disk.
-
-operating_test.py WALRUSD [unittest arguments]
-"""
+"""What an operator does to a walrusd: configure, rotate its log, signal it, fill its disk."""
 
 import contextlib
 import errno
@@ -13,44 +10,44 @@ import resource
 import signal
 import socket
 import subprocess
-import sys
 import unittest
 import urllib.error
 from pathlib import Path
 
-import walrusd_test
-from walrusd_test import ANY_PORTS, PATIENCE_S, Walrusd, WalrusdTest, clean_environment, run
+from lib.server_case import ServerCase
+from lib.waiting import PATIENCE_S, until
+from lib.walrusd_process import ANY_PORTS, Walrusd, clean_environment, run_walrusd
 
 
-class Signals(WalrusdTest):
+class Signals(ServerCase):
     def test_sighup_opens_the_log_file_anew_and_reads_the_logs_settings(self) -> None:
         log = Path(self.directory, "walrus.log")
         config = self.write("walrus.toml", f'log_file = "{log}"\n')
         server = self.start("--config", config)
-        with server.client() as client:
+        with server.text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
 
             moved = log.rename(log.with_suffix(".1"))
             self.write("walrus.toml", f'log_file = "{log}"\nlog_format = "json"\nworkers = 7\n')
             server.send_signal(signal.SIGHUP)
-            new = self.until("a new log file", lambda: log.exists() and log.read_text())
+            new = until("a new log file", lambda: log.exists() and log.read_text())
             self.assertIn("ready", moved.read_text())
             first = json.loads(new.splitlines()[0])["msg"]
             self.assertIn('the log is opened anew; taken over: log_format = "json"', first)
-            self.until("what takes a restart",
-                       lambda: "takes a restart: workers" in log.read_text())
+            until("what takes a restart",
+                  lambda: "takes a restart: workers" in log.read_text())
             self.assertIn('"json"', json.loads(server.get("/v1/config"))["log_format"]["value"])
 
             self.write("walrus.toml", "no toml")
             server.send_signal(signal.SIGHUP)
-            self.until("the refusal",
-                       lambda: "the configuration stays as it was" in log.read_text())
+            until("the refusal",
+                  lambda: "the configuration stays as it was" in log.read_text())
             self.assertIn("walrus.toml:1", log.read_text())
             self.write("walrus.toml", 'log_file = "/no/such/directory/log"\n')
             server.send_signal(signal.SIGHUP)
-            self.until("the refusal", lambda: "the log goes on as before" in log.read_text())
+            until("the refusal", lambda: "the log goes on as before" in log.read_text())
             self.assertEqual(client.ask("PUT logs still here"), "OK")
-        self.assertEqual(server.stop(), 0)
+        self.assertEqual(server.end(), 0)
         self.assertIn("stopped with exit code 0", log.read_text())
 
     def test_signals_for_others_harm_nothing(self) -> None:
@@ -59,9 +56,9 @@ class Signals(WalrusdTest):
                   signal.SIGVTALRM, signal.SIGPROF, signal.SIGPWR, signal.SIGXFSZ)
         for stray in strays:
             server.send_signal(stray)
-        with server.client() as client:
+        with server.text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
-        self.assertEqual(server.stop(), 0)
+        self.assertEqual(server.end(), 0)
 
     def test_the_manager_is_told_of_a_reload(self) -> None:
         address = os.path.join(self.directory, "notify")
@@ -73,7 +70,7 @@ class Signals(WalrusdTest):
             server.send_signal(signal.SIGHUP)
             self.assertRegex(manager.recv(100), rb"^RELOADING=1\nMONOTONIC_USEC=\d+$")
             self.assertEqual(manager.recv(100), b"READY=1")
-            server.stop()
+            server.end()
 
     def test_the_manager_is_asked_for_more_time_while_a_start_goes_on(self) -> None:
         address = os.path.join(self.directory, "notify")
@@ -81,20 +78,15 @@ class Signals(WalrusdTest):
             manager.bind(address)
             manager.settimeout(PATIENCE_S)
             silent.bind(("127.0.0.1", 0))  # The only other node, which nobody has started.
-            process = subprocess.Popen(
-                [walrusd_test.WALRUSD, f"--data-dir={self.data_dir}", *ANY_PORTS, "--node-id=2",
-                 "--raft-port=0", f"--join=127.0.0.1:{silent.getsockname()[1]}"],
-                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                env=clean_environment(NOTIFY_SOCKET=address))
-            self.addCleanup(process.wait)
-            self.addCleanup(process.kill)
+            self.start("--node-id=2", f"--join=127.0.0.1:{silent.getsockname()[1]}",
+                       "--raft-port=0", wait=False, NOTIFY_SOCKET=address)
             for _ in range(2):
                 self.assertRegex(manager.recv(100), rb"^EXTEND_TIMEOUT_USEC=\d+\nSTATUS=starts$")
 
     def test_a_closed_terminal_ends_what_writes_to_it(self) -> None:
         ours, theirs = pty.openpty()
         process = subprocess.Popen(
-            [walrusd_test.WALRUSD, f"--data-dir={self.data_dir}", *ANY_PORTS],
+            [os.environ["WALRUSD"], f"--data-dir={self.data_dir}", *ANY_PORTS],
             stdin=theirs, stdout=subprocess.PIPE, stderr=theirs, env=clean_environment())
         self.addCleanup(process.kill)
         os.close(theirs)
@@ -104,7 +96,6 @@ class Signals(WalrusdTest):
         self.assertEqual(process.wait(PATIENCE_S), 0)
         process.stdout.close()
 
-
     def test_too_few_open_files_are_told_and_keep_nobody_away(self) -> None:
         server = self.start("--max-connections=1000")
         self.assertEqual(json.loads(server.get("/readyz?verbose"))["checks"]["open_files"], "ok")
@@ -113,30 +104,30 @@ class Signals(WalrusdTest):
         checks = json.loads(server.get("/readyz?verbose"))["checks"]
         self.assertIn("needs more open files than 1500", checks["open_files"])
         self.assertEqual(server.get("/readyz"), "ok\n")
-        server.stop()
+        server.end()
 
     def test_connections_without_a_file_wait_and_the_log_says_so_once(self) -> None:
         server = self.start()
         used = len(os.listdir(f"/proc/{server.process.pid}/fd"))
         resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, (used + 5, used + 5))
-        clients = [server.client() for _ in range(10)]
-        self.wait_for_log(server, "new connections wait")
+        clients = [server.text_client() for _ in range(10)]
+        server.wait_for_log("new connections wait")
         with clients.pop() as last:
             for client in clients:
                 client.close()
             self.assertEqual(last.ask("REGISTER logs"), "OK")
-        self.assertEqual(server.stop(), 0)
-        self.assertEqual(sum("new connections wait" in line for line in server.log), 1)
+        self.assertEqual(server.end(), 0)
+        self.assertEqual(server.log().count("new connections wait"), 1)
 
 
-class Configuring(WalrusdTest):
+class Configuring(ServerCase):
     def test_a_directory_is_no_configuration(self) -> None:
-        done = run("--config", self.directory, "--check-config")
+        done = run_walrusd("--config", self.directory, "--check-config")
         self.assertEqual((done.returncode, done.stdout), (78, ""))
         self.assertIn("is a directory", done.stderr)
 
     def test_no_flag_takes_another_for_its_value(self) -> None:
-        names = [line.split(" ")[0] for line in run("--print-config").stdout.splitlines()]
+        names = [line.split(" ")[0] for line in run_walrusd("--print-config").stdout.splitlines()]
         self.assertIn("data_dir", names)
         switches = ("auto_create_topics", "disable_io_uring", "bootstrap", "admin_tls_only",
                     "hold_cluster_version")
@@ -145,7 +136,7 @@ class Configuring(WalrusdTest):
                 continue
             flag = "--" + name.replace("_", "-")
             for rest in (["--check-config"], ["--node-id=3"], ["--no-such-flag"], []):
-                done = run(flag, *rest)
+                done = run_walrusd(flag, *rest)
                 self.assertEqual((done.returncode, done.stderr),
                                  (2, f"walrusd: {flag} needs a value\n"), rest)
         self.assertFalse(os.path.exists("--check-config"))
@@ -169,10 +160,10 @@ class Configuring(WalrusdTest):
         for flags, why in refused.items():
             with self.subTest(flags=flags):
                 all_flags = (f"--data-dir={self.data_dir}", *ANY_PORTS, "--raft-port=0", *flags)
-                checked = run(*all_flags, "--check-config")
+                checked = run_walrusd(*all_flags, "--check-config")
                 self.assertEqual((checked.returncode, checked.stdout), (78, ""), checked.stderr)
                 self.assertIn(why, checked.stderr)
-                started = run(*all_flags)
+                started = run_walrusd(*all_flags)
                 self.assertNotEqual(started.returncode, 0)
                 self.assertIn(checked.stderr.splitlines()[0].removeprefix("walrusd: "),
                               started.stderr)
@@ -180,14 +171,14 @@ class Configuring(WalrusdTest):
 
     def test_check_config_disturbs_no_running_server(self) -> None:
         server = self.start()
-        done = run(f"--data-dir={self.data_dir}", f"--client-port={server.port('client')}",
-                   f"--kafka-port={server.port('kafka')}", f"--admin-port={server.port('admin')}",
-                   "--check-config")
+        done = run_walrusd(f"--data-dir={self.data_dir}", f"--client-port={server.port('client')}",
+                           f"--kafka-port={server.port('kafka')}",
+                           f"--admin-port={server.port('admin')}", "--check-config")
         self.assertEqual((done.returncode, done.stdout), (0, "ok\n"), done.stderr)
-        server.stop()
+        server.end()
 
 
-class Disks(WalrusdTest):
+class Disks(ServerCase):
     """On small ones of the test's own."""
 
     SMALL = ("--ring-size-bytes=4MiB", "--log-file-bytes=4MiB")
@@ -214,7 +205,7 @@ class Disks(WalrusdTest):
             return error.code, error.read().decode()
 
     def logged(self, server: Walrusd, text: str) -> int:
-        return sum(text in line for line in list(server.log))
+        return server.log().count(text)
 
     # On disk it is the loop that writes, if the kernel lets it.
     def test_a_full_disk_in_memory_refuses_writes_until_there_is_room(self) -> None:
@@ -230,14 +221,14 @@ class Disks(WalrusdTest):
     def fill(self, disk: str, backend: str) -> None:
         self.data_dir = os.path.join(disk, "data")
         server = self.start(*self.SMALL)
-        self.wait_for_log(server, "ready")
-        if backend not in "".join(server.log):
-            server.stop()
+        server.wait_for_log("ready")
+        if backend not in server.log():
+            server.end()
             self.skipTest(f"SKIPPED: this kernel does not do {backend}")
         ballast = Path(disk, "ballast")
         ballast.write_bytes(bytes(24 << 20))
         self.assertEqual(self.ready(server)[0], 200)
-        with server.client() as client:
+        with server.text_client() as client:
             client.ask("REGISTER logs")
             stored = 0
             payload = 60_000 * "x"
@@ -258,13 +249,13 @@ class Disks(WalrusdTest):
 
             ballast.unlink()
             # Nobody has to write for that.
-            self.until("room", lambda: self.ready(server)[0] == 200)
+            until("room", lambda: self.ready(server)[0] == 200)
             self.assertEqual(client.ask(f"PUT logs {stored} {payload}"), "OK")
             checks = json.loads(self.ready(server)[1])["checks"]
             self.assertEqual((checks["storage"], checks["disk"][:2]), ("ok: recovered", "ok"))
             for number in range(1, stored + 1):
                 self.assertEqual(client.ask("GET logs").split(" ")[1], str(number))
-        self.assertEqual(server.stop(), 0)
+        self.assertEqual(server.end(), 0)
         self.assertEqual(self.logged(server, "the disk is full"), 1)
         self.assertEqual(self.logged(server, "the disk is written to again"), 1)
 
@@ -284,53 +275,52 @@ class Disks(WalrusdTest):
         self.assertIn("the disk is full", json.loads(document)["checks"]["disk"])
         self.assertEqual(json.loads(server.get("/v1/node"))["disk"]["state"], "full")
         self.assertIn("walrus_disk_full 1\n", server.get("/metrics"))
-        self.wait_for_log(server, "the disk is full")
+        server.wait_for_log("the disk is full")
 
     def test_a_member_of_a_cluster_says_that_its_disk_is_full(self) -> None:
         disk = self.mount("-t", "tmpfs", "-o", "size=96m", "tmpfs")
         self.data_dir = os.path.join(disk, "data")
         server = self.start(*self.SMALL, "--bootstrap", "--raft-port=0")
         ballast = Path(disk, "ballast")
-        with server.client() as client:
-            self.until("a topic", lambda: client.ask("REGISTER logs") == "OK")
+        with server.text_client() as client:
+            until("a topic", lambda: client.ask("REGISTER logs") == "OK")
             self.take_all(disk, ballast)
             payload = 60_000 * "x"
             for number in range(200):
                 client.send(f"PUT logs {number} {payload}")
-            self.until("the disk fills", lambda: self.ready(server)[0] == 503)
+            until("the disk fills", lambda: self.ready(server)[0] == 503)
             self.see_full(server)
             ballast.unlink()
-            self.until("room", lambda: self.ready(server)[0] == 200)
+            until("room", lambda: self.ready(server)[0] == 200)
             answers = [client.receive() for _ in range(200)]
             self.assertIn(b"OK", answers)
-            self.until("a record is taken", lambda: client.ask("PUT logs last") == "OK")
-        self.assertEqual(server.stop(), 0)
+            until("a record is taken", lambda: client.ask("PUT logs last") == "OK")
+        self.assertEqual(server.end(), 0)
         self.assertEqual(self.logged(server, "the disk is full"), 1)
 
     def test_writes_that_fail_for_good_end_it(self) -> None:
         server = self.start()
-        with server.client() as client:
+        with server.text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
             self.assertEqual(client.ask("PUT logs one"), "OK")
-            resource.prlimit(server.process.pid, resource.RLIMIT_FSIZE, (1, 1))
+            # The file size limit must stop the WAL, but not the server log.
+            self.assertEqual(client.ask("PUT logs " + 60_000 * "x"), "OK")
+            resource.prlimit(server.process.pid, resource.RLIMIT_FSIZE, (32_768, 32_768))
             with contextlib.suppress(OSError):
                 client.ask("PUT logs more")
-        self.assertEqual(server.process.wait(walrusd_test.PATIENCE_S), 74)
-        self.wait_for_log(server, "cannot go on")
+        self.assertEqual(server.wait(), 74)
+        server.wait_for_log("cannot go on")
         again = self.start()
-        with again.client() as client:
+        with again.text_client() as client:
             self.assertEqual(client.ask("GET logs"), "OK one")
-        self.assertEqual(again.stop(), 0)
+        self.assertEqual(again.end(), 0)
 
     def test_memory_survives_no_power_cut_and_the_log_says_so(self) -> None:
         self.data_dir = os.path.join(self.mount("-t", "tmpfs", "tmpfs"), "data")
         server = self.start(*self.SMALL)
-        server.stop()
+        server.end()
         self.assertEqual(self.logged(server, "is on tmpfs, which is in memory"), 1)
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 2:
-        sys.exit(__doc__)
-    walrusd_test.WALRUSD = sys.argv.pop(1)
     unittest.main(verbosity=2)

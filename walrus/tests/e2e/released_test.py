@@ -19,7 +19,6 @@ import tarfile
 import tempfile
 import time
 import unittest
-import urllib.request
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -31,22 +30,13 @@ from confluent_kafka.admin import AdminClient, ConfigResource
 from lib.kafka_wire import Answer, Wire, text
 from lib.ports import free_port
 from lib.record_digest import RecordDigest, sized
+from lib.text_client import ask_text
+from lib.waiting import until
 from lib.walrusd_process import PATIENCE_S, Walrusd
 
 ARCHIVES = Path(__file__).resolve().parents[1] / "released"
 OFFSET_FETCH, FIND_COORDINATOR, HEARTBEAT = 9, 10, 12
 NO_ERROR = 0
-
-
-def ask_text(address: str, command: str) -> str:
-    """One command of the text protocol."""
-    host, _, port = address.rpartition(":")
-    with socket.create_connection((host, int(port)), PATIENCE_S) as client:
-        data = command.encode()
-        client.sendall(struct.pack("<I", len(data)) + data)
-        with client.makefile("rb") as stream:
-            (size,) = struct.unpack("<I", stream.read(4))
-            return stream.read(size).decode()
 
 
 def manifest_of(archive: Path) -> dict:
@@ -55,8 +45,7 @@ def manifest_of(archive: Path) -> dict:
 
 
 def admin_page(server: Walrusd, path: str) -> dict:
-    with urllib.request.urlopen(f"http://{server.admin}{path}", timeout=PATIENCE_S) as page:
-        return json.load(page)
+    return json.loads(server.get(path))
 
 
 def has_copies(server: Walrusd, count: int) -> bool:
@@ -96,14 +85,6 @@ def ask_leader(client: Consumer, ask: Callable[[], Any]) -> Any:
             if not is_moving or time.monotonic() > end:
                 raise
             client.list_topics(timeout=PATIENCE_S)
-
-
-def wait_until(what: str, condition: Callable[[], bool]) -> None:
-    end = time.monotonic() + PATIENCE_S
-    while not condition():
-        if time.monotonic() > end:
-            raise AssertionError(f"{what}: waited in vain")
-        time.sleep(0.05)
 
 
 def bind_when_free(port: int) -> socket.socket:
@@ -201,9 +182,9 @@ class Released(unittest.TestCase):
         topics = self.manifest["topics"]
         subprocess.run([os.environ["WALRUS_CLI"], "--kafka", first.kafka, "topics", "alter",
                         "--replicas=3", *topics], check=True, timeout=PATIENCE_S)
-        wait_until("copies of everything", lambda: has_copies(first, 3))
+        until("copies of everything", lambda: has_copies(first, 3))
         first.kill()
-        wait_until("another controller", lambda: set(controllers(others)) in ({2}, {3}))
+        until("another controller", lambda: set(controllers(others)) in ({2}, {3}))
         self.servers = others
         self.bootstrap = ",".join(server.kafka for server in others)
         self.check()

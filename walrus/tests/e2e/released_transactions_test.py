@@ -11,15 +11,14 @@ from pathlib import Path
 
 from confluent_kafka import Producer, TopicPartition
 
-import transactions_test
-from lib.committed import committed_offset
+from lib.committed import committed_offset, consumer_of, read
 from lib.kafka_wire import Wire
-from lib.one_and_three import SMALL, Served, run_tests
+from lib.one_and_three import SMALL, run_tests
+from lib.waiting import until
 from lib.walrusd_process import PATIENCE_S, Walrusd
 
 ARCHIVES = sorted(Path(__file__).parents[1].glob("released/*/transactions.txz"))
 COMPACTED = [(4, b"k", b"last")]
-read = transactions_test.read
 
 
 def users(server, *words):
@@ -41,7 +40,7 @@ def make(archive):
                                         "retention.ms": "-1"})
     users(server, "limit", "bob", "--connections", "3")
     producer = producer_of(server)
-    group = transactions_test.consumer_of(server.kafka).consumer_group_metadata()
+    group = consumer_of(server.kafka).consumer_group_metadata()
     for offset, value in enumerate((b"first", b"aborted", b"last", b"open")):
         producer.begin_transaction()
         for topic in ("plain", "keys"):
@@ -50,7 +49,7 @@ def make(archive):
         producer.flush()
         if value != b"open":
             (producer.abort_transaction if value == b"aborted" else producer.commit_transaction)()
-    Served().until("compaction", lambda: read(server.kafka, "keys") == COMPACTED)
+    until("compaction", lambda: read(server.kafka, "keys") == COMPACTED)
     server.end()
     subprocess.run(["tar", "--owner=0", "--group=0", "--sparse", "-cJf", archive, "-C",
                     server.directory, "data"], check=True)

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <fcntl.h>
+#include <gtest/gtest.h>
 #include <signal.h>
 #include <spawn.h>
 #include <sys/wait.h>
@@ -9,6 +10,7 @@
 
 #include <cstdio>
 #include <filesystem>
+#include <fstream>
 #include <string>
 #include <vector>
 
@@ -70,6 +72,7 @@ public:
         int status = 0;
         ::waitpid(pid_, &status, 0);
         pid_ = 0;
+        expect_no_sanitizer_report();
         return status;
     }
 
@@ -79,6 +82,12 @@ private:
     static std::string port_of(const std::string& address, const std::string& otherwise) {
         const std::size_t colon = address.rfind(':');
         return colon == std::string::npos ? otherwise : address.substr(colon + 1);
+    }
+    void expect_no_sanitizer_report() const {
+        std::string log;
+        std::getline(std::ifstream(directory_ + "/log"), log, '\0');
+        for (const char* marker : {"Sanitizer: ", ": runtime error: "})
+            EXPECT_EQ(log.find(marker), std::string::npos) << log;
     }
     void read_ready_line(int out) {
         std::FILE* lines = ::fdopen(out, "r");

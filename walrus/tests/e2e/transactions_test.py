@@ -9,32 +9,14 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import kafka
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka import KafkaException, Producer, TopicPartition
 
-from lib.committed import committed_offset
+from lib.committed import committed_offset, consumer_of, read
 from lib.kafka_wire import Wire, text
 from lib.one_and_three import on_one_and_three, run_tests, start_cluster
 from lib.walrusd_process import PATIENCE_S
 
 COMPACTED = {"cleanup_policy": "compact", "max_compaction_lag_ms": "1"}
-
-
-def consumer_of(bootstrap, group="readers", isolation="read_committed"):
-    return Consumer({"bootstrap.servers": bootstrap, "group.id": group, "log_level": 0,
-                     "enable.auto.commit": False, "enable.partition.eof": True, "check.crcs": True,
-                     "isolation.level": isolation, "fetch.wait.max.ms": 10})
-
-
-def read(bootstrap, topic, isolation="read_committed"):
-    """Offset, key and value of all records."""
-    consumer = consumer_of(bootstrap, isolation=isolation)
-    consumer.assign([TopicPartition(topic, 0, 0)])
-    found = []
-    while not (message := consumer.poll(PATIENCE_S)).error():
-        found.append((message.offset(), message.key(), message.value()))
-    consumer.close()
-    assert message.error().code() == KafkaError._PARTITION_EOF, message.error()
-    return found
 
 
 def command(server, *words):

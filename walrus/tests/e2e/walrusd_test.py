@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""walrusd as a process: starts, serves, survives kill -9, drains, refuses, and says why.
-
-walrusd_test.py WALRUSD [unittest arguments]
-"""
+"""walrusd as a process: starts, serves, survives kill -9, drains, refuses, and says why."""
 
 import email.utils
 import json
@@ -12,9 +9,7 @@ import resource
 import signal
 import socket
 import struct
-import subprocess
 import sys
-import tempfile
 import threading
 import time
 import tomllib
@@ -23,174 +18,27 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
-PATIENCE_S = 60
-WALRUSD = ""
-# No door takes a port that another test may have.
-ANY_PORTS = ("--client-port=0", "--kafka-port=0", "--admin-port=0")
+from lib.server_case import ServerCase
+from lib.text_client import TextClient
+from lib.waiting import PATIENCE_S
+from lib.walrusd_process import ANY_PORTS, Walrusd, run_walrusd
 
 
-def clean_environment(**more: str) -> dict[str, str]:
-    kept = {name: value for name, value in os.environ.items() if not name.startswith("WALRUS_")}
-    return {**kept, **more}
+def client_that_never_reads(server: Walrusd) -> TextClient:
+    """A client with replies that it does not read."""
+    client = server.text_client()
+    client.ask("REGISTER logs")
+    for _ in range(300):
+        client.ask("PUT logs " + 60_000 * "x")
+    client.send(*("GET logs" for _ in range(300)))
+    return client
 
 
-class Walrusd:
-    """A running server.  `ready` is what it says when its doors are open."""
-
-    def __init__(self, data_dir: str, *flags: str, **environment: str):
-        self.watch(subprocess.Popen(
-            [WALRUSD, f"--data-dir={data_dir}", *ANY_PORTS, *flags],
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            text=True,
-            env=clean_environment(**environment),
-        ))
-
-    @classmethod
-    def adopt(cls, process: subprocess.Popen) -> "Walrusd":
-        """One that was started without waiting for it."""
-        server = cls.__new__(cls)
-        server.watch(process)
-        return server
-
-    def watch(self, process: subprocess.Popen) -> None:
-        self.process = process
-        self.log: list[str] = []
-        self.reader = threading.Thread(target=self.read_log, daemon=True)
-        self.reader.start()
-        self.ready = self.process.stdout.readline().split()
-        if not self.ready:
-            self.wait()
-            raise AssertionError(f"walrusd did not start: {self.log}")
-
-    def read_log(self) -> None:
-        self.log.extend(self.process.stderr)
-
-    def port(self, door: str) -> int:
-        address = next(word for word in self.ready if word.startswith(door + "="))
-        return int(address.rpartition(":")[2])
-
-    def client(self) -> "Client":
-        return Client(self.port("client"))
-
-    def get(self, path: str) -> str:
-        url = f"http://127.0.0.1:{self.port('admin')}{path}"
-        with urllib.request.urlopen(url, timeout=PATIENCE_S) as response:
-            return response.read().decode()
-
-    def resident_bytes(self) -> int:
-        statm = Path(f"/proc/{self.process.pid}/statm").read_text().split()
-        return int(statm[1]) * os.sysconf("SC_PAGESIZE")
-
-    def send_signal(self, number: int) -> None:
-        self.process.send_signal(number)
-
-    def wait(self) -> int:
-        code = self.process.wait(PATIENCE_S)
-        self.reader.join(PATIENCE_S)
-        self.process.stdout.close()
-        self.process.stderr.close()
-        return code
-
-    def stop(self, number: int = signal.SIGTERM) -> int:
-        if self.process.poll() is None:
-            self.send_signal(number)
-        return self.wait()
-
-
-class Client:
-    """A connection of the text protocol."""
-
-    def __init__(self, port: int):
-        self.socket = socket.create_connection(("127.0.0.1", port), PATIENCE_S)
-        self.stream = self.socket.makefile("rb")
-
-    def __enter__(self) -> "Client":
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
-
-    def close(self) -> None:
-        self.stream.close()
-        self.socket.close()
-
-    def send(self, *commands: str | bytes) -> None:
-        frames = [c.encode() if isinstance(c, str) else c for c in commands]
-        self.socket.sendall(b"".join(struct.pack("<I", len(f)) + f for f in frames))
-
-    def receive(self) -> bytes | None:
-        """One reply; None: the server has closed."""
-        try:
-            head = self.stream.read(4)
-            if len(head) < 4:
-                return None
-            (length,) = struct.unpack("<I", head)
-            body = self.stream.read(length)
-        except ConnectionError:
-            return None
-        return body if len(body) == length else None
-
-    def ask(self, command: str | bytes) -> str:
-        self.send(command)
-        reply = self.receive()
-        return "(closed)" if reply is None else reply.decode()
-
-
-def run(*flags: str, **environment: str) -> subprocess.CompletedProcess:
-    return subprocess.run(
-        [WALRUSD, *flags],
-        capture_output=True,
-        text=True,
-        timeout=PATIENCE_S,
-        env=clean_environment(**environment),
-    )
-
-
-class WalrusdTest(unittest.TestCase):
-    def setUp(self) -> None:
-        directory = tempfile.TemporaryDirectory(prefix="walrusd_test.")
-        self.addCleanup(directory.cleanup)
-        self.directory = directory.name
-        self.data_dir = os.path.join(self.directory, "data")
-
-    def start(self, *flags: str, **environment: str) -> Walrusd:
-        server = Walrusd(self.data_dir, *flags, **environment)
-        self.addCleanup(lambda: server.process.poll() is None and server.stop(signal.SIGKILL))
-        return server
-
-    def write(self, name: str, text: str) -> str:
-        path = Path(self.directory, name)
-        path.write_text(text)
-        return str(path)
-
-    def until(self, what: str, condition):
-        """Asks again until the answer is true, and returns it."""
-        end = time.monotonic() + PATIENCE_S
-        while not (answer := condition()):
-            self.assertLess(time.monotonic(), end, f"{what}: waited in vain")
-            time.sleep(0.01)
-        return answer
-
-    def wait_for_log(self, server: Walrusd, text: str) -> None:
-        self.until(f"'{text}' in the log",
-                   lambda: any(text in line for line in list(server.log)))
-
-    def client_that_never_reads(self, server: Walrusd) -> Client:
-        """A client with replies that it does not read."""
-        client = server.client()
-        client.ask("REGISTER logs")
-        for _ in range(300):
-            client.ask("PUT logs " + 60_000 * "x")
-        client.send(*("GET logs" for _ in range(300)))
-        return client
-
-
-class Serving(WalrusdTest):
+class Serving(ServerCase):
     def test_keeps_what_it_was_told_over_a_restart(self) -> None:
         server = self.start("--node-id=7")
         self.assertTrue(Path(self.data_dir, "node_7").is_dir())
-        with server.client() as client:
+        with server.text_client() as client:
             self.assertEqual(client.ask("GET logs"), "ERR unknown topic logs")
             self.assertEqual(client.ask("REGISTER logs"), "OK")
             self.assertEqual(client.ask("PUT logs one"), "OK")
@@ -201,19 +49,19 @@ class Serving(WalrusdTest):
             metrics = json.loads(client.ask("METRICS"))
             self.assertEqual(metrics["current_leader"], 7)
             self.assertEqual(metrics["membership_config"]["membership"]["configs"], [[7]])
-        self.assertEqual(server.stop(), 0)
+        self.assertEqual(server.end(), 0)
 
         server = self.start("--node-id=7")
-        with server.client() as client:
+        with server.text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
             self.assertEqual(client.ask("GET logs"), "OK  two ")
             self.assertEqual(client.ask("GET logs"), "EMPTY")
-        self.assertEqual(server.stop(signal.SIGINT), 0)
+        self.assertEqual(server.end(signal.SIGINT), 0)
 
     def test_says_at_the_start_what_it_promises(self) -> None:
         server = self.start("--durability=process", "--log-format=json")
-        self.assertEqual(server.stop(), 0)
-        lines = [json.loads(line) for line in server.log]
+        self.assertEqual(server.end(), 0)
+        lines = [json.loads(line) for line in server.log().splitlines()]
         text = "\n".join(line["msg"] for line in lines)
         for said in ("walrusd 0.", "acknowledged when: process", "io backend: ", "open files"):
             self.assertIn(said, text)
@@ -223,9 +71,9 @@ class Serving(WalrusdTest):
     def test_logs_to_a_file_when_asked(self) -> None:
         log = os.path.join(self.directory, "walrus.log")
         server = self.start(f"--log-file={log}")
-        self.assertEqual(server.stop(), 0)
+        self.assertEqual(server.end(), 0)
         self.assertIn("level=info node=1 msg=\"ready", Path(log).read_text())
-        self.assertEqual(server.log, [])
+        self.assertEqual(server.log(), "")
 
     def test_tells_the_service_manager(self) -> None:
         address = os.path.join(self.directory, "notify")
@@ -234,13 +82,13 @@ class Serving(WalrusdTest):
             manager.settimeout(PATIENCE_S)
             server = self.start(NOTIFY_SOCKET=address)
             self.assertEqual(manager.recv(100), b"READY=1")
-            server.stop()
+            server.end()
             self.assertEqual(manager.recv(100), b"STOPPING=1")
 
     def test_many_readers_share_the_records_and_none_comes_twice(self) -> None:
         server = self.start("--durability=process")
         count, readers = 2000, 8
-        with server.client() as client:
+        with server.text_client() as client:
             client.ask("REGISTER logs")
             client.send(*(f"PUT logs {i}" for i in range(count)))
             for _ in range(count):
@@ -248,7 +96,7 @@ class Serving(WalrusdTest):
         got: list[int] = []
 
         def read() -> None:
-            with server.client() as client:
+            with server.text_client() as client:
                 while (reply := client.ask("GET logs")) != "EMPTY":
                     got.append(int(reply.removeprefix("OK ")))
 
@@ -258,13 +106,13 @@ class Serving(WalrusdTest):
         for thread in threads:
             thread.join(PATIENCE_S)
         self.assertEqual(sorted(got), list(range(count)))
-        server.stop()
+        server.end()
 
 
-class Crashing(WalrusdTest):
+class Crashing(ServerCase):
     def put_until_killed(self, server: Walrusd, topic: str, acked: list[int]) -> None:
         """Pipelines PUTs; notes those that were acknowledged."""
-        with server.client() as client:
+        with server.text_client() as client:
             number = 0
             try:
                 while True:
@@ -286,7 +134,7 @@ class Crashing(WalrusdTest):
         topics = [f"{durability}-{i}" for i in range(4)]
         acked: dict[str, list[int]] = {topic: [] for topic in topics}
         server = self.start(f"--durability={durability}")
-        with server.client() as client:
+        with server.text_client() as client:
             for topic in topics:
                 self.assertEqual(client.ask(f"REGISTER {topic}"), "OK")
         threads = [
@@ -298,26 +146,26 @@ class Crashing(WalrusdTest):
         # Once each has got some, anything may be under way.
         while any(len(numbers) < 500 for numbers in acked.values()):
             threads[0].join(0.01)
-        server.stop(signal.SIGKILL)
+        server.kill()
         for thread in threads:
             thread.join(PATIENCE_S)
 
         # With another default: a topic keeps the class it was made with.
         server = self.start("--durability=os-interval")
-        with server.client() as client:
+        with server.text_client() as client:
             for topic in topics:
                 stored = []
                 while (reply := client.ask(f"GET {topic}")) != "EMPTY":
                     stored.append(int(reply.removeprefix("OK ")))
                 self.assertEqual(stored, list(range(len(stored))), topic)
                 self.assertGreaterEqual(len(stored), len(acked[topic]), topic)
-        self.assertEqual(server.stop(), 0)
+        self.assertEqual(server.end(), 0)
 
 
-class Ending(WalrusdTest):
+class Ending(ServerCase):
     def test_sigterm_answers_what_is_in_hand(self) -> None:
         server = self.start()
-        with server.client() as client:
+        with server.text_client() as client:
             client.ask("REGISTER logs")
             client.send(*(f"PUT logs {i}" for i in range(200)))
             first = client.receive()
@@ -328,33 +176,33 @@ class Ending(WalrusdTest):
         self.assertEqual(server.wait(), 0)
         self.assertEqual(set(replies), {b"OK"})
         server = self.start()
-        with server.client() as client:
+        with server.text_client() as client:
             stored = 0
             while client.ask("GET logs") != "EMPTY":
                 stored += 1
         self.assertEqual(stored, len(replies), "what was answered is what was stored")
-        server.stop()
+        server.end()
 
     def test_the_deadline_ends_what_does_not_end(self) -> None:
         server = self.start("--shutdown-timeout-ms=200", "--durability=process")
-        client = self.client_that_never_reads(server)
-        self.assertEqual(server.stop(), 0)
-        self.assertIn("the deadline cuts off 1 connections", "".join(server.log))
+        client = client_that_never_reads(server)
+        self.assertEqual(server.end(), 0)
+        self.assertIn("the deadline cuts off 1 connections", server.log())
         client.close()
 
     def test_a_second_signal_ends_at_once(self) -> None:
         server = self.start("--shutdown-timeout-ms=600000", "--durability=process")
-        client = self.client_that_never_reads(server)
+        client = client_that_never_reads(server)
         server.send_signal(signal.SIGTERM)
-        self.wait_for_log(server, "finishes what is in hand")
+        server.wait_for_log("finishes what is in hand")
         server.send_signal(signal.SIGTERM)
         self.assertEqual(server.wait(), 128 + signal.SIGTERM)
         client.close()
 
 
-class Refusing(WalrusdTest):
+class Refusing(ServerCase):
     def refused(self, code: int, *flags: str, **environment: str) -> str:
-        done = run(f"--data-dir={self.data_dir}", *flags, **environment)
+        done = run_walrusd(f"--data-dir={self.data_dir}", *flags, **environment)
         self.assertEqual(done.returncode, code, done.stderr)
         self.assertEqual(done.stdout, "")
         return done.stderr
@@ -363,9 +211,9 @@ class Refusing(WalrusdTest):
         server = self.start()
         error = self.refused(75, *ANY_PORTS)
         self.assertIn("choose another data_dir", error)
-        with server.client() as client:
+        with server.text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
-        server.stop()
+        server.end()
 
     def test_a_port_in_use_is_75(self) -> None:
         with socket.create_server(("127.0.0.1", 0)) as taken:
@@ -398,11 +246,11 @@ class Refusing(WalrusdTest):
         self.refused(2, "--node-id")
 
 
-class Telling(WalrusdTest):
+class Telling(ServerCase):
     def test_print_config_says_where_each_value_is_from(self) -> None:
         path = self.write("walrus.toml", "node_id = 4\nclient_port = 1\n")
-        done = run("--config", path, "--print-config", "--kafka-port=off", "--disable-io-uring",
-                   WALRUS_CLIENT_PORT="2")
+        done = run_walrusd("--config", path, "--print-config", "--kafka-port=off",
+                           "--disable-io-uring", WALRUS_CLIENT_PORT="2")
         self.assertEqual(done.returncode, 0, done.stderr)
         values = tomllib.loads(done.stdout)
         self.assertEqual(
@@ -417,25 +265,25 @@ class Telling(WalrusdTest):
         self.assertEqual(origins["raft_port"], "default")
 
     def test_check_config_starts_nothing(self) -> None:
-        done = run(f"--data-dir={self.data_dir}", "--check-config")
+        done = run_walrusd(f"--data-dir={self.data_dir}", "--check-config")
         self.assertEqual((done.returncode, done.stdout), (0, "ok\n"))
         self.assertFalse(os.path.exists(self.data_dir))
 
     def test_version_and_help(self) -> None:
-        self.assertRegex(run("--version").stdout, r"^walrusd \d+\.\d+\.\d+ \(")
-        text = run("--help").stdout
+        self.assertRegex(run_walrusd("--version").stdout, r"^walrusd \d+\.\d+\.\d+ \(")
+        text = run_walrusd("--help").stdout
         for said in ("Examples:", "--kafka-port", "--port", "WALRUS_CLIENT_PORT", "78 bad"):
             self.assertIn(said, text)
 
     def test_admin_pages(self) -> None:
         server = self.start()
-        with server.client() as client:
+        with server.text_client() as client:
             client.ask("REGISTER logs")
             for i in range(3):
                 client.ask(f"PUT logs record {i}")
             client.ask("GET logs")
             self.check_admin(server)
-        server.stop()
+        server.end()
 
     def check_date(self, server: Walrusd) -> None:
         for path in ("/livez", "/v1/node", "/nope"):
@@ -500,13 +348,13 @@ class Telling(WalrusdTest):
             self.assertTrue(family in typed or stem in typed, name)
 
 
-class BadClients(WalrusdTest):
+class BadClients(ServerCase):
     def test_nonsense_disturbs_nobody(self) -> None:
         seed = int(os.environ.get("WALRUS_SEED", random.randrange(1 << 32)))
         print(f"WALRUS_SEED={seed}", file=sys.stderr)
         chance = random.Random(seed)
         server = self.start()
-        with server.client() as client:
+        with server.text_client() as client:
             client.ask("REGISTER logs")
             for door in ("client", "kafka", "admin"):
                 for _ in range(50):
@@ -519,31 +367,32 @@ class BadClients(WalrusdTest):
             client.send(b"\xff\xfe")
             self.assertEqual(client.receive(), b"ERR invalid utf-8")
             self.assertEqual(client.ask("GET logs"), "OK still here")
-        self.assertEqual(server.stop(), 0)
+        self.assertEqual(server.end(), 0)
 
     def test_an_oversized_frame_is_told_and_closed(self) -> None:
         server = self.start()
-        with server.client() as client:
+        with server.text_client() as client:
             client.socket.sendall(struct.pack("<I", 65_537) + 65_537 * b"x")
             self.assertEqual(client.receive(), b"ERR invalid frame length")
             self.assertIsNone(client.receive())
-        server.stop()
+        server.end()
 
     def test_one_connection_too_many_is_told_so(self) -> None:
         server = self.start("--max-connections=2")
-        with server.client() as first, server.client() as second, server.client() as third:
+        with server.text_client() as first, server.text_client() as second, \
+                server.text_client() as third:
             self.assertEqual(first.ask("REGISTER logs"), "OK")
             self.assertEqual(second.ask("REGISTER logs"), "OK")
             self.assertEqual(third.receive(), b"ERR too many connections, try again later")
             self.assertIsNone(third.receive())
-        server.stop()
+        server.end()
 
     def test_a_client_that_never_reads_disturbs_nobody(self) -> None:
         server = self.start("--durability=process")
-        client = self.client_that_never_reads(server)
+        client = client_that_never_reads(server)
         before = server.resident_bytes()
         client.send(*("GET logs" for _ in range(300)))
-        with server.client() as other:
+        with server.text_client() as other:
             other.ask("REGISTER more")
             # Of 18 MB of replies; what the others do needs memory of its own.
             self.assertLess(server.resident_bytes() - before, 12 << 20)
@@ -551,7 +400,7 @@ class BadClients(WalrusdTest):
                 self.assertEqual(other.ask(f"PUT more {i}"), "OK")
             self.assertEqual(other.ask("GET more"), "OK 0")
         client.close()
-        self.assertEqual(server.stop(), 0)
+        self.assertEqual(server.end(), 0)
 
     def test_10_000_idle_connections_cost_little(self) -> None:
         count = 10_000
@@ -562,9 +411,9 @@ class BadClients(WalrusdTest):
         self.addCleanup(resource.setrlimit, resource.RLIMIT_NOFILE, (soft, hard))
         server = self.start(f"--max-connections={count + 1}")
         before = server.resident_bytes()
-        idle = [server.client() for _ in range(count)]
+        idle = [server.text_client() for _ in range(count)]
         self.assertEqual(idle[-1].ask("REGISTER logs"), "OK")
-        with server.client() as client:
+        with server.text_client() as client:
             self.assertEqual(client.ask("PUT logs through the crowd"), "OK")
             # A connection that was closed a moment ago may still be counted.
             self.assertIn(f'walrus_connections{{door="client"}} {count + 1}',
@@ -575,11 +424,8 @@ class BadClients(WalrusdTest):
         self.assertLess(after - before, count * 8192)
         for client in idle:
             client.close()
-        self.assertEqual(server.stop(), 0)
+        self.assertEqual(server.end(), 0)
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 2:
-        sys.exit(__doc__)
-    WALRUSD = sys.argv.pop(1)
     unittest.main(verbosity=2)

@@ -20,11 +20,17 @@ class Authority:
         subprocess.run(["openssl", *arguments], cwd=self.directory, check=True,
                        capture_output=True)
 
-    def issue(self, name: str, address: str = "127.0.0.1") -> tuple[Path, Path]:
+    def issue(self, name: str, address: str = "127.0.0.1", days: int = 2) -> tuple[Path, Path]:
         """A certificate of this machine and its key."""
         self.openssl("req", "-new", *KEY, "-subj", f"/CN={name}", "-addext",
                      f"subjectAltName=IP:{address}", "-keyout", f"{name}.key", "-out", "csr")
         self.openssl("x509", "-req", "-in", "csr", "-CA", "ca.pem", "-CAkey", "ca.key",
-                     "-CAcreateserial", "-copy_extensions", "copy", "-days", "2",
+                     "-CAcreateserial", "-copy_extensions", "copy", "-days", str(days),
                      "-out", f"{name}.pem")
         return self.directory / f"{name}.pem", self.directory / f"{name}.key"
+
+    def peer_flags(self, name: str, days: int = 2) -> tuple[str, str, str]:
+        """Issues a certificate and returns the flags that make a broker use it with its peers."""
+        certificate, key = self.issue(name, days=days)
+        return (f"--peer-tls-cert={certificate}", f"--peer-tls-key={key}",
+                f"--peer-tls-ca={self.file}")

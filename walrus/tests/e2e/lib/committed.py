@@ -1,4 +1,4 @@
-"""What a group has committed, also while its coordinator moves."""
+"""Reads committed records and committed offsets with librdkafka."""
 
 import time
 
@@ -22,3 +22,23 @@ def committed_offset(bootstrap: str, group: str, topic: str) -> int:
                 raise
         finally:
             asker.close()
+
+
+def consumer_of(bootstrap: str, group: str = "readers",
+                isolation: str = "read_committed") -> Consumer:
+    return Consumer({"bootstrap.servers": bootstrap, "group.id": group, "log_level": 0,
+                     "enable.auto.commit": False, "enable.partition.eof": True, "check.crcs": True,
+                     "isolation.level": isolation, "fetch.wait.max.ms": 10})
+
+
+def read(bootstrap: str, topic: str,
+         isolation: str = "read_committed") -> list[tuple[int, bytes | None, bytes | None]]:
+    """Returns the offset, key and value of every record in partition 0."""
+    consumer = consumer_of(bootstrap, isolation=isolation)
+    consumer.assign([TopicPartition(topic, 0, 0)])
+    found = []
+    while not (message := consumer.poll(PATIENCE_S)).error():
+        found.append((message.offset(), message.key(), message.value()))
+    consumer.close()
+    assert message.error().code() == KafkaError._PARTITION_EOF, message.error()
+    return found

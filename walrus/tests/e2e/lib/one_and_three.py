@@ -11,16 +11,17 @@
 A class has its servers to itself, a test a topic of its own (`self.topic()`).
 """
 
+import contextlib
 import os
 import signal
 import sys
-import time
 import unittest
 import uuid
 
 from lib.kafka_wire import Wire
 from lib.ports import free_port
-from lib.walrusd_process import PATIENCE_S, Walrusd
+from lib.waiting import until
+from lib.walrusd_process import Walrusd
 
 SMALL = ("--ring-size-bytes=4194304", "--log-file-bytes=8388608")
 
@@ -44,6 +45,7 @@ class Served(unittest.TestCase):
     nodes = 1
     flags: tuple[str, ...] = ()
     servers: list[Walrusd] = []
+    until = staticmethod(until)
 
     @classmethod
     def setUpClass(cls) -> None:
@@ -51,28 +53,20 @@ class Served(unittest.TestCase):
 
     @classmethod
     def tearDownClass(cls) -> None:
-        for server in cls.servers:
-            server.close()
+        with contextlib.ExitStack() as stack:  # Closes all of them, even if one close() fails.
+            for server in cls.servers:
+                stack.callback(server.close)
 
     @property
     def bootstrap(self) -> str:
         return ",".join(server.kafka for server in self.servers)
 
-    def until(self, what: str, condition):
-        """Asks again until the answer is true, and returns it."""
-        end = time.monotonic() + PATIENCE_S
-        while not (answer := condition()):
-            self.assertLess(time.monotonic(), end, f"{what}: waited in vain")
-            time.sleep(0.02)
-        return answer
-
     def reload(self, expected: str) -> None:
         """All servers read their settings and files again, and say so."""
         for server in self.servers:
             before = server.log().count(expected)
-            server.process.send_signal(signal.SIGHUP)
-            self.until(expected, lambda one=server, so_far=before:
-                       one.log().count(expected) > so_far)
+            server.send_signal(signal.SIGHUP)
+            until(expected, lambda: server.log().count(expected) > before)
 
     def topic(self, partitions: int = 1, **configs: str) -> str:
         """A new topic that can be written; a config's name has _ for the dots in it."""
@@ -81,7 +75,7 @@ class Served(unittest.TestCase):
         with Wire(self.servers[0].kafka) as client:
             self.assertEqual(client.create_topic(name, partitions, named), (0, None))
         for partition in range(partitions):
-            self.until("a leader", lambda part=partition: self.leader(name, part))
+            until("a leader", lambda: self.leader(name, partition))
         return name
 
     def leader(self, topic: str, partition: int = 0) -> str | None:
@@ -91,7 +85,7 @@ class Served(unittest.TestCase):
 
     def wire(self, topic: str, partition: int = 0) -> Wire:
         """A connection to the leader."""
-        return Wire(self.until("a leader", lambda: self.leader(topic, partition)))
+        return Wire(until("a leader", lambda: self.leader(topic, partition)))
 
 
 def on_one_and_three(tests: type) -> type:

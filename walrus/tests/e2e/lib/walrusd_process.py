@@ -1,63 +1,151 @@
-"""A walrusd of a test: started on ports of its own, found by its ready line, ended for certain."""
+"""Starts and stops walrusd for tests.  A sanitizer report from the server fails the test."""
 
+import os
 import re
 import shutil
 import signal
 import subprocess
 import tarfile
 import tempfile
+import urllib.request
 from pathlib import Path
 
-READY = re.compile(r"^walrusd ready client=(\S+) kafka=(\S+) admin=(\S+)$")
-PATIENCE_S = 60
+from lib.text_client import TextClient
+from lib.waiting import PATIENCE_S as PATIENCE_S
+from lib.waiting import until
+
+ANY_PORTS = ("--client-port=0", "--kafka-port=0", "--admin-port=0")
+SANITIZER_REPORT = re.compile(r"(?:ERROR|WARNING|SUMMARY): \w+Sanitizer|:\d+: runtime error: ")
+
+
+def assert_no_sanitizer_report(stderr: str) -> None:
+    if found := SANITIZER_REPORT.search(stderr):
+        line_start = stderr.rfind("\n", 0, found.start()) + 1
+        raise AssertionError(f"walrusd printed a sanitizer report:\n{stderr[line_start:]}")
+
+
+def clean_environment(**more: str) -> dict[str, str]:
+    """Returns this process's environment without Walrus settings, plus `more`."""
+    kept = {name: value for name, value in os.environ.items() if not name.startswith("WALRUS_")}
+    return {**kept, **more}
+
+
+def run_walrusd(*flags: str, **environment: str) -> subprocess.CompletedProcess[str]:
+    """Runs a walrusd that is expected to exit by itself."""
+    done = subprocess.run([os.environ["WALRUSD"], *flags], capture_output=True, text=True,
+                          timeout=PATIENCE_S, env=clean_environment(**environment))
+    assert_no_sanitizer_report(done.stderr)
+    return done
 
 
 class Walrusd:
-    def __init__(self, program: str, *flags: str, found: Path | None = None):
-        """`found`: an archive with the directory `data` that it begins with."""
-        self.program, self.flags = program, flags
+    """A server on free ports.  `client`, `kafka` and `admin` are the addresses of its listeners."""
+
+    def __init__(self, program: str, *flags: str, found: Path | None = None,
+                 data_dir: Path | str | None = None, log_file: Path | None = None,
+                 environment: dict[str, str] | None = None, wait: bool = True):
+        """Starts the server and, if `wait` is true, waits until it is ready.
+
+        The data and the standard error go into the temporary `self.directory`, unless `data_dir`
+        or `log_file` is given.  `found` is an archive to extract there; it contains `data`.
+        """
+        self.program, self.flags, self.environment = program, flags, environment
         self.directory = Path(tempfile.mkdtemp(prefix="walrusd-e2e-"))
+        self.data_dir = data_dir or self.directory / "data"
+        self.log_file = log_file or self.directory / "log"
         if found:
             with tarfile.open(found) as archive:
                 archive.extractall(self.directory)
-        self.process = None
+        self.process: subprocess.Popen[str] | None = None
         self.kafka = self.client = self.admin = ""
-        self.start()
+        try:
+            self.start(wait)
+        except BaseException:
+            self.close()
+            raise
 
-    def start(self) -> None:
-        """Starts it again on the data that is there; a port that was found is kept."""
+    def start(self, wait: bool = True) -> None:
+        """Starts the server on its existing data.  A restart keeps the Kafka port."""
         port = self.kafka.rpartition(":")[2] or "0"
-        command = [self.program, "--data-dir", str(self.directory / "data")]
+        command = [self.program, "--data-dir", str(self.data_dir)]
         command += ["--client-port", "0", "--kafka-port", port, "--admin-port", "0", *self.flags]
-        log = open(self.directory / "log", "ab")
-        with log:
-            self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, text=True)
-        for line in self.process.stdout:
-            if found := READY.match(line.strip()):
-                self.client, self.kafka, self.admin = found.groups()
-                return
-        raise AssertionError(f"walrusd ended with {self.process.wait()}:\n{self.log()}")
+        with open(self.log_file, "ab") as log:
+            self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, text=True,
+                                            env=self.environment)
+        if wait:
+            self.wait_until_ready()
 
-    def log(self) -> str:
-        return (self.directory / "log").read_text(errors="replace")
+    def wait_until_ready(self) -> None:
+        """Reads the listeners' addresses from the ready line.  Fails if the server exits first."""
+        assert self.process and self.process.stdout
+        for line in self.process.stdout:
+            if line.startswith("walrusd ready"):
+                addresses = dict(re.findall(r"(\w+)=(\S+)", line))
+                self.client, self.kafka, self.admin = (
+                    addresses.get(name, "") for name in ("client", "kafka", "admin"))
+                return
+        raise AssertionError(f"walrusd ended with {self.wait()}:\n{self.log()}")
+
+    def send_signal(self, number: int) -> None:
+        assert self.process
+        self.process.send_signal(number)
+
+    def wait(self) -> int:
+        """Waits until the server exits and returns its exit code."""
+        assert self.process and self.process.stdout
+        process, self.process = self.process, None
+        with process:
+            try:
+                code = process.wait(PATIENCE_S)
+            finally:
+                process.kill()
+        assert_no_sanitizer_report(self.log())
+        return code
+
+    def end(self, how: int = signal.SIGTERM) -> int:
+        """Stops the server and returns its exit code, or 0 if it was stopped before."""
+        if self.process is None:
+            return 0
+        self.send_signal(how)
+        return self.wait()
 
     def kill(self) -> None:
         self.end(signal.SIGKILL)
 
-    def end(self, how: int = signal.SIGTERM) -> int:
-        if self.process is None:
-            return 0
-        process, self.process = self.process, None
-        process.send_signal(how)
-        try:
-            return process.wait(PATIENCE_S)
-        except subprocess.TimeoutExpired:
-            process.kill()
-            process.wait()
-            raise
-        finally:
-            process.stdout.close()
-
     def close(self) -> None:
-        self.end(signal.SIGKILL)
-        shutil.rmtree(self.directory)
+        """Kills the server and removes its temporary directory."""
+        try:
+            self.kill()
+        finally:
+            shutil.rmtree(self.directory)
+
+    def log(self) -> str:
+        """Returns the standard error of all runs so far."""
+        return self.log_file.read_text(errors="replace")
+
+    def wait_for_log(self, *parts: str) -> None:
+        """Waits for a log line that contains all of `parts`."""
+        until(lambda: f"{parts} in the log:\n{self.log()[-2000:]}", lambda: any(
+            all(part in line for part in parts) for line in self.log().splitlines()))
+
+    def port(self, listener: str) -> int:
+        """Returns the port of the listener "client", "kafka" or "admin"."""
+        return int(getattr(self, listener).rpartition(":")[2])
+
+    def text_client(self) -> TextClient:
+        return TextClient(f"127.0.0.1:{self.port('client')}")
+
+    def get(self, path: str) -> str:
+        """Returns the response of an admin endpoint.  Raises HTTPError for an error status."""
+        with urllib.request.urlopen(f"http://{self.admin}{path}", timeout=PATIENCE_S) as response:
+            return str(response.read().decode())
+
+    def cli_environment(self) -> dict[str, str]:
+        """Returns an environment in which walrus-cli connects to this server."""
+        return clean_environment(WALRUS_ADDR=self.client, WALRUS_KAFKA=self.kafka,
+                                 WALRUS_ADMIN=self.admin)
+
+    def resident_bytes(self) -> int:
+        assert self.process
+        statm = Path(f"/proc/{self.process.pid}/statm").read_text().split()
+        return int(statm[1]) * os.sysconf("SC_PAGESIZE")
