@@ -244,6 +244,8 @@ void SegmentHost::watch_capacity() {
         if (segment->length > 0 || !held_.empty() || store_->waits_for_room()) continue;
         store_->write({.key = key, .ticket = 0, .operation = cluster::RemoveCopy{}});
     }
+    // Nothing waits for these writes, so nothing else would flush them.  work() reports a failure.
+    if (options_.store.threading == wal::Threading::kInline) static_cast<void>(store_->flush());
 }
 
 // --- for who looks ---
