@@ -11,6 +11,7 @@
 #include "walrus/node/cluster/member_admin.h"
 #include "walrus/node/cluster/operations.h"
 #include "walrus/node/cluster/stop_check.h"
+#include "walrus/node/cluster/version_admin.h"
 
 namespace walrus::node {
 namespace {
@@ -214,6 +215,8 @@ std::string MemberAdmin::nodes_json(const ClusterFacts& facts) const {
 }
 
 void MemberAdmin::operate(const OperationRequest& request, JsonCallback done) {
+    if (request.node.empty() && request.topic.empty() && is_version_verb(request.verb))
+        return operate_on_version(member_, request.verb, done);
     const auto operation = parse_operation(request);
     if (!operation) return done(operation.error());
     member_.operate(*operation, kPatienceMs,

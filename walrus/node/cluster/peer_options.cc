@@ -42,6 +42,8 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
     options.ring_size_bytes = config.ring_size_bytes;
     options.log_file_bytes = config.log_file_bytes;
     options.sort_percent = config.sort_percent;
+    options.sync_interval_ms = config.sync_interval_ms;
+    options.hold_cluster_version = config.hold_cluster_version;
     options.adopted_directory = config.node_dir();
     const bool may_be_uring =
         config.io_backend == wal::Backend::kAuto || config.io_backend == wal::Backend::kUring;
