@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
-"""Runs clang-tidy over the production sources that a build compiles, and remembers what was clean.
+"""Runs clang-tidy on every C++ file, tests included, that is not in clang_tidy_older.txt.
 
     clang_tidy.py BUILD_DIR [--jobs N] [FILE...]
 
-A clean file is not checked again until it, a header of ours that it includes, its compile command,
-.clang-tidy or clang-tidy itself changes.  Findings in tests are the compiler's and the reviewer's.
+The files on that list predate this check and are exempt.  Take a file off the list when you rewrite
+it.  A clean file is not checked again until it, a project header that it includes, .clang-tidy or
+clang-tidy itself changes.
 """
 
 import argparse
 import hashlib
-import json
 import os
 import re
 import subprocess
@@ -18,54 +18,54 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from pathlib import Path
 
-from check_layers import read_cmake_files, test_files
-from cxx_text import SOURCE_ROOTS
+from cxx_text import source_files
 
 ROOT = Path(__file__).resolve().parent.parent
-OURS = re.compile(r'^[ \t]*#[ \t]*include[ \t]*"([^"\n]+)"', re.MULTILINE)
+OLDER = ROOT / "scripts" / "clang_tidy_older.txt"
+# Version 14, Debian 12's default, cannot parse the ranges of GCC 12's standard library.
+CLANG_TIDY = "clang-tidy-16"
+PROJECT_INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*"([^"\n]+)"', re.MULTILINE)
 
 
 @cache
-def closure(path: Path) -> frozenset[Path]:
-    """`path` and every file of ours that it includes, directly or not."""
-    found, todo = set(), [path]
+def closure(root: Path, path: str) -> frozenset[str]:
+    """Returns `path` and every project file that it includes, directly or not."""
+    found: set[str] = set()
+    todo = [path]
     while todo:
         at = todo.pop()
-        if at in found or not at.exists():
-            continue
-        found.add(at)
-        todo += [ROOT / name for name in OURS.findall(at.read_text())]
+        if at not in found and (root / at).exists():
+            found.add(at)
+            todo += PROJECT_INCLUDE.findall((root / at).read_text())
     return frozenset(found)
 
 
-def fingerprint(entry: dict, tool: str) -> str:
-    digest = hashlib.sha256(tool.encode())
-    digest.update(entry["command"].encode())
-    for path in sorted(closure(Path(entry["file"]))):
-        digest.update(f"{path}\0".encode())
-        digest.update(path.read_bytes())
+def translation_units(root: Path, files: list[str]) -> list[str]:
+    """Returns the sources among `files`, and the headers that none of those sources includes."""
+    sources = [path for path in files if not path.endswith(".h")]
+    covered = {included for source in sources for included in closure(root, source)}
+    return sources + [path for path in files if path not in covered]
+
+
+def header_filter(files: list[str]) -> str:
+    """Returns a pattern that matches only the headers among `files`."""
+    headers = "|".join(path.replace(".", r"\.") for path in files if path.endswith(".h"))
+    return f"(^|/)({headers})$" if headers else "^$"
+
+
+def fingerprint(path: str, tool: str, checked: list[str]) -> str:
+    digest = hashlib.sha256(f"{tool}\0{path}".encode())
+    for included in sorted(closure(ROOT, path)):
+        digest.update(f"\0{included}\0{included in checked}\0".encode())
+        digest.update((ROOT / included).read_bytes())
     return digest.hexdigest()
 
 
-def entries(build: Path, wanted: list[Path]) -> list[dict]:
-    """One compile command per production source."""
-    found = {}
-    for entry in json.loads((build / "compile_commands.json").read_text()):
-        path = Path(entry["file"])
-        if path.is_relative_to(ROOT) and path.relative_to(ROOT).parts[0] in SOURCE_ROOTS:
-            found.setdefault(path.relative_to(ROOT).as_posix(), entry)
-    skipped = test_files(list(found), read_cmake_files(ROOT))
-    return [
-        entry
-        for path, entry in sorted(found.items())
-        if path not in skipped and (not wanted or ROOT / path in wanted)
-    ]
-
-
-def check(entry: dict, build: Path) -> tuple[bool, str]:
-    command = ["clang-tidy", "--quiet", "-p", str(build), entry["file"]]
-    result = subprocess.run(command, capture_output=True, text=True, check=False)
-    return result.returncode == 0, result.stdout
+def check(path: str, build: Path, headers: str) -> tuple[bool, str]:
+    command = [CLANG_TIDY, "--quiet", "-p", str(build), f"--header-filter={headers}",
+               "--extra-arg=-w", path]
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    return result.returncode == 0, result.stdout or result.stderr
 
 
 def main() -> int:
@@ -76,26 +76,33 @@ def main() -> int:
     options = parser.parse_args()
     build = options.build.resolve()
 
-    version = subprocess.run(["clang-tidy", "--version"], capture_output=True, check=True).stdout
+    older = set(OLDER.read_text().splitlines())
+    existing = [path.as_posix() for path in source_files(ROOT)]
+    gone = sorted(older - set(existing))
+    for path in gone:
+        print(f"{OLDER.name}: {path} does not exist; remove or correct its line")
+    wanted = [path.resolve().relative_to(ROOT).as_posix() for path in options.files]
+    files = wanted or [path for path in existing if path not in older]
+
+    version = subprocess.run([CLANG_TIDY, "--version"], capture_output=True, check=True).stdout
     tool = version.decode() + (ROOT / ".clang-tidy").read_text()
     memory = build / "clang_tidy.clean"
     clean = set(memory.read_text().split()) if memory.exists() else set()
-
-    prints = {fingerprint(e, tool): e for e in entries(build, [f.resolve() for f in options.files])}
-    todo = {key: entry for key, entry in prints.items() if key not in clean}
+    units = {fingerprint(path, tool, files): path for path in translation_units(ROOT, files)}
+    todo = {key: path for key, path in units.items() if key not in clean}
+    headers = header_filter(files)
     failed = 0
     with ThreadPoolExecutor(options.jobs) as pool:
-        for key, (ok, output) in zip(todo, pool.map(lambda e: check(e, build), todo.values())):
+        results = pool.map(lambda path: check(path, build, headers), todo.values())
+        for key, (ok, output) in zip(todo, results):
             if ok:
                 clean.add(key)
-                continue
-            failed += 1
-            print(output, end="")
-    # Only what is current is kept, unless a part of the files was asked for.
-    kept = clean if options.files else clean & prints.keys()
-    memory.write_text("\n".join(sorted(kept)) + "\n")
-    print(f"clang-tidy: {len(prints)} files, {len(todo)} checked now, {failed} with findings")
-    return 1 if failed else 0
+            else:
+                failed += 1
+                print(output, end="", flush=True)
+    memory.write_text("\n".join(sorted(clean if wanted else clean & units.keys())) + "\n")
+    print(f"clang-tidy: {len(files)} files, {len(todo)} runs now, {failed} with findings")
+    return 1 if failed or gone else 0
 
 
 if __name__ == "__main__":

@@ -68,9 +68,9 @@ packages=(
 )
 if $with_checks; then
     packages+=(
-        clang                # fuzz preset
-        libclang-rt-14-dev   # libFuzzer and sanitizers of clang
-        clang-tidy           # .clang-tidy
+        clang-16             # fuzz preset; version 14 cannot compile GCC 12's ranges
+        libclang-rt-16-dev   # libFuzzer and sanitizers of clang
+        clang-tidy-16        # .clang-tidy
         clang-format         # .clang-format
         shellcheck           # scripts/lint.py, with the next two
         flake8
@@ -85,7 +85,7 @@ if $with_checks; then
         chromium             # harness/report/browser_test.py
         openssl              # certificates for walrus/tests/e2e/cluster_tls_test.py
         # Clients that the server's tests use.
-        curl                 # walrus/spec/operations.md types it
+        curl                 # the commands of the manual use it
         kcat
         python3-confluent-kafka
         python3-kafka
@@ -195,7 +195,25 @@ fetch_jars() {
     cp "$pom" "$jars/pom.xml"
 }
 
+# Unpacks promtool into build/tools.  Installing its package would start a Prometheus server on port
+# 9090, which is walrusd's admin port.
+fetch_promtool() {
+    [[ -x build/tools/promtool ]] || command -v promtool >/dev/null && return
+    echo "setup.sh: fetching promtool"
+    mkdir -p build/tools && apt update || return
+    (
+        cd build/tools && apt-get -qq download prometheus &&
+            dpkg-deb --fsys-tarfile prometheus_*.deb |
+            tar -x --strip-components=3 ./usr/bin/promtool &&
+            rm prometheus_*.deb
+    )
+}
+
 install_packages
+if $with_checks && ! fetch_promtool; then
+    echo "setup.sh: WARNING: promtool is missing, so the tests of the alerting rules are skipped.
+Everything else is complete." >&2
+fi
 if $with_kafka &&
     ! fetch_jars "the Kafka broker of compare/kafka" compare/kafka/pom.xml build/kafka; then
     echo "setup.sh: WARNING: no Java, no Maven or no artifacts: Kafka cannot be measured against

@@ -27,6 +27,10 @@ if(WALRUS_SANITIZE)
   target_compile_options(walrus_sanitize INTERFACE -fsanitize=${WALRUS_SANITIZE}
                          -fno-sanitize-recover=all -fno-omit-frame-pointer)
   target_link_options(walrus_sanitize INTERFACE -fsanitize=${WALRUS_SANITIZE})
+  # GCC wrongly reports variants and optionals as uninitialised in code that it instruments.  The
+  # builds without sanitizers keep this warning.
+  target_compile_options(walrus_sanitize INTERFACE
+                         $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
   if(WALRUS_SANITIZE MATCHES thread)
     # asio has fences, which TSan does not follow; it has no wrong reports for want of them here.
     target_compile_options(walrus_sanitize INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)
@@ -158,10 +162,6 @@ function(walrus_test program)
   target_compile_options(${program} PRIVATE $<$<CONFIG:RelWithDebInfo>:-g1>)
   if(WALRUS_UNITY)
     set_target_properties(${program} PROPERTIES WALRUS_BATCH_SIZE 6)
-  endif()
-  if(WALRUS_SANITIZE)
-    # GCC takes temporary variants for uninitialised in code that it sanitizes.
-    target_compile_options(${program} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
   endif()
   target_link_libraries(${program} PRIVATE ${TEST_DEPS} GTest::gtest GTest::gmock
                                            GTest::gtest_main)
