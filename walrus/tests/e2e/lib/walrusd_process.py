@@ -38,6 +38,20 @@ def run_walrusd(*flags: str, **environment: str) -> subprocess.CompletedProcess[
     return done
 
 
+def extract_data(archive: Path, directory: Path) -> None:
+    """Extracts an archived data directory as if it had been written since this host's last boot.
+
+    After another boot, the broker would assume that a power cut took unsynced records.
+    """
+    with tarfile.open(archive) as opened:
+        opened.extractall(directory)
+    boot_id = Path("/proc/sys/kernel/random/boot_id").read_text()
+    for note in directory.glob("data/**/replicas/running"):
+        recorded_boot_id, _, rest = note.read_text().partition("\n")
+        if recorded_boot_id:
+            note.write_text(boot_id + rest)
+
+
 class Walrusd:
     """A server on free ports.  `client`, `kafka` and `admin` are the addresses of its listeners."""
 
@@ -54,8 +68,7 @@ class Walrusd:
         self.data_dir = data_dir or self.directory / "data"
         self.log_file = log_file or self.directory / "log"
         if found:
-            with tarfile.open(found) as archive:
-                archive.extractall(self.directory)
+            extract_data(found, self.directory)
         self.process: subprocess.Popen[str] | None = None
         self.kafka = self.client = self.admin = ""
         try:
