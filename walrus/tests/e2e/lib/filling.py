@@ -1,0 +1,37 @@
+"""Fills brokers with segments, as months of restarts and rollovers would."""
+
+from collections.abc import Callable
+
+from confluent_kafka import Producer  # type: ignore[import]
+
+from lib.kafka_wire import Wire
+from lib.waiting import PATIENCE_S, until
+
+FULL_PARTITIONS = 200
+
+
+def fill_with_segments(address: str, topic: str, is_full: Callable[[], bool]) -> int:
+    """Creates `topic` and writes one record per segment until `is_full()` returns true.
+
+    Returns the number of acknowledged records.
+    """
+    with Wire(address) as client:
+        created = client.create_topic(topic, FULL_PARTITIONS, {"walrus.segment.records": "1"})
+    assert created == (0, None), created
+    producer = Producer({"bootstrap.servers": address, "batch.num.messages": 1, "linger.ms": 0,
+                         "retry.backoff.ms": 10, "topic.metadata.refresh.fast.interval.ms": 10,
+                         "log_level": 0})
+    acknowledged: list[bool] = []
+
+    def write_a_round() -> bool:
+        if len(producer) == 0:
+            for partition in range(FULL_PARTITIONS):
+                producer.produce(topic, b"record", partition=partition,
+                                 on_delivery=lambda error, _: acknowledged.append(error is None))
+        producer.flush(0.5)
+        return is_full()
+
+    until("the brokers to be full", write_a_round, 4 * PATIENCE_S, 0)
+    producer.purge()
+    producer.flush(PATIENCE_S)
+    return sum(acknowledged)

@@ -1,0 +1,82 @@
+"""A broker that runs out of a resource stays up, serves reads and recovers by itself."""
+
+import os
+import re
+import resource
+import subprocess
+
+from lib.filling import fill_with_segments
+from lib.kafka_wire import Wire, batch
+from lib.one_and_three import Served, on_one_and_three, run_tests
+from lib.walrusd_process import PATIENCE_S
+
+KAFKA_STORAGE_ERROR = 56
+TINY_WAL = ("--ring-size-bytes=1MiB", "--log-file-bytes=1MiB")
+
+
+def metric(server, name):
+    return int(re.search(rf"^{name} (\d+)$", server.get("/metrics"), re.MULTILINE)[1])
+
+
+@on_one_and_three
+class SegmentReplicas:
+    flags = TINY_WAL
+
+    def append(self, topic):
+        with self.wire(topic) as client:
+            return client.produce(topic, batch(b"record"))[0]
+
+    def can_read(self, topic):
+        with self.wire(topic) as client:
+            error, records = client.fetch(topic, 0)
+        return error == 0 and b"record" in records
+
+    def test_the_limit_rejects_new_segments_until_a_topic_is_deleted(self):
+        other, full = self.topic(), "full"
+        self.until("a first record", lambda: self.append(other) == 0)
+        fullest = self.servers[0]
+        limit = metric(fullest, "walrus_segment_replicas_limit")
+        fill_with_segments(fullest.kafka, full, lambda: all(
+            metric(server, "walrus_segment_replicas") >= limit for server in self.servers))
+        self.until("a rejection", lambda: self.append(full) == KAFKA_STORAGE_ERROR)
+        fullest.wait_for_log("level=error", "segment replicas", "delete topics")
+        with Wire(fullest.kafka) as client:
+            self.assertIn("segment replicas", client.create_topic("one-more")[1])
+        self.assertEqual(self.append(other), 0)
+
+        for server in self.servers:
+            server.kill()
+            server.start()
+        for topic in (other, full):
+            self.until("records after a restart", lambda: self.can_read(topic))
+
+        subprocess.run([os.environ["WALRUS_CLI"], "--yes", "topics", "delete", full], check=True,
+                       env=self.servers[0].cli_environment(), timeout=PATIENCE_S)
+        self.until("space for a new segment", lambda: self.append(other) == 0)
+        for server in self.servers:
+            self.assertEqual(server.end(), 0)
+
+
+class FileDescriptors(Served):
+    flags = TINY_WAL
+
+    def test_writes_are_rejected_while_no_file_can_be_opened(self):
+        topic, server = self.topic(), self.servers[0]
+        record = batch(b"x" * 50_000)
+        with self.wire(topic) as client:
+            error, last = client.produce(topic, record)
+            self.assertEqual(error, 0)
+            limits = resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE)
+            resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+            self.until("a rejection",
+                       lambda: client.produce(topic, record)[0] == KAFKA_STORAGE_ERROR)
+            server.wait_for_log("Too many open files")
+            self.assertEqual(client.fetch(topic, last)[0], 0)
+
+            resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, limits)
+            self.until("a write", lambda: client.produce(topic, record)[0] == 0)
+        self.assertEqual(server.end(), 0)
+
+
+if __name__ == "__main__":
+    run_tests()

@@ -1,0 +1,258 @@
+"""Brokers of the previous release are upgraded one at a time under load, and rolled back.
+
+WALRUSD_PREVIOUS names the previous release's walrusd (scripts/build_release.sh builds it).  Each
+mixed state lasts until every client has made progress, and at least WALRUS_UPGRADE_PAUSE_S seconds.
+"""
+
+import json
+import os
+import subprocess
+import sys
+import threading
+import time
+import unittest
+import urllib.error
+
+from confluent_kafka import (OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer,
+                             TopicPartition)
+
+from lib.filling import FULL_PARTITIONS, fill_with_segments
+from lib.kafka_wire import Wire
+from lib.one_and_three import SMALL, start_cluster
+from lib.ports import free_port
+from lib.waiting import until
+from lib.walrusd_process import PATIENCE_S, Walrusd
+
+PREVIOUS = os.environ.get("WALRUSD_PREVIOUS", "")
+PAUSE_S = float(os.environ.get("WALRUS_UPGRADE_PAUSE_S", "0"))
+PARTITIONS = 6
+SKIPPED = 77
+
+
+class Clients:
+    """An idempotent producer, a transactional producer, a consumer group and a readiness probe."""
+
+    def __init__(self, servers):
+        self.servers = servers
+        self.config = {"bootstrap.servers": ",".join(server.kafka for server in servers),
+                       "log_level": 0}
+        self.acknowledged, self.committed, self.consumed = set(), set(), set()
+        self.errors = []
+        self.restarting = None
+        self.stopping = threading.Event()
+        self.threads = [threading.Thread(target=self.record_failure, args=(client,), daemon=True)
+                        for client in (self.produce, self.transact, self.consume, self.probe)]
+        for thread in self.threads:
+            thread.start()
+
+    def record_failure(self, client):
+        try:
+            client()
+        except (KafkaException, OSError) as error:
+            self.errors.append(f"{client.__name__}: {error}")
+
+    def produce(self):
+        def delivered(error, record):
+            if error:
+                self.errors.append(f"produce: {error}")
+            else:
+                self.acknowledged.add(record.value())
+
+        producer = Producer({**self.config, "enable.idempotence": True, "linger.ms": 5})
+        number = 0
+        while not self.stopping.wait(0.005):
+            producer.produce("events", str(number), partition=number % PARTITIONS,
+                             on_delivery=delivered)
+            producer.poll(0)
+            number += 1
+        producer.flush(PATIENCE_S)
+
+    def transact(self):
+        producer = Producer({**self.config, "transactional.id": "payments"})
+        producer.init_transactions(PATIENCE_S)
+        while not self.stopping.wait(0.05):
+            values = [f"{len(self.committed)}.{partition}".encode() for partition in range(2)]
+            producer.begin_transaction()
+            for partition, value in enumerate(values):
+                producer.produce("payments", value, partition=partition)
+            producer.commit_transaction(PATIENCE_S)
+            self.committed.update(values)
+
+    def consume(self):
+        consumer = Consumer({**self.config, "group.id": "readers", "auto.offset.reset": "earliest",
+                             "auto.commit.interval.ms": 200})
+        consumer.subscribe(["events"])
+        while not self.stopping.is_set():
+            for record in consumer.consume(100, 0.1):
+                if record.error():
+                    self.errors.append(f"consume: {record.error()}")
+                else:
+                    self.consumed.add(record.value())
+        consumer.close()
+
+    def probe(self):
+        while not self.stopping.wait(0.2):
+            for server in self.servers:
+                restarting = self.restarting
+                if server is restarting or is_ready(server) or server is self.restarting:
+                    continue
+                # While a controller stops, the others elect its successor for a moment.
+                if restarting is None and self.restarting is None:
+                    self.errors.append(f"{server.admin} is not ready")
+
+    def counts(self):
+        return [len(self.acknowledged), len(self.committed), len(self.consumed)]
+
+    def make_progress(self):
+        before, deadline = self.counts(), time.monotonic() + PAUSE_S
+        until("progress of every client", lambda: self.errors or (
+            time.monotonic() >= deadline and
+            all(now >= then + 20 for now, then in zip(self.counts(), before))),
+            PATIENCE_S + PAUSE_S)
+
+    def stop(self):
+        self.stopping.set()
+        for thread in self.threads:
+            thread.join(2 * PATIENCE_S)
+
+
+def is_ready(server):
+    try:
+        return server.get("/readyz") == "ok\n"
+    except (urllib.error.URLError, ConnectionError):
+        return False
+
+
+def cli(server, *words):
+    return subprocess.run([os.environ["WALRUS_CLI"], "--yes", *words], text=True, check=True,
+                          env=server.cli_environment(), stdout=subprocess.PIPE,
+                          timeout=2 * PATIENCE_S).stdout
+
+
+def version(server):
+    return json.loads(server.get("/v1/cluster/version"))
+
+
+def read_all(bootstrap, topic, partitions):
+    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "check",
+                         "enable.partition.eof": True, "log_level": 0})
+    consumer.assign([TopicPartition(topic, index, OFFSET_BEGINNING) for index in range(partitions)])
+    values, ended = [], set()
+    while len(ended) < partitions:
+        record = consumer.poll(PATIENCE_S)
+        assert record is not None, f"timed out reading {topic}"
+        if record.error() is None:
+            values.append(record.value())
+        elif record.error().code() == KafkaError._PARTITION_EOF:
+            ended.add(record.partition())
+    consumer.close()
+    return values
+
+
+class RollingUpgrade(unittest.TestCase):
+    def setUp(self):
+        self.servers = start_cluster(PREVIOUS, 3)
+        for server in self.servers:
+            self.addCleanup(lambda server=server: server.close())
+        until("three voters", lambda: len(
+            json.loads(self.servers[0].get("/v1/cluster"))["metadata"]["voters"]) == 3)
+        with Wire(self.servers[0].kafka) as client:
+            for topic, partitions in (("events", PARTITIONS), ("payments", 2)):
+                self.assertEqual(client.create_topic(topic, partitions), (0, None))
+        self.clients = Clients(self.servers)
+        self.addCleanup(self.clients.stop)
+        self.clients.make_progress()
+
+    def restart(self, node_id, program):
+        """Restarts one broker as the manual says, and lets the clients run in the new state."""
+        server = self.servers[node_id - 1]
+        cli(server, "cluster", "may-stop", str(node_id), "--wait")
+        self.clients.restarting = server
+        self.assertEqual(server.end(), 0)
+        server.program = program
+        server.start()
+        until("the broker to be ready", lambda: is_ready(server))
+        self.clients.restarting = None
+        self.clients.make_progress()
+        self.assertEqual(self.clients.errors, [])
+
+    def assert_nothing_was_lost(self):
+        acknowledged = set(self.clients.acknowledged)
+        until("the consumer group to catch up", lambda: acknowledged <= self.clients.consumed)
+        self.clients.stop()
+        self.assertEqual(self.clients.errors, [])
+        bootstrap = self.clients.config["bootstrap.servers"]
+        self.assertEqual(sorted(read_all(bootstrap, "events", PARTITIONS)),
+                         sorted(self.clients.acknowledged))
+        until("every committed transaction", lambda:
+              sorted(read_all(bootstrap, "payments", 2)) == sorted(self.clients.committed))
+
+    def test_the_cluster_version_rises_after_the_last_broker_and_ends_rollbacks(self):
+        first = self.servers[0]
+        for node_id in (1, 2):
+            self.restart(node_id, os.environ["WALRUSD"])
+            self.assertEqual((version(first)["cluster_version"], version(first)["state"]),
+                             (1, "waiting-for-brokers"))
+        self.restart(3, os.environ["WALRUSD"])
+        until("the version to rise", lambda: all(
+            version(server)["state"] == "current" for server in self.servers))
+        self.clients.make_progress()
+        self.assert_nothing_was_lost()
+
+        peer = json.loads(first.get("/v1/nodes"))["nodes"][0]["peer_address"]
+        with self.assertRaisesRegex(AssertionError, "requires version"):
+            Walrusd(PREVIOUS, "--node-id=4", f"--raft-port={free_port()}", f"--join={peer}", *SMALL)
+        first.end()
+        first.program = PREVIOUS
+        with self.assertRaisesRegex(AssertionError, "member file: of another version"):
+            first.start()
+
+    def test_a_mixed_cluster_is_rolled_back(self):
+        for node_id in (3, 1):
+            self.restart(node_id, os.environ["WALRUSD"])
+        for node_id in (3, 1):
+            self.restart(node_id, PREVIOUS)
+        self.assert_nothing_was_lost()
+
+    def test_a_held_cluster_is_rolled_back_after_every_broker_was_upgraded(self):
+        self.restart(2, os.environ["WALRUSD"])
+        cli(self.servers[1], "cluster", "version", "hold")
+        for node_id in (1, 3):
+            self.restart(node_id, os.environ["WALRUSD"])
+        self.assertEqual(version(self.servers[0])["state"], "held")
+        for node_id in (1, 2, 3):
+            self.restart(node_id, PREVIOUS)
+        self.assert_nothing_was_lost()
+
+
+class PreviousRelease(unittest.TestCase):
+    def test_a_new_broker_joins_its_cluster(self):
+        port = free_port()
+        old = Walrusd(PREVIOUS, f"--raft-port={port}", *SMALL)
+        self.addCleanup(old.close)
+        new = Walrusd(os.environ["WALRUSD"], "--node-id=2", f"--raft-port={free_port()}",
+                      f"--join=127.0.0.1:{port}", *SMALL)
+        self.addCleanup(new.close)
+        until("the new broker to be ready", lambda: is_ready(new))
+        self.assertEqual(version(new)["cluster_version"], 1)
+
+    def test_a_directory_on_which_it_exited_at_its_replica_limit_opens(self):
+        server = Walrusd(PREVIOUS, "--ring-size-bytes=1MiB", "--log-file-bytes=1MiB")
+        self.addCleanup(server.close)
+        until("the broker to be ready", lambda: is_ready(server))
+        stored = fill_with_segments(server.kafka, "full", lambda: server.process.poll() is not None)
+        self.assertNotEqual(server.wait(), 0)
+        self.assertIn("topics already", server.log())
+
+        server.program = os.environ["WALRUSD"]
+        server.start()
+        self.assertGreaterEqual(len(read_all(server.kafka, "full", FULL_PARTITIONS)), stored)
+        cli(server, "topics", "delete", "full")
+        self.assertEqual(server.end(), 0)
+
+
+if __name__ == "__main__":
+    if not PREVIOUS:
+        print("skipped: WALRUSD_PREVIOUS is not set; scripts/check.sh --only upgrade sets it")
+        sys.exit(SKIPPED)
+    unittest.main(verbosity=2)
