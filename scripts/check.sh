@@ -1,22 +1,46 @@
 #!/usr/bin/env bash
 # Checks what must hold, from a bare Debian 12 on: rules, the release build, all tests, the
 # specification, and every fault once on real servers.
-#   check.sh [--quick | --full] [--no-setup] [--help]
-#     --quick     rules and the dev preset (ASan, UBSan) only
-#     --full      also each header alone, dev, clang-tidy, tsan, fuzzers: before a release
+#   check.sh [--quick | --full | --only STEP,...] [--no-setup] [--help]
+#     --quick     the rules and the dev preset (ASan, UBSan) only
+#     --full      every step below except sanitized, which dev includes; run it before a release
+#     --only      only the named steps
 #     --no-setup  install nothing; what is missing makes its step fail
+# The default steps are layers, tidy, lint, self-tests, format, gate, spec and faults.  The others:
+#     upgrade     a rolling upgrade from the previous release and a rollback (needs the git history)
+#     sanitized   the end-to-end tests against a walrusd that is built with ASan and UBSan
+#     clang-tidy  every C++ file that is not in scripts/clang_tidy_older.txt
+#     dev, tsan   all tests with ASan and UBSan; the unit and stress tests with TSan
+#     headers     each public header compiles alone
+#     fuzz        every fuzzer, for 15 s each
 # Logs are kept in build/check/.  The last line is "N passed, N failed": tests, and steps that
 # failed without running any.  The exit code is 0 only when nothing failed.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-quick=false
-full=false
+# The release from which a running cluster must upgrade one broker at a time.
+previous_release=348f784
+
+rules=(layers tidy lint self-tests format)
+steps=("${rules[@]}" gate spec faults)
+all_steps=("${steps[@]}" upgrade clang-tidy dev headers tsan fuzz)
+spec_options=()
 setup=true
-for option in "$@"; do
+while [[ $# -gt 0 ]]; do
+    option=$1
+    shift
     case $option in
-        --quick) quick=true ;;
-        --full) full=true ;;
+        --quick) steps=("${rules[@]}" dev) ;;
+        --full) steps=("${all_steps[@]}") spec_options=(--full) ;;
+        --only)
+            IFS=, read -ra steps <<<"${1:-}"
+            shift || true
+            for name in "${steps[@]:-}"; do
+                [[ " ${all_steps[*]} sanitized " == *" $name "* ]] && continue
+                echo "check.sh: --only: there is no step '$name' (see --help)" >&2
+                exit 2
+            done
+            ;;
         --no-setup) setup=false ;;
         --help)
             sed -n '2,/^set /{/^set /d;s/^# \?//;p}' "${BASH_SOURCE[0]}"
@@ -29,6 +53,7 @@ for option in "$@"; do
     esac
 done
 
+export PATH=$PATH:$PWD/build/tools
 logs=build/check
 mkdir -p "$logs"
 table=()
@@ -118,28 +143,41 @@ faults() {
         --out build/faults scenarios/suites/quick.toml
 }
 
-all_of_it=()
-if $full; then all_of_it=(--full); fi
+# ctest_into STEP PRESET ARGUMENT...: runs some tests of a preset, and counts them for the step.
+ctest_into() {
+    mkdir -p "build/$1"
+    rm -f "build/$1/junit.xml"
+    "${as_is[@]}" ctest --preset "$2" --output-junit "$PWD/build/$1/junit.xml" "${@:3}"
+}
 
-if $setup; then step setup scripts/setup.sh || failed_setup=true; fi
-if ! ${failed_setup:-false}; then
-    step layers scripts/check_layers.py || true
-    step tidy scripts/tidy.py || true
-    step lint scripts/lint.py || true
-    step self-tests self_tests || true
-    step format check_format || true
-    if ! $quick; then
-        step gate preset gate || true
-        step spec scripts/spec.sh "${all_of_it[@]}" || true
-        step faults faults || true
-    fi
-    if $quick || $full; then step dev preset dev || true; fi
-    if $full; then
-        step headers preset headers || true
-        step clang-tidy clang_tidy || true
-        step tsan preset tsan || true
-        step fuzz preset fuzz || true
-    fi
+upgrade() {
+    local previous
+    cmake --preset gate && cmake --build --preset gate --target walrusd walrus-cli &&
+        previous=$(scripts/build_release.sh "$previous_release") &&
+        WALRUSD_PREVIOUS=$previous ctest_into upgrade gate -R '^e2e\.rolling_upgrade_test$'
+}
+
+sanitized() {
+    cmake --preset dev && cmake --build --preset dev --target walrus_e2e_programs &&
+        ctest_into sanitized dev -L '^e2e$'
+}
+
+run_step() {
+    case $1 in
+        layers) scripts/check_layers.py ;;
+        tidy) scripts/tidy.py ;;
+        lint) scripts/lint.py ;;
+        self-tests) self_tests ;;
+        format) check_format ;;
+        spec) scripts/spec.sh "${spec_options[@]}" ;;
+        clang-tidy) clang_tidy ;;
+        faults | upgrade | sanitized) "$1" ;;
+        *) preset "$1" ;;
+    esac
+}
+
+if ! $setup || step setup scripts/setup.sh; then
+    for name in "${steps[@]}"; do step "$name" run_step "$name" || true; done
 fi
 
 printf '\n'
