@@ -9,7 +9,7 @@ constexpr std::string_view kThisMachine = "127.0.0.1";
 
 Error refuse(std::string_view text, std::string_view why) {
     return {Errc::kInvalidArgument,
-            "address \"" + std::string(text) + "\": " + std::string(why) + "; write host:port"};
+            "address \"" + std::string(text) + "\": " + std::string(why) + "; expected host:port"};
 }
 
 bool parse_port(std::string_view text, std::uint16_t& port) {
@@ -26,7 +26,8 @@ std::string Address::to_string() const {
 }
 
 Result<Address> parse_address(std::string_view text, std::uint16_t default_port) {
-    if (text.find("://") != std::string_view::npos) return refuse(text, "a URL is none");
+    if (text.find("://") != std::string_view::npos)
+        return refuse(text, "a URL is not allowed here");
     std::string_view host = text;
     std::string_view port;
     bool has_port = false;
@@ -47,9 +48,9 @@ Result<Address> parse_address(std::string_view text, std::uint16_t default_port)
     Address address{.host = std::string(host.empty() ? kThisMachine : host), .port = default_port};
     if (text.empty()) return refuse(text, "it is empty");
     if (address.host.find_first_of(" \t\n/") != std::string::npos)
-        return refuse(text, "a host has no white space and no '/'");
+        return refuse(text, "the host must not contain whitespace or '/'");
     if (has_port && !parse_port(port, address.port))
-        return refuse(text, "the port is a number from 1 to 65535");
+        return refuse(text, "the port must be a number from 1 to 65535");
     return address;
 }
 

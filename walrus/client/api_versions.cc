@@ -56,7 +56,7 @@ Result<kafka::ApiVersionsResponse> ask(const Address& address, const KafkaOption
 Result<bool> server_offers(const KafkaOptions& options, std::int16_t api_key) {
     const auto addresses = parse_addresses(options.bootstrap, kDefaultKafkaPort);
     if (!addresses) return addresses.error();
-    Error last{Errc::kClosed, options.bootstrap + ": nobody answers"};
+    Error last{Errc::kClosed, options.bootstrap + ": no broker accepts connections"};
     for (const Address& address : *addresses) {
         const auto answer = ask(address, options);
         if (answer)

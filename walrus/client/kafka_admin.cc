@@ -41,7 +41,7 @@ TopicInfo topic_info(const rd_kafka_metadata_topic_t& topic) {
 // `what` goes on with the name of the topic that failed.
 Status topic_result(const rd_kafka_topic_result_t** results, std::size_t count,
                     const std::string& what) {
-    if (count == 0) return Error{Errc::kIo, what + ": the server's answer names no topic"};
+    if (count == 0) return Error{Errc::kIo, what + ": the broker's response contains no result"};
     Status status;
     for (std::size_t i = 0; i < count && (status || status.error().code == Errc::kNotFound); ++i)
         if (const auto code = rd_kafka_topic_result_error(results[i]))
@@ -76,7 +76,7 @@ KafkaAdmin::Parts::RdAdminOptions KafkaAdmin::Parts::request(rd_kafka_admin_op_t
 Result<RdEvent> KafkaAdmin::Parts::answer(std::string_view what) const {
     const std::string subject(what);
     RdEvent event(rd_kafka_queue_poll(queue.get(), timeout_ms() + kAnswerGraceMs));
-    if (!event) return Error{Errc::kTimeout, subject + ": no answer in time"};
+    if (!event) return Error{Errc::kTimeout, subject + ": timed out waiting for a response"};
     if (const auto code = rd_kafka_event_error(event.get()); code != RD_KAFKA_RESP_ERR_NO_ERROR)
         return rd_error(code, what, rd_kafka_event_error_string(event.get()));
     return event;
@@ -126,7 +126,7 @@ Result<TopicInfo> KafkaAdmin::topic(const std::string& name) {
     if (!all) return std::move(all).error();
     const auto found = std::ranges::find(all->topics, name, &TopicInfo::name);
     if (found == all->topics.end())
-        return Error{Errc::kNotFound, "topic " + name + ": there is none of that name"};
+        return Error{Errc::kNotFound, "topic " + name + " does not exist"};
     return std::move(*found);
 }
 
@@ -213,7 +213,7 @@ Result<std::vector<ConfigEntry>> KafkaAdmin::Parts::config(rd_kafka_ResourceType
     std::size_t count = 0;
     const auto* result = rd_kafka_event_DescribeConfigs_result(event->get());
     const auto** results = rd_kafka_DescribeConfigs_result_resources(result, &count);
-    if (count != 1) return Error{Errc::kIo, what + ": the server's answer names no topic"};
+    if (count != 1) return Error{Errc::kIo, what + ": the broker's response contains no result"};
     if (const auto code = rd_kafka_ConfigResource_error(results[0]))
         return rd_error(code, what, rd_kafka_ConfigResource_error_string(results[0]));
     const auto** entries = rd_kafka_ConfigResource_configs(results[0], &count);
@@ -247,7 +247,7 @@ Status KafkaAdmin::change_topic_config(
         if (!entry.is_default && entry.value) wanted[entry.name] = *entry.value;
     for (const auto& [config, value] : changes) {
         if (std::ranges::find(*present, config, &ConfigEntry::name) == present->end())
-            return Error{Errc::kInvalidArgument, what + ": there is no setting " + config};
+            return Error{Errc::kInvalidArgument, what + ": unknown topic config " + config};
         wanted.erase(config);
         if (value) wanted[config] = *value;
     }
@@ -261,7 +261,7 @@ Status KafkaAdmin::change_topic_config(
     std::size_t count = 0;
     const auto* result = rd_kafka_event_AlterConfigs_result(event->get());
     const auto** results = rd_kafka_AlterConfigs_result_resources(result, &count);
-    if (count != 1) return Error{Errc::kIo, what + ": the server's answer names no topic"};
+    if (count != 1) return Error{Errc::kIo, what + ": the broker's response contains no result"};
     if (const auto code = rd_kafka_ConfigResource_error(results[0]))
         return rd_error(code, what, rd_kafka_ConfigResource_error_string(results[0]));
     return {};
@@ -286,7 +286,7 @@ Result<std::vector<PartitionOffsets>> KafkaAdmin::offsets(const TopicInfo& topic
 
 Result<std::vector<std::pair<std::int32_t, std::int64_t>>> KafkaAdmin::offsets_at(
     const TopicInfo& topic, std::int64_t timestamp_ms) {
-    const std::string what = "cannot look up a time in topic " + topic.name;
+    const std::string what = "cannot look up offsets by timestamp in topic " + topic.name;
     const RdPartitions list = partition_list(topic, timestamp_ms);
     const auto code =
         rd_kafka_offsets_for_times(parts_->handle.get(), list.get(), parts_->timeout_ms());

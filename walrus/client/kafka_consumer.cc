@@ -104,14 +104,14 @@ Result<std::unique_ptr<KafkaConsumer>> KafkaConsumer::open(
 Result<std::unique_ptr<KafkaConsumer>> KafkaConsumer::join(KafkaOptions options,
                                                            const std::string& topic,
                                                            const GroupSettings& group) {
-    if (group.group.empty()) return Error{Errc::kInvalidArgument, "the group's name is empty"};
+    if (group.group.empty()) return Error{Errc::kInvalidArgument, "the consumer group id is empty"};
     auto parts = make_parts(std::move(options), group);
     if (!parts) return std::move(parts).error();
     const RdPartitions list(rd_kafka_topic_partition_list_new(1));
     rd_kafka_topic_partition_list_add(list.get(), topic.c_str(), RD_KAFKA_PARTITION_UA);
     const auto code = rd_kafka_subscribe((*parts)->handle.get(), list.get());
     if (code != RD_KAFKA_RESP_ERR_NO_ERROR)
-        return rd_error(code, "cannot join group " + group.group);
+        return rd_error(code, "cannot join consumer group " + group.group);
     return std::unique_ptr<KafkaConsumer>(new KafkaConsumer(std::move(*parts)));
 }
 
@@ -130,7 +130,7 @@ Result<ConsumerEvent> KafkaConsumer::poll(int wait_ms) {
         event.partition = message->partition;
         return event;
     }
-    return rd_error(message->err, "cannot read", rd_kafka_message_errstr(message));
+    return rd_error(message->err, "cannot fetch records", rd_kafka_message_errstr(message));
 }
 
 Status KafkaConsumer::done_with(const IncomingRecord& record) {
@@ -142,7 +142,7 @@ Status KafkaConsumer::done_with(const IncomingRecord& record) {
     const auto code = rd_kafka_offsets_store(parts_->handle.get(), list.get());
     // Taken away by a rebalance: the next reader gets the record once more.
     if (code == RD_KAFKA_RESP_ERR_NO_ERROR || code == RD_KAFKA_RESP_ERR__STATE) return {};
-    return rd_error(code, "cannot note an offset");
+    return rd_error(code, "cannot store the offset of a consumed record");
 }
 
 std::size_t KafkaConsumer::assigned() const {
@@ -157,12 +157,12 @@ Status KafkaConsumer::close() {
     if (parts_->in_group && !parts_->closed) {
         const auto code = rd_kafka_commit(parts_->handle.get(), nullptr, 0);
         if (code != RD_KAFKA_RESP_ERR_NO_ERROR && code != RD_KAFKA_RESP_ERR__NO_OFFSET)
-            return rd_error(code, "cannot commit the group's offsets");
+            return rd_error(code, "cannot commit the consumer group's offsets");
     }
     parts_->closed = true;
     const auto code = rd_kafka_consumer_close(parts_->handle.get());
     if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
-    return rd_error(code, "cannot leave the group");
+    return rd_error(code, "cannot leave the consumer group");
 }
 
 }  // namespace walrus::client

@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "walrus/client/api_versions.h"
+#include "walrus/client/internal_topics.h"
 #include "walrus/client/kafka_admin_parts.h"
 
 namespace walrus::client {
@@ -68,16 +69,26 @@ std::int64_t GroupPosition::lag() const {
 }
 
 Result<std::vector<GroupListing>> KafkaGroups::list() {
+    // No broker lists the groups of an offline partition, and none reports an error for them.
+    const auto cluster = admin_.cluster();
+    if (!cluster) return cluster.error();
+    const auto offsets =
+        std::ranges::find(cluster->topics, kConsumerOffsetsTopic, &TopicInfo::name);
+    if (offsets != cluster->topics.end())
+        for (const PartitionInfo& partition : offsets->partitions)
+            if (partition.leader < 0) return offline_coordinator(partition.id);
+
+    // librdkafka sends this request to every broker.
     const auto& parts = *admin_.parts_;
     const auto request = parts.request(RD_KAFKA_ADMIN_OP_LISTCONSUMERGROUPS);
     rd_kafka_ListConsumerGroups(parts.handle.get(), request.get(), parts.queue.get());
-    const auto event = parts.answer("cannot list the groups");
+    const auto event = parts.answer("cannot list the consumer groups");
     if (!event) return event.error();
 
     const auto* result = rd_kafka_event_ListConsumerGroups_result(event->get());
     std::size_t count = 0;
     const auto** errors = rd_kafka_ListConsumerGroups_result_errors(result, &count);
-    if (count > 0) return of(errors[0], "cannot list the groups");
+    if (count > 0) return of(errors[0], "cannot list the consumer groups");
     const auto** groups = rd_kafka_ListConsumerGroups_result_valid(result, &count);
     std::vector<GroupListing> listed;
     for (std::size_t i = 0; i < count; ++i)
@@ -89,7 +100,7 @@ Result<std::vector<GroupListing>> KafkaGroups::list() {
 }
 
 Result<GroupDescription> KafkaGroups::describe_members(const std::string& name) {
-    const std::string what = "cannot describe group " + name;
+    const std::string what = "cannot describe consumer group " + name;
     const auto& parts = *admin_.parts_;
     const auto request = parts.request(RD_KAFKA_ADMIN_OP_DESCRIBECONSUMERGROUPS);
     const char* names[] = {name.c_str()};
@@ -100,7 +111,7 @@ Result<GroupDescription> KafkaGroups::describe_members(const std::string& name) 
     std::size_t count = 0;
     const auto* result = rd_kafka_event_DescribeConsumerGroups_result(event->get());
     const auto** groups = rd_kafka_DescribeConsumerGroups_result_groups(result, &count);
-    if (count != 1) return Error{Errc::kIo, what + ": the server's answer names no group"};
+    if (count != 1) return Error{Errc::kIo, what + ": the broker's response contains no result"};
     const rd_kafka_ConsumerGroupDescription_t* group = groups[0];
     if (const auto* error = rd_kafka_ConsumerGroupDescription_error(group);
         error != nullptr && rd_kafka_error_code(error) != RD_KAFKA_RESP_ERR_NO_ERROR)
@@ -119,7 +130,7 @@ Result<GroupDescription> KafkaGroups::describe_members(const std::string& name) 
 
 Result<std::vector<GroupPosition>> KafkaGroups::committed(const std::string& name,
                                                           const ClusterInfo& cluster) {
-    const std::string what = "cannot read the offsets of group " + name;
+    const std::string what = "cannot read the offsets of consumer group " + name;
     // Every partition by name: "all that it has" is not in the oldest versions of the request.
     RdPartitions all(rd_kafka_topic_partition_list_new(16));
     for (const TopicInfo& topic : cluster.topics)
@@ -138,7 +149,7 @@ Result<std::vector<GroupPosition>> KafkaGroups::committed(const std::string& nam
     std::size_t count = 0;
     const auto* result = rd_kafka_event_ListConsumerGroupOffsets_result(event->get());
     const auto** results = rd_kafka_ListConsumerGroupOffsets_result_groups(result, &count);
-    if (count != 1) return Error{Errc::kIo, what + ": the server's answer names no group"};
+    if (count != 1) return Error{Errc::kIo, what + ": the broker's response contains no result"};
     if (const auto* error = rd_kafka_group_result_error(results[0])) return of(error, what);
     const auto* list = rd_kafka_group_result_partitions(results[0]);
     std::vector<GroupPosition> positions;
@@ -200,16 +211,17 @@ Result<GroupDescription> KafkaGroups::describe(const std::string& name) {
     std::ranges::sort(group->positions, {},
                       [](const GroupPosition& at) { return std::tie(at.topic, at.partition); });
     if (is_unknown(*group))
-        return Error{Errc::kNotFound, "group " + name + ": there is none of that name"};
+        return Error{Errc::kNotFound, "consumer group " + name + " does not exist"};
     return group;
 }
 
 Status KafkaGroups::remove(const std::string& name) {
-    const std::string what = "cannot delete group " + name;
+    const std::string what = "cannot delete consumer group " + name;
     const auto& parts = *admin_.parts_;
     const auto offered = server_offers(parts.options, kDeleteGroupsApi);
     if (!offered) return offered.error();
-    if (!*offered) return Error{Errc::kUnsupported, what + ": the server has no request for it"};
+    if (!*offered)
+        return Error{Errc::kUnsupported, what + ": the broker does not support DeleteGroups"};
     const auto request = parts.request(RD_KAFKA_ADMIN_OP_DELETEGROUPS);
     const RdDeleteGroup asked(rd_kafka_DeleteGroup_new(name.c_str()));
     rd_kafka_DeleteGroup_t* groups[] = {asked.get()};
@@ -219,18 +231,18 @@ Status KafkaGroups::remove(const std::string& name) {
     std::size_t count = 0;
     const auto* result = rd_kafka_event_DeleteGroups_result(event->get());
     const auto** results = rd_kafka_DeleteGroups_result_groups(result, &count);
-    if (count != 1) return Error{Errc::kIo, what + ": the server's answer names no group"};
+    if (count != 1) return Error{Errc::kIo, what + ": the broker's response contains no result"};
     if (const auto* error = rd_kafka_group_result_error(results[0])) return of(error, what);
     return {};
 }
 
 Status KafkaGroups::commit(const std::string& name, const std::string& topic,
                            const std::vector<std::pair<std::int32_t, std::int64_t>>& offsets) {
-    const std::string what = "cannot set the offsets of group " + name;
+    const std::string what = "cannot set the offsets of consumer group " + name;
     const auto members = describe_members(name);
     if (!members) return members.error();
     if (!members->members.empty())
-        return Error{Errc::kBusy, what + ": it has members; stop them first"};
+        return Error{Errc::kBusy, what + ": it has members; stop its consumers first"};
     const auto& parts = *admin_.parts_;
     const RdPartitions wanted(rd_kafka_topic_partition_list_new(static_cast<int>(offsets.size())));
     for (const auto& [partition, offset] : offsets)
@@ -245,7 +257,7 @@ Status KafkaGroups::commit(const std::string& name, const std::string& topic,
     std::size_t count = 0;
     const auto* result = rd_kafka_event_AlterConsumerGroupOffsets_result(event->get());
     const auto** results = rd_kafka_AlterConsumerGroupOffsets_result_groups(result, &count);
-    if (count != 1) return Error{Errc::kIo, what + ": the server's answer names no group"};
+    if (count != 1) return Error{Errc::kIo, what + ": the broker's response contains no result"};
     if (const auto* error = rd_kafka_group_result_error(results[0])) return of(error, what);
     const auto* done = rd_kafka_group_result_partitions(results[0]);
     for (int i = 0; i < done->cnt; ++i)

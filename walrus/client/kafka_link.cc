@@ -1,5 +1,7 @@
 #include "walrus/client/kafka_link.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <map>
 #include <utility>
@@ -65,16 +67,18 @@ Result<KafkaLink> KafkaLink::connect(const Address& address, const KafkaOptions&
                                                 {"sasl.password", ""}};
     for (const auto& [name, value] : options.properties) {
         if (!login.contains(name))
-            return Error{
-                Errc::kInvalidArgument,
-                "-X " + name + ": only librdkafka knows it, and this does without librdkafka"};
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("-X {} is not supported by this command, which accepts only "
+                                     "security.protocol, sasl.mechanism, sasl.username and "
+                                     "sasl.password; use the --tls-* options for TLS",
+                                     name)};
         login[name] = value;
     }
     std::string& protocol = login["security.protocol"];
     for (char& c : protocol) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
     if (protocol.ends_with("ssl") && !options.tls)
         return Error{Errc::kInvalidArgument,
-                     "-X security.protocol=" + protocol + ": give --tls-ca, too"};
+                     "-X security.protocol=" + protocol + " also requires --tls-ca"};
     auto stream = TcpStream::connect(address, options.timeout_ms, options.tls);
     if (!stream) return std::move(stream).error();
     KafkaLink link(std::move(*stream), address, options);
@@ -89,7 +93,7 @@ Status KafkaLink::log_in(const std::string& mechanism, const std::string& user,
     using namespace protocol::kafka;
     const auto refused = [&](std::string_view why) {
         return Error{Errc::kInvalidArgument,
-                     peer_ + ": cannot log in as " + user + ": " + std::string(why)};
+                     peer_ + ": cannot authenticate as " + user + ": " + std::string(why)};
     };
     const auto say = [&](const std::string& message) -> Result<std::string> {
         const auto answer =
@@ -103,7 +107,9 @@ Status KafkaLink::log_in(const std::string& mechanism, const std::string& user,
     const auto chosen = ask<SaslHandshakeResponse>(SaslHandshakeRequest{mechanism}, 1);
     if (!chosen) return chosen.error();
     if (chosen->error != ErrorCode::kNone)
-        return refused("the server takes no such login (client_login)");
+        return refused(
+            "the listener does not offer this SASL mechanism; check the broker's "
+            "client_authentication (client_login) setting");
 
     SystemRandom random;
     protocol::ScramClient client(*hash, user,
@@ -112,7 +118,7 @@ Status KafkaLink::log_in(const std::string& mechanism, const std::string& user,
     if (said) said = client.last(*said, password);
     if (said) said = say(*said);
     if (!said) return said.error();
-    return client.is_proof(*said) ? Status() : refused("the server does not know the password");
+    return client.is_proof(*said) ? Status() : refused("the broker's SCRAM signature is invalid");
 }
 
 KafkaLink::KafkaLink(TcpStream stream, const Address& address, const KafkaOptions& options)
@@ -150,7 +156,7 @@ Result<Bytes> KafkaLink::next_frame() {
         if (frame->has_value()) return **frame;
         const auto got = stream_.receive(room_, deadline);
         if (!got) return fail(got.error());
-        if (*got == 0) return fail({Errc::kClosed, "the server closed the connection"});
+        if (*got == 0) return fail({Errc::kClosed, "the broker closed the connection"});
         decoder_.feed(Bytes(room_).first(*got));
     }
 }

@@ -1,5 +1,6 @@
 #include "walrus/client/kafka_nodes.h"
 
+#include <fmt/format.h>
 #include <poll.h>
 
 #include <algorithm>
@@ -43,7 +44,7 @@ Result<KafkaLink*> KafkaNodes::any() {
     std::vector<Address> addresses = bootstrap_;
     for (const MetadataBroker& broker : metadata_.brokers)
         addresses.push_back({broker.host, static_cast<std::uint16_t>(broker.port)});
-    Error last{Errc::kClosed, options_.bootstrap + ": nobody answers"};
+    Error last{Errc::kClosed, options_.bootstrap + ": no broker accepts connections"};
     for (const Address& address : addresses) {
         auto link = KafkaLink::connect(address, options_);
         if (link)
@@ -78,8 +79,9 @@ std::int32_t KafkaNodes::leader_id(const std::string& topic, std::int32_t partit
 Result<KafkaLink*> KafkaNodes::leader(const std::string& topic, std::int32_t partition) {
     const std::string what = "topic " + topic + ", partition " + std::to_string(partition);
     const auto found = leaders_.find({topic, partition});
-    if (found == leaders_.end()) return Error{Errc::kNotFound, what + ": there is none"};
-    if (found->second < 0) return Error{Errc::kNotLeader, what + ": no node leads it"};
+    if (found == leaders_.end())
+        return Error{Errc::kNotFound, what + ": the partition does not exist"};
+    if (found->second < 0) return Error{Errc::kNotLeader, what + ": the partition has no leader"};
     return node(found->second);
 }
 
@@ -94,7 +96,7 @@ Result<KafkaLink*> KafkaNodes::node(std::int32_t id) {
 Result<KafkaLink> KafkaNodes::connect(std::int32_t id) const {
     const auto broker = std::ranges::find(metadata_.brokers, id, &MetadataBroker::node_id);
     if (broker == metadata_.brokers.end())
-        return Error{Errc::kNotLeader, "node " + std::to_string(id) + ": nobody knows its address"};
+        return Error{Errc::kNotLeader, fmt::format("broker {} is not in the cluster metadata", id)};
     return KafkaLink::connect({broker->host, static_cast<std::uint16_t>(broker->port)}, options_);
 }
 
@@ -102,14 +104,14 @@ Result<KafkaLink*> KafkaNodes::controller() {
     return metadata_.controller_id < 0 ? any() : node(metadata_.controller_id);
 }
 
-Result<KafkaLink*> KafkaNodes::coordinator() {
+Result<KafkaLink*> KafkaNodes::coordinator(std::string_view group) {
     const auto link = any();
     if (!link) return link.error();
-    const auto found = (*link)->ask<FindCoordinatorResponse>(FindCoordinatorRequest{.key = "any"},
-                                                             kFindCoordinatorVersion);
+    const auto found = (*link)->ask<FindCoordinatorResponse>(
+        FindCoordinatorRequest{.key = std::string(group)}, kFindCoordinatorVersion);
     if (!found) return found.error();
     if (found->error != ErrorCode::kNone)
-        return kafka_error(found->error, "cannot find who has the groups",
+        return kafka_error(found->error, "cannot find the group coordinator",
                            found->error_message.value_or(""));
     return node(found->node_id);
 }

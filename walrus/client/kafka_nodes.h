@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -36,9 +37,12 @@ public:
     Result<KafkaLink*> node(std::int32_t id);
     // One more, for who sends without waiting for answers.
     Result<KafkaLink> connect(std::int32_t id) const;
-    // Who changes topics, and who has the groups.
+    // Returns a connection to the controller, or to any broker if no controller is known.
     Result<KafkaLink*> controller();
-    Result<KafkaLink*> coordinator();
+    // Returns a connection to the coordinator of `group`.  In Walrus, one broker coordinates all
+    // groups and transactions.  In Kafka, each group has its own coordinator.
+    static constexpr std::string_view kAnyGroup = "any";
+    Result<KafkaLink*> coordinator(std::string_view group = kAnyGroup);
 
     // Does `work` again, with fresh metadata, while it ends in an error that passes by itself
     // (kNotLeader, kClosed, kTimeout) and the options' time is not over since `moved` last grew.

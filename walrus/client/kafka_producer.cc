@@ -34,7 +34,8 @@ struct KafkaProducer::Parts {
                           .value_bytes = message->len,
                           .status = {}};
         if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR)
-            delivery.status = rd_error(message->err, "a record for topic " + parts->topic);
+            delivery.status =
+                rd_error(message->err, "cannot produce a record to topic " + parts->topic);
         parts->on_delivery(delivery);
     }
 };
@@ -131,10 +132,12 @@ Status KafkaProducer::send(const OutgoingRecord& record) {
         }
         const auto code = rd_kafka_error_code(error.get());
         if (code != RD_KAFKA_RESP_ERR__QUEUE_FULL)
-            return rd_error(code, "a record for topic " + parts_->topic,
+            return rd_error(code, "cannot produce a record to topic " + parts_->topic,
                             rd_kafka_error_string(error.get()));
         if (system_clock().monotonic_ns() >= give_up)
-            return Error{Errc::kTimeout, "topic " + parts_->topic + ": the server takes nothing"};
+            return Error{
+                Errc::kTimeout,
+                "topic " + parts_->topic + ": timed out waiting for the broker to accept records"};
         rd_kafka_poll(parts_->handle.get(), kQueueFullWaitMs);
     }
 }

@@ -43,8 +43,8 @@ Status wait_for(int socket, short events, std::uint64_t deadline_ns) {
         const int ready = ::poll(&entry, 1, wait_ms);
         if (ready > 0) return {};
         if (ready < 0 && errno != EINTR) return io_error("poll", errno);
-        if (ready < 0) return Error{Errc::kClosed, "interrupted while waiting for the server"};
-        if (left == 0) return Error{Errc::kTimeout, "no answer in time"};
+        if (ready < 0) return Error{Errc::kClosed, "interrupted while waiting for the broker"};
+        if (left == 0) return Error{Errc::kTimeout, "timed out waiting for a response"};
     }
 }
 
@@ -93,7 +93,7 @@ Result<TcpStream> TcpStream::connect(const Address& address, std::uint32_t timeo
     if (failed != 0) return Error{Errc::kClosed, what + ::gai_strerror(failed)};
     const std::unique_ptr<addrinfo, FreeAddresses> addresses(list);
 
-    Error last{Errc::kClosed, what + "the name stands for no address"};
+    Error last{Errc::kClosed, what + "the host name does not resolve to any address"};
     for (const addrinfo* target = list; target != nullptr; target = target->ai_next) {
         Result<int> socket = connect_one(*target, deadline);
         if (socket) {
@@ -145,7 +145,7 @@ Status TcpStream::wait_for_tls(const std::error_code& error, std::uint64_t deadl
         return wait_for(socket_, tls_->wants_write() ? POLLOUT : POLLIN, deadline_ns);
     if (!tls_->why().empty()) return Error{Errc::kIo, tls_->why()};
     if (net::TlsStream::is_end(error))
-        return Error{Errc::kClosed, "the server closed the connection"};
+        return Error{Errc::kClosed, "the broker closed the connection"};
     return io_error("TLS", error.value());
 }
 

@@ -1,5 +1,7 @@
 #include "walrus/client/text_client.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 #include "walrus/protocol/text_error.h"
@@ -11,10 +13,10 @@ constexpr std::size_t kReceiveBytes = 64 << 10;
 
 Status check_command(std::string_view command) {
     if (command.size() <= protocol::kMaxTextCommandBytes) return {};
-    return Error{Errc::kTooLarge, "the command has " + std::to_string(command.size()) +
-                                      " bytes, the text protocol " + "takes " +
-                                      std::to_string(protocol::kMaxTextCommandBytes) +
-                                      "; longer records go through Kafka's protocol"};
+    return Error{Errc::kTooLarge,
+                 fmt::format("the command is {} bytes, but the text protocol allows at most {}; "
+                             "use the Kafka protocol for larger records",
+                             command.size(), protocol::kMaxTextCommandBytes)};
 }
 
 }  // namespace
@@ -50,7 +52,7 @@ Result<std::string> TextClient::next_reply() {
         if (frame->has_value()) return std::string(as_text(**frame));
         const auto got = stream_.receive(room_, deadline);
         if (!got) return fail(got.error()).error();
-        if (*got == 0) return fail({Errc::kClosed, "the server closed the connection"}).error();
+        if (*got == 0) return fail({Errc::kClosed, "the broker closed the connection"}).error();
         decoder_.feed(Bytes(room_).first(*got));
     }
 }
@@ -64,10 +66,10 @@ Result<std::string> TextClient::send_raw(std::string_view command) {
 Result<TextClient::Reply> TextClient::send(const protocol::TextRequest& request) {
     const bool takes_topic = request.command != protocol::TextCommand::kMetrics;
     if (takes_topic && request.topic.empty())
-        return Error{Errc::kInvalidArgument, "the topic's name is empty"};
+        return Error{Errc::kInvalidArgument, "the topic name is empty"};
     if (request.topic.find_first_of(" \t\n\v\f\r") != std::string_view::npos)
-        return Error{Errc::kInvalidArgument,
-                     "topic \"" + std::string(request.topic) + "\": a name has no white space"};
+        return Error{Errc::kInvalidArgument, "topic \"" + std::string(request.topic) +
+                                                 "\": a topic name must not contain whitespace"};
     const std::string frame = protocol::encode_text_request(request);
     const auto reply = send_raw(std::string_view(frame).substr(sizeof(std::uint32_t)));
     if (!reply) return reply.error();

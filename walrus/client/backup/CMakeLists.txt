@@ -6,5 +6,6 @@ walrus_room(client_backup COLD
   DEPS    walrus::base walrus::env walrus::protocol walrus::client
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json
   TESTS   manifest_test.cc store_test.cc
-  TEST_DEPS walrus::testing
+  TEST_DEPS walrus::testing fmt::fmt
+  FUZZERS backup_fuzz.cc
 )

@@ -13,8 +13,8 @@ namespace {
 
 Error never_still() {
     return {Errc::kTimeout,
-            "transactions went on committing, so a backup would have some in part: take it as a "
-            "user who may alter the cluster, or give it longer with --timeout"};
+            "cannot take a consistent backup because transactions kept committing; run the backup "
+            "as a principal with the ALTER permission on the cluster, or increase --timeout"};
 }
 
 // What changes with each commit; empty where the server has no transactions.
@@ -30,7 +30,8 @@ Result<std::string> commit_stamp(KafkaNodes& nodes, const char* wish) {
         (*link)->ask<ListTransactionsResponse>(ListTransactionsRequest{.states = {wish}}, 0);
     if (!answer) return answer.error();
     if (answer->error == ErrorCode::kConcurrentTransactions) return never_still();
-    if (answer->error != ErrorCode::kNone) return kafka_error(answer->error, "transactions");
+    if (answer->error != ErrorCode::kNone)
+        return kafka_error(answer->error, "cannot pause transaction commits");
     // Other servers hand back the wish, which they do not know.
     const std::vector<std::string>& told = answer->unknown_states;
     return told.empty() || told.front() == wish ? std::string() : told.front();

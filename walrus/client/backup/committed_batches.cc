@@ -47,7 +47,7 @@ Result<CommittedBatches> committed_batches(const protocol::kafka::FetchPartition
         const auto batch = records::RecordBatchView::parse_only(rest.first(size));
         if (!batch) return batch.error();
         WALRUS_RETURN_IF_ERROR(batch->verify(records::Gaps::kTaken));
-        if (batch->last_offset() < next) return Error{Errc::kCorruption, "offsets go back"};
+        if (batch->last_offset() < next) return Error{Errc::kCorruption, "the offsets decrease"};
         rest = rest.subspan(size);
         kept.last_base_offset = batch->base_offset();
         kept.last_crc = records::stored_crc(*batch);
@@ -70,7 +70,8 @@ Result<CommittedBatches> committed_batches(const protocol::kafka::FetchPartition
         kept.end_offset = next;
     }
     leave_out(kept, next);
-    if (kept.bytes.empty()) return Error{Errc::kCorruption, "not even one batch is whole"};
+    if (kept.bytes.empty())
+        return Error{Errc::kCorruption, "the response contains no complete record batch"};
     return kept;
 }
 
@@ -79,7 +80,7 @@ Status note_transactions(Bytes batches, std::int64_t& next, std::int64_t end,
     for (const std::int64_t first = next; next < end;) {
         const auto batch = records::RecordBatchView::parse(batches);
         if (!batch) return next == first ? Status(batch.error()) : Status();  // Cut short.
-        if (batch->last_offset() < next) return Error{Errc::kCorruption, "offsets go back"};
+        if (batch->last_offset() < next) return Error{Errc::kCorruption, "the offsets decrease"};
         if (batch->base_offset() < end)
             ledger.record(records::stamp_of(*batch),
                           Offset{static_cast<std::uint64_t>(batch->base_offset())});

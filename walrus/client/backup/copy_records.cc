@@ -17,6 +17,8 @@ using records::RecordBatchView;
 namespace {
 
 constexpr std::int16_t kFetchVersion = 5;
+// With this replica id, the broker also returns compacted batches that have no records left.
+constexpr std::int32_t kDebuggingConsumerId = -2;
 constexpr std::int32_t kFetchBytes = 8 << 20;
 constexpr std::int32_t kFetchWaitMs = 500;  // For records that are there, but on their way.
 
@@ -26,6 +28,7 @@ Result<FetchPartitionResponse> fetch(KafkaNodes& nodes, const Place& place, std:
     const auto link = nodes.leader(place.first, place.second);
     if (!link) return link.error();
     const FetchRequest request{
+        .replica_id = kDebuggingConsumerId,
         .max_wait_ms = kFetchWaitMs,
         .min_bytes = 1,
         .max_bytes = max_bytes,
@@ -36,7 +39,8 @@ Result<FetchPartitionResponse> fetch(KafkaNodes& nodes, const Place& place, std:
     const auto answer = (*link)->ask<FetchResponse>(request, kFetchVersion);
     if (!answer) return answer.error();
     if (answer->topics.size() != 1 || answer->topics.front().partitions.size() != 1)
-        return Error{Errc::kIo, to_string(place) + ": the server answered something else"};
+        return Error{Errc::kIo,
+                     to_string(place) + ": the Fetch response does not match the request"};
     const FetchPartitionResponse& partition = answer->topics.front().partitions.front();
     // Of a topic that all others know; fresh metadata tells whether it was deleted.
     if (partition.error == ErrorCode::kUnknownTopicOrPartition)
@@ -46,13 +50,12 @@ Result<FetchPartitionResponse> fetch(KafkaNodes& nodes, const Place& place, std:
 }
 
 Error made_anew(const Place& place) {
-    return {Errc::kFenced, to_string(place) + ": it was deleted and made anew meanwhile"};
+    return {Errc::kFenced, to_string(place) + ": the topic was recreated during the backup"};
 }
 
 Error senseless(const Place& place, std::int64_t offset, const std::string& what) {
-    return {Errc::kCorruption,
-            fmt::format("{}, offset {}: the server gives records that make no sense: {}",
-                        to_string(place), offset, what)};
+    return {Errc::kCorruption, fmt::format("{}, offset {}: the broker returned invalid records: {}",
+                                           to_string(place), offset, what)};
 }
 
 }  // namespace
@@ -135,7 +138,7 @@ Status RecordCopier::read(const Place& place, Partition& partition, Isolation is
             // Where a new leader does not know yet that they were acknowledged.
             if (records->records.value_or(Bytes()).empty())
                 return Error{Errc::kTimeout,
-                             fmt::format("{}: records from offset {} on do not come",
+                             fmt::format("{}: timed out fetching records from offset {}",
                                          to_string(place), next)};
             WALRUS_RETURN_IF_ERROR(use(next, *records));
             observer_.progress(copied_.records, copied_.bytes);

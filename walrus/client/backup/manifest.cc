@@ -3,11 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
 
 #include "walrus/base/crc32c.h"
 #include "walrus/base/text.h"
+#include "walrus/base/wire.h"
 #include "walrus/protocol/base64.h"
 #include "walrus/protocol/utf8.h"
 
@@ -20,6 +22,11 @@ constexpr std::string_view kMagic = "walrus-backup";
 constexpr std::uint32_t kVersion = 1;
 constexpr std::string_view kManifestName = "manifest-";
 constexpr std::string_view kRecordsName = "records-";
+// Offsets and file positions up to this value can be added without overflow.
+constexpr std::int64_t kMaxOffset = std::int64_t{1} << 61;
+// A valid manifest nests seven levels.  Copying a JSON value recurses once per level.
+constexpr int kMaxJsonDepth = 32;
+constexpr char kAccessVersion = 1;
 
 // --- writing ---
 
@@ -52,10 +59,11 @@ Json to_json(const Partition& partition) {
 }
 
 Json to_json(const Topic& topic) {
-    Json json = {{"name", topic.name},
-                 {"replication_factor", topic.replication_factor},
-                 {"configs", Json::object()},
-                 {"partitions", Json::array()}};
+    Json json = Json::object();
+    put_text(json, "name", topic.name);
+    json["replication_factor"] = topic.replication_factor;
+    json["configs"] = Json::object();
+    json["partitions"] = Json::array();
     for (const auto& [name, value] : topic.configs) json["configs"][name] = value;
     for (const Partition& partition : topic.partitions)
         json["partitions"].push_back(to_json(partition));
@@ -67,10 +75,11 @@ Json to_json(const Group& group) {
     put_text(json, "name", group.name);
     json["offsets"] = Json::array();
     for (const GroupOffset& at : group.offsets) {
-        Json offset = {{"topic", at.topic},
-                       {"partition", at.partition},
-                       {"offset", at.offset},
-                       {"leader_epoch", at.leader_epoch}};
+        Json offset = Json::object();
+        put_text(offset, "topic", at.topic);
+        offset["partition"] = at.partition;
+        offset["offset"] = at.offset;
+        offset["leader_epoch"] = at.leader_epoch;
         put_text(offset, "metadata", at.metadata);
         json["offsets"].push_back(std::move(offset));
     }
@@ -125,6 +134,8 @@ public:
         number(json, "crc32c", piece.crc);
         // It becomes a path.
         if (records_number(piece.file) == 0) fail();
+        check_range(piece.base_offset, piece.end_offset);
+        if (std::cmp_greater(std::max(piece.position, piece.size_bytes), kMaxOffset)) fail();
     }
     void take(const Json& json, Partition& partition) {
         number(json, "start_offset", partition.start_offset);
@@ -132,6 +143,7 @@ public:
         number(json, "last_base_offset", partition.last_base_offset);
         number(json, "last_crc32c", partition.last_crc);
         list(json, "pieces", partition.pieces);
+        check_range(partition.start_offset, partition.end_offset);
         if (!json.contains("open_offsets")) return;
         number(json, "open_offsets", partition.open_offsets);
         if (partition.open_offsets < 0 || partition.open_offsets > partition.end_offset) fail();
@@ -140,6 +152,7 @@ public:
         text(json, "name", topic.name);
         number(json, "replication_factor", topic.replication_factor);
         list(json, "partitions", topic.partitions);
+        if (topic.replication_factor < 1 || topic.replication_factor > INT16_MAX) fail();
         const Json* const configs = find(json, "configs");
         if (configs == nullptr || !configs->is_object()) return fail();
         for (const auto& [name, value] : configs->items()) {
@@ -174,6 +187,9 @@ private:
         if (!std::in_range<To>(from)) return fail();
         to = static_cast<To>(from);
     }
+    void check_range(std::int64_t begin, std::int64_t end) {
+        if (begin < 0 || begin > end || end > kMaxOffset) fail();
+    }
     void fail() { ok_ = false; }
 
     bool& ok_;
@@ -188,24 +204,39 @@ std::string_view cut_word(std::string_view& line) {
 }
 
 Error damaged(const std::string& what) {
-    return {Errc::kCorruption, "the manifest is damaged: " + what};
+    return {Errc::kCorruption, "the manifest is corrupt: " + what};
+}
+
+// Returns true if the arrays and objects in `json` nest more than kMaxJsonDepth levels.
+bool is_nested_too_deeply(std::string_view json) {
+    int depth = 0;
+    bool in_string = false;
+    for (std::size_t i = 0; i < json.size() && depth <= kMaxJsonDepth; ++i) {
+        const char c = json[i];
+        if (in_string && c == '\\') ++i;
+        if (c == '"') in_string = !in_string;
+        if (!in_string && (c == '[' || c == '{')) ++depth;
+        if (!in_string && (c == ']' || c == '}') && depth > 0) --depth;
+    }
+    return depth > kMaxJsonDepth;
 }
 
 // What the first line promises of the rest.
 Result<std::string_view> body_of(std::string_view text) {
     const std::size_t end = text.find('\n');
-    if (end == std::string_view::npos) return damaged("it has no first line");
+    if (end == std::string_view::npos) return damaged("its header line is missing");
     std::string_view line = text.substr(0, end);
     const std::string_view body = text.substr(end + 1);
-    if (cut_word(line) != kMagic) return damaged("it does not begin as one");
+    if (cut_word(line) != kMagic) return damaged("it does not start with \"walrus-backup\"");
     const auto version = parse_number<std::uint32_t>(cut_word(line));
-    if (!version) return damaged("it names no version");
+    if (!version) return damaged("its header line has no format version");
     if (*version != kVersion)
         return Error{Errc::kUnsupported,
-                     fmt::format("the backup has format {}, this program reads {}: use a newer one",
+                     fmt::format("the backup has format version {}, but this walrus-cli reads only "
+                                 "version {}; use a newer walrus-cli",
                                  *version, kVersion)};
     if (line != fmt::format("{:08x} {}", crc32c(as_bytes(body)), body.size()))
-        return damaged("its checksum or length differs");
+        return damaged("its checksum or length does not match");
     return body;
 }
 
@@ -214,6 +245,16 @@ Result<std::string_view> body_of(std::string_view text) {
 const Topic* find_topic(const std::vector<Topic>& topics, std::string_view name) {
     const auto found = std::ranges::lower_bound(topics, name, {}, &Topic::name);
     return found == topics.end() || found->name != name ? nullptr : &*found;
+}
+
+bool has_acls(const Manifest& manifest) {
+    if (manifest.access.empty()) return false;
+    if (manifest.access.front() != kAccessVersion) return true;
+    wire::Reader reader(as_bytes(manifest.access).subspan(1));
+    std::map<std::string, std::map<std::string, std::string>> credentials;
+    std::uint32_t acl_count = 0;
+    reader(credentials, acl_count);
+    return !reader.ok() || acl_count > 0;
 }
 
 std::string encode(const Manifest& manifest) {
@@ -225,8 +266,12 @@ std::string encode(const Manifest& manifest) {
     for (const Group& group : manifest.groups) json["groups"].push_back(to_json(group));
     json["has_cursors"] = manifest.has_cursors;
     json["cursors"] = Json::array();
-    for (const SharedCursor& cursor : manifest.cursors)
-        json["cursors"].push_back({{"topic", cursor.topic}, {"offset", cursor.offset}});
+    for (const SharedCursor& cursor : manifest.cursors) {
+        Json entry = Json::object();
+        put_text(entry, "topic", cursor.topic);
+        entry["offset"] = cursor.offset;
+        json["cursors"].push_back(std::move(entry));
+    }
     if (!manifest.access.empty()) json["access_base64"] = protocol::base64_encode(manifest.access);
     const std::string body = json.dump() + "\n";
     return fmt::format("{} {} {:08x} {}\n", kMagic, kVersion, crc32c(as_bytes(body)), body.size()) +
@@ -236,6 +281,7 @@ std::string encode(const Manifest& manifest) {
 Result<Manifest> decode(std::string_view text) {
     const auto body = body_of(text);
     if (!body) return body.error();
+    if (is_nested_too_deeply(*body)) return damaged("its JSON is nested too deeply");
     const Json json = Json::parse(*body, nullptr, false);
     bool ok = !json.is_discarded();
     Fields fields(ok);
@@ -248,7 +294,10 @@ Result<Manifest> decode(std::string_view text) {
     fields.flag(json, "has_cursors", manifest.has_cursors);
     fields.list(json, "cursors", manifest.cursors);
     if (json.contains("access_base64")) fields.text(json, "access", manifest.access);
-    if (!ok) return damaged("a field is missing or makes no sense");
+    if (!ok) return damaged("a field is missing or has an invalid value");
+    if (std::ranges::adjacent_find(manifest.topics, std::greater_equal(), &Topic::name) !=
+        manifest.topics.end())
+        return damaged("its topics are not sorted by name, or a topic is listed twice");
     return manifest;
 }
 

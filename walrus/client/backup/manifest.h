@@ -88,6 +88,9 @@ struct Manifest {
 // Null: there is none of that name.  `topics` are sorted by it, as a manifest has them.
 const Topic* find_topic(const std::vector<Topic>& topics, std::string_view name);
 
+// Returns true if `manifest.access` contains ACLs, or if its encoding is unknown and it may.
+bool has_acls(const Manifest& manifest);
+
 std::string encode(const Manifest& manifest);
 // kCorruption: it is damaged or cut short.  kUnsupported: a newer version wrote it.
 Result<Manifest> decode(std::string_view text);

@@ -1,6 +1,9 @@
 #include "walrus/client/backup/manifest.h"
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
+
+#include "walrus/base/crc32c.h"
 
 namespace walrus::client::backup {
 namespace {
@@ -69,6 +72,32 @@ TEST(BackupManifest, ANewerVersionIsRefusedByName) {
     std::string newer = encode(small_manifest());
     newer.replace(newer.find(' ') + 1, 1, "2");
     EXPECT_EQ(decode(newer).error().code, Errc::kUnsupported);
+}
+
+TEST(BackupManifest, InconsistentValuesAreRejectedDespiteAValidChecksum) {
+    const std::vector<void (*)(Manifest&)> faults = {
+        [](Manifest& m) { m.topics.push_back({.name = "earlier"}); },
+        [](Manifest& m) { m.topics.push_back({.name = "orders"}); },
+        [](Manifest& m) { m.topics[0].replication_factor = 0; },
+        [](Manifest& m) { m.topics[0].partitions[0].start_offset = -1; },
+        [](Manifest& m) { m.topics[0].partitions[0].start_offset = 10; },
+        [](Manifest& m) { m.topics[0].partitions[0].pieces[0].end_offset = INT64_MAX; },
+        [](Manifest& m) { m.topics[0].partitions[0].pieces[0].position = UINT64_MAX; }};
+    for (std::size_t i = 0; i < faults.size(); ++i) {
+        Manifest manifest = small_manifest();
+        faults[i](manifest);
+        EXPECT_FALSE(decode(encode(manifest))) << i;
+    }
+}
+
+TEST(BackupManifest, DeepNestingIsRejectedButBracketsInNamesAreNot) {
+    const std::string body =
+        "{\"a\":" + std::string(200'000, '[') + std::string(200'000, ']') + ",\"b\":1}";
+    EXPECT_FALSE(decode(
+        fmt::format("walrus-backup 1 {:08x} {}\n{}", crc32c(as_bytes(body)), body.size(), body)));
+    Manifest manifest = small_manifest();
+    manifest.groups[0].name = "\"" + std::string(100, '[');
+    EXPECT_TRUE(decode(encode(manifest)));
 }
 
 TEST(BackupManifest, NamesOfFilesAreTakenAsTheyAreWrittenAndNoOtherWay) {

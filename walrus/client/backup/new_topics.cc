@@ -7,6 +7,7 @@
 #include <array>
 #include <set>
 
+#include "walrus/base/text.h"
 #include "walrus/client/backup/partitions.h"
 #include "walrus/protocol/kafka/admin_messages.h"
 #include "walrus/protocol/kafka/config_messages.h"
@@ -43,6 +44,15 @@ const std::string* find(const Configs& configs, std::string_view name) {
     return found == configs.end() ? nullptr : &found->second;
 }
 
+// Returns the replication factor to restore.  The config wins, because earlier releases recorded
+// too low a factor while a broker was down.
+std::int32_t replication_factor_of(const Topic& topic) {
+    const std::string* config = find(topic.configs, kReplicationFactorConfig);
+    if (config == nullptr) return topic.replication_factor;
+    return parse_number<std::int16_t>(*config).value_or(
+        static_cast<std::int16_t>(topic.replication_factor));
+}
+
 Configs with(Configs configs, const Configs& winning) {
     std::erase_if(configs, [&](const auto& config) {
         return std::ranges::find(kSetLast, config.first) != kSetLast.end() ||
@@ -60,6 +70,8 @@ NewTopics::NewTopics(KafkaNodes& nodes, std::uint32_t mark, const Observer& obse
       while_filled_{{"retention.ms", "-1"},
                     {"retention.bytes", "-1"},
                     {"message.timestamp.type", "CreateTime"},
+                    {"message.timestamp.after.max.ms", "9223372036854775807"},
+                    {"message.timestamp.before.max.ms", "9223372036854775807"},
                     {"max.message.bytes", "2147483647"},
                     {"cleanup.policy", "delete"},
                     {"walrus.accept.gaps", "true"},
@@ -71,7 +83,7 @@ Status NewTopics::plan(const std::vector<Topic>& topics) {
         for (const Topic& topic : topics)
             topics_.push_back({.name = topic.name,
                                .partitions = static_cast<std::int32_t>(topic.partitions.size()),
-                               .replication_factor = topic.replication_factor,
+                               .replication_factor = replication_factor_of(topic),
                                .configs = topic.configs});
         WALRUS_RETURN_IF_ERROR(find_existing(topics));
         for (NewTopic& topic : topics_) {
@@ -111,11 +123,10 @@ Status NewTopics::find_existing(const std::vector<Topic>& topics) {
     }
     if (foreign.size() < names.size()) WALRUS_RETURN_IF_ERROR(find_finished(topics, foreign));
     if (foreign.empty()) return {};
-    return Error{
-        Errc::kAlreadyExists,
-        fmt::format("these topics exist there already, and nothing was changed: {}; delete "
-                    "them, or name the others with --topics",
-                    fmt::join(foreign, ", "))};
+    return Error{Errc::kAlreadyExists,
+                 fmt::format("cannot restore topics that already exist, and nothing was changed: "
+                             "{}; delete them, or select other topics with --topics",
+                             fmt::join(foreign, ", "))};
 }
 
 // Marks go when all records have come, some before others: so a topic that has everything, beside
@@ -154,8 +165,9 @@ Status NewTopics::create(const NewTopic& topic, const Configs& configs, bool onl
         .validate_only = only_check};
     const auto answer = (*link)->ask<CreateTopicsResponse>(request, kCreateTopicsVersion);
     if (!answer) return answer.error();
-    const std::string what = "cannot make topic " + topic.name;
-    if (answer->topics.size() != 1) return Error{Errc::kIo, what + ": the server says nothing"};
+    const std::string what = "cannot create topic " + topic.name;
+    if (answer->topics.size() != 1)
+        return Error{Errc::kIo, what + ": the broker's response contains no result"};
     const CreateTopicResult& result = answer->topics.front();
     if (result.error == ErrorCode::kNone) return {};
     return kafka_error(result.error, what, result.error_message.value_or(""));
@@ -171,21 +183,25 @@ Status NewTopics::check(NewTopic& topic) {
         const std::int32_t wanted = std::exchange(topic.replication_factor, -1);
         bare = works({});
         if (bare)
-            observer_.note(
-                fmt::format("topic {}: the cluster has no room for {} copies; it gets as "
-                            "many as other new topics",
+            observer_.warn(
+                fmt::format("topic {0}: the cluster has too few live brokers for replication "
+                            "factor {1}, so the topic gets the default factor; raise it later with "
+                            "`walrus-cli topics alter {0} --replication-factor {1}`",
                             topic.name, wanted));
     }
     WALRUS_RETURN_IF_ERROR(bare);
     if (works(topic.configs)) return {};
-    std::erase_if(topic.configs, [&](const auto& config) {
-        const Status taken = works({config});
-        if (!taken)
-            observer_.note(fmt::format("topic {}: {}={} is left out: {}", topic.name, config.first,
-                                       config.second, reason(taken.error().message, config.first)));
-        return !taken;
-    });
-    return works(topic.configs);
+    // The configs are added one by one, because two valid configs can conflict with each other.
+    for (const auto& [name, value] : std::exchange(topic.configs, {})) {
+        topic.configs.emplace_back(name, value);
+        const Status accepted = works(topic.configs);
+        if (accepted) continue;
+        if (accepted.error().code != Errc::kInvalidArgument) return accepted.error();
+        topic.configs.pop_back();
+        observer_.warn(fmt::format("topic {}: config {}={} is not restored: {}", topic.name, name,
+                                   value, reason(accepted.error().message, name)));
+    }
+    return {};
 }
 
 // It may be there since the plan: by a try whose answer did not come, or by the last request of an
@@ -199,8 +215,8 @@ Status NewTopics::make_or_adopt(const NewTopic& topic) {
     if (!configs) return configs.error();
     if (has_mark(configs->front())) return {};
     return Error{Errc::kAlreadyExists,
-                 fmt::format("somebody else has just made topic {}; delete it, or name the others "
-                             "with --topics",
+                 fmt::format("another client created topic {} during the restore; delete it, or "
+                             "select other topics with --topics",
                              topic.name)};
 }
 
@@ -215,11 +231,11 @@ Status NewTopics::make() {
         for (const NewTopic& topic : topics_)
             for (std::int32_t i = 0; i < topic.partitions; ++i)
                 if (nodes_.leader_id(topic.name, i) < 0)
-                    return Error{
-                        Errc::kNotLeader,
-                        fmt::format("topic {}, partition {}: it gets no leader; delete the "
-                                    "topic if it was made with fewer partitions",
-                                    topic.name, i)};
+                    return Error{Errc::kNotLeader,
+                                 fmt::format("topic {}, partition {}: no leader was elected; if "
+                                             "the topic was created with fewer partitions than the "
+                                             "backup has, delete it and run the restore again",
+                                             topic.name, i)};
         return {};
     });
 }
@@ -257,7 +273,7 @@ Status NewTopics::alter(std::span<const NewTopic> topics) {
     for (const AlteredResource& resource : answer->responses)
         if (resource.error != ErrorCode::kNone)
             return kafka_error(resource.error,
-                               "cannot give topic " + resource.name + " its settings",
+                               fmt::format("cannot restore the configs of topic {}", resource.name),
                                resource.error_message.value_or(""));
     return {};
 }

@@ -13,6 +13,8 @@ struct Observer {
                                                                                   std::uint64_t) {};
     // Something that the user should know and that is no error.
     std::function<void(std::string_view text)> note = [](std::string_view) {};
+    // Reports that the result omits or changes something, although the operation continues.
+    std::function<void(std::string_view text)> warn = [](std::string_view) {};
 };
 
 }  // namespace walrus::client::backup

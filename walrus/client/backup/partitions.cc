@@ -105,7 +105,8 @@ Status delete_before(KafkaNodes& nodes, const Place& place, std::int64_t offset)
                 // A leader's disk may have later what others acknowledged already.
                 if (partition.error == ErrorCode::kOffsetOutOfRange)
                     return Error{Errc::kTimeout, to_string(place) + ": offset " +
-                                                     std::to_string(offset) + " is past its end"};
+                                                     std::to_string(offset) +
+                                                     " is after the end of the partition"};
                 if (partition.error != ErrorCode::kNone)
                     return kafka_error(partition.error, to_string(place));
             }

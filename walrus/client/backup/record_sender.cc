@@ -28,11 +28,11 @@ Error refusal(const Place& place, std::int64_t offset, std::size_t bytes, ErrorC
             return kafka_error(ErrorCode::kLeaderNotAvailable, what, error_name(code));
         case ErrorCode::kMessageTooLarge:
             return {Errc::kTooLarge,
-                    fmt::format("{}: a batch of {} bytes is more than the server takes; raise its "
-                                "ring_size_bytes, and restore again",
+                    fmt::format("{}: a record batch of {} bytes exceeds the broker's limit; "
+                                "increase the broker's ring_size_bytes and run the restore again",
                                 what, bytes)};
         case ErrorCode::kKafkaStorageError:
-            return {Errc::kNoSpace, what + ": the server cannot write it to its disk"};
+            return {Errc::kNoSpace, what + ": the broker cannot write to its disk"};
         default: return kafka_error(code, what);
     }
 }
@@ -41,7 +41,7 @@ Error refusal(const Place& place, std::int64_t offset, std::size_t bytes, ErrorC
 
 Result<RecordSender::Lane*> RecordSender::lane_to(const Place& place) {
     const std::int32_t id = nodes_.leader_id(place.first, place.second);
-    if (id < 0) return Error{Errc::kNotLeader, to_string(place) + ": no node leads it"};
+    if (id < 0) return Error{Errc::kNotLeader, to_string(place) + ": the partition has no leader"};
     const auto found = lanes_.find(id);
     if (found != lanes_.end() && !found->second->link.lost()) return found->second.get();
     auto link = nodes_.connect(id);
@@ -83,17 +83,17 @@ void RecordSender::receive(Lane& lane) {
     lane.sent.pop_front();
     lane.bytes -= sent.bytes;
     if (answer->topics.size() != 1 || answer->topics.front().partitions.size() != 1)
-        return fail(sent.place, {Errc::kIo, "the server answered something else"});
+        return fail(sent.place, {Errc::kIo, "the Produce response does not match the request"});
     const ProducePartitionResponse& partition = answer->topics.front().partitions.front();
     if (partition.error != ErrorCode::kNone)
         return fail(sent.place, refusal(sent.place, sent.offset, sent.bytes, partition.error));
     if (partition.base_offset != sent.offset)
-        return fail(
-            sent.place,
-            {Errc::kFenced,
-             fmt::format("{}: what belongs at offset {} came to {}: somebody else writes to "
-                         "it; stop them, delete the topic, and restore again",
-                         to_string(sent.place), sent.offset, partition.base_offset)});
+        return fail(sent.place,
+                    {Errc::kFenced,
+                     fmt::format("{}: the batch for offset {} was stored at offset {} because "
+                                 "another producer is writing to the topic; stop that producer, "
+                                 "delete the topic and run the restore again",
+                                 to_string(sent.place), sent.offset, partition.base_offset)});
     records_ += sent.records;
     bytes_ += sent.bytes;
 }

@@ -64,18 +64,19 @@ Result<PieceReader> PieceReader::open(env::Env& env, const std::string& director
     const std::string path = env::join_path(directory, piece.file);
     auto file = env.open(path, {.read_only = true});
     if (!file && file.error().code == Errc::kNotFound)
-        return Error{Errc::kCorruption, path + ": this file of the backup is missing"};
+        return Error{Errc::kCorruption, path + ": this backup file is missing"};
     if (!file) return std::move(file).error();
     std::string head(kHead.size(), '\0');
     const auto got = (*file)->read_at({reinterpret_cast<std::byte*>(head.data()), head.size()}, 0);
     if (!got) return got.error();
     if (head != kHead)
-        return Error{Errc::kCorruption, path + ": it does not begin as a file of records"};
+        return Error{Errc::kCorruption,
+                     path + ": the file does not start with the header of a records file"};
     return PieceReader(std::move(*file), std::move(piece));
 }
 
 Error PieceReader::damaged(const std::string& what) const {
-    return {Errc::kCorruption, fmt::format("{}, byte {}: the backup is damaged: {}", piece_.file,
+    return {Errc::kCorruption, fmt::format("{}, byte {}: the backup is corrupt: {}", piece_.file,
                                            piece_.position + given_bytes_, what)};
 }
 
@@ -90,7 +91,7 @@ Status PieceReader::fill(std::size_t bytes) {
     const MutableBytes room = MutableBytes(buffer_).subspan(kept);
     const auto got = file_->read_at(room, piece_.position + read_bytes_);
     if (!got) return got.error();
-    if (*got != wanted) return damaged("the file was cut short");
+    if (*got != wanted) return damaged("the file is truncated");
     crc_ = crc32c(room, crc_);
     read_bytes_ += wanted;
     return {};
@@ -98,20 +99,21 @@ Status PieceReader::fill(std::size_t bytes) {
 
 Result<std::optional<records::RecordBatchView>> PieceReader::next() {
     if (given_bytes_ == piece_.size_bytes) {
-        if (crc_ != piece_.crc) return damaged("the checksum differs");
+        if (crc_ != piece_.crc) return damaged("the checksum does not match");
         if (next_offset_ != piece_.end_offset) return damaged("records are missing");
         return std::optional<records::RecordBatchView>();
     }
     WALRUS_RETURN_IF_ERROR(fill(records::kBatchHeaderBytes));
     const std::uint64_t size = records::batch_size_bytes(Bytes(buffer_).subspan(begin_));
     if (size == 0 || size > std::min(kMaxBatchBytes, piece_.size_bytes - given_bytes_))
-        return damaged("a batch has an impossible length");
+        return damaged("a record batch has an invalid length");
     WALRUS_RETURN_IF_ERROR(fill(size));
     const auto batch = records::RecordBatchView::parse_only(Bytes(buffer_).subspan(begin_, size));
     if (!batch) return damaged(batch.error().message);
     if (const Status intact = batch->verify(records::Gaps::kTaken); !intact)
         return damaged(intact.error().message);
-    if (batch->base_offset() != next_offset_) return damaged("a batch has another place");
+    if (batch->base_offset() != next_offset_)
+        return damaged("a record batch has an unexpected base offset");
     next_offset_ = batch->last_offset() + 1;
     given_bytes_ += size;
     begin_ += size;

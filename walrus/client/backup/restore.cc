@@ -8,6 +8,7 @@
 #include "walrus/base/crc32c.h"
 #include "walrus/client/backup/new_topics.h"
 #include "walrus/client/backup/send_records.h"
+#include "walrus/client/internal_topics.h"
 #include "walrus/protocol/kafka/offset_messages.h"
 
 namespace walrus::client::backup {
@@ -35,13 +36,23 @@ Status choose_topics(const std::vector<std::string>& wanted, Manifest& manifest)
     for (const std::string& name : wanted)
         if (find_topic(manifest.topics, name) == nullptr) missing.push_back(name);
     if (!missing.empty())
-        return Error{Errc::kNotFound, fmt::format("backup {} has no such topic: {}; `walrus-cli "
-                                                  "backup list` shows what it has",
-                                                  manifest.number, fmt::join(missing, ", "))};
+        return Error{Errc::kNotFound,
+                     fmt::format("backup {} does not contain these topics: {}; `walrus-cli -o json "
+                                 "backup list DIRECTORY` shows the topics of each backup",
+                                 manifest.number, fmt::join(missing, ", "))};
     keep_topics(manifest, [&](const std::string& topic) {
         return std::ranges::find(wanted, topic) != wanted.end();
     });
     return {};
+}
+
+// Removes Kafka's internal topics, which earlier releases included in a backup of Kafka.
+void skip_internal_topics(Manifest& manifest, const Observer& observer) {
+    for (const Topic& topic : manifest.topics)
+        if (is_internal_topic(topic.name))
+            observer.note(
+                fmt::format("topic {} is internal to Kafka and is not restored", topic.name));
+    keep_topics(manifest, [](const std::string& topic) { return !is_internal_topic(topic); });
 }
 
 Status check_records(const Store& store, const Manifest& manifest, const Observer& observer) {
@@ -60,7 +71,7 @@ Status check_records(const Store& store, const Manifest& manifest, const Observe
 }
 
 Status commit(KafkaNodes& nodes, const Group& group) {
-    const auto link = nodes.coordinator();
+    const auto link = nodes.coordinator(group.name);
     if (!link) return link.error();
     OffsetCommitRequest request{.group_id = group.name};
     for (const GroupOffset& at : group.offsets) {
@@ -74,10 +85,11 @@ Status commit(KafkaNodes& nodes, const Group& group) {
     for (const OffsetCommitTopicResponse& topic : answer->topics)
         for (const OffsetCommitPartitionResponse& partition : topic.partitions) {
             if (partition.error == ErrorCode::kNone) continue;
-            Error error =
-                kafka_error(partition.error, "cannot set the offsets of group " + group.name);
+            Error error = kafka_error(partition.error,
+                                      "cannot restore the offsets of consumer group " + group.name);
             if (error.code == Errc::kBusy)
-                error.message += "; it has members: stop them, and restore again";
+                error.message +=
+                    "; the group has members, so stop its consumers and run the restore again";
             return error;
         }
     return {};
@@ -91,10 +103,15 @@ Result<Manifest> restore(KafkaNodes& nodes, const Store& store, const RestoreOpt
     Manifest manifest = std::move(*read);
     const std::uint32_t mark = crc32c(as_bytes(encode(manifest)));
     WALRUS_RETURN_IF_ERROR(choose_topics(options.topics, manifest));
+    skip_internal_topics(manifest, options.observer);
     if (options.without_cursors) manifest.cursors.clear();
     if (!manifest.cursors.empty()) WALRUS_RETURN_IF_ERROR(options.check_cursors());
+    if (!options.topics.empty() && !options.without_users && has_acls(manifest))
+        options.observer.warn(
+            "the backup's ACLs, users and quotas are not restored with --topics; check `walrus-cli "
+            "acls list` before clients use the restored topics");
     if (options.without_users || !options.topics.empty()) manifest.access.clear();
-    if (!manifest.access.empty()) WALRUS_RETURN_IF_ERROR(options.check_access());
+    if (!manifest.access.empty()) WALRUS_RETURN_IF_ERROR(options.check_access(manifest));
 
     NewTopics topics(nodes, mark, options.observer);
     WALRUS_RETURN_IF_ERROR(topics.plan(manifest.topics));

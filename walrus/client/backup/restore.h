@@ -23,7 +23,7 @@ struct RestoreOptions {
     std::function<Status(const Manifest&)> move_cursors;
     bool without_cursors = false;
     // The same two for users, rules and limits, which come only with all topics.
-    std::function<Status()> check_access;
+    std::function<Status(const Manifest&)> check_access;
     std::function<Status(const std::string&)> add_access;
     bool without_users = false;
     Observer observer = {};

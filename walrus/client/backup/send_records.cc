@@ -49,7 +49,9 @@ Status RecordRestorer::send_all(const Manifest& manifest, RecordSender& sender) 
             if (done_.contains(place)) continue;
             const auto end = ends->find(place);
             if (end == ends->end())
-                return Error{Errc::kNotLeader, to_string(place) + ": the cluster lost it again"};
+                return Error{
+                    Errc::kNotLeader,
+                    to_string(place) + ": the partition is no longer in the cluster metadata"};
             WALRUS_RETURN_IF_ERROR(send_one(place, topic.partitions[i], end->second, sender));
         }
     sender.finish();
@@ -66,8 +68,9 @@ Status RecordRestorer::send_one(const Place& place, const Partition& partition, 
                                 RecordSender& sender) {
     if (next > partition.end_offset)
         return Error{Errc::kFenced,
-                     fmt::format("{}: it has more records than the backup: somebody else writes to "
-                                 "it; stop them, delete the topic, and restore again",
+                     fmt::format("{}: the partition has more records than the backup because "
+                                 "another producer is writing to the topic; stop that producer, "
+                                 "delete the topic and run the restore again",
                                  to_string(place))};
     if (!send_empty(place, next, first_offset(partition), sender)) return {};
     for (const Piece& piece : partition.pieces) {
@@ -106,11 +109,12 @@ Result<bool> RecordRestorer::send_piece(const Place& place, const Piece& piece, 
         const std::int64_t end = (*batch)->last_offset() + 1;
         if (end <= next) continue;
         if ((*batch)->base_offset() != next)
-            return Error{Errc::kFenced,
-                         fmt::format("{}: it ends at offset {}, in the middle of a batch: somebody "
-                                     "else writes to it; stop them, delete the topic, and restore "
-                                     "again",
-                                     to_string(place), next)};
+            return Error{
+                Errc::kFenced,
+                fmt::format("{}: the partition ends at offset {}, inside a batch of the backup, "
+                            "because another producer is writing to the topic; stop that producer, "
+                            "delete the topic and run the restore again",
+                            to_string(place), next)};
         auto copy = records::with_own_times(**batch);
         if (!copy) return std::move(copy).error();
         if (!sender.send(place, next, std::move(*copy))) return false;

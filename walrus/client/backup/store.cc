@@ -31,9 +31,11 @@ Result<Store> Store::open(env::Env& env, std::string directory) {
     const Status looked = store.look();
     if (!looked && looked.error().code != Errc::kNotFound) return looked.error();
     if (store.numbers_.empty())
-        return Error{Errc::kNotFound, store.directory_ +
-                                          ": there is no complete backup; `walrus-cli backup " +
-                                          store.directory_ + "` makes one"};
+        return Error{
+            Errc::kNotFound,
+            store.directory_ +
+                ": the directory contains no complete backup; create one with `walrus-cli backup " +
+                store.directory_ + "`"};
     return store;
 }
 
@@ -46,13 +48,16 @@ Result<Store> Store::open_to_add(env::Env& env, std::string directory) {
     const bool is_ours = is_new || !store.numbers_.empty() ||
                          std::ranges::find(store.names_, kLockName) != store.names_.end();
     if (!is_ours)
-        return Error{
-            Errc::kInvalidArgument,
-            store.directory_ + ": it holds other files and no backup; name a new directory"};
+        return Error{Errc::kInvalidArgument, store.directory_ +
+                                                 ": the directory contains other files and no "
+                                                 "backup; specify a new or empty directory"};
     auto lock =
         env.open(env::join_path(store.directory_, kLockName), {.create = true, .lock = true});
     if (!lock && lock.error().code == Errc::kBusy)
-        return Error{Errc::kBusy, store.directory_ + ": another backup into it is under way"};
+        return Error{
+            Errc::kBusy,
+            store.directory_ +
+                ": another backup is being written to this directory; wait for it to finish"};
     if (!lock) return std::move(lock).error();
     store.lock_ = std::move(*lock);
     // What another one added before the lock was ours.
@@ -77,7 +82,8 @@ Result<Manifest> Store::read(std::uint32_t number) const {
     auto manifest = decode(*text);
     if (!manifest) return Error{manifest.error().code, path + ": " + manifest.error().message};
     if (manifest->number != number)
-        return Error{Errc::kCorruption, path + ": it is of another backup"};
+        return Error{Errc::kCorruption,
+                     path + ": the backup number in the manifest does not match the file name"};
     return manifest;
 }
 

@@ -1,8 +1,13 @@
 #include "walrus/client/backup/survey.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <optional>
 #include <span>
 
+#include "walrus/base/text.h"
+#include "walrus/client/internal_topics.h"
 #include "walrus/protocol/kafka/config_messages.h"
 #include "walrus/protocol/kafka/group_admin_messages.h"
 #include "walrus/protocol/kafka/offset_messages.h"
@@ -16,51 +21,98 @@ namespace {
 constexpr std::int16_t kDescribeConfigsVersion = 1;
 constexpr std::int16_t kListGroupsVersion = 2;
 constexpr std::int16_t kOffsetFetchVersion = 5;
-constexpr std::int8_t kOfTopic = 2;
-constexpr std::int8_t kSetForTopic = 1;
+constexpr std::int8_t kTopicResourceType = 2;
+constexpr std::int8_t kDynamicTopicConfig = 1;
 constexpr std::size_t kTopicsPerRequest = 100;
 
-Configs set_ones(const DescribedResource& resource) {
-    Configs configs;
-    for (const DescribedConfig& config : resource.configs)
-        if (config.source == kSetForTopic && config.value)
-            configs.emplace_back(config.name, *config.value);
-    std::ranges::sort(configs);
-    return configs;
+// --- topics ---
+
+struct TopicDescription {
+    Configs configs;                                 // Only the configs that were set.
+    std::optional<std::int32_t> replication_factor;  // Only Walrus reports it.
+};
+
+TopicDescription description_of(const DescribedResource& resource) {
+    TopicDescription description;
+    for (const DescribedConfig& config : resource.configs) {
+        if (!config.value) continue;
+        if (config.source == kDynamicTopicConfig)
+            description.configs.emplace_back(config.name, *config.value);
+        if (config.name == kReplicationFactorConfig)
+            description.replication_factor = parse_number<std::int32_t>(*config.value);
+    }
+    std::ranges::sort(description.configs);
+    return description;
 }
 
-Status describe(KafkaNodes& nodes, std::span<const std::string> topics, std::vector<Configs>& all) {
+// Sends one DescribeConfigs request and appends its results to `all`.
+Status describe(KafkaNodes& nodes, std::span<const std::string> topics,
+                std::vector<TopicDescription>& all) {
     const auto link = nodes.controller();
     if (!link) return link.error();
     DescribeConfigsRequest request;
     for (const std::string& topic : topics)
-        request.resources.push_back({.type = kOfTopic, .name = topic});
+        request.resources.push_back({.type = kTopicResourceType, .name = topic});
     const auto answer = (*link)->ask<DescribeConfigsResponse>(request, kDescribeConfigsVersion);
     if (!answer) return answer.error();
-    std::vector<Configs> found;
-    for (const DescribedResource& resource : answer->resources) {
-        const bool gone = resource.error == ErrorCode::kUnknownTopicOrPartition;
-        if (resource.error != ErrorCode::kNone && !gone)
-            return kafka_error(resource.error, "topic " + resource.name,
-                               resource.error_message.value_or(""));
-        found.push_back(set_ones(resource));
+    std::vector<TopicDescription> found;
+    for (const std::string& topic : topics) {
+        const auto resource = std::ranges::find(answer->resources, topic, &DescribedResource::name);
+        const std::string what = fmt::format("cannot read the configs of topic {}", topic);
+        if (resource == answer->resources.end())
+            return Error{Errc::kIo, fmt::format("{}: the broker's response omits it", what)};
+        const bool is_deleted = resource->error == ErrorCode::kUnknownTopicOrPartition;
+        if (resource->error != ErrorCode::kNone && !is_deleted)
+            return kafka_error(resource->error, what, resource->error_message.value_or(""));
+        found.push_back(description_of(*resource));
     }
-    if (found.size() != topics.size())
-        return Error{Errc::kIo, "the server did not tell the configuration of every topic"};
     std::ranges::move(found, std::back_inserter(all));
     return {};
 }
 
-Result<Group> offsets_of(KafkaLink& link, const std::string& name) {
-    const auto answer =
-        link.ask<OffsetFetchResponse>(OffsetFetchRequest{.group_id = name}, kOffsetFetchVersion);
+Result<std::vector<TopicDescription>> describe_all(KafkaNodes& nodes,
+                                                   const std::vector<std::string>& topics) {
+    std::vector<TopicDescription> all;
+    while (all.size() < topics.size()) {
+        const auto rest = std::span(topics).subspan(all.size());
+        const auto some = rest.first(std::min(rest.size(), kTopicsPerRequest));
+        WALRUS_RETURN_IF_ERROR(nodes.persist([&] { return describe(nodes, some, all); }));
+    }
+    return all;
+}
+
+// Returns the topics to back up, with the longest replica list as the replication factor.
+Result<std::vector<Topic>> list_topics(const MetadataResponse& metadata) {
+    std::vector<Topic> topics;
+    for (const MetadataTopicResponse& topic : metadata.topics) {
+        if (topic.is_internal || topic.error == ErrorCode::kUnknownTopicOrPartition) continue;
+        if (topic.partitions.empty())
+            return kafka_error(
+                topic.error == ErrorCode::kNone ? ErrorCode::kLeaderNotAvailable : topic.error,
+                fmt::format("cannot list the partitions of topic {}", topic.name));
+        std::size_t replicas = 1;
+        for (const MetadataPartition& partition : topic.partitions)
+            replicas = std::max(replicas, partition.replica_nodes.size());
+        topics.push_back({.name = topic.name,
+                          .replication_factor = static_cast<std::int32_t>(replicas),
+                          .partitions = std::vector<Partition>(topic.partitions.size())});
+    }
+    return topics;
+}
+
+// --- consumer groups ---
+
+Result<Group> offsets_of(KafkaLink& coordinator, const std::string& name) {
+    const std::string what = fmt::format("cannot read the offsets of consumer group {}", name);
+    const auto answer = coordinator.ask<OffsetFetchResponse>(OffsetFetchRequest{.group_id = name},
+                                                             kOffsetFetchVersion);
     if (!answer) return answer.error();
-    if (answer->error != ErrorCode::kNone) return kafka_error(answer->error, "group " + name);
     Group group{.name = name};
+    if (answer->error == ErrorCode::kGroupIdNotFound) return group;  // Deleted since the listing.
+    if (answer->error != ErrorCode::kNone) return kafka_error(answer->error, what);
     for (const OffsetFetchTopicResponse& topic : answer->topics)
         for (const OffsetFetchPartitionResponse& partition : topic.partitions) {
-            if (partition.error != ErrorCode::kNone)
-                return kafka_error(partition.error, "group " + name);
+            if (partition.error != ErrorCode::kNone) return kafka_error(partition.error, what);
             group.offsets.push_back({.topic = topic.name,
                                      .partition = partition.index,
                                      .offset = partition.committed_offset,
@@ -70,59 +122,109 @@ Result<Group> offsets_of(KafkaLink& link, const std::string& name) {
     return group;
 }
 
+// Adds the groups that one broker coordinates to `survey`.
+Status add_groups_of(KafkaLink& broker, Survey& survey) {
+    const auto listed = broker.ask<ListGroupsResponse>(ListGroupsRequest{}, kListGroupsVersion);
+    if (!listed) return listed.error();
+    if (listed->error != ErrorCode::kNone)
+        return kafka_error(listed->error, "cannot list the consumer groups");
+    for (const ListedGroup& group : listed->groups) {
+        if (group.protocol_type == "share") {
+            survey.share_groups.push_back(group.group_id);
+            continue;
+        }
+        if (group.group_id.empty()) continue;
+        auto found = offsets_of(broker, group.group_id);
+        if (!found) return std::move(found).error();
+        if (!found->offsets.empty()) survey.groups.push_back(std::move(*found));
+    }
+    return {};
+}
+
+// Adds the groups of a Walrus cluster, in which one broker coordinates all groups.  The other
+// brokers are not contacted, because Metadata lists a failed broker for some time.
+Status add_walrus_groups(KafkaNodes& nodes, Survey& survey) {
+    const auto coordinator = nodes.coordinator();
+    if (!coordinator) return coordinator.error();
+    // A broker that is not the coordinator lists no groups and reports no error, but it does fail
+    // an OffsetFetch.
+    const std::string probe(KafkaNodes::kAnyGroup);
+    if (const auto before = offsets_of(**coordinator, probe); !before) return before.error();
+    WALRUS_RETURN_IF_ERROR(add_groups_of(**coordinator, survey));
+    const auto after = offsets_of(**coordinator, probe);
+    return after ? Status() : Status(after.error());
+}
+
+// Returns the leader of each partition of the offsets topic.  These brokers are Kafka's group
+// coordinators.  Fails if a partition is offline, because no broker would list its groups.
+Result<std::vector<std::int32_t>> coordinator_ids(const MetadataResponse& metadata) {
+    std::vector<std::int32_t> ids;
+    const auto topic =
+        std::ranges::find(metadata.topics, kConsumerOffsetsTopic, &MetadataTopicResponse::name);
+    if (topic == metadata.topics.end()) return ids;
+    for (const MetadataPartition& partition : topic->partitions) {
+        if (partition.leader_id < 0) return offline_coordinator(partition.index);
+        ids.push_back(partition.leader_id);
+    }
+    return ids;
+}
+
+// Adds the groups of a Kafka cluster, in which every broker coordinates some of the groups.
+Status add_kafka_groups(KafkaNodes& nodes, Survey& survey) {
+    const auto before = coordinator_ids(nodes.metadata());
+    if (!before) return before.error();
+    for (const MetadataBroker& broker : nodes.metadata().brokers) {
+        const auto link = nodes.node(broker.node_id);
+        const Status added = link ? add_groups_of(**link, survey) : Status(link.error());
+        if (!added)
+            return Error{added.error().code,
+                         fmt::format("cannot back up the consumer groups of broker {}: {}",
+                                     broker.node_id, added.error().message)};
+    }
+    // A group that moved between two ListGroups requests may be in neither response.
+    WALRUS_RETURN_IF_ERROR(nodes.refresh());
+    const auto after = coordinator_ids(nodes.metadata());
+    if (!after) return after.error();
+    if (*before == *after) return {};
+    return Error{Errc::kNotLeader,
+                 "cannot list the consumer groups: the group coordinators keep changing"};
+}
+
 }  // namespace
 
 Result<std::vector<Configs>> topic_configs(KafkaNodes& nodes,
                                            const std::vector<std::string>& topics) {
+    auto descriptions = describe_all(nodes, topics);
+    if (!descriptions) return std::move(descriptions).error();
     std::vector<Configs> all;
-    while (all.size() < topics.size()) {
-        const auto rest = std::span(topics).subspan(all.size());
-        const auto some = rest.first(std::min(rest.size(), kTopicsPerRequest));
-        WALRUS_RETURN_IF_ERROR(nodes.persist([&] { return describe(nodes, some, all); }));
-    }
+    for (TopicDescription& description : *descriptions)
+        all.push_back(std::move(description.configs));
     return all;
 }
 
-Result<std::vector<Topic>> survey_topics(KafkaNodes& nodes) {
-    std::vector<Topic> topics;
+Result<Survey> survey_cluster(KafkaNodes& nodes) {
+    auto topics = list_topics(nodes.metadata());
+    if (!topics) return std::move(topics).error();
+    Survey survey;
+    survey.topics = std::move(*topics);
+    if (survey.topics.empty()) return survey;  // A backup has only the offsets of its own topics.
     std::vector<std::string> names;
-    for (const MetadataTopicResponse& topic : nodes.metadata().topics) {
-        if (topic.partitions.empty()) continue;
-        names.push_back(topic.name);
-        const std::size_t copies = topic.partitions.front().replica_nodes.size();
-        topics.push_back(
-            {.name = topic.name,
-             .replication_factor = static_cast<std::int32_t>(std::max<std::size_t>(copies, 1)),
-             .partitions = std::vector<Partition>(topic.partitions.size())});
+    for (const Topic& topic : survey.topics) names.push_back(topic.name);
+    auto descriptions = describe_all(nodes, names);
+    if (!descriptions) return std::move(descriptions).error();
+    bool is_walrus = false;
+    for (std::size_t i = 0; i < names.size(); ++i) {
+        TopicDescription& description = (*descriptions)[i];
+        survey.topics[i].configs = std::move(description.configs);
+        if (!description.replication_factor) continue;
+        // The config is exact.  The replica lists can be shorter while a broker is down.
+        survey.topics[i].replication_factor = *description.replication_factor;
+        is_walrus = true;
     }
-    auto configs = topic_configs(nodes, names);
-    if (!configs) return std::move(configs).error();
-    for (std::size_t i = 0; i < topics.size(); ++i) topics[i].configs = std::move((*configs)[i]);
-    return topics;
-}
-
-Result<std::vector<Group>> survey_groups(KafkaNodes& nodes) {
-    std::vector<Group> groups;
-    const auto ask = [&]() -> Status {
-        groups.clear();
-        const auto link = nodes.coordinator();
-        if (!link) return link.error();
-        const auto listed =
-            (*link)->ask<ListGroupsResponse>(ListGroupsRequest{}, kListGroupsVersion);
-        if (!listed) return listed.error();
-        if (listed->error != ErrorCode::kNone)
-            return kafka_error(listed->error, "cannot list the groups");
-        for (const ListedGroup& group : listed->groups) {
-            if (group.group_id.empty()) continue;
-            auto found = offsets_of(**link, group.group_id);
-            if (!found) return std::move(found).error();
-            if (!found->offsets.empty()) groups.push_back(std::move(*found));
-        }
-        return {};
-    };
-    WALRUS_RETURN_IF_ERROR(nodes.persist(ask));
-    std::ranges::sort(groups, {}, &Group::name);
-    return groups;
+    WALRUS_RETURN_IF_ERROR(is_walrus ? add_walrus_groups(nodes, survey)
+                                     : add_kafka_groups(nodes, survey));
+    std::ranges::sort(survey.groups, {}, &Group::name);
+    return survey;
 }
 
 }  // namespace walrus::client::backup

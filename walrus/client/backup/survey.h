@@ -1,7 +1,8 @@
-// What a cluster has besides records: topics with what was set, and where its groups are.
+// Reads the topics, topic configs and committed offsets of a Walrus or Kafka cluster.
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -11,15 +12,24 @@
 
 namespace walrus::client::backup {
 
-// As the last refresh() of `nodes` knows them, by name; partitions without offsets and pieces.
-Result<std::vector<Topic>> survey_topics(KafkaNodes& nodes);
+// The topic config in which Walrus reports a topic's replication factor.
+inline constexpr std::string_view kReplicationFactorConfig = "walrus.replication.factor";
+
+struct Survey {
+    std::vector<Topic> topics;  // Sorted by name.  The partitions have no offsets or pieces yet.
+    std::vector<Group> groups;  // Sorted by name.  Groups without committed offsets are omitted.
+    std::vector<std::string> share_groups;  // Their state cannot be read with OffsetFetch.
+};
+
+// Describes the topics of the last refresh() of `nodes`, except internal topics, and every consumer
+// group.  Never returns a partial result.  kNotLeader means that the caller should refresh the
+// metadata and retry.
+Result<Survey> survey_cluster(KafkaNodes& nodes);
 
 using Configs = std::vector<std::pair<std::string, std::string>>;
-// What was set for each of these topics, in their order; of one that was deleted nothing.
+// Returns the configs that were set on each of `topics`, in the same order.  The entry of a deleted
+// topic is empty.
 Result<std::vector<Configs>> topic_configs(KafkaNodes& nodes,
                                            const std::vector<std::string>& topics);
-
-// By name; those that have committed nothing are left out.
-Result<std::vector<Group>> survey_groups(KafkaNodes& nodes);
 
 }  // namespace walrus::client::backup

@@ -92,7 +92,7 @@ Status take_over(KafkaNodes& nodes, const Manifest& last, Topic& topic, const Ob
     }
     if (!same) {
         observer.note(fmt::format(
-            "topic {} was compacted, or deleted and made anew, since backup {}: all of it is read",
+            "topic {} was compacted or recreated since backup {}; copying the whole topic again",
             topic.name, last.number));
         return {};
     }
@@ -104,8 +104,9 @@ void note_deleted(const Manifest& last, const std::vector<Topic>& topics,
                   const Observer& observer) {
     for (const Topic& topic : last.topics)
         if (find_topic(topics, topic.name) == nullptr)
-            observer.note(fmt::format("topic {} was deleted since backup {}, which still has it",
-                                      topic.name, last.number));
+            observer.note(
+                fmt::format("topic {} was deleted after backup {}, which still contains it",
+                            topic.name, last.number));
 }
 
 // Where compaction passes the end of the backup, that moves on: else keys would be missing.
@@ -119,10 +120,11 @@ Status copy_topic(KafkaNodes& nodes, RecordCopier& copier, Topic& topic, const O
         if (!is_overtaken) return is_overtaken.error();
         if (!*is_overtaken) return {};
         if (!is_told)
-            observer.note(fmt::format(
-                "topic {} was compacted while it was read, and is of a later moment than the "
-                "others; a min.compaction.lag.ms as long as a backup prevents that",
-                topic.name));
+            observer.note(
+                fmt::format("topic {} was compacted during the backup, so it is saved as of a "
+                            "later time than the other topics; to prevent this, set "
+                            "min.compaction.lag.ms to at least the duration of a backup",
+                            topic.name));
         std::vector<Topic> later = {topic};
         std::ranges::fill(later.front().partitions, Partition());
         WALRUS_RETURN_IF_ERROR(look_up_ends(nodes, later));
@@ -150,23 +152,34 @@ Status survey(KafkaNodes& nodes, const TakeOptions& options, Manifest& manifest)
     if (cursors)
         manifest.cursors = std::move(*cursors);
     else
-        options.observer.note("where readers of the text protocol are is left out: " +
-                              cursors.error().message);
+        options.observer.warn(
+            fmt::format("the backup does not include the text protocol's shared cursors, which "
+                        "require the admin API of a Walrus broker (--admin): {}",
+                        cursors.error().message));
     const auto access = options.access();
     manifest.access = access.value_or("");
     if (!access)
-        options.observer.note("users, rules and limits are left out: " + access.error().message);
-    return between_commits(nodes, [&]() -> Status {
+        options.observer.warn(
+            fmt::format("the backup does not include users, ACLs and quotas, which require the "
+                        "admin API of a Walrus broker (--admin): {}",
+                        access.error().message));
+    std::vector<std::string> share_groups;
+    const auto look = [&]() -> Status {
         WALRUS_RETURN_IF_ERROR(nodes.refresh());
-        auto topics = survey_topics(nodes);
-        if (!topics) return std::move(topics).error();
-        manifest.topics = std::move(*topics);
-        auto groups = survey_groups(nodes);
-        if (!groups) return std::move(groups).error();
-        manifest.groups = std::move(*groups);
+        auto found = survey_cluster(nodes);
+        if (!found) return std::move(found).error();
+        manifest.topics = std::move(found->topics);
+        manifest.groups = std::move(found->groups);
+        share_groups = std::move(found->share_groups);
         manifest.taken_ms = options.clock.wall_ms();
         return look_up_ends(nodes, manifest.topics);
-    });
+    };
+    WALRUS_RETURN_IF_ERROR(between_commits(nodes, look));
+    for (const std::string& group : share_groups)
+        options.observer.warn(fmt::format(
+            "the backup does not include share group {}; only consumer groups are supported",
+            group));
+    return {};
 }
 
 }  // namespace
@@ -194,7 +207,7 @@ Result<Taken> take(KafkaNodes& nodes, Store& store, const TakeOptions& options) 
         const Errc code = copied.error().code;
         if (code != Errc::kNotFound && code != Errc::kFenced) return std::move(copied).error();
         options.observer.note(
-            fmt::format("topic {} was deleted while it was read, and is left out", topic.name));
+            fmt::format("topic {} was deleted during the backup and is not included", topic.name));
         topic.partitions.clear();
     }
     std::erase_if(manifest.topics, [](const Topic& topic) { return topic.partitions.empty(); });

@@ -1,16 +1,15 @@
 # The verbs, apart from main(), so that tests reach their parts.
 add_library(walrus_client_cli STATIC
-  admin_http.cc backup.cc balance.cc cli.cc cluster.cc cluster_operate.cc completion_script.cc
-  completions.cc consume.cc context.cc doctor.cc groups.cc health.cc json_text.cc
-  repl/line_editor.cc
-  line_source.cc may_stop.cc offsets.cc print.cc produce.cc record_text.cc repl/repl.cc
-  repl/repl_session.cc round_trip.cc server_time.cc shared_cursors.cc start_position.cc
-  text_verbs.cc
-  topics.cc trace.cc users.cc acls.cc wal.cc)
+  acl_enforcement.cc acls.cc admin_http.cc backup.cc balance.cc cli.cc cluster.cc
+  cluster_operate.cc cluster_version.cc completion_script.cc completions.cc consume.cc context.cc
+  doctor.cc groups.cc health.cc json_text.cc line_source.cc may_stop.cc offsets.cc print.cc
+  produce.cc quotas.cc record_text.cc repl/line_editor.cc repl/repl.cc repl/repl_session.cc
+  round_trip.cc server_time.cc shared_cursors.cc start_position.cc text_verbs.cc topics.cc trace.cc
+  users.cc wal.cc)
 walrus_target(walrus_client_cli COLD)
 target_link_libraries(walrus_client_cli
-  PUBLIC  walrus::client walrus::client_backup nlohmann_json::nlohmann_json
-  PRIVATE walrus::wal_tool fmt::fmt CLI11::CLI11 PkgConfig::libedit PkgConfig::httplib)
+  PUBLIC  walrus::client walrus::client_backup fmt::fmt nlohmann_json::nlohmann_json
+  PRIVATE walrus::wal_tool CLI11::CLI11 PkgConfig::libedit PkgConfig::httplib)
 
 add_executable(walrus-cli main.cc)
 walrus_target(walrus-cli COLD)

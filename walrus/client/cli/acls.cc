@@ -1,7 +1,9 @@
-// walrus-cli acls: the rules that the cluster keeps, in the words of walrusd's client_rules.
+// walrus-cli acls: the ACLs that the cluster stores, in the syntax of walrusd's ACL file.
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <memory>
 
+#include "walrus/client/cli/acl_enforcement.h"
 #include "walrus/client/cli/cluster_request.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/verbs.h"
@@ -46,13 +48,16 @@ struct AclArguments {
     std::string host = "*";
 };
 
-Result<std::vector<AclCreation>> acls_of(const AclArguments& arguments) {
+// Returns one ACL for each operation in `arguments`, which name a single resource.
+Result<std::vector<AclCreation>> acls_of_resource(const AclArguments& arguments) {
     const std::size_t colon = arguments.on.find(':');
     AclCreation acl{acl_number(kAclResources, arguments.on.substr(0, colon)), "kafka-cluster"};
     if (acl.resource_type == 0 || (colon == std::string::npos) != (arguments.on == "cluster"))
         return Error{
             Errc::kInvalidArgument,
-            "'" + arguments.on + "' must be topic:NAME, group:NAME, transaction:ID or cluster"};
+            fmt::format(
+                "invalid resource '{}': expected topic:NAME, group:NAME, transaction:ID or cluster",
+                arguments.on)};
     if (colon != std::string::npos) acl.resource_name = arguments.on.substr(colon + 1);
     if (acl.resource_name.size() > 1 && acl.resource_name.ends_with('*')) {
         acl.resource_name.pop_back();
@@ -65,9 +70,29 @@ Result<std::vector<AclCreation>> acls_of(const AclArguments& arguments) {
     for (const std::string& word : CLI::detail::split(arguments.operations, ',')) {
         acl.entry.operation = acl_number(kAclOperations, word);
         if (acl.entry.operation == 0)
-            return Error{Errc::kInvalidArgument, "'" + word + "' is no operation; there are " +
-                                                     CLI::detail::join(kAclOperations, ", ")};
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("unknown operation '{}': expected one of {}", word,
+                                     CLI::detail::join(kAclOperations, ", "))};
         acls.push_back(acl);
+    }
+    return acls;
+}
+
+// Returns the ACLs that `arguments` describe.  "topic:a,b" stands for two topics, because a topic
+// name cannot contain a comma.  `with_unsplit` adds the ACL for the literal name "a,b", which
+// earlier releases stored.
+Result<std::vector<AclCreation>> acls_of(AclArguments arguments, bool with_unsplit) {
+    constexpr std::string_view kTopic = "topic:";
+    auto acls = acls_of_resource(arguments);
+    if (!acls || !arguments.on.starts_with(kTopic) || arguments.on.find(',') == std::string::npos)
+        return acls;
+    if (!with_unsplit) acls->clear();
+    for (const std::string& name : CLI::detail::split(arguments.on.substr(kTopic.size()), ',')) {
+        arguments.on = CLI::detail::trim_copy(name);
+        if (!arguments.on.starts_with(kTopic)) arguments.on.insert(0, kTopic);
+        const auto more = acls_of_resource(arguments);
+        if (!more) return more.error();
+        acls->insert(acls->end(), more->begin(), more->end());
     }
     return acls;
 }
@@ -92,21 +117,35 @@ ExitCode print_acls(const Context& context, const std::vector<AclCreation>& acls
     return context.finish();
 }
 
+// Warns about each broker that does not enforce the ACLs that were just printed.
+void warn_if_not_enforced(const Context& context) {
+    const auto options = context.kafka_options();
+    if (!options) return;
+    const auto nodes = KafkaNodes::open(*options);
+    if (!nodes)
+        return context.warn(fmt::format("cannot check whether the brokers enforce ACLs: {}",
+                                        nodes.error().message));
+    for (const std::string& warning : acl_enforcement_warnings(**nodes)) context.warn(warning);
+}
+
 ExitCode list_acls(const Context& context) {
     const DescribeAclsRequest request{{.pattern_type = PatternType::kAny}};
-    const auto answer = ask_cluster<DescribeAclsResponse>(context, request, "cannot list rules");
+    const auto answer = ask_cluster<DescribeAclsResponse>(context, request, "cannot list ACLs");
     if (!answer) return context.fail(answer.error());
     std::vector<AclCreation> acls;
     for (const AclResource& on : answer->resources)
         for (const AclEntry& entry : on.acls)
             acls.push_back({on.type, on.name, on.pattern_type, entry});
+    warn_if_not_enforced(context);
     return print_acls(context, acls);
 }
 
 ExitCode create_acls(const Context& context, const std::vector<AclCreation>& acls) {
     const auto answer =
-        ask_cluster<CreateAclsResponse>(context, CreateAclsRequest{acls}, "cannot add the rule");
-    return answer ? print_acls(context, acls) : context.fail(answer.error());
+        ask_cluster<CreateAclsResponse>(context, CreateAclsRequest{acls}, "cannot add the ACL");
+    if (!answer) return context.fail(answer.error());
+    warn_if_not_enforced(context);
+    return print_acls(context, acls);
 }
 
 ExitCode remove_acls(const Context& context, const std::vector<AclCreation>& acls) {
@@ -114,24 +153,34 @@ ExitCode remove_acls(const Context& context, const std::vector<AclCreation>& acl
     for (const auto& [type, name, pattern, entry] : acls)
         request.filters.push_back(
             {type, name, pattern, entry.principal, entry.host, entry.operation, entry.permission});
-    const auto answer = ask_cluster<DeleteAclsResponse>(context, request, "cannot remove the rule");
+    const auto answer = ask_cluster<DeleteAclsResponse>(context, request, "cannot remove the ACL");
     if (!answer) return context.fail(answer.error());
     std::vector<AclCreation> removed;
     for (const AclDeletionResult& result : answer->results)
         for (const DeletedAcl& each : result.deleted) removed.push_back(each.acl);
     if (removed.empty())
         return context.fail(
-            {Errc::kNotFound, "there is no such rule; `walrus-cli acls list` shows all"});
+            {Errc::kNotFound, "no ACL matches; `walrus-cli acls list` shows all ACLs"});
     return print_acls(context, removed);
 }
 
 }  // namespace
 
 void add_acls(CLI::App& app, Context& context) {
-    CLI::App* noun = app.add_subcommand("acls", "What each client may do");
+    CLI::App* noun = app.add_subcommand("acls", "Manage access control lists (ACLs)");
     noun->require_subcommand(1);
-    noun->add_subcommand("list", "All rules, those of client_rules too")
-        ->footer("\nExamples:\n  walrus-cli acls list -o json")
+    noun->footer(
+        "\nExamples:\n  walrus-cli acls add allow alice read,write topic:orders\n"
+        "  walrus-cli acls list\n\n"
+        "A broker enforces ACLs only if its acl_file (client_rules) setting names a file.");
+    noun->add_subcommand("list", "List the ACLs, including those from the controller's ACL file")
+        ->footer(
+            "\nExamples:\n"
+            "  walrus-cli acls list\n"
+            "  walrus-cli acls list -o json\n\n"
+            "The columns are the permission (RULE), principal (WHO), operation (WHAT), resource "
+            "(ON) and\n"
+            "client address (FROM). A warning names each broker that does not enforce ACLs.")
         ->callback([&context] { context.work = [&context] { return list_acls(context); }; });
     const auto arguments = std::make_shared<AclArguments>();
     const auto add = [&](const std::string& name, const char* about, auto change) {
@@ -139,26 +188,33 @@ void add_acls(CLI::App& app, Context& context) {
         verb->footer("\nExamples:\n  walrus-cli acls " + name +
                      " allow alice read,write topic:orders\n  walrus-cli acls " + name +
                      " deny '*' delete 'topic:audit-*'");
-        verb->add_option("rule", arguments->verdict, "A denial wins")
+        verb->add_option("permission", arguments->verdict,
+                         "Permission; a matching deny ACL overrides any allow ACL")
             ->check(CLI::IsMember({"allow", "deny"}))
             ->required();
-        verb->add_option("who", arguments->who, "A user, a certificate's subject, ANONYMOUS or *")
+        verb->add_option("principal", arguments->who,
+                         "Principal: a user name, a certificate subject, ANONYMOUS or *")
             ->required();
-        verb->add_option("what", arguments->operations,
-                         "all, or read,write,create,delete,alter,...")
+        verb->add_option(
+                "what", arguments->operations,
+                "Operations, separated by commas: all, read, write, create, delete, alter, "
+                "describe, describe-configs, alter-configs, cluster-action, idempotent-write")
             ->required();
-        verb->add_option("on", arguments->on, "topic:NAME, group:NAME, transaction:ID or cluster")
+        verb->add_option("resource", arguments->on,
+                         "Resource: topic:NAME[,NAME...], group:NAME, transaction:ID or cluster; a "
+                         "trailing * matches a prefix")
             ->required();
-        verb->add_option("--from", arguments->host, "Only from this address");
-        verb->callback([&context, arguments, change] {
-            context.work = [&context, arguments, change] {
-                const auto acls = acls_of(*arguments);
+        verb->add_option("--from,--host", arguments->host,
+                         "Match only clients that connect from this IP address (default: any)");
+        verb->callback([&context, arguments, change, is_removal = name == "remove"] {
+            context.work = [&context, arguments, change, is_removal] {
+                const auto acls = acls_of(*arguments, is_removal);
                 return acls ? change(context, *acls) : context.usage(acls.error().message);
             };
         });
     };
-    add("add", "Add a rule, for all nodes", create_acls);
-    add("remove", "Take one back", remove_acls);
+    add("add", "Add an ACL to the cluster", create_acls);
+    add("remove", "Remove an ACL", remove_acls);
 }
 
 }  // namespace walrus::client

@@ -14,19 +14,25 @@ Error http_error(httplib::Error code, const std::string& url) {
     switch (code) {
         case httplib::Error::Connection:
         case httplib::Error::BindIPAddress:
-            return {Errc::kClosed, "cannot connect to " + url + ": nobody answers at that port"};
+            return {Errc::kClosed,
+                    "cannot connect to " + url + ": the port is closed or unreachable"};
         case httplib::Error::ConnectionTimeout:
-            return {Errc::kTimeout, "cannot connect to " + url + " in time"};
+            return {Errc::kTimeout, "cannot connect to " + url + ": timed out"};
         case httplib::Error::Read:
             return {Errc::kTimeout,
-                    "no answer from " + url + " in time" +
-                        (url.starts_with("https") ? ", or it wants another certificate (--tls-cert)"
-                                                  : "")};
+                    fmt::format(
+                        "timed out waiting for a response from {}{}", url,
+                        url.starts_with("https")
+                            ? "; the broker may require a different client certificate (--tls-cert)"
+                            : "")};
         case httplib::Error::SSLConnection:
-            return {Errc::kIo, url + ": it speaks no TLS (client_tls), or refuses --tls-cert"};
+            return {Errc::kIo, url +
+                                   ": the TLS handshake failed; the broker does not have TLS "
+                                   "enabled (client_tls) or rejects --tls-cert"};
         case httplib::Error::SSLServerVerification:
-            return {Errc::kIo,
-                    url + ": its certificate is not for this address, or not of --tls-ca"};
+            return {Errc::kIo, url +
+                                   ": the broker's certificate does not match this address or is "
+                                   "not signed by --tls-ca"};
         default: return {Errc::kIo, url + ": " + httplib::to_string(code)};
     }
 }
@@ -54,7 +60,7 @@ Result<HttpAnswer> ask(const Address& address, const HttpOptions& options,
         const bool is_ours =
             said.is_object() && said.contains("error") && said["error"].is_string();
         return Error{Errc::kFenced,
-                     url + ": " + (is_ours ? said["error"].get<std::string>() : "refused")};
+                     url + ": " + (is_ours ? said["error"].get<std::string>() : "access denied")};
     }
     return HttpAnswer{
         .status = result->status, .body = result->body, .date = result->get_header_value("Date")};
@@ -72,6 +78,19 @@ Result<HttpAnswer> http_post(const Address& address, const std::string& path,
     return ask(address, options, [&](httplib::Client& client) {
         return client.Post(path.c_str(), body, "application/octet-stream");
     });
+}
+
+Error response_error(const HttpAnswer& response) {
+    const Errc code = response.status == 400   ? Errc::kInvalidArgument
+                      : response.status == 404 ? Errc::kNotFound
+                      : response.status == 409 ? Errc::kBusy
+                      : response.status == 503 ? Errc::kClosed
+                      : response.status == 504 ? Errc::kTimeout
+                                               : Errc::kIo;
+    const Json json = Json::parse(response.body, nullptr, false);
+    if (json.contains("error")) return {code, field_text(json, "error")};
+    return {code, fmt::format("unexpected response from the admin API (HTTP status {})",
+                              response.status)};
 }
 
 std::string url_encoded(std::string_view text) {

@@ -30,6 +30,8 @@ Result<HttpAnswer> http_get(const Address& address, const std::string& path,
                             const HttpOptions& options);
 Result<HttpAnswer> http_post(const Address& address, const std::string& path,
                              const HttpOptions& options, const std::string& body = {});
+// Returns the error that an unsuccessful response stands for, with the broker's message.
+Error response_error(const HttpAnswer& response);
 // As a part of a path or query.
 std::string url_encoded(std::string_view text);
 

@@ -6,12 +6,14 @@
 #include <iostream>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 
 #include "walrus/base/clock.h"
 #include "walrus/client/backup/restore.h"
 #include "walrus/client/backup/store.h"
 #include "walrus/client/backup/take.h"
+#include "walrus/client/cli/acl_enforcement.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/shared_cursors.h"
 #include "walrus/client/cli/verbs.h"
@@ -71,8 +73,8 @@ constexpr const char* kAccessPage = "/v1/access";
 Status access_status(const Result<HttpAnswer>& answer, const std::string& advice = {}) {
     if (!answer) return Error{answer.error().code, answer.error().message + advice};
     if (answer->status == 200) return {};
-    return Error{Errc::kIo, fmt::format("{} answers {}{}: {}", kAccessPage, answer->status, advice,
-                                        answer->body)};
+    return Error{Errc::kIo, fmt::format("{} failed with HTTP status {}: {}{}", kAccessPage,
+                                        answer->status, answer->body, advice)};
 }
 
 Result<std::string> read_access(const Context& context) {
@@ -84,7 +86,7 @@ Result<std::string> read_access(const Context& context) {
 }
 
 const char* users_text(const backup::Manifest& manifest) {
-    return manifest.access.empty() ? "" : "; with users and rules";
+    return manifest.access.empty() ? "" : "; with users, ACLs and quotas";
 }
 
 // Notes are told at once, and are in the document, too.
@@ -96,17 +98,20 @@ public:
     backup::Observer observer() {
         return {.progress = [this](std::uint64_t records,
                                    std::uint64_t bytes) { progress_.update(records, bytes); },
-                .note =
-                    [this](std::string_view text) {
-                        progress_.clear();
-                        context_.note(text);
-                        notes_.push_back(text);
-                    }};
+                .note = [this](std::string_view text) { context_.note(record(text)); },
+                .warn = [this](std::string_view text) { context_.warn(record(text)); }};
     }
     void clear() { progress_.clear(); }
     const Json& notes() const { return notes_; }
 
 private:
+    // Adds `text` to the notes of the JSON output, clears the progress line and returns `text`.
+    std::string_view record(std::string_view text) {
+        progress_.clear();
+        notes_.push_back(text);
+        return text;
+    }
+
     const Context& context_;
     Progress progress_;
     Json notes_ = Json::array();
@@ -114,7 +119,7 @@ private:
 
 ExitCode take_backup(const Context& context, const BackupArguments& arguments) {
     if (arguments.directory.empty())
-        return context.usage("say where to: walrus-cli backup DIRECTORY");
+        return context.usage("the backup directory is missing; usage: walrus-cli backup DIRECTORY");
     const auto options = context.kafka_options();
     if (!options) return context.fail(options.error());
     const auto nodes = KafkaNodes::open(*options);
@@ -138,7 +143,8 @@ ExitCode take_backup(const Context& context, const BackupArguments& arguments) {
     } else {
         const Totals totals = totals_of(taken->manifest);
         std::cout << fmt::format(
-            "backup {} of {}: {} topics, {} groups, {} records; {} of them new ({:.1f} MiB){}\n",
+            "backup {} of {}: {} topics, {} groups, {} records, of which {} are new ({:.1f} "
+            "MiB){}\n",
             taken->manifest.number, utc(taken->manifest.taken_ms), taken->manifest.topics.size(),
             taken->manifest.groups.size(), totals.records, taken->copied.records,
             static_cast<double>(taken->copied.bytes) / (1 << 20), users_text(taken->manifest));
@@ -178,7 +184,7 @@ ExitCode verify_backups(const Context& context, const BackupArguments& arguments
     std::uint64_t records = 0;
     std::uint64_t bytes = 0;
     Json all = Json::array();
-    std::string damage;
+    std::vector<std::string> damage;
     for (const std::uint32_t number : store->numbers()) {
         std::set<std::string> faults;
         const auto manifest = store->read(number);
@@ -197,7 +203,7 @@ ExitCode verify_backups(const Context& context, const BackupArguments& arguments
                     if (!at->second) faults.insert(at->second.error().message);
                 }
         for (const std::string& fault : faults)
-            damage += fmt::format("{}backup {}: {}", damage.empty() ? "" : "\n", number, fault);
+            damage.push_back(fmt::format("backup {}: {}", number, fault));
         all.push_back({{"number", number}, {"intact", faults.empty()}, {"damage", faults}});
     }
     told.clear();
@@ -206,8 +212,9 @@ ExitCode verify_backups(const Context& context, const BackupArguments& arguments
     else if (damage.empty())
         std::cout << fmt::format("intact: backups {}, records {}, {:.1f} MiB\n", all.size(),
                                  records, static_cast<double>(bytes) / (1 << 20));
-    const ExitCode printed = context.finish();
-    return damage.empty() ? printed : context.fail({Errc::kCorruption, damage});
+    ExitCode code = context.finish();
+    for (const std::string& fault : damage) code = context.fail({Errc::kCorruption, fault});
+    return code;
 }
 
 ExitCode restore_backup(const Context& context, const BackupArguments& arguments) {
@@ -218,6 +225,18 @@ ExitCode restore_backup(const Context& context, const BackupArguments& arguments
     const auto nodes = KafkaNodes::open(*options);
     if (!nodes) return context.fail(nodes.error());
     Told told(context, "restore");
+    std::optional<bool> acls_enforced;  // Unset if no ACLs are restored.
+    const auto check_access = [&](const backup::Manifest& manifest) -> Status {
+        WALRUS_RETURN_IF_ERROR(
+            access_status(context.get(kAccessPage),
+                          "; restoring the backup's users, ACLs and quotas requires access to the "
+                          "admin API (--admin), or pass --without-users to skip them"));
+        if (!backup::has_acls(manifest)) return {};
+        const std::vector<std::string> warnings = acl_enforcement_warnings(**nodes);
+        for (const std::string& warning : warnings) told.observer().warn(warning);
+        acls_enforced = warnings.empty();
+        return {};
+    };
     const backup::RestoreOptions chosen{
         .number = arguments.number,
         .topics = arguments.topics,
@@ -227,12 +246,7 @@ ExitCode restore_backup(const Context& context, const BackupArguments& arguments
                 return move_shared_cursors(context, *store, manifest);
             },
         .without_cursors = arguments.without_cursors,
-        .check_access =
-            [&] {
-                return access_status(
-                    context.get(kAccessPage),
-                    "; the backup has users, and that takes --admin, or --without-users");
-            },
+        .check_access = check_access,
         .add_access =
             [&](const std::string& bytes) {
                 return access_status(context.post(kAccessPage, bytes));
@@ -244,6 +258,7 @@ ExitCode restore_backup(const Context& context, const BackupArguments& arguments
     if (!restored) return context.fail(restored.error());
     if (context.json()) {
         Json json = summary_json(*restored);
+        if (acls_enforced) json["acls_enforced"] = *acls_enforced;
         json["notes"] = told.notes();
         print_json(context, json);
     } else {
@@ -252,7 +267,9 @@ ExitCode restore_backup(const Context& context, const BackupArguments& arguments
             "restored backup {} of {}: {} topics, {} groups, {} records ({:.1f} MiB){}\n",
             restored->number, utc(restored->taken_ms), restored->topics.size(),
             restored->groups.size(), totals.records, static_cast<double>(totals.bytes) / (1 << 20),
-            users_text(*restored));
+            acls_enforced.value_or(true)
+                ? users_text(*restored)
+                : "; with users, ACLs and quotas, but the ACLs are NOT enforced on every broker");
     }
     return context.finish();
 }
@@ -272,16 +289,19 @@ void on_chosen(CLI::App* verb, Context& context, std::shared_ptr<BackupArguments
 
 void add_backup(CLI::App& app, Context& context) {
     const auto arguments = std::make_shared<BackupArguments>();
-    CLI::App* taking = app.add_subcommand("backup", "Save topics, records, groups and users");
+    CLI::App* taking = app.add_subcommand(
+        "backup", "Back up topics, records, consumer group offsets, users, ACLs and quotas");
     taking->footer(
         "\nExamples:\n  walrus-cli backup /backups/walrus\n"
         "  walrus-cli backup verify /backups/walrus\n"
         "  walrus-cli backup list /backups/walrus\n\n"
-        "Clients go on meanwhile.  The next backup into the same directory adds what is new, and\n"
-        "leaves the earlier ones as they are, also when it is interrupted.");
+        "The cluster stays available during a backup. A later backup into the same directory is\n"
+        "incremental, and never changes earlier backups, even if it is interrupted.\n"
+        "The source can also be Apache Kafka. Its internal topics, users, ACLs and quotas are not\n"
+        "backed up.");
     taking->require_subcommand(0, 1);
     taking->add_option("directory", arguments->directory,
-                       "Where to; it is made when it is missing");
+                       "Backup directory; created if it does not exist");
 
     const auto add = [&](const char* name, const char* help, BackupVerb run) {
         CLI::App* verb = taking->add_subcommand(name, help);
@@ -289,30 +309,37 @@ void add_backup(CLI::App& app, Context& context) {
             fmt::format("\nExamples:\n  walrus-cli backup {0} /backups/walrus\n"
                         "  walrus-cli -o json backup {0} /backups/walrus",
                         name));
-        verb->add_option("directory", arguments->directory, "The backups' directory")->required();
+        verb->add_option("directory", arguments->directory, "Backup directory")->required();
         on_chosen(verb, context, arguments, run);
     };
-    add("list", "What backups there are, and of when", list_backups);
-    add("verify", "Read all of it and find damage", verify_backups);
+    add("list", "List the backups in a directory", list_backups);
+    add("verify", "Read all backups in a directory and verify their checksums", verify_backups);
     on_chosen(taking, context, arguments, take_backup);
 
-    CLI::App* restoring = app.add_subcommand("restore", "Put a backup into a cluster");
+    CLI::App* restoring = app.add_subcommand("restore", "Restore a backup into a cluster");
     restoring->footer(
         "\nExamples:\n  walrus-cli restore /backups/walrus\n"
         "  walrus-cli restore /backups/walrus --topics orders,clicks\n"
         "  walrus-cli restore /backups/walrus --number 3\n\n"
-        "Records keep their offsets, so that groups go on where they were.  When a topic of such\n"
-        "a name exists, nothing is changed.  After an interruption the same command goes on.");
-    restoring->add_option("directory", arguments->directory, "The backups' directory")->required();
-    restoring->add_option("--topics", arguments->topics, "These only: a,b,c")
+        "Records keep their offsets, so consumer groups resume where they stopped. If any of the\n"
+        "topics already exists, nothing is changed. To resume an interrupted restore, run the "
+        "same\n"
+        "command again. A warning names each broker that does not enforce the restored ACLs.");
+    restoring->add_option("directory", arguments->directory, "Backup directory")->required();
+    restoring
+        ->add_option(
+            "--topics", arguments->topics,
+            "Restore only these topics (separated by commas), without users, ACLs and quotas")
         ->delimiter(',')
         ->allow_extra_args(false);
-    restoring->add_option("--number", arguments->number, "This backup instead of the last one")
+    restoring
+        ->add_option("--number", arguments->number,
+                     "Number of the backup to restore (default: the latest)")
         ->check(CLI::PositiveNumber);
     restoring->add_flag("--without-cursors", arguments->without_cursors,
-                        "Readers of the text protocol begin anew");
+                        "Do not restore the text protocol's shared cursors");
     restoring->add_flag("--without-users", arguments->without_users,
-                        "Leave out users, rules and limits, as --topics does");
+                        "Do not restore users, ACLs and quotas");
     on_chosen(restoring, context, arguments, restore_backup);
 }
 

@@ -6,10 +6,11 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <fstream>
 #include <iostream>
 
+#include "walrus/base/printable.h"
 #include "walrus/base/version.h"
+#include "walrus/client/cli/line_source.h"
 #include "walrus/client/cli/verbs.h"
 #include "walrus/client/missing_value.h"
 
@@ -18,19 +19,22 @@ namespace {
 
 constexpr const char* kFooter = R"(
 Examples:
-  walrus-cli                                   type commands (a REPL)
+  walrus-cli                                   start the interactive shell (REPL)
   walrus-cli put orders 'one apple' && walrus-cli get orders
   walrus-cli topics create clicks -p 4
   seq 100 | walrus-cli produce clicks
   walrus-cli consume clicks --from -10 -e
   walrus-cli -o json groups describe billing
-  walrus-cli VERB --help
+  walrus-cli SUBCOMMAND --help
 
-WALRUS_ADDR, WALRUS_KAFKA and WALRUS_ADMIN give the addresses, WALRUS_TLS_CA, WALRUS_TLS_CERT and
-WALRUS_TLS_KEY the files of TLS, WALRUS_ADMIN_TOKEN the admin port's token; the options win over
-them.
-Data goes to standard output, everything else to standard error.
-Exit codes: 0 ok, 1 failure, 2 usage, 3 not found, 4 unavailable or too slow, 130 interrupted.)";
+Environment variables (an option overrides its variable):
+  WALRUS_ADDR, WALRUS_KAFKA, WALRUS_ADMIN           --addr, --kafka, --admin
+  WALRUS_TLS_CA, WALRUS_TLS_CERT, WALRUS_TLS_KEY    --tls-ca, --tls-cert, --tls-key
+  WALRUS_ADMIN_TOKEN                                the bearer token for the admin API
+
+Results go to standard output. Errors, warnings and progress go to standard error.
+Exit codes: 0 success, 1 failure, 2 usage error, 3 not found, 4 unavailable or timed out,
+130 interrupted.)";
 
 // What is parsed as text and becomes something else.
 struct RawOptions {
@@ -56,30 +60,39 @@ void take_environment(const Environment& environment, Context& context) {
 }
 
 void add_global_options(CLI::App& app, Context& context, RawOptions& raw) {
-    app.add_option("-a,--addr", context.text_address, "Text protocol: host:port")
+    app.add_option("-a,--addr", context.text_address,
+                   "Address of a broker's text protocol listener (host:port)")
         ->capture_default_str();
-    app.add_option("--kafka", context.kafka_address, "Kafka protocol: host:port[,host:port]")
+    app.add_option("--kafka,--bootstrap-server", context.kafka_address,
+                   "Addresses of Kafka listeners (host:port[,host:port...])")
         ->capture_default_str();
-    app.add_option("--admin", context.admin_address, "Admin HTTP: host:port, or https://host:port")
+    app.add_option("--admin", context.admin_address,
+                   "Address of a broker's admin API (host:port or https://host:port)")
         ->capture_default_str();
     app.add_option("--admin-token-file", raw.admin_token_file,
-                   "File with the token that the admin port wants from other machines");
+                   "File whose first line is the bearer token for the admin API");
     app.add_option("--tls-ca", context.tls.authority,
-                   "Speak TLS with servers whose certificates this authority signed (PEM)");
+                   "Connect with TLS and trust the certificate authorities in this PEM file");
     app.add_option("--tls-cert", context.tls.certificate,
-                   "Certificate to show them, where they ask (PEM)");
-    app.add_option("--tls-key", context.tls.key, "Key of that certificate (PEM, no password)");
-    app.add_option("-o,--output", raw.output, "Form of the data")
+                   "Client certificate for mutual TLS (PEM file)");
+    app.add_option("--tls-key", context.tls.key,
+                   "Private key of the client certificate (unencrypted PEM file)");
+    app.add_option("-o,--output", raw.output,
+                   "Output format: text, one JSON document, or one JSON document per line")
         ->check(CLI::IsMember({"text", "json", "jsonl"}))
         ->capture_default_str();
-    app.add_option("--timeout", raw.timeout, "For each answer: 500ms, 10s, 2m")
+    app.add_option("--timeout", raw.timeout,
+                   "Time to wait for each response, such as 500ms, 10s or 2m")
         ->capture_default_str();
-    app.add_option("-X,--property", context.properties, "librdkafka's setting: name=value")
+    app.add_option("-X,--property", context.properties,
+                   "Set a librdkafka property (name=value), such as sasl.username=alice")
         ->allow_extra_args(false);
-    app.add_flag("-q,--quiet", context.quiet, "Data and errors only");
-    app.add_flag("-y,--yes", context.yes, "Do not ask before something is deleted");
-    app.add_flag("--verbose", context.verbose, "Show what librdkafka says");
-    app.add_flag("--no-color", raw.no_colour, "No colours (as NO_COLOR in the environment)");
+    app.add_flag("-q,--quiet", context.quiet, "Print only results, warnings and errors");
+    app.add_flag("-y,--yes", context.yes,
+                 "Do not ask for confirmation before destructive operations");
+    app.add_flag("--verbose", context.verbose, "Print librdkafka's log messages");
+    app.add_flag("--no-color", raw.no_colour,
+                 "Disable colored output, as the NO_COLOR environment variable does");
 }
 
 void add_verbs(CLI::App& app, Context& context) {
@@ -94,6 +107,7 @@ void add_verbs(CLI::App& app, Context& context) {
     add_cluster(app, context);
     add_users(app, context);
     add_acls(app, context);
+    add_quotas(app, context);
     add_wal(app, context);
     add_doctor(app, context);
     add_health(app, context);
@@ -113,10 +127,10 @@ int explain(const CLI::App& app, const CLI::ParseError& error) {
     for (const CLI::App* verb : deepest->get_subcommands([](const CLI::App*) { return true; }))
         names.push_back(verb->get_name());
     if (word != rest.end() && !names.empty())
-        fmt::print(stderr, "walrus-cli: unknown verb \"{}\" (known: {})\n", *word,
-                   fmt::join(names, ", "));
+        fmt::print(stderr, "walrus-cli: unknown subcommand \"{}\" (available: {})\n",
+                   printable(*word), fmt::join(names, ", "));
     else
-        fmt::print(stderr, "walrus-cli: {}\n", error.what());
+        fmt::print(stderr, "walrus-cli: {}\n", printable(error.what()));
     fmt::print(stderr, "Run with --help for more information.\n");
     return static_cast<int>(ExitCode::kUsage);
 }
@@ -128,11 +142,13 @@ Status finish_context(const RawOptions& raw, const Environment& environment, Con
     if (!timeout) return timeout.error();
     context.timeout_ms = *timeout;
     if (!raw.admin_token_file.empty()) {
-        std::ifstream file(raw.admin_token_file);
-        if (!std::getline(file, context.admin_token) || context.admin_token.empty())
-            return Error{Errc::kInvalidArgument, "--admin-token-file " + raw.admin_token_file +
-                                                     ": there is no token in its first line"};
-        if (context.admin_token.back() == '\r') context.admin_token.pop_back();
+        auto token = read_first_line(raw.admin_token_file);
+        if (!token || token->empty())
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("cannot read a token from --admin-token-file {}: {}",
+                                     raw.admin_token_file,
+                                     token ? "the first line is empty" : token.error().message)};
+        context.admin_token = std::move(*token);
     }
     context.stdout_terminal = ::isatty(STDOUT_FILENO) == 1;
     context.colours = context.stdout_terminal && !raw.no_colour && !environment.no_colour &&
@@ -144,8 +160,7 @@ Status finish_context(const RawOptions& raw, const Environment& environment, Con
 }  // namespace
 
 int run_command_line(int argc, char** argv, const Environment& environment) {
-    CLI::App app("Talks to walrusd: the text protocol, Kafka's, and its logs on disk.",
-                 "walrus-cli");
+    CLI::App app("Command-line client and administration tool for Walrus.", "walrus-cli");
     app.footer(kFooter);
     app.require_subcommand(0, 1);
     app.set_version_flag("-V,--version", fmt::format("walrus-cli {} ({}), librdkafka {}", kVersion,
@@ -160,7 +175,7 @@ int run_command_line(int argc, char** argv, const Environment& environment) {
     const auto nothing_else = [](std::string_view) { return false; };
     if (const std::string flag = flag_without_value(app, arguments, nothing_else); !flag.empty())
         return static_cast<int>(context.usage(fmt::format(
-            "{0} needs a value (one that looks like an option is written {0}=VALUE)", flag)));
+            "{0} needs a value; if the value looks like an option, write {0}=VALUE", flag)));
     try {
         app.parse(argc, argv);
     } catch (const CLI::ParseError& error) {

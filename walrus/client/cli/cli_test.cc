@@ -234,7 +234,7 @@ TEST_F(KafkaVerbs, WhatTheServerDoesNotOfferIsSaidAndNothingBreaks) {
              {"groups", "list"}, {"groups", "delete", "g", "--yes"}}) {
         const Outcome refused = kafka(verb);
         EXPECT_EQ(refused.exit_code, 1) << verb[0] << verb[1] << refused.err;
-        EXPECT_THAT(refused.err, HasSubstr("does not offer this"));
+        EXPECT_THAT(refused.err, HasSubstr("does not support this operation"));
     }
 }
 
@@ -285,7 +285,7 @@ TEST_F(KafkaVerbs, NothingIsDeletedWithoutATerminalOrAYes) {
 
 TEST_F(WalrusCli, UsageIsExplainedAndEveryVerbHasExamples) {
     EXPECT_EQ(run({"dance"}).exit_code, 2);
-    EXPECT_THAT(run({"dance"}).err, HasSubstr("unknown verb \"dance\""));
+    EXPECT_THAT(run({"dance"}).err, HasSubstr("unknown subcommand \"dance\""));
     EXPECT_THAT(run({"topics", "dance"}).err, HasSubstr("describe"));
     EXPECT_EQ(run({"topics"}).exit_code, 2);
     EXPECT_EQ(run({"-o", "yaml", "topics", "list"}).exit_code, 2);
@@ -328,6 +328,14 @@ TEST_F(WalrusCli, UsageIsExplainedAndEveryVerbHasExamples) {
                                                {"cluster", "transfer"},
                                                {"cluster", "repair"},
                                                {"cluster", "unclean-seal"},
+                                               {"cluster", "decommission"},
+                                               {"cluster", "version"},
+                                               {"cluster", "version", "hold"},
+                                               {"users"},
+                                               {"acls"},
+                                               {"quotas"},
+                                               {"quotas", "set"},
+                                               {"quotas", "delete"},
                                                {"doctor"},
                                                {"health"},
                                                {"completions"}}) {
@@ -359,6 +367,7 @@ TEST_F(WalrusCli, BashCompletesVerbsOptionsAndChoices) {
     EXPECT_EQ(complete("walrus-cli to", 1), "topics\n");
     EXPECT_EQ(complete("walrus-cli topics de", 2), "describe delete\n");
     EXPECT_EQ(complete("walrus-cli -o json topics cr", 4), "create\n");
+    EXPECT_EQ(complete("walrus-cli cluster rem", 2), "remove\n");
     EXPECT_EQ(complete("walrus-cli -o js", 2), "json jsonl\n");
     EXPECT_EQ(complete("walrus-cli consume orders --fr", 3), "--from\n");
     EXPECT_EQ(complete("walrus-cli produce t --compression z", 4), "zstd\n");

@@ -2,13 +2,13 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
-#include <iostream>
 #include <map>
 #include <string>
 #include <utility>
 
 #include "walrus/client/cli/admin_http.h"
 #include "walrus/client/cli/cluster_operate.h"
+#include "walrus/client/cli/cluster_version.h"
 #include "walrus/client/cli/may_stop.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/verbs.h"
@@ -24,23 +24,12 @@ Result<Json> ask_admin(const Context& context, const std::string& path) {
         return Error{Errc::kNotFound,
                      json.is_object() && json.contains("error")
                          ? json["error"].get<std::string>()
-                         : "the server at " + context.admin_address + " knows no clusters"};
+                         : fmt::format("the server at {} does not provide {}; check --admin",
+                                       context.admin_address, path)};
     if (answer->status != 200 || !json.is_object())
-        return Error{Errc::kIo, fmt::format("{}: unexpected answer {} to {}", context.admin_address,
-                                            answer->status, path)};
+        return Error{Errc::kIo, fmt::format("{}: unexpected response (HTTP status {}) to GET {}",
+                                            context.admin_address, answer->status, path)};
     return json;
-}
-
-// A field as text; "-" when it is not there or null.
-std::string text_of(const Json& json, const char* field) {
-    const auto found = json.find(field);
-    if (found == json.end() || found->is_null()) return "-";
-    if (found->is_string()) return found->get<std::string>();
-    if (found->is_boolean()) return found->get<bool>() ? "yes" : "no";
-    if (!found->is_array()) return found->dump();
-    std::string all;
-    for (const Json& element : *found) all += (all.empty() ? "" : ",") + element.dump();
-    return all.empty() ? "-" : all;
 }
 
 ExitCode print_list(const Context& context, const Json& list,
@@ -54,7 +43,7 @@ ExitCode print_list(const Context& context, const Json& list,
     Table table(std::move(heads));
     for (const Json& element : list) {
         std::vector<std::string> row;
-        for (const auto& [head, field] : columns) row.push_back(text_of(element, field));
+        for (const auto& [head, field] : columns) row.push_back(field_text(element, field));
         table.add(std::move(row));
     }
     table.print(context);
@@ -70,21 +59,19 @@ ExitCode status(const Context& context) {
     }
     const Json& json = *cluster;
     const Json log = json.value("metadata", Json::object());
-    std::cout << fmt::format("cluster {}, seen by node {}\n", text_of(json, "cluster_id"),
-                             text_of(json, "self"))
-              << fmt::format("controller          {}\n", text_of(json, "controller"))
-              << fmt::format("nodes               {} live of {}\n", text_of(json, "live_nodes"),
-                             text_of(json, "nodes"))
-              << fmt::format(
-                     "metadata            term {}, commit {}, applied {}, voters {}, "
-                     "learners {}\n",
-                     text_of(log, "term"), text_of(log, "commit_index"),
-                     text_of(log, "applied_index"), text_of(log, "voters"),
-                     text_of(log, "learners"))
-              << fmt::format("topics              {}, without leader {}\n", text_of(json, "topics"),
-                             text_of(json, "segments_without_leader"))
-              << fmt::format("segments            {}, under-replicated {}\n",
-                             text_of(json, "segments"), text_of(json, "under_replicated_segments"));
+    print_line("cluster {}, as seen by broker {}", field_text(json, "cluster_id"),
+               field_text(json, "self"));
+    print_line("controller          {}", field_text(json, "controller"));
+    print_line("brokers             {} live of {}", field_text(json, "live_nodes"),
+               field_text(json, "nodes"));
+    print_line("metadata            term {}, commit {}, applied {}, voters {}, learners {}",
+               field_text(log, "term"), field_text(log, "commit_index"),
+               field_text(log, "applied_index"), field_text(log, "voters"),
+               field_text(log, "learners"));
+    print_line("partitions          {}, without leader {}", field_text(json, "topics"),
+               field_text(json, "segments_without_leader"));
+    print_line("segments            {}, under-replicated {}", field_text(json, "segments"),
+               field_text(json, "under_replicated_segments"));
     return context.finish();
 }
 
@@ -155,29 +142,45 @@ ExitCode topics(const Context& context) {
 }  // namespace
 
 void add_cluster(CLI::App& app, Context& context) {
-    CLI::App* noun = app.add_subcommand("cluster", "The cluster as one of its nodes sees it");
+    CLI::App* noun = app.add_subcommand(
+        "cluster", "Inspect and operate the cluster through a broker's admin API");
     noun->require_subcommand(1);
     noun->footer(
-        "\nExamples:\n  walrus-cli cluster status\n"
-        "  walrus-cli --admin 10.0.0.2:9090 -o json cluster nodes\n"
-        "  walrus-cli cluster drain 3 && walrus-cli --yes cluster remove 3\n"
+        "\nExamples:\n"
+        "  walrus-cli cluster status\n"
+        "  walrus-cli --admin 10.0.0.2:9090 -o json cluster brokers\n"
+        "  walrus-cli cluster drain 3 && walrus-cli --yes cluster decommission 3\n"
         "  walrus-cli cluster transfer --topic logs --to 2\n\n"
-        "Exit codes: 0 ok, 1 refused, 2 usage or impossible, 3 no such node or topic, "
-        "or the node runs alone,\n"
-        "4 no answer, or not done in time.");
-    const auto add = [&](const char* name, const char* help, ExitCode (*work)(const Context&)) {
+        "Exit codes: 0 success, 1 rejected, 2 usage error or impossible operation, 3 unknown "
+        "broker\n"
+        "or topic, 4 no response or timed out.");
+    const auto add = [&](const char* name, const char* help, const char* details,
+                         ExitCode (*work)(const Context&)) {
         CLI::App* verb = noun->add_subcommand(name, help);
         verb->footer(
             fmt::format("\nExamples:\n  walrus-cli cluster {0}\n"
-                        "  walrus-cli -o json cluster {0}",
-                        name));
+                        "  walrus-cli -o json cluster {0}\n\n{1}",
+                        name, details));
         verb->callback(
             [&context, work] { context.work = [&context, work] { return work(context); }; });
+        return verb;
     };
-    add("status", "Controller, nodes, metadata log, and what is missing", status);
-    add("nodes", "Its nodes: state, addresses, copies", nodes);
-    add("topics", "Its topics: who leads them, where their copies are", topics);
-    add("segments", "All segments", segments);
+    add("status", "Show the controller, live brokers, and offline or under-replicated data",
+        "The metadata line shows the state of the Raft log that holds the cluster metadata.",
+        status);
+    add("brokers", "List the brokers with their state and addresses",
+        "NODE is the broker id. COPIES is the number of segment replicas on the broker.", nodes)
+        ->alias("nodes");
+    add("partitions", "List the partitions with their leader and replicas",
+        "TOPIC shows partition 0 as TOPIC and any other partition as TOPIC/PARTITION. ACKS is the\n"
+        "number of replicas that acknowledge a write. ID identifies the partition in the WAL.",
+        topics)
+        ->alias("topics");
+    add("segments", "List the segments of all partitions",
+        "BASE is the segment's first offset. LOST counts the offsets that `unclean-seal` "
+        "discarded.",
+        segments);
+    add_cluster_version(*noun, context);
     add_may_stop(*noun, context);
     add_cluster_operations(*noun, context);
 }

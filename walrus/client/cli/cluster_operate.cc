@@ -6,7 +6,6 @@
 #include <poll.h>
 
 #include <CLI/CLI.hpp>
-#include <iostream>
 #include <map>
 #include <memory>
 #include <set>
@@ -35,24 +34,6 @@ std::uint64_t now_ms() {
     return system_clock().monotonic_ns() / 1'000'000;
 }
 
-std::string message_of(const HttpAnswer& answer, const char* field) {
-    const Json json = Json::parse(answer.body, nullptr, false);
-    if (!json.is_object() || !json.contains(field) || !json[field].is_string())
-        return fmt::format("unexpected answer {}", answer.status);
-    return json[field].get<std::string>();
-}
-
-Errc code_of(int status) {
-    switch (status) {
-        case 400: return Errc::kInvalidArgument;
-        case 404: return Errc::kNotFound;
-        case 409: return Errc::kBusy;
-        case 503: return Errc::kClosed;
-        case 504: return Errc::kTimeout;
-        default: return Errc::kIo;
-    }
-}
-
 // Operations are safe to repeat, so what is not done in the server's time is asked for again, as
 // long as the user waits.
 Result<std::string> post(const Context& context, const std::string& path) {
@@ -60,8 +41,9 @@ Result<std::string> post(const Context& context, const std::string& path) {
     for (;;) {
         const auto answer = context.post(path);
         if (!answer) return answer.error();
-        if (answer->status == 200) return message_of(*answer, "message");
-        const Error error{code_of(answer->status), message_of(*answer, "error")};
+        if (answer->status == 200)
+            return field_text(Json::parse(answer->body, nullptr, false), "message");
+        Error error = response_error(*answer);
         if (error.code != Errc::kTimeout || now_ms() >= deadline_ms) return error;
     }
 }
@@ -72,7 +54,7 @@ ExitCode operate(const Context& context, const std::string& path) {
     if (context.json())
         print_json(context, Json{{"message", *done}});
     else
-        std::cout << *done << '\n';
+        print_line("{}", *done);
     return context.finish();
 }
 
@@ -95,16 +77,16 @@ ExitCode undrain(const Context& context, const OperateArguments& arguments) {
 }
 
 ExitCode remove(const Context& context, const OperateArguments& arguments) {
-    if (!context.confirmed(
-            fmt::format("Remove node {} for good, with its copies?  Its id is never used again.",
-                        arguments.node)))
+    if (!context.confirmed(fmt::format("Permanently remove broker {} and move its replicas to "
+                                       "other brokers? Its id cannot be reused.",
+                                       arguments.node)))
         return ExitCode::kUsage;
     return operate(context, node_path(arguments, "remove"));
 }
 
 ExitCode transfer(const Context& context, const OperateArguments& arguments) {
     if (arguments.controller == !arguments.topic.empty())
-        return context.usage("transfer: name either --topic TOPIC or --controller");
+        return context.usage("cluster transfer requires either --topic TOPIC or --controller");
     if (arguments.controller)
         return operate(context, fmt::format("/v1/controller/transfer?to={}", arguments.node));
     return operate(context,
@@ -116,9 +98,9 @@ ExitCode repair(const Context& context, const OperateArguments&) {
 }
 
 ExitCode unclean_seal(const Context& context, const OperateArguments& arguments) {
-    if (!context.confirmed(
-            fmt::format("Give up the records of topic {} that only unreachable nodes may have?",
-                        arguments.topic)))
+    if (!context.confirmed(fmt::format("Permanently discard the records of topic {} that may exist "
+                                       "only on unreachable brokers?",
+                                       arguments.topic)))
         return ExitCode::kUsage;
     return operate(
         context, topic_path(arguments, "unclean-seal", "&reason=" + url_encoded(arguments.reason)));
@@ -130,7 +112,7 @@ Result<Json> known(const Context& context, const std::string& what) {
     if (!answer) return answer.error();
     Json json = Json::parse(answer->body, nullptr, false);
     if (answer->status != 200 || !json.is_object() || !json.contains(what))
-        return Error{code_of(answer->status), message_of(*answer, "error")};
+        return response_error(*answer);
     return std::move(json[what]);
 }
 
@@ -174,12 +156,12 @@ ExitCode balance(const Context& context, const OperateArguments&) {
             post(context, topic_path(arguments, "transfer", fmt::format("&to={}", move.to)));
         if (!done) return context.fail(done.error());
         all.push_back({{"topic", move.topic}, {"from", move.from}, {"to", move.to}});
-        if (!context.json()) std::cout << *done << '\n';
+        if (!context.json()) print_line("{}", *done);
     }
     if (context.json())
         print_json_list(context, all);
     else if (all.empty())
-        std::cout << "all nodes lead their share\n";
+        print_line("partition leaders are already balanced");
     return context.finish();
 }
 
@@ -201,13 +183,15 @@ ExitCode wait_for_node(const Context& context, std::uint64_t id) {
             if (context.json())
                 print_json(context, *node);
             else
-                std::cout << fmt::format("node {} is live\n", id);
+                print_line("broker {} is live", id);
             return context.finish();
         }
         if (now_ms() >= deadline_ms || interrupted())
             return context.fail(
                 {Errc::kTimeout,
-                 fmt::format("node {} has not come; start it, and see its log", id)});
+                 fmt::format(
+                     "timed out waiting for broker {} to join; start it and check its server log",
+                     id)});
         ::poll(nullptr, 0, 100);  // Until the next look, or a signal.
     }
 }
@@ -242,27 +226,27 @@ ExitCode add(const Context& context, const OperateArguments& arguments) {
     const Json* known = find_node(*nodes, arguments.node);
     if (known != nullptr && (*known)["state"] == "removed")
         return context.fail(
-            {Errc::kAlreadyExists, fmt::format("node id {} was removed; ids are never used again: "
-                                               "choose another",
-                                               arguments.node)});
+            {Errc::kAlreadyExists,
+             fmt::format("broker id {} was decommissioned and cannot be reused; choose another id",
+                         arguments.node)});
     if (known != nullptr && !arguments.wait)
         return context.fail(
             {Errc::kAlreadyExists,
-             fmt::format("node id {} is taken by the node at {}; choose another", arguments.node,
-                         (*known)["peer_address"].get<std::string>())});
+             fmt::format("broker id {} is already used by the broker at {}; choose another id",
+                         arguments.node, (*known)["peer_address"].get<std::string>())});
     std::string join;
     for (const Json& node : *nodes)
         if (node["state"] == "live") join = node["peer_address"].get<std::string>();
     const std::string command = start_command(context, arguments.node, join);
     if (arguments.wait) {
-        if (known == nullptr) context.note("start it with: " + command + " --data-dir DIR");
+        if (known == nullptr) context.note("start the broker with: " + command + " --data-dir DIR");
         return wait_for_node(context, arguments.node);
     }
     if (context.json())
         print_json(context,
                    Json{{"node_id", arguments.node}, {"join", join}, {"command", command}});
     else
-        std::cout << command << '\n';
+        print_line("{}", command);
     return context.finish();
 }
 
@@ -282,31 +266,42 @@ void add_cluster_operations(CLI::App& noun, Context& context) {
     };
     const auto node_verb = [&](const char* name, const char* help, const char* example, Work work) {
         CLI::App* app = verb(name, help, example, work);
-        app->add_option("node", arguments->node, "Its id, as in `cluster nodes`")->required();
+        app->add_option("broker", arguments->node, "Broker id, as shown by `cluster brokers`")
+            ->required();
         return app;
     };
-    node_verb("add", "Say how to start a new node, and wait for it", "cluster add 4 --wait", add)
-        ->add_flag("--wait", arguments->wait, "Until it is live");
-    node_verb("drain", "A node leads nothing any more and gets no new copies", "cluster drain 3",
-              drain);
-    node_verb("undrain", "A drained node is a full member again", "cluster undrain 3", undrain);
-    node_verb("remove", "A node's copies go elsewhere, then it goes for good",
-              "--yes --timeout 5m cluster remove 3", remove);
-    CLI::App* app = verb("transfer", "Another node leads a topic, or the metadata",
-                         "cluster transfer --topic logs --to 2", transfer);
-    app->add_option("--topic", arguments->topic, "The topic that moves");
-    app->add_option("--partition", arguments->partition, "Its partition (0)");
-    app->add_flag("--controller", arguments->controller, "The metadata move");
-    app->add_option("--to", arguments->node, "The node that shall lead")->required();
-    verb("balance", "Spread the leaders, as after a restart of all nodes", "cluster balance",
+    node_verb("add",
+              "Print the command that starts a new broker, and optionally wait for it to join",
+              "cluster add 4 --wait", add)
+        ->add_flag("--wait", arguments->wait,
+                   "Wait until the broker is live, for at most --timeout");
+    node_verb("drain", "Move leadership off a broker and place no new replicas on it",
+              "cluster drain 3", drain);
+    node_verb("undrain", "Return a drained broker to service", "cluster undrain 3", undrain);
+    node_verb("decommission", "Move a broker's replicas to other brokers and remove it permanently",
+              "--yes --timeout 5m cluster decommission 3", remove)
+        ->alias("remove");
+    CLI::App* app = verb(
+        "transfer", "Transfer the leadership of a partition, or the controller role, to a broker",
+        "cluster transfer --topic logs --to 2", transfer);
+    app->add_option("--topic", arguments->topic, "Topic of the partition to transfer");
+    app->add_option("--partition", arguments->partition, "Partition number (default: 0)");
+    app->add_flag("--controller", arguments->controller,
+                  "Transfer the controller role instead of a partition");
+    app->add_option("--to", arguments->node, "Id of the broker that becomes the leader")
+        ->required();
+    verb("balance", "Spread partition leadership evenly over the live brokers", "cluster balance",
          balance);
-    verb("repair", "Have missing copies made now", "cluster repair", repair);
-    app = verb("unclean-seal",
-               "Give up records that only unreachable nodes may have, so that a topic goes on",
-               "--yes cluster unclean-seal logs --reason \"node 2 burnt down\"", unclean_seal);
-    app->add_option("topic", arguments->topic, "The topic that waits for them")->required();
-    app->add_option("--partition", arguments->partition, "Its partition (0)");
-    app->add_option("--reason", arguments->reason, "Recorded with the loss")->required();
+    verb("repair", "Start re-replicating under-replicated segments now", "cluster repair", repair);
+    app =
+        verb("unclean-seal",
+             "Bring an offline partition back by discarding records on unreachable brokers",
+             "--yes cluster unclean-seal logs --reason \"disk of broker 2 failed\"", unclean_seal);
+    app->add_option("topic", arguments->topic, "Topic of the offline partition")->required();
+    app->add_option("--partition", arguments->partition, "Partition number (default: 0)");
+    app->add_option("--reason", arguments->reason,
+                    "Explanation that is recorded with the data loss")
+        ->required();
 }
 
 }  // namespace walrus::client

@@ -63,18 +63,27 @@ void add_options(const CLI::App& app, Node& node) {
     }
 }
 
+// Returns the name of a subcommand, followed by its aliases.
+std::vector<std::string> names_of(const CLI::App& command) {
+    std::vector<std::string> names = command.get_aliases();
+    names.insert(names.begin(), command.get_name());
+    return names;
+}
+
 void walk(const CLI::App& root, const CLI::App& app, const std::string& path,
           std::vector<Node>& nodes) {
     Node node{.path = path};
     const auto verbs =
         app.get_subcommands([](const CLI::App* verb) { return !verb->get_name().empty(); });
     for (const CLI::App* verb : verbs)
-        node.verbs.push_back({verb->get_name(), verb->get_description()});
+        for (const std::string& name : names_of(*verb))
+            node.verbs.push_back({name, verb->get_description()});
     add_options(app, node);
     if (&root != &app) add_options(root, node);
     nodes.push_back(std::move(node));
     for (const CLI::App* verb : verbs)
-        walk(root, *verb, path.empty() ? verb->get_name() : path + " " + verb->get_name(), nodes);
+        for (const std::string& name : names_of(*verb))
+            walk(root, *verb, path.empty() ? name : path + " " + name, nodes);
 }
 
 std::vector<Node> nodes_of(const CLI::App& app) {
@@ -116,7 +125,7 @@ std::string bash_cases(const std::vector<Node>& nodes) {
 constexpr std::string_view kBash =
     R"sh(# bash completion of walrus-cli, written by `walrus-cli completions bash`.
 # To use it now:    source <(walrus-cli completions bash)
-# For good: the same into ~/.local/share/bash-completion/completions/walrus-cli
+# To install it, write the script to ~/.local/share/bash-completion/completions/walrus-cli
 _walrus_cli_node() {
     local previous=$2
     verbs= options= valued= choices= topic=no
@@ -132,7 +141,8 @@ _walrus_cli() {
         word=${COMP_WORDS[i]}
         _walrus_cli_node "$path" ''
         case $word in
-            --addr | --kafka | --admin) where+=("$word" "${COMP_WORDS[i + 1]}") ;;
+            --addr | --kafka | --bootstrap-server | --admin)
+                where+=("$word" "${COMP_WORDS[i + 1]}") ;;
         esac
         if [[ $word == -* ]]; then
             if [[ $valued == *" $word "* ]]; then ((++i)); fi
@@ -151,9 +161,11 @@ _walrus_cli() {
         # shellcheck disable=SC2207
         COMPREPLY=($(compgen -W "$verbs" -- "$current"))
     elif [[ $topic == yes ]]; then
-        # shellcheck disable=SC2207
-        COMPREPLY=($(compgen -W "$("${COMP_WORDS[0]}" "${where[@]}" --timeout 1s --quiet \
-            topics list --names 2>/dev/null)" -- "$current"))
+        # Topic names are not passed to compgen -W, which would expand them as shell code.
+        while IFS= read -r word; do
+            if [[ $word == "$current"* ]]; then COMPREPLY+=("$(printf %q "$word")"); fi
+        done < <("${COMP_WORDS[0]}" "${where[@]}" --timeout 1s --quiet \
+            topics list --names 2>/dev/null)
     fi
 }
 complete -o default -F _walrus_cli walrus-cli
@@ -194,7 +206,7 @@ constexpr std::string_view kZsh =
     R"sh(#compdef walrus-cli
 # zsh completion of walrus-cli, written by `walrus-cli completions zsh`.
 # To use it now:    source <(walrus-cli completions zsh)
-# For good:         walrus-cli completions zsh >"${fpath[1]}/_walrus-cli"
+# To install it:    walrus-cli completions zsh >"${fpath[1]}/_walrus-cli"
 _walrus_cli_node() {
     verbs=() options=() choices=() valued= topic=no
     case $1 in
@@ -208,7 +220,7 @@ _walrus_cli() {
         word=${words[i]}
         _walrus_cli_node "$path_words" ''
         case $word in
-            (--addr|--kafka|--admin) where+=("$word" "${words[i+1]}") ;;
+            (--addr|--kafka|--bootstrap-server|--admin) where+=("$word" "${words[i+1]}") ;;
         esac
         if [[ $word == -* ]]; then
             if [[ $valued == *" $word "* ]]; then ((++i)); fi
@@ -222,7 +234,7 @@ _walrus_cli() {
     elif [[ $current == -* ]]; then
         _describe -o option options
     elif (( $#verbs )); then
-        _describe verb verbs
+        _describe subcommand verbs
     elif [[ $topic == yes ]]; then
         topics=(${(f)"$(${words[1]} $where --timeout 1s -q topics list --names 2>/dev/null)"})
         compadd -a topics

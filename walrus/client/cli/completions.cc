@@ -14,7 +14,7 @@ void add_completions(CLI::App& app, Context& context) {
         "\nExamples:\n  source <(walrus-cli completions bash)\n"
         "  walrus-cli completions zsh >\"${fpath[1]}/_walrus-cli\"");
     const auto shell = std::make_shared<std::string>();
-    verb->add_option("shell", *shell, "bash or zsh")
+    verb->add_option("shell", *shell, "Shell to generate the script for")
         ->required()
         ->check(CLI::IsMember({"bash", "zsh"}));
     verb->callback([&app, &context, shell] {

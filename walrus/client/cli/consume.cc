@@ -122,7 +122,7 @@ private:
         const std::uint64_t now = system_clock().monotonic_ns();
         if (trouble_since_ns_ == 0) {
             trouble_since_ns_ = now;
-            context_.note("walrus-cli: " + error.message + "; trying again");
+            context_.note("walrus-cli: " + error.message + "; retrying");
         }
         const std::uint64_t patience_ns = context_.timeout_ms * std::uint64_t{1'000'000};
         return now - trouble_since_ns_ < patience_ns ? Status{} : Status{error};
@@ -145,10 +145,12 @@ Result<std::unique_ptr<KafkaConsumer>> join_group(const Context& context,
     if (!position) return position.error();
     if (position->kind != Kind::kBeginning && position->kind != Kind::kEnd)
         return Error{Errc::kInvalidArgument,
-                     "--from with --group is beginning or end: where to start when nothing is "
-                     "committed yet"};
+                     "with --group, --from must be beginning or end; it applies only to partitions "
+                     "without a committed offset"};
     if (!arguments.partitions.empty())
-        return Error{Errc::kInvalidArgument, "--partition: the group decides who reads which"};
+        return Error{
+            Errc::kInvalidArgument,
+            "--partition cannot be used with --group, because the group assigns the partitions"};
     auto options = context.kafka_options();
     if (!options) return std::move(options).error();
     return KafkaConsumer::join(
@@ -170,8 +172,8 @@ Result<std::unique_ptr<KafkaConsumer>> read_alone(const Context& context,
     for (const std::int32_t wanted : arguments.partitions)
         if (std::ranges::find(topic->partitions, wanted, &PartitionInfo::id) ==
             topic->partitions.end())
-            return Error{Errc::kNotFound, fmt::format("topic {}: there is no partition {}",
-                                                      arguments.topic, wanted)};
+            return Error{Errc::kNotFound,
+                         fmt::format("topic {} has no partition {}", arguments.topic, wanted)};
     if (!arguments.partitions.empty())
         std::erase_if(topic->partitions, [&](const PartitionInfo& partition) {
             return std::ranges::find(arguments.partitions, partition.id) ==
@@ -203,34 +205,40 @@ ExitCode consume(const Context& context, const ConsumeArguments& arguments) {
 
 constexpr const char* kConsumeExamples = R"(
 Examples:
-  walrus-cli consume orders                     from the first record on, and wait for more
-  walrus-cli consume orders --from -10 -e       the last ten of each partition, then exit
+  walrus-cli consume orders                     read all records, then wait for new ones
+  walrus-cli consume orders --from -10 -e       read the last ten of each partition, then exit
   walrus-cli consume orders --from 2026-11-23T18:30:00Z -n 5
   walrus-cli consume orders --from end -f '%T %k: %s\n'
-  walrus-cli consume orders --group billing     as a member of a group, which commits
+  walrus-cli consume orders --group billing     join a consumer group and commit offsets
   walrus-cli -o jsonl consume orders -e | jq .value
 
---from: beginning (default), end, an offset, -N, ts:MILLISECONDS, or a time (UTC without a zone).
-Format: %t topic, %p partition, %o offset, %T timestamp (ms), %k key, %K its length, %s value,
-%S its length, %R the length as 4 bytes, %h headers, %%; \n \r \t \0 \\ \xHH.)";
+--from accepts beginning, end, an offset, -N for the last N records, ts:MILLISECONDS, or an
+ISO 8601 time. A time without a zone is UTC.
+
+--format accepts %t topic, %p partition, %o offset, %T timestamp in milliseconds, %k key,
+%K key length, %s value, %S value length, %R value length as 4 big-endian bytes, %h headers,
+%% a percent sign, and the escapes \n \r \t \0 \\ \xHH.)";
 
 void add_options(CLI::App* verb, ConsumeArguments& arguments) {
-    verb->add_option("topic", arguments.topic, "Topic")->required();
-    verb->add_option("--from", arguments.from, "Where to begin");
-    verb->add_option("-p,--partition", arguments.partitions, "Of these partitions only")
+    verb->add_option("topic", arguments.topic, "Topic to read")->required();
+    verb->add_option("--from", arguments.from,
+                     "Position to start reading from (default: beginning)");
+    verb->add_option("-p,--partition", arguments.partitions,
+                     "Read only this partition; can be repeated")
         ->allow_extra_args(false)
         ->check(CLI::NonNegativeNumber);
     verb->add_option("-n,--count", arguments.count, "Stop after this many records");
-    verb->add_flag("-e,--exit", arguments.exit_at_end, "Stop at the end of the topic");
-    verb->add_option("-f,--format", arguments.format, "How a record is printed as text")
+    verb->add_flag("-e,--exit", arguments.exit_at_end,
+                   "Exit at the end of the topic instead of waiting for new records");
+    verb->add_option("-f,--format", arguments.format, "Format of each record in text output")
         ->capture_default_str();
-    verb->add_option("-g,--group", arguments.group, "Read as a member of this group");
+    verb->add_option("-g,--group", arguments.group, "Join this consumer group and commit offsets");
 }
 
 }  // namespace
 
 void add_consume(CLI::App& app, Context& context) {
-    CLI::App* verb = app.add_subcommand("consume", "Print records of a topic");
+    CLI::App* verb = app.add_subcommand("consume", "Read records from a topic and print them");
     verb->footer(kConsumeExamples);
     const auto arguments = std::make_shared<ConsumeArguments>();
     add_options(verb, *arguments);

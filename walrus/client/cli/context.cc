@@ -9,6 +9,7 @@
 #include <limits>
 
 #include "walrus/base/clock.h"
+#include "walrus/base/printable.h"
 
 namespace walrus::client {
 namespace {
@@ -42,17 +43,20 @@ ExitCode exit_code(Errc code) {
 const char* advice(Errc code) {
     switch (code) {
         case Errc::kClosed:
-            return "is walrusd running there? --addr, --kafka and --admin say where to look, and "
-                   "--tls-ca speaks TLS, without which some servers do not answer; "
-                   "`walrus-cli doctor` looks at all of them";
-        case Errc::kTimeout: return "try again, or give it longer with --timeout";
-        case Errc::kNotLeader: return "ask the node that leads the topic: --addr, --kafka";
+            return "is walrusd running there? Check --addr, --kafka and --admin, and add --tls-ca "
+                   "if the broker requires TLS. `walrus-cli doctor` tests all three listeners.";
+        case Errc::kTimeout: return "Try again, or increase --timeout.";
+        case Errc::kNotLeader:
+            return "Try again after a leader is elected. `walrus-cli cluster status` shows whether "
+                   "brokers are down.";
         case Errc::kNotFound:
-            return "`walrus-cli topics list` and `groups list` show what is there";
-        case Errc::kUnsupported: return "the server does not offer this; update it, or do without";
-        case Errc::kNoSpace: return "the server's disk is full: free some space there";
-        case Errc::kInvalidArgument: return "see --help";
-        case Errc::kOutOfRange: return "`walrus-cli offsets TOPIC` shows which offsets are there";
+            return "To see what exists, run `walrus-cli topics list`, `groups list` or `cluster "
+                   "brokers`.";
+        case Errc::kUnsupported:
+            return "The other side does not support this operation or format. Upgrade it.";
+        case Errc::kNoSpace: return "The disk is full. Free some space and try again.";
+        case Errc::kInvalidArgument: return "Run with --help for usage.";
+        case Errc::kOutOfRange: return "`walrus-cli offsets TOPIC` shows the valid offsets.";
         case Errc::kTooLarge:
         case Errc::kAlreadyExists:
         case Errc::kResourceExhausted:
@@ -80,11 +84,13 @@ Result<KafkaOptions> Context::kafka_options() const {
     for (const std::string& property : properties) {
         const std::size_t equals = property.find('=');
         if (equals == std::string::npos || equals == 0)
-            return Error{Errc::kInvalidArgument, "-X " + property + ": write name=value"};
+            return Error{Errc::kInvalidArgument, "-X " + property + ": expected name=value"};
         options.properties.emplace_back(property.substr(0, equals), property.substr(equals + 1));
     }
     if (verbose)
-        options.log = [](std::string_view text) { fmt::print(stderr, "librdkafka: {}\n", text); };
+        options.log = [](std::string_view text) {
+            fmt::print(stderr, "librdkafka: {}\n", printable(text));
+        };
     return options;
 }
 
@@ -120,7 +126,7 @@ Result<HttpAnswer> Context::post(const std::string& path, const std::string& bod
 
 ExitCode Context::fail(const Error& error) const {
     std::cout.flush();
-    fmt::print(stderr, "walrus-cli: {}\n", error.message);
+    fmt::print(stderr, "walrus-cli: {}\n", printable(error.message));
     if (const char* text = advice(error.code); text != nullptr && !quiet)
         fmt::print(stderr, "  {}\n", text);
     return exit_code(error.code);
@@ -131,7 +137,12 @@ ExitCode Context::usage(std::string_view what) const {
 }
 
 void Context::note(std::string_view text) const {
-    if (!quiet) fmt::print(stderr, "{}\n", text);
+    if (!quiet) fmt::print(stderr, "{}\n", printable(text));
+}
+
+void Context::warn(std::string_view text) const {
+    std::cout.flush();
+    fmt::print(stderr, "walrus-cli: warning: {}\n", printable(text));
 }
 
 ExitCode Context::finish(ExitCode code) const {
@@ -144,10 +155,11 @@ ExitCode Context::finish(ExitCode code) const {
 bool Context::confirmed(std::string_view question) const {
     if (yes) return true;
     if (::isatty(STDIN_FILENO) == 0) {
-        fmt::print(stderr, "walrus-cli: this cannot be undone; pass --yes to do it\n");
+        fmt::print(stderr,
+                   "walrus-cli: this operation cannot be undone; pass --yes to confirm it\n");
         return false;
     }
-    fmt::print(stderr, "{} [y/N] ", question);
+    fmt::print(stderr, "{} [y/N] ", printable(question));
     std::string answer;
     std::getline(std::cin, answer);
     return answer == "y" || answer == "yes";
@@ -167,7 +179,8 @@ Result<std::uint32_t> parse_timeout_ms(std::string_view text) {
     if (error != std::errc{} || !(value >= 1) ||
         value > std::numeric_limits<std::int32_t>::max() / 2)
         return Error{Errc::kInvalidArgument,
-                     "duration \"" + std::string(text) + "\": write a number and ms, s, m or h"};
+                     "duration \"" + std::string(text) +
+                         "\" is invalid: expected a positive number with the unit ms, s, m or h"};
     return static_cast<std::uint32_t>(value);
 }
 

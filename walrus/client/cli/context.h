@@ -81,6 +81,8 @@ struct Context {
     ExitCode usage(std::string_view what) const;
     // Something worth knowing that is no data; not with --quiet.
     void note(std::string_view text) const;
+    // Prints a warning on standard error, even with --quiet.
+    void warn(std::string_view text) const;
     // Data that was printed must have arrived, or a script takes half for the whole.
     ExitCode finish(ExitCode code = ExitCode::kOk) const;
     // True: the user agrees, by --yes or by word.  Without a terminal nobody is asked, and the

@@ -9,8 +9,10 @@
 #include <optional>
 
 #include "walrus/base/clock.h"
+#include "walrus/base/printable.h"
 #include "walrus/base/version.h"
 #include "walrus/client/cli/admin_http.h"
+#include "walrus/client/cli/cluster_version.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/round_trip.h"
 #include "walrus/client/cli/server_time.h"
@@ -87,10 +89,12 @@ private:
         const Json document = Json::parse(reply->text, nullptr, false);
         if (reply->kind != protocol::TextReplyKind::kDocument || !document.is_object())
             return add("text", Verdict::kFailure,
-                       address->to_string() + " does not answer METRICS with JSON: is it walrusd?");
+                       address->to_string() +
+                           " did not return JSON for METRICS; check that --addr is the text "
+                           "listener of a Walrus broker");
         const std::string state = document.value("state", "?");
         add("text", Verdict::kOk,
-            fmt::format("{}: node {}, {}; connect and METRICS {:.1f} ms", address->to_string(),
+            fmt::format("{}: broker {}, {}; connect and METRICS {:.1f} ms", address->to_string(),
                         document.contains("id") ? document["id"].dump() : "?", state, took),
             {{"address", address->to_string()}, {"ms", took}, {"metrics", document}});
     }
@@ -130,7 +134,8 @@ private:
                        {{"address", address.to_string()}});
         add(name, Verdict::kFailure,
             stream.error().message +
-                ": the server advertises an address that this machine cannot reach");
+                ": the broker advertises an address that this host cannot reach; check its "
+                "advertised address");
     }
 
     void check_leaders(const ClusterInfo& cluster) {
@@ -140,7 +145,9 @@ private:
                 leaderless += partition.leader < 0 ? 1 : 0;
         if (leaderless > 0)
             add("leaders", Verdict::kWarning,
-                fmt::format("{} partitions have no leader at the moment", leaderless),
+                fmt::format("{} partitions are offline (no leader); `walrus-cli cluster brokers` "
+                            "shows which brokers are down",
+                            leaderless),
                 {{"leaderless", leaderless}});
     }
 
@@ -148,8 +155,8 @@ private:
         const auto trip = round_trip(admin, options);
         if (!trip) return add_error("round trip", trip.error());
         add("round trip", Verdict::kOk,
-            fmt::format("a record was stored in {:.1f} ms and read back in {:.1f} ms; the topic {} "
-                        "is deleted again",
+            fmt::format("produced a record in {:.1f} ms and consumed it in {:.1f} ms; deleted the "
+                        "test topic {}",
                         trip->produce_ms, trip->consume_ms, trip->topic),
             {{"topic", trip->topic},
              {"produce_ms", trip->produce_ms},
@@ -169,7 +176,8 @@ private:
                         is_ready ? "ready" : "not ready: " + reasons(ready->body)),
             {{"address", address->to_string()}, {"status", ready->status}});
         if (is_ready) check_details(ready->body);
-        check_disk(*address);
+        check_node(*address);
+        check_cluster_version();
         check_version(*address);
         check_clock(ready->date, before_ms, after_ms);
     }
@@ -195,13 +203,28 @@ private:
                 add(check, Verdict::kWarning, says.get<std::string>());
     }
 
-    // A server of an earlier version says nothing of it.
-    void check_disk(const Address& address) {
+    // Reports the disk state and the configuration warnings in /v1/node.  Older brokers omit them.
+    void check_node(const Address& address) {
         const auto answer = http_get(address, "/v1/node", context_.http());
-        const Json node =
-            answer ? Json::parse(answer->body, nullptr, false) : Json(Json::value_t::discarded);
-        if (!node.is_object() || !node.contains("disk") || !node["disk"].is_object()) return;
-        const Json& disk = node["disk"];
+        if (!answer || answer->status != 200)
+            return add("settings", Verdict::kWarning,
+                       fmt::format("cannot read the broker's configuration warnings: {}",
+                                   (answer ? response_error(*answer) : answer.error()).message));
+        const Json node = Json::parse(answer->body, nullptr, false);
+        if (node.contains("disk") && node["disk"].is_object()) check_disk(node["disk"]);
+        if (!node.contains("warnings")) return;
+        for (const Json& warning : node["warnings"])
+            add(field_text(warning, "id"), Verdict::kWarning, field_text(warning, "message"));
+    }
+
+    // Reports an upgrade that is not finished.  Brokers that predate cluster versions have none.
+    void check_cluster_version() {
+        const auto version = read_cluster_version(context_);
+        if (version && field_text(*version, "state") != "current")
+            add("upgrade", Verdict::kWarning, explain_cluster_version(*version), *version);
+    }
+
+    void check_disk(const Json& disk) {
         const std::string state = disk.value("state", "");
         const double free = disk.value("free_bytes", 0.0);
         const double size = std::max(1.0, disk.value("size_bytes", 0.0));
@@ -220,26 +243,29 @@ private:
         if (!answer) return add("versions", Verdict::kWarning, answer.error().message);
         const Json document = Json::parse(answer->body, nullptr, false);
         if (!document.is_object() || !document.contains("version"))
-            return add("versions", Verdict::kWarning, "the server does not tell its version");
+            return add("versions", Verdict::kWarning, "the broker does not report its version");
         const std::string server = document["version"].is_string()
                                        ? document["version"].get<std::string>()
                                        : document["version"].dump();
         const bool same = server == kVersion;
         add("versions", same ? Verdict::kOk : Verdict::kWarning,
-            same ? "server and client are " + server
-                 : fmt::format("the server is {}, this client {}", server, kVersion),
+            same ? "broker and client both have version " + server
+                 : fmt::format("the broker has version {}, but this client has version {}", server,
+                               kVersion),
             {{"server", server}, {"client", kVersion}});
     }
 
     void check_clock(const std::string& date, std::int64_t before_ms, std::int64_t after_ms) {
         const auto server_ms = parse_http_date_ms(date);
-        if (!server_ms) return add("clock", Verdict::kWarning, "the server does not tell its time");
+        if (!server_ms)
+            return add("clock", Verdict::kWarning, "the broker does not report its time");
         // It counts whole seconds: the true time lies in [server, server + 1 s).
         const std::int64_t ahead = clock_difference_ms(*server_ms, before_ms, after_ms);
         const bool close = std::abs(ahead) <= kClockToleranceMs;
         add("clock", close ? Verdict::kOk : Verdict::kWarning,
-            close ? "server and client agree to a second"
-                  : fmt::format("the server's clock is {} ms {}: times of records will surprise",
+            close ? "the clocks of broker and client agree within one second"
+                  : fmt::format("the broker's clock is {} ms {}, which affects record timestamps "
+                                "and retention; synchronize the clocks",
                                 std::abs(ahead), ahead > 0 ? "ahead" : "behind"),
             {{"server_ahead_ms", ahead}});
     }
@@ -259,8 +285,9 @@ void print_text(const Context& context, const std::vector<Finding>& findings) {
         return colour + name + "\x1b[0m";
     };
     for (const Finding& finding : findings)
-        std::cout << painted(finding.verdict) << fmt::format("{:<12}", finding.check)
-                  << finding.detail << '\n';
+        std::cout << painted(finding.verdict)
+                  << fmt::format("{:<10}  {}\n", printable(finding.check),
+                                 printable(finding.detail));
 }
 
 ExitCode doctor(const Context& context, bool round_trip) {
@@ -287,15 +314,18 @@ ExitCode doctor(const Context& context, bool round_trip) {
 }  // namespace
 
 void add_doctor(CLI::App& app, Context& context) {
-    CLI::App* verb = app.add_subcommand("doctor", "What does the server look like from here?");
+    CLI::App* verb = app.add_subcommand(
+        "doctor", "Diagnose connectivity, configuration and security problems of a broker");
     verb->footer(
         "\nExamples:\n  walrus-cli doctor\n  walrus-cli doctor --round-trip\n"
         "  walrus-cli --kafka 10.0.0.5:9092 -o json doctor\n\n"
-        "Exit codes: 0 all is well (perhaps with warnings), 1 something is wrong, 4 a port\n"
-        "does not answer.");
+        "Configuration warnings come from the broker at --admin, so run doctor against each "
+        "broker.\n"
+        "Exit codes: 0 no failures (warnings are possible), 1 a check failed, 4 a listener is\n"
+        "unreachable.");
     const auto with_round_trip = std::make_shared<bool>(false);
     verb->add_flag("--round-trip", *with_round_trip,
-                   "Also make a topic, write and read a record, and delete the topic");
+                   "Also create a test topic, produce and consume a record, and delete the topic");
     verb->callback([&context, with_round_trip] {
         context.work = [&context, with_round_trip] { return doctor(context, *with_round_trip); };
     });

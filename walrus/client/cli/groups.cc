@@ -2,7 +2,6 @@
 #include <fmt/ranges.h>
 
 #include <CLI/CLI.hpp>
-#include <iostream>
 #include <memory>
 
 #include "walrus/client/cli/print.h"
@@ -82,8 +81,8 @@ Json group_json(const GroupDescription& group) {
 }
 
 void print_group(const Context& context, const GroupDescription& group) {
-    std::cout << fmt::format("group {}: {}, members {}, lag {}\n", group.name, group.state,
-                             group.members.size(), total_lag(group));
+    print_line("group {}: {}, members {}, lag {}", group.name, group.state, group.members.size(),
+               total_lag(group));
     Table table({"TOPIC", "PARTITION>", "COMMITTED>", "END>", "LAG>", "MEMBER"});
     for (const GroupPosition& position : group.positions)
         table.add({position.topic, std::to_string(position.partition),
@@ -113,8 +112,9 @@ ExitCode describe(const Context& context, const GroupsArguments& arguments) {
 ExitCode remove(const Context& context, const GroupsArguments& arguments) {
     const auto admin = open(context);
     if (!admin) return context.fail(admin.error());
-    if (!context.confirmed(fmt::format("Delete {} with the committed offsets?",
-                                       fmt::join(arguments.groups, ", "))))
+    if (!context.confirmed(
+            fmt::format("Delete these consumer groups and their committed offsets: {}?",
+                        fmt::join(arguments.groups, ", "))))
         return ExitCode::kUsage;
     KafkaGroups groups(**admin);
     Json all = Json::array();
@@ -122,7 +122,7 @@ ExitCode remove(const Context& context, const GroupsArguments& arguments) {
         if (const Status deleted = groups.remove(name); !deleted)
             return context.fail(deleted.error());
         all.push_back({{"group", name}, {"deleted", true}});
-        if (!context.json()) std::cout << "deleted " << name << '\n';
+        if (!context.json()) print_line("deleted {}", name);
     }
     if (context.json()) print_json_list(context, all);
     return context.finish();
@@ -153,8 +153,8 @@ ExitCode reset(const Context& context, const GroupsArguments& arguments) {
                        {"partition", partition},
                        {"offset", offset}});
         if (!context.json())
-            std::cout << fmt::format("{} goes on at offset {} of {}, partition {}\n", name, offset,
-                                     arguments.topic, partition);
+            print_line("group {} reset to offset {} of topic {}, partition {}", name, offset,
+                       arguments.topic, partition);
     }
     if (context.json()) print_json_list(context, all);
     return context.finish();
@@ -172,42 +172,48 @@ void on_chosen(CLI::App* verb, Context& context, std::shared_ptr<GroupsArguments
 }  // namespace
 
 void add_groups(CLI::App& app, Context& context) {
-    CLI::App* groups = app.add_subcommand("groups", "Consumer groups and how far they are behind");
+    CLI::App* groups =
+        app.add_subcommand("groups", "List, describe, reset and delete consumer groups");
     groups->require_subcommand(1);
     groups->footer("\nExamples:\n  walrus-cli groups list\n  walrus-cli groups describe billing");
     const auto arguments = std::make_shared<GroupsArguments>();
 
-    CLI::App* verb = groups->add_subcommand("list", "All groups, with their lag");
+    CLI::App* verb =
+        groups->add_subcommand("list", "List all consumer groups with their state and total lag");
     verb->footer("\nExamples:\n  walrus-cli groups list\n  walrus-cli -o jsonl groups list");
     on_chosen(verb, context, arguments, list);
 
-    verb = groups->add_subcommand("describe", "Members, committed offsets and lag of groups");
+    verb = groups->add_subcommand("describe",
+                                  "Show the members, committed offsets and lag of consumer groups");
     verb->footer(
         "\nExamples:\n  walrus-cli groups describe billing\n"
         "  walrus-cli -o json groups describe billing | jq '.[].lag'");
-    verb->add_option("group", arguments->groups, "Names")->required();
+    verb->add_option("group", arguments->groups, "Consumer group ids")->required();
     on_chosen(verb, context, arguments, describe);
 
-    verb = groups->add_subcommand("reset", "Have a group read again, or skip what is there");
+    verb = groups->add_subcommand("reset", "Reset a consumer group's committed offsets");
     verb->footer(
         "\nExamples:\n  walrus-cli groups reset billing orders --to beginning\n"
         "  walrus-cli groups reset billing orders --to 2026-11-23T18:30\n"
         "  walrus-cli groups reset billing orders --partition 0 --to 1234\n\n"
-        "Its members must be stopped: they would not notice.");
-    verb->add_option("group", arguments->group, "Name")->required();
-    verb->add_option("topic", arguments->topic, "The topic that it reads")->required();
-    verb->add_option("--to", arguments->to,
-                     "beginning, end, an offset, -10 (the last ten), or a time")
+        "Stop the group's consumers first. The command fails if the group has members.");
+    verb->alias("reset-offsets");
+    verb->add_option("group", arguments->group, "Consumer group id")->required();
+    verb->add_option("topic", arguments->topic, "Topic whose offsets are reset")->required();
+    verb->add_option(
+            "--to", arguments->to,
+            "New position: beginning, end, an offset, -N for the last N records, or a time")
         ->required();
-    verb->add_option("--partition", arguments->partition, "This one only")
+    verb->add_option("--partition", arguments->partition,
+                     "Reset only this partition (default: all partitions)")
         ->check(CLI::NonNegativeNumber);
     on_chosen(verb, context, arguments, reset);
 
-    verb = groups->add_subcommand("delete", "Delete groups with what they have committed");
+    verb = groups->add_subcommand("delete", "Delete consumer groups and their committed offsets");
     verb->footer(
         "\nExamples:\n  walrus-cli groups delete billing --yes\n\n"
-        "A group that has members is not deleted.");
-    verb->add_option("group", arguments->groups, "Names")->required();
+        "Stop the group's consumers first. The command fails if the group has members.");
+    verb->add_option("group", arguments->groups, "Consumer group ids")->required();
     on_chosen(verb, context, arguments, remove);
 }
 

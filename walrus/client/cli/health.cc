@@ -38,13 +38,15 @@ ExitCode health(const Context& context, const HealthArguments& arguments) {
 }  // namespace
 
 void add_health(CLI::App& app, Context& context) {
-    CLI::App* verb = app.add_subcommand("health", "Is the server ready to work?");
+    CLI::App* verb =
+        app.add_subcommand("health", "Check whether a broker is ready to serve clients");
     verb->footer(
         "\nExamples:\n  walrus-cli health && echo ready\n"
         "  walrus-cli --admin 10.0.0.5:9090 -o json health\n\n"
-        "Exit codes: 0 ready, 1 not ready, 4 no answer.");
+        "Exit codes: 0 ready, 1 not ready, 4 no response.");
     const auto arguments = std::make_shared<HealthArguments>();
-    verb->add_flag("--live", arguments->live, "Only whether it is alive (/livez)");
+    verb->add_flag("--live", arguments->live,
+                   "Check only that the broker is alive (/livez) instead of ready (/readyz)");
     verb->callback([&context, arguments] {
         context.work = [&context, arguments] { return health(context, *arguments); };
     });

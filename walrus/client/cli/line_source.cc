@@ -1,6 +1,7 @@
 #include "walrus/client/cli/line_source.h"
 
 #include <errno.h>
+#include <fmt/format.h>
 
 #include <array>
 #include <system_error>
@@ -9,6 +10,23 @@
 #include "walrus/client/cli/context.h"
 
 namespace walrus::client {
+namespace {
+
+// Returns the name of the encoding if `line`, the first line of the input, is UTF-16 or UTF-32.
+// Returns null otherwise.
+const char* wide_encoding(std::string_view line) {
+    using namespace std::string_view_literals;
+    if (line.starts_with("\xFF\xFE\0\0"sv) || line.starts_with("\0\0\xFE\xFF"sv)) return "UTF-32";
+    if (line.starts_with("\xFF\xFE") || line.starts_with("\xFE\xFF")) return "UTF-16";
+    // Without a byte order mark, Latin text in UTF-16 has a zero in every second byte.
+    if (line.size() < 4) return nullptr;
+    const bool is_big_endian = line[0] == '\0';
+    for (std::size_t i = 0; i < line.size(); ++i)
+        if ((line[i] == '\0') != ((i % 2 == 0) == is_big_endian)) return nullptr;
+    return is_big_endian ? "UTF-16BE" : "UTF-16LE";
+}
+
+}  // namespace
 
 Result<LineSource> LineSource::open(const std::string& path, Ends ends) {
     if (path == "-") return LineSource(stdin, "standard input", ends);
@@ -42,16 +60,33 @@ Result<bool> LineSource::next(std::string_view& line) {
 Status LineSource::drop_marks(std::string_view& line, bool has_end) {
     constexpr std::string_view kUtf8Mark = "\xEF\xBB\xBF";
     if (std::exchange(is_first_, false)) {
-        if (line.starts_with("\xFF\xFE") || line.starts_with("\xFE\xFF"))
+        if (const char* encoding = wide_encoding(line))
             return Error{
                 Errc::kInvalidArgument,
-                name_ + ": is UTF-16, whose lines end otherwise: iconv -f UTF-16 -t UTF-8"};
+                fmt::format(
+                    "{0} is {1}, which is not supported; convert it with `iconv -f {1} -t UTF-8`",
+                    name_, encoding)};
+        if (const std::size_t at = line.find('\r');
+            !has_end && at != line.npos && at + 1 < line.size())
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("the lines of {} end in \\r alone, which is not supported; "
+                                     "convert them with `tr '\\r' '\\n'`",
+                                     name_)};
         if (line.starts_with(kUtf8Mark)) line.remove_prefix(kUtf8Mark.size());
     }
     if (!has_end || !line.ends_with('\r')) return {};
     line.remove_suffix(1);
     ++carriage_returns_;
     return {};
+}
+
+Result<std::string> read_first_line(const std::string& path) {
+    auto source = LineSource::open(path);
+    if (!source) return std::move(source).error();
+    std::string_view line;
+    if (const auto found = source->next(line); !found) return found.error();
+    if (line.ends_with('\r')) line.remove_suffix(1);
+    return std::string(line);
 }
 
 Result<std::string> LineSource::rest() {

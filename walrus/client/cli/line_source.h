@@ -22,8 +22,8 @@ public:
     static Result<LineSource> open(const std::string& path, Ends ends = Ends::kText);
 
     // The next line without its end, valid until the next call; `line` tells whether there was one.
-    // The last line needs no end.  An interrupt looks like the end.  kInvalidArgument: it is
-    // UTF-16.
+    // The last line needs no end.  An interrupt looks like the end.  kInvalidArgument (only with
+    // kText): the input is UTF-16 or UTF-32, or its lines end in "\r" alone.
     Result<bool> next(std::string_view& line);
     // Lines that ended in "\r\n".
     std::uint64_t carriage_returns() const { return carriage_returns_; }
@@ -53,5 +53,9 @@ private:
     std::unique_ptr<char, Free> buffer_;
     std::size_t capacity_ = 0;
 };
+
+// Returns the first line of a file, or of standard input for "-", without a byte order mark or line
+// ending.  Returns "" for empty input.  Fails as LineSource does.
+Result<std::string> read_first_line(const std::string& path);
 
 }  // namespace walrus::client

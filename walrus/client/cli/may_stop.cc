@@ -5,7 +5,6 @@
 #include <poll.h>
 
 #include <CLI/CLI.hpp>
-#include <iostream>
 #include <memory>
 #include <string>
 
@@ -34,9 +33,10 @@ Result<Json> ask(const Context& context, const MayStopArguments& arguments) {
     if (!answer) return answer.error();
     Json json = Json::parse(answer->body, nullptr, false);
     if (json.is_object() && json.contains("may_stop")) return json;
-    const std::string why = json.is_object() && json.contains("error") && json["error"].is_string()
-                                ? json["error"].get<std::string>()
-                                : fmt::format("unexpected answer {}", answer->status);
+    const std::string why =
+        json.is_object() && json.contains("error") && json["error"].is_string()
+            ? json["error"].get<std::string>()
+            : fmt::format("unexpected response (HTTP status {})", answer->status);
     const Errc code = answer->status == 404   ? Errc::kNotFound
                       : answer->status == 503 ? Errc::kClosed
                                               : Errc::kIo;
@@ -55,11 +55,10 @@ bool may_change(const Result<Json>& answer) {
 void print_answer(const Json& answer) {
     const std::string node = answer["node_id"].dump();
     const bool yes = answer["may_stop"] == true;
-    std::cout << fmt::format("node {} {}\n", node,
-                             yes ? "may be stopped now" : "must not be stopped now");
+    print_line("broker {} {}", node, yes ? "may be stopped now" : "must not be stopped now");
     for (const char* field : {"reasons", "notes"})
         for (const Json& text : answer[field])
-            std::cout << "  " << text.get_ref<const std::string&>() << '\n';
+            print_line("  {}", text.get_ref<const std::string&>());
 }
 
 ExitCode may_stop(const Context& context, const MayStopArguments& arguments) {
@@ -82,16 +81,21 @@ ExitCode may_stop(const Context& context, const MayStopArguments& arguments) {
 }  // namespace
 
 void add_may_stop(CLI::App& noun, Context& context) {
-    CLI::App* verb = noun.add_subcommand("may-stop", "May a node be stopped now, unnoticed?");
+    CLI::App* verb = noun.add_subcommand(
+        "may-stop", "Check whether a broker can be stopped without making partitions unavailable");
     verb->footer(
         "\nExamples:\n  walrus-cli cluster may-stop 2 && ssh node2 systemctl restart walrusd\n"
         "  walrus-cli --timeout 10m cluster may-stop 2 --wait\n"
         "  walrus-cli --admin 10.0.0.2:9090 cluster may-stop\n\n"
-        "Exit codes: 0 yes, 1 not now, 3 no such node, 4 no answer, or with --wait not in time.");
+        "Run this before you stop each broker in a rolling restart.\n"
+        "Exit codes: 0 safe to stop, 1 not safe, 3 unknown broker, 4 no response or --wait timed "
+        "out.");
     const auto arguments = std::make_shared<MayStopArguments>();
-    verb->add_option("node", arguments->node, "Its id, as in `cluster nodes` (the one asked)")
+    verb->add_option("broker", arguments->node,
+                     "Broker id, as shown by `cluster brokers` (default: the broker at --admin)")
         ->check(CLI::PositiveNumber);
-    verb->add_flag("--wait", arguments->wait, "Until it may, for --timeout at most");
+    verb->add_flag("--wait", arguments->wait,
+                   "Wait until the broker can be stopped, for at most --timeout");
     verb->callback([&context, arguments] {
         context.work = [&context, arguments] { return may_stop(context, *arguments); };
     });

@@ -68,16 +68,18 @@ ExitCode offsets(const Context& context, const OffsetsArguments& arguments) {
 }  // namespace
 
 void add_offsets(CLI::App& app, Context& context) {
-    CLI::App* verb = app.add_subcommand("offsets", "First and next offset of each partition");
+    CLI::App* verb =
+        app.add_subcommand("offsets", "Show the start and end offset of each partition of a topic");
     verb->footer(
         "\nExamples:\n  walrus-cli offsets orders\n"
         "  walrus-cli offsets orders --at 2026-11-23T18:30:00Z\n"
         "  walrus-cli -o json offsets orders --at ts:1700000000000\n\n"
-        "RECORDS is end minus start: compacted or skipped offsets count too.");
+        "RECORDS is END minus START. It includes offsets without a record, such as compacted "
+        "ones.");
     const auto arguments = std::make_shared<OffsetsArguments>();
-    verb->add_option("topic", arguments->topic, "Topic")->required();
+    verb->add_option("topic", arguments->topic, "Topic name")->required();
     verb->add_option("--at", arguments->at,
-                     "Also the first offset that is not older than this time");
+                     "Also show the offset of the first record at or after this time");
     verb->callback([&context, arguments] {
         context.work = [&context, arguments] { return offsets(context, *arguments); };
     });

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iostream>
 
+#include "walrus/base/printable.h"
+
 namespace walrus::client {
 namespace {
 
@@ -30,6 +32,26 @@ void print_json(const Context& context, const Json& json) {
 void print_json_list(const Context& context, const Json& list) {
     if (context.output == Output::kJson) return print_json(context, list);
     for (const Json& element : list) print_json(context, element);
+}
+
+void print_escaped_line(std::string_view line) {
+    std::cout << printable(line) << '\n';
+}
+
+std::string field_text(const Json& json, const char* field) {
+    const auto found = json.find(field);
+    if (found == json.end() || found->is_null()) return "-";
+    if (found->is_string()) return found->get<std::string>();
+    if (found->is_boolean()) return found->get<bool>() ? "yes" : "no";
+    if (!found->is_array()) return found->dump();
+    std::string all;
+    for (const Json& element : *found) all += (all.empty() ? "" : ",") + element.dump();
+    return all.empty() ? "-" : all;
+}
+
+void Table::add(std::vector<std::string> row) {
+    for (std::string& cell : row) cell = printable(cell);
+    rows_.push_back(std::move(row));
 }
 
 void Table::print(const Context& context) const {

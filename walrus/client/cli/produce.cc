@@ -26,6 +26,7 @@ struct ProduceArguments {
     std::vector<std::string> headers;
     std::int32_t partition = -1;
     bool keep_partition = false;
+    bool ignore_unknown_fields = false;
     std::uint64_t count = 0;  // 0: all there are.
     ProducerSettings settings;
 };
@@ -60,8 +61,7 @@ public:
     void print() const {
         if (context_.output == Output::kJson) return print_document();
         if (context_.output != Output::kText || context_.quiet) return;
-        std::cout << fmt::format("produced {} records, {} bytes to {}\n", delivered_, bytes_,
-                                 topic_);
+        print_line("produced {} records, {} bytes to {}", delivered_, bytes_, topic_);
         for (const auto& [partition, range] : partitions_)
             if (range.first >= 0)
                 std::cout << fmt::format("  partition {}: offsets {} to {}\n", partition,
@@ -162,14 +162,27 @@ private:
         return sent;
     }
 
+    // Returns true for a blank line that cannot be a record, because a record must be a JSON object
+    // or contain the key delimiter.  In other input, a blank line is a record.
+    bool is_skipped(std::string_view line) const {
+        if (line.find_first_not_of(" \t\r") != std::string_view::npos) return false;
+        if (arguments_.input == "jsonl") return true;
+        return defaults_.key_delimiter &&
+               line.find(*defaults_.key_delimiter) == std::string_view::npos;
+    }
+
     Status send_lines(const std::string& path, LineSource& source) {
         const bool json = arguments_.input == "jsonl";
         for (std::uint64_t number = 1; !done(); ++number) {
             std::string_view line;
             const auto there = source.next(line);
+            if (!there && there.error().code == Errc::kInvalidArgument && !json)
+                return Error{Errc::kInvalidArgument,
+                             fmt::format("{}, or pass --exact-lines to send the bytes unchanged",
+                                         there.error().message)};
             if (!there) return there.error();
             if (!*there) return {};
-            if (json && line.find_first_not_of(" \t\r") == std::string_view::npos) continue;
+            if (is_skipped(line)) continue;
             auto record = json ? parse_json_record(line, defaults_, arguments_.keep_partition)
                                : parse_line(line, defaults_);
             if (!record)
@@ -191,7 +204,9 @@ private:
 };
 
 Result<RecordDefaults> make_defaults(const ProduceArguments& arguments) {
-    RecordDefaults defaults{.key = arguments.key, .partition = arguments.partition};
+    RecordDefaults defaults{.key = arguments.key,
+                            .partition = arguments.partition,
+                            .ignore_unknown_fields = arguments.ignore_unknown_fields};
     if (arguments.key_delimiter) {
         auto delimiter = unescape(*arguments.key_delimiter);
         if (!delimiter) return std::move(delimiter).error();
@@ -217,7 +232,7 @@ ExitCode produce(const Context& context, const ProduceArguments& arguments) {
     if (!producer) return context.fail(producer.error());
     catch_interrupts();
     if (arguments.files.empty() && arguments.payload_files.empty() && ::isatty(STDIN_FILENO) == 1)
-        context.note("One record a line; Ctrl-D ends.");
+        context.note("Enter one record per line. Press Ctrl-D to finish.");
 
     Sender sender(arguments, *defaults, **producer, tally, context.progress);
     const Status sent = sender.send_everything();
@@ -225,8 +240,8 @@ ExitCode produce(const Context& context, const ProduceArguments& arguments) {
     tally.print();
     if (sender.carriage_returns() > 0 && arguments.input == "lines")
         context.note(
-            fmt::format("{} lines ended in \\r\\n, which is no part of their records "
-                        "(--exact-lines keeps the \\r)",
+            fmt::format("{} lines ended in \\r\\n; the \\r was removed from those records "
+                        "(--exact-lines keeps it)",
                         sender.carriage_returns()));
     if (!tally.first_failure()) return context.fail(tally.first_failure().error());
     if (!sent) return context.fail(sent.error());
@@ -243,51 +258,68 @@ Examples:
   walrus-cli -o jsonl consume a -e | walrus-cli produce b -i jsonl
   echo '{"key":"k","value":"v","headers":{"a":"b"}}' | walrus-cli produce orders -i jsonl
 
-A record is a line without its end, \n or \r\n; a byte order mark is no part of the first one.
-A line of -i jsonl is an object: "value" and "key" (text or null; other JSON is sent as it is
-written; "value_base64", "key_base64" for bytes), "headers", "timestamp_ms", "partition".
-With -o json one document tells what was produced, with -o jsonl one line for each record.)";
+Each input line becomes one record. The line ending (\n or \r\n) and a UTF-8 byte order mark
+are removed. With -k or -i jsonl, blank lines are skipped. An invalid line stops the command;
+the records before that line remain in the topic.
+
+With -i jsonl, each line is a JSON object with these fields:
+  value, key                  a string or null; any other JSON value is sent as written
+  value_base64, key_base64    binary data, instead of value or key
+  headers                     an object, or a list of {"key": ..., "value": ...}
+  timestamp_ms                the record's timestamp
+  partition                   used only with --keep-partition
+  topic, offset               ignored, so that the output of `consume -o jsonl` is valid input
+
+-o json prints one summary. -o jsonl prints the partition and offset of each record.)";
 
 void add_options(CLI::App* verb, ProduceArguments& arguments) {
-    verb->add_option("topic", arguments.topic, "Topic")->required();
-    verb->add_option("file", arguments.files, "Files of records (default: standard input, -)");
-    verb->add_option("--payload-file", arguments.payload_files, "The whole file is one record")
+    verb->add_option("topic", arguments.topic, "Topic to write to")->required();
+    verb->add_option("file", arguments.files,
+                     "Input files with one record per line (default and '-': standard input)");
+    verb->add_option("--payload-file", arguments.payload_files,
+                     "Send the whole contents of this file as one record")
         ->allow_extra_args(false);
-    verb->add_option("-i,--input", arguments.input, "What a line is: a record, or JSON")
+    verb->add_option("-i,--input", arguments.input,
+                     "Input format: each line is a record value, or a JSON object")
         ->check(CLI::IsMember({"lines", "jsonl"}))
         ->capture_default_str();
     verb->add_flag("--exact-lines", arguments.exact_lines,
-                   "Lines end in \\n alone: a \\r before it and a byte order mark are data");
-    verb->add_option("-k,--key-delimiter", arguments.key_delimiter,
-                     "What stands between key and record in a line (\\t and so on are known)");
-    verb->add_option("--key", arguments.key, "Key of records without one");
-    verb->add_option("-H,--header", arguments.headers, "Header of every record: name=value")
+                   "Split only at \\n, and keep \\r and a byte order mark as record data");
+    verb->add_option(
+        "-k,--key-delimiter", arguments.key_delimiter,
+        "Separator between the key and the value in each line; escapes such as \\t work");
+    verb->add_option("--key", arguments.key, "Key for records that have no key of their own");
+    verb->add_option("-H,--header", arguments.headers, "Add a header (name=value) to every record")
         ->allow_extra_args(false);
     verb->add_option("-p,--partition", arguments.partition,
-                     "Partition (default: by the key, or by turns)")
+                     "Partition to write to (default: chosen by the key, or spread without a key)")
         ->check(CLI::NonNegativeNumber);
     verb->add_flag("--keep-partition", arguments.keep_partition,
-                   "With -i jsonl: each record goes to the partition that its line names");
+                   "With -i jsonl, send each record to the partition in its \"partition\" field");
+    verb->add_flag("--ignore-unknown-fields", arguments.ignore_unknown_fields,
+                   "With -i jsonl, discard unknown fields instead of failing");
     verb->add_option("-n,--count", arguments.count, "Stop after this many records");
     verb->add_option("--acks", arguments.settings.acks,
-                     "Who must have a record: nobody (0), the leader (1), all (as durable as the "
-                     "topic promises)")
+                     "Acknowledgements that the producer waits for (Kafka: acks)")
         ->check(CLI::IsMember({"0", "1", "all"}))
         ->capture_default_str();
-    verb->add_option("-z,--compression", arguments.settings.compression, "Of batches")
+    verb->add_option("-z,--compression", arguments.settings.compression,
+                     "Compression codec for record batches (Kafka: compression.type)")
         ->check(CLI::IsMember({"none", "gzip", "snappy", "lz4", "zstd"}))
         ->capture_default_str();
     verb->add_flag("--idempotent", arguments.settings.idempotent,
-                   "A record that is sent again is stored once");
-    verb->add_option("--linger-ms", arguments.settings.linger_ms,
-                     "How long a batch waits for more records")
+                   "Store a retried record only once (Kafka: enable.idempotence)");
+    verb->add_option(
+            "--linger-ms", arguments.settings.linger_ms,
+            "Milliseconds to wait for more records before sending a batch (Kafka: linger.ms)")
         ->capture_default_str();
 }
 
 }  // namespace
 
 void add_produce(CLI::App& app, Context& context) {
-    CLI::App* verb = app.add_subcommand("produce", "Append records from lines, files or JSON");
+    CLI::App* verb =
+        app.add_subcommand("produce", "Write records to a topic from standard input or files");
     verb->footer(kProduceExamples);
     const auto arguments = std::make_shared<ProduceArguments>();
     add_options(verb, *arguments);

@@ -1,6 +1,10 @@
 #include "walrus/client/cli/record_text.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <charconv>
+#include <set>
 
 #include "walrus/client/cli/json_text.h"
 #include "walrus/protocol/base64.h"
@@ -17,7 +21,7 @@ Error refuse(std::string message) {
 
 // One escape, `text` beginning behind the backslash; takes it off.
 Result<char> take_escape(std::string_view& text) {
-    if (text.empty()) return refuse("a backslash at the end stands for nothing");
+    if (text.empty()) return refuse("incomplete escape sequence: the text ends with a backslash");
     const char kind = text[0];
     text.remove_prefix(1);
     switch (kind) {
@@ -37,7 +41,8 @@ Result<char> take_escape(std::string_view& text) {
             return static_cast<char>(value);
         }
         default:
-            return refuse(std::string("\\") + kind + " is no escape (\\n \\r \\t \\0 \\\\ \\xHH)");
+            return refuse(std::string("\\") + kind +
+                          " is not a valid escape sequence (valid: \\n \\r \\t \\0 \\\\ \\xHH)");
     }
 }
 
@@ -81,11 +86,29 @@ void append_token(char token, const IncomingRecord& record, std::string& out) {
 
 using JsonMembers = std::vector<JsonMember>;
 
-// As parsers do it, the last of several counts.
 std::optional<std::string_view> find(const JsonMembers& members, std::string_view name) {
-    for (auto member = members.rbegin(); member != members.rend(); ++member)
-        if (member->name == name) return member->value;
-    return std::nullopt;
+    const auto found = std::ranges::find(members, name, &JsonMember::name);
+    return found == members.end() ? std::nullopt : std::optional(found->value);
+}
+
+// Fails if the value of a member would be lost because the member is repeated or not in `known`.
+Status check_fields(const JsonMembers& members, std::initializer_list<std::string_view> known,
+                    bool ignore_unknown) {
+    std::set<std::string_view> seen;
+    for (const JsonMember& member : members) {
+        std::string_view name = member.name;
+        if (name == "key_base64" || name == "value_base64") name = name.substr(0, name.find('_'));
+        if (std::ranges::find(known, name) != known.end()) {
+            if (!seen.insert(name).second)
+                return refuse(fmt::format("the field \"{}\" is given twice", name));
+        } else if (!ignore_unknown) {
+            return refuse(
+                fmt::format("unknown field \"{}\"; omit -i jsonl to store each whole line as a "
+                            "record value, or pass --ignore-unknown-fields to discard such fields",
+                            name));
+        }
+    }
+    return {};
 }
 
 bool is_string(std::string_view json) {
@@ -108,13 +131,14 @@ Result<std::optional<std::string>> take_bytes(const JsonMembers& members, const 
     if (encoded) {
         if (!is_string(*encoded)) return refuse("\"" + encoded_name + "\" must be a string");
         auto bytes = protocol::base64_decode(json_string(*encoded));
-        if (!bytes) return refuse("\"" + encoded_name + "\" is no base64");
+        if (!bytes) return refuse("\"" + encoded_name + "\" is not valid base64");
         return bytes;
     }
     return plain ? plain_bytes(*plain) : std::nullopt;
 }
 
-Status take_headers(const JsonMembers& members, std::vector<RecordHeader>& headers) {
+Status take_headers(const JsonMembers& members, bool ignore_unknown,
+                    std::vector<RecordHeader>& headers) {
     const auto given = find(members, "headers");
     if (!given || given == "null") return {};
     if (given->starts_with('{')) {
@@ -125,6 +149,7 @@ Status take_headers(const JsonMembers& members, std::vector<RecordHeader>& heade
     if (!given->starts_with('[')) return refuse("\"headers\" must be an object or a list");
     for (const std::string_view header : json_elements(*given)) {
         const JsonMembers parts = header.starts_with('{') ? json_members(header) : JsonMembers{};
+        WALRUS_RETURN_IF_ERROR(check_fields(parts, {"key", "value"}, ignore_unknown));
         bool found = false;
         auto key = take_bytes(parts, "key", found);
         if (!key) return std::move(key).error();
@@ -172,7 +197,7 @@ Result<RecordFormat> RecordFormat::parse(std::string_view text) {
             literal(c);
         } else if (text.empty() || kTokens.find(text[0]) == std::string_view::npos) {
             return refuse("format: %" + std::string(text.substr(0, 1)) +
-                          " is no token (%t %p %o %T %k %K %s %S %R %h %%)");
+                          " is not a valid token (valid: %t %p %o %T %k %K %s %S %R %h %%)");
         } else {
             format.pieces_.push_back({text[0], ""});
             text.remove_prefix(1);
@@ -223,7 +248,8 @@ Result<OutgoingRecord> parse_line(std::string_view line, const RecordDefaults& d
     if (defaults.key_delimiter) {
         const std::size_t at = line.find(*defaults.key_delimiter);
         if (at == std::string_view::npos)
-            return refuse("the key delimiter \"" + *defaults.key_delimiter + "\" is not in it");
+            return refuse("the line does not contain the key delimiter \"" +
+                          *defaults.key_delimiter + "\"");
         record.key = line.substr(0, at);
         line.remove_prefix(at + defaults.key_delimiter->size());
     }
@@ -233,20 +259,25 @@ Result<OutgoingRecord> parse_line(std::string_view line, const RecordDefaults& d
 
 Result<OutgoingRecord> parse_json_record(std::string_view line, const RecordDefaults& defaults,
                                          bool keep_partition) {
-    if (!is_json(line)) return refuse("it is no JSON");
+    if (!is_json(line))
+        return refuse(
+            "the line is not valid JSON; -i jsonl expects one complete JSON object per line");
     const std::size_t begin = line.find_first_not_of(" \t\r\n\xEF\xBB\xBF");
-    if (line[begin] != '{') return refuse("it is JSON, but no object");
+    if (line[begin] != '{') return refuse("the line is not a JSON object");
     const JsonMembers json = json_members(line);
+    WALRUS_RETURN_IF_ERROR(check_fields(
+        json, {"key", "value", "headers", "timestamp_ms", "partition", "topic", "offset"},
+        defaults.ignore_unknown_fields));
     OutgoingRecord record{.headers = defaults.headers, .partition = defaults.partition};
     bool found = false;
     auto value = take_bytes(json, "value", found);
     if (!value) return std::move(value).error();
-    if (!found) return refuse("it has no \"value\" (null is a tombstone)");
+    if (!found) return refuse("the field \"value\" is missing; use null for a tombstone");
     record.value = std::move(*value);
     auto key = take_bytes(json, "key", found);
     if (!key) return std::move(key).error();
     record.key = found ? std::move(*key) : defaults.key;
-    WALRUS_RETURN_IF_ERROR(take_headers(json, record.headers));
+    WALRUS_RETURN_IF_ERROR(take_headers(json, defaults.ignore_unknown_fields, record.headers));
     const auto timestamp = take_integer(json, "timestamp_ms");
     if (!timestamp) return timestamp.error();
     record.timestamp_ms = *timestamp;
@@ -263,7 +294,7 @@ Result<OutgoingRecord> parse_json_record(std::string_view line, const RecordDefa
 Result<RecordHeader> parse_header(std::string_view text) {
     const std::size_t equals = text.find('=');
     const std::string_view name = text.substr(0, equals);
-    if (name.empty()) return refuse("header \"" + std::string(text) + "\": write name=value");
+    if (name.empty()) return refuse("header \"" + std::string(text) + "\": expected name=value");
     if (equals == std::string_view::npos) return RecordHeader(name, std::nullopt);
     return RecordHeader(name, text.substr(equals + 1));
 }

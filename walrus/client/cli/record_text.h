@@ -50,6 +50,7 @@ struct RecordDefaults {
     std::optional<std::string> key = {};            // Of records without one of their own.
     std::vector<RecordHeader> headers = {};
     std::int32_t partition = -1;
+    bool ignore_unknown_fields = false;  // Applies to JSON input.
 };
 
 // kInvalidArgument: a key delimiter was asked for and the line has none.
@@ -59,7 +60,7 @@ Result<OutgoingRecord> parse_line(std::string_view line, const RecordDefaults& d
 // an object or as a list of {"key", "value"}; "partition", "timestamp_ms".  Other JSON than text is
 // taken byte for byte as it is written.  So what consume prints can be produced again; "topic" and
 // "offset" are ignored, and "partition" is unless `keep_partition`.  kInvalidArgument says what is
-// wrong.
+// wrong; that includes an unknown or repeated field, because its value would be lost.
 Result<OutgoingRecord> parse_json_record(std::string_view line, const RecordDefaults& defaults,
                                          bool keep_partition);
 

@@ -132,21 +132,24 @@ TEST(ParseJsonRecord, HeadersKeepTheirOrderAndTheirDoubles) {
         R"({"value":"v","headers":[{"key":"z","value":"1"},{"value":"2","key":"a"},{"key":"z"}]})"};
     for (const char* text : texts)
         EXPECT_EQ(parse_json_record(text, {}, false)->headers, headers) << text;
-    EXPECT_EQ(parse_json_record("\xEF\xBB\xBF{\"value\":\"a\",\"value\":\"b\"}", {}, false)->value,
-              "b");
+    EXPECT_EQ(parse_json_record("\xEF\xBB\xBF{\"value\":\"b\"}", {}, false)->value, "b");
 }
 
 TEST(ParseJsonRecord, WhatIsNoRecordIsRefusedWithTheReason) {
     const std::pair<const char*, const char*> bad[] = {
-        {"x", "no JSON"},
-        {"[1]", "no object"},
-        {"{}", "no \"value\""},
+        {"x", "not valid JSON"},
+        {"[1]", "not a JSON object"},
+        {"{}", "\"value\" is missing"},
         {R"({"value_base64":"?"})", "base64"},
+        {R"({"sensor":"a","value":21.5})", "unknown field \"sensor\""},
+        {R"({"value":"a","value":"b"})", "\"value\" is given twice"},
+        {R"({"value":"a","key":"k","key_base64":"AA=="})", "\"key\" is given twice"},
+        {R"({"value":"v","headers":[{"key":"k","val":"v"}]})", "unknown field \"val\""},
         {R"({"value":"v","headers":3})", "headers"},
         {R"({"value":"v","headers":[1]})", "headers"},
-        {R"({"value":01})", "no JSON"},
-        {R"({"value":1)", "no JSON"},
-        {R"({"value":"\)", "no JSON"},
+        {R"({"value":01})", "not valid JSON"},
+        {R"({"value":1)", "not valid JSON"},
+        {R"({"value":"\)", "not valid JSON"},
         {R"({"value":"v","headers":[{"value":"v"}]})", "headers"},
         {R"({"value":"v","headers":[{"key":1,"value_base64":"AA=="}]})", "key"},
         {R"({"value":"v","timestamp_ms":"now"})", "timestamp_ms"},

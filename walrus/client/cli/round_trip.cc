@@ -35,13 +35,14 @@ Status read_back(const KafkaOptions& options, const std::string& topic, const st
         const bool same = event->record.offset == 0 && event->record.value == value;
         return same ? Status{}
                     : Status{Error{Errc::kCorruption,
-                                   "topic " + topic + ": what came back is not what was sent"}};
+                                   "topic " + topic +
+                                       ": the consumed record differs from the produced record"}};
     }
-    return Error{Errc::kTimeout, "topic " + topic + ": the record did not come back"};
+    return Error{Errc::kTimeout, "topic " + topic + ": timed out consuming the test record"};
 }
 
 Status there_and_back(const KafkaOptions& options, RoundTrip& trip) {
-    const std::string value = "are you well, " + trip.topic + "?";
+    const std::string value = "walrus-cli doctor test record for " + trip.topic + ".";
     const std::uint64_t begin = system_clock().monotonic_ns();
     WALRUS_RETURN_IF_ERROR(store(options, trip.topic, value));
     trip.produce_ms = ms_since(begin);

@@ -16,7 +16,8 @@ constexpr std::int64_t kUnderWay = 256;  // Reads; their commits are shared.
 constexpr std::size_t kMaxReplyBytes = 256 << 20;
 
 Error unexpected(const Context& context) {
-    return {Errc::kIo, context.admin_address + ": the admin port answers something else"};
+    return {Errc::kIo,
+            context.admin_address + ": unexpected response from the admin API to GET /v1/groups"};
 }
 
 // Takes so many records and throws them away.
@@ -36,14 +37,15 @@ Status read_past(const Context& context, const std::string& topic, std::int64_t 
             WALRUS_RETURN_IF_ERROR(stream->send_all(as_bytes(command), deadline));
         const auto got = stream->receive(room, deadline);
         if (!got) return got.error();
-        if (*got == 0) return Error{Errc::kClosed, "the server closed the connection"};
+        if (*got == 0) return Error{Errc::kClosed, "the broker closed the connection"};
         decoder.feed(Bytes(room).first(*got));
         for (auto frame = decoder.next(); !frame || *frame; frame = decoder.next()) {
             if (!frame) return frame.error();
             const protocol::TextReply reply = protocol::parse_text_reply(**frame);
             if (reply.kind == protocol::TextReplyKind::kEmpty)
-                return Error{Errc::kIo,
-                             "topic " + topic + ": GET finds fewer records than there are"};
+                return Error{Errc::kIo, "topic " + topic +
+                                            ": cannot restore the shared cursor, because GET "
+                                            "returned fewer records than the backup contains"};
             ++answered;
         }
     }
@@ -79,8 +81,8 @@ Status check_cursor_doors(const Context& context) {
     if (told && client) return {};
     const Error& error = told ? client.error() : told.error();
     return Error{error.code, error.message +
-                                 "; the backup says where readers of the text protocol were, and "
-                                 "that takes --admin and --addr, or --without-cursors"};
+                                 "; restoring the backup's shared cursors requires --admin and "
+                                 "--addr, or pass --without-cursors to skip them"};
 }
 
 Status move_shared_cursors(const Context& context, const backup::Store& store,

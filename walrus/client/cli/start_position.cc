@@ -96,7 +96,8 @@ Result<std::int64_t> parse_time_ms(std::string_view text) {
     const bool dated = take_date(rest, ms);
     const bool timed = dated && (take(rest, 'T') || take(rest, ' '));
     if (!dated || (timed && (!take_clock(rest, ms) || !take_zone(rest, ms))) || !rest.empty())
-        return refuse(text, "a time is ts:MILLISECONDS or like 2026-11-23T18:30:15Z");
+        return refuse(
+            text, "invalid time; expected ts:MILLISECONDS or a time such as 2026-11-23T18:30:15Z");
     return ms;
 }
 
@@ -112,8 +113,8 @@ Result<StartPosition> parse_start_position(std::string_view text) {
     const auto time = parse_time_ms(text);
     if (time) return StartPosition{Kind::kTime, *time};
     return refuse(text,
-                  "write beginning, end, an offset, -N for the last N, ts:MILLISECONDS or a time "
-                  "like 2026-11-23T18:30:15Z");
+                  "invalid position; expected beginning, end, an offset, -N for the last N "
+                  "records, ts:MILLISECONDS or a time such as 2026-11-23T18:30:15Z");
 }
 
 std::string format_time(std::int64_t timestamp_ms) {

@@ -65,7 +65,8 @@ ExitCode print_document(const Context& context, const TextArguments&,
     }
     const Json document = Json::parse(reply.text, nullptr, false);
     if (document.is_discarded())
-        return context.fail({Errc::kCorruption, "the server's reply is no JSON: " + reply.text});
+        return context.fail(
+            {Errc::kCorruption, "the broker's response is not valid JSON: " + reply.text});
     print_json(context, document);
     return ExitCode::kOk;
 }
@@ -90,9 +91,9 @@ void on_chosen(CLI::App* verb, Context& context, std::shared_ptr<TextArguments> 
 void add_text_verbs(CLI::App& app, Context& context) {
     const auto arguments = std::make_shared<TextArguments>();
     const auto topic = [&](CLI::App* verb) {
-        verb->add_option("topic", arguments->topic, "Topic")->required();
+        verb->add_option("topic", arguments->topic, "Topic name")->required();
     };
-    CLI::App* registering = add(app, "register", "Make a topic; fine when it exists");
+    CLI::App* registering = add(app, "register", "Create a topic if it does not exist");
     registering->footer("\nExamples:\n  walrus-cli register orders");
     topic(registering);
     on_chosen(registering, context, arguments, TextCommand::kRegister, print_registered);
@@ -101,26 +102,33 @@ void add_text_verbs(CLI::App& app, Context& context) {
     put->footer(
         "\nExamples:\n  walrus-cli put orders 'one apple'\n"
         "  walrus-cli put orders -- '--begins with dashes'\n\n"
-        "A record has less than 64 KiB here; longer ones, keys and headers: produce.");
+        "A record must be smaller than 64 KiB. Use `produce` for larger records, keys and "
+        "headers.");
     topic(put);
-    put->add_option("payload", arguments->payload, "The record, kept byte for byte")->required();
+    put->add_option("payload", arguments->payload, "Record value, stored byte for byte")
+        ->required();
     on_chosen(put, context, arguments, TextCommand::kPut, print_put);
 
-    CLI::App* get = add(app, "get", "Take the topic's next record from its shared cursor");
+    CLI::App* get =
+        add(app, "get", "Read the next record of a topic and advance its shared cursor");
     get->footer(
-        "\nExamples:\n  walrus-cli get orders\n  walrus-cli -o json get orders\n\n"
-        "Prints the record, or EMPTY when all were read; -o json tells that from a record that\n"
-        "says so.  The cursor moves on for every reader of the topic; `consume` reads without\n"
-        "moving it.");
+        "\nExamples:\n"
+        "  walrus-cli get orders\n"
+        "  walrus-cli -o json get orders\n\n"
+        "Prints the record, or EMPTY if there are no unread records. Use -o json to distinguish "
+        "that\n"
+        "from a record whose value is EMPTY. All text protocol clients share one cursor per "
+        "topic.\n"
+        "Use `consume` to read without moving the cursor.");
     topic(get);
     on_chosen(get, context, arguments, TextCommand::kGet, print_got);
 
-    CLI::App* state = add(app, "state", "Segments of a topic and who leads them");
+    CLI::App* state = add(app, "state", "Show the segments of a topic and their leaders");
     state->footer("\nExamples:\n  walrus-cli state orders\n  walrus-cli -o json state orders");
     topic(state);
     on_chosen(state, context, arguments, TextCommand::kState, print_document);
 
-    CLI::App* metrics = add(app, "metrics", "The node's view of the cluster");
+    CLI::App* metrics = add(app, "metrics", "Show the broker's Raft state and cluster membership");
     metrics->footer("\nExamples:\n  walrus-cli metrics\n  walrus-cli -o jsonl metrics");
     on_chosen(metrics, context, arguments, TextCommand::kMetrics, print_document);
 }

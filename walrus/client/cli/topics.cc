@@ -2,7 +2,6 @@
 #include <fmt/ranges.h>
 
 #include <CLI/CLI.hpp>
-#include <iostream>
 #include <memory>
 
 #include "walrus/base/amount.h"
@@ -42,7 +41,7 @@ ExitCode list(const Context& context, const TopicsArguments& arguments) {
         const std::size_t replicas =
             topic.partitions.empty() ? 0 : topic.partitions.front().replicas.size();
         if (arguments.names_only) {
-            std::cout << topic.name << '\n';
+            print_line("{}", topic.name);
             continue;
         }
         all.push_back({{"topic", topic.name},
@@ -69,7 +68,7 @@ Json partition_json(const PartitionInfo& partition, const PartitionOffsets& offs
 
 void print_topic(const Context& context, const TopicInfo& topic,
                  const std::vector<PartitionOffsets>& offsets) {
-    std::cout << "topic " << topic.name << '\n';
+    print_line("topic {}", topic.name);
     Table table({"PARTITION>", "LEADER>", "REPLICAS", "IN SYNC", "START>", "END>"});
     for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
         const PartitionInfo& partition = topic.partitions[i];
@@ -116,7 +115,7 @@ ExitCode create(const Context& context, const TopicsArguments& arguments) {
         const bool there = !created && created.error().code == Errc::kAlreadyExists;
         if (!created && !(there && arguments.if_not_exists)) return context.fail(created.error());
         all.push_back({{"topic", name}, {"created", !there}});
-        if (!context.json()) std::cout << (there ? "exists " : "created ") << name << '\n';
+        if (!context.json()) print_line("{} {}", there ? "exists" : "created", name);
     }
     if (context.json()) print_json_list(context, all);
     return context.finish();
@@ -124,8 +123,8 @@ ExitCode create(const Context& context, const TopicsArguments& arguments) {
 
 ExitCode remove(const Context& context, const TopicsArguments& arguments) {
     const std::string question =
-        fmt::format("Delete {} with everything in {}?", fmt::join(arguments.topics, ", "),
-                    arguments.topics.size() == 1 ? "it" : "them");
+        fmt::format("Permanently delete these topics and all their records: {}?",
+                    fmt::join(arguments.topics, ", "));
     const auto admin = open(context);
     if (!admin) return context.fail(admin.error());
     if (!context.confirmed(question)) return ExitCode::kUsage;
@@ -135,7 +134,7 @@ ExitCode remove(const Context& context, const TopicsArguments& arguments) {
         const bool absent = !deleted && deleted.error().code == Errc::kNotFound;
         if (!deleted && !(absent && arguments.if_exists)) return context.fail(deleted.error());
         all.push_back({{"topic", name}, {"deleted", !absent}});
-        if (!context.json()) std::cout << (absent ? "absent " : "deleted ") << name << '\n';
+        if (!context.json()) print_line("{} {}", absent ? "absent" : "deleted", name);
     }
     if (context.json()) print_json_list(context, all);
     return context.finish();
@@ -173,7 +172,7 @@ ExitCode config(const Context& context, const TopicsArguments& arguments) {
 Result<std::pair<std::string, std::string>> parse_setting(const std::string& text) {
     const std::size_t equals = text.find('=');
     if (equals == std::string::npos || equals == 0)
-        return Error{Errc::kInvalidArgument, "--config " + text + ": write name=value"};
+        return Error{Errc::kInvalidArgument, "--config " + text + ": expected name=value"};
     const std::string name = text.substr(0, equals);
     return std::pair(name, without_unit(name, text.substr(equals + 1)));
 }
@@ -194,8 +193,8 @@ ExitCode alter(const Context& context, const TopicsArguments& arguments) {
                              std::to_string(arguments.made.replication_factor));
     if (changes.empty())
         return context.fail({Errc::kInvalidArgument,
-                             "nothing to alter: give --config name=value, --unset name or "
-                             "--replicas count"});
+                             "nothing to alter; specify --config name=value, --unset name or "
+                             "--replication-factor N"});
     const auto admin = open(context);
     if (!admin) return context.fail(admin.error());
     Json all = Json::array();
@@ -203,7 +202,7 @@ ExitCode alter(const Context& context, const TopicsArguments& arguments) {
         if (const Status changed = (*admin)->change_topic_config(name, changes); !changed)
             return context.fail(changed.error());
         all.push_back({{"topic", name}, {"altered", true}});
-        if (!context.json()) std::cout << "altered " << name << '\n';
+        if (!context.json()) print_line("altered {}", name);
     }
     if (context.json()) print_json_list(context, all);
     return context.finish();
@@ -217,8 +216,7 @@ ExitCode add_partitions(const Context& context, const TopicsArguments& arguments
         if (const Status grown = (*admin)->set_partitions(name, arguments.made.partitions); !grown)
             return context.fail(grown.error());
         all.push_back({{"topic", name}, {"partitions", arguments.made.partitions}});
-        if (!context.json())
-            std::cout << fmt::format("{} has {} partitions\n", name, arguments.made.partitions);
+        if (!context.json()) print_line("{} has {} partitions", name, arguments.made.partitions);
     }
     if (context.json()) print_json_list(context, all);
     return context.finish();
@@ -243,21 +241,22 @@ void on_chosen(CLI::App* verb, Context& context, std::shared_ptr<TopicsArguments
 
 void add_create(CLI::App* topics, Context& context,
                 const std::shared_ptr<TopicsArguments>& arguments) {
-    CLI::App* verb = add(topics, "create", "Make topics",
+    CLI::App* verb = add(topics, "create", "Create topics",
                          "  walrus-cli topics create orders\n"
                          "  walrus-cli topics create clicks -p 4 -c retention.ms=3600000\n"
                          "  walrus-cli topics create orders --if-not-exists");
-    verb->add_option("topic", arguments->topics, "Names")->required();
+    verb->add_option("topic", arguments->topics, "Topic names")->required();
     verb->add_option("-p,--partitions", arguments->made.partitions,
-                     "Partitions (default: as the server has it)")
+                     "Number of partitions (default: the broker's default_partitions)")
         ->check(CLI::Range(1, 100'000));
-    verb->add_option("-r,--replicas", arguments->made.replication_factor,
-                     "Replicas (default: as the server has it)")
+    verb->add_option("-r,--replication-factor,--replicas", arguments->made.replication_factor,
+                     "Number of replicas of each partition (default: the cluster's default)")
         ->check(CLI::Range(1, 100));
     verb->add_option("-c,--config", arguments->config,
-                     "A setting of the topic: name=value, such as retention.ms=7d")
+                     "Set a topic config (name=value), such as retention.ms=7d; can be repeated")
         ->allow_extra_args(false);
-    verb->add_flag("--if-not-exists", arguments->if_not_exists, "Fine when it exists");
+    verb->add_flag("--if-not-exists", arguments->if_not_exists,
+                   "Do not fail if the topic already exists");
     verb->callback([&context, arguments] {
         context.work = [&context, arguments] {
             for (const std::string& text : arguments->config) {
@@ -272,28 +271,31 @@ void add_create(CLI::App* topics, Context& context,
 
 void add_changes(CLI::App* topics, Context& context,
                  const std::shared_ptr<TopicsArguments>& arguments) {
-    CLI::App* verb =
-        add(topics, "alter", "Change settings of topics",
-            "  walrus-cli topics alter orders -c retention.ms=3600000\n"
-            "  walrus-cli topics alter orders --unset retention.ms\n"
-            "  walrus-cli topics alter orders --replicas 3\n\n"
-            "New copies are made while the topic is used; `topics describe` shows them.");
-    verb->add_option("topic", arguments->topics, "Names")->required();
+    CLI::App* verb = add(
+        topics, "alter", "Change the configs or the replication factor of topics",
+        "  walrus-cli topics alter orders -c retention.ms=3600000\n"
+        "  walrus-cli topics alter orders --unset retention.ms\n"
+        "  walrus-cli topics alter orders --replication-factor 3\n\n"
+        "New replicas are created while the topic stays available. `topics describe` shows them.");
+    verb->add_option("topic", arguments->topics, "Topic names")->required();
     verb->add_option("-c,--config", arguments->config,
-                     "A setting of the topic: name=value, such as retention.ms=7d")
+                     "Set a topic config (name=value), such as retention.ms=7d; can be repeated")
         ->allow_extra_args(false);
-    verb->add_option("--unset", arguments->back_to_default, "A setting that gets its default again")
+    verb->add_option("--unset", arguments->back_to_default,
+                     "Reset this topic config to its default; can be repeated")
         ->allow_extra_args(false);
-    verb->add_option("-r,--replicas", arguments->made.replication_factor,
-                     "Copies of each record, old and new")
+    verb->add_option("-r,--replication-factor,--replicas", arguments->made.replication_factor,
+                     "New replication factor; also applies to existing records")
         ->check(CLI::Range(1, 16));
     on_chosen(verb, context, arguments, alter);
 
-    verb = add(topics, "add-partitions", "Give topics more partitions",
-               "  walrus-cli topics add-partitions orders -p 8\n\n"
-               "A key that went to one partition may go to another afterwards.");
-    verb->add_option("topic", arguments->topics, "Names")->required();
-    verb->add_option("-p,--partitions", arguments->made.partitions, "How many there shall be")
+    verb = add(
+        topics, "add-partitions", "Increase the number of partitions of topics",
+        "  walrus-cli topics add-partitions orders -p 8\n\n"
+        "Adding partitions changes which partition a key maps to. Existing records do not move.");
+    verb->add_option("topic", arguments->topics, "Topic names")->required();
+    verb->add_option("-p,--partitions", arguments->made.partitions,
+                     "New total number of partitions")
         ->required()
         ->check(CLI::Range(1, 100'000));
     on_chosen(verb, context, arguments, add_partitions);
@@ -302,36 +304,37 @@ void add_changes(CLI::App* topics, Context& context,
 }  // namespace
 
 void add_topics(CLI::App& app, Context& context) {
-    CLI::App* topics = app.add_subcommand("topics", "List, make, describe and delete topics");
+    CLI::App* topics =
+        app.add_subcommand("topics", "Create, list, describe, alter and delete topics");
     topics->require_subcommand(1);
     topics->footer(
         "\nExamples:\n  walrus-cli topics list\n  walrus-cli topics create orders -p 4\n"
-        "  walrus-cli topics VERB --help");
+        "  walrus-cli topics SUBCOMMAND --help");
     const auto arguments = std::make_shared<TopicsArguments>();
 
-    CLI::App* verb = add(topics, "list", "All topics",
+    CLI::App* verb = add(topics, "list", "List all topics",
                          "  walrus-cli topics list\n  walrus-cli -o jsonl topics list");
-    verb->add_flag("--names", arguments->names_only, "Names only, one a line");
+    verb->add_flag("--names", arguments->names_only, "Print only the topic names, one per line");
     on_chosen(verb, context, arguments, list);
 
-    verb = add(topics, "describe", "Partitions, leaders and offsets of topics",
+    verb = add(topics, "describe", "Show the leader, replicas and offsets of each partition",
                "  walrus-cli topics describe orders\n  walrus-cli -o json topics describe orders");
-    verb->add_option("topic", arguments->topics, "Names")->required();
+    verb->add_option("topic", arguments->topics, "Topic names")->required();
     on_chosen(verb, context, arguments, describe);
 
     add_create(topics, context, arguments);
 
     add_changes(topics, context, arguments);
 
-    verb = add(topics, "delete", "Delete topics with everything in them",
+    verb = add(topics, "delete", "Delete topics and all their records",
                "  walrus-cli topics delete orders\n  walrus-cli topics delete orders clicks --yes");
-    verb->add_option("topic", arguments->topics, "Names")->required();
-    verb->add_flag("--if-exists", arguments->if_exists, "Fine when it does not exist");
+    verb->add_option("topic", arguments->topics, "Topic names")->required();
+    verb->add_flag("--if-exists", arguments->if_exists, "Do not fail if the topic does not exist");
     on_chosen(verb, context, arguments, remove);
 
-    verb = add(topics, "config", "Settings of topics, and where each comes from",
+    verb = add(topics, "config", "Show the configs of topics and the source of each value",
                "  walrus-cli topics config orders\n  walrus-cli -o json topics config orders");
-    verb->add_option("topic", arguments->topics, "Names")->required();
+    verb->add_option("topic", arguments->topics, "Topic names")->required();
     on_chosen(verb, context, arguments, config);
 }
 

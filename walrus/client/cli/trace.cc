@@ -36,10 +36,10 @@ Result<Json> ask(const Context& context, const TraceArguments& arguments) {
     if (answer->status == 200 && json.is_object() && json.contains("batches")) return json;
     const bool is_old = answer->status == 404;
     const std::string why =
-        is_old ? "this server has no /v1/trace; it is older than this walrus-cli"
+        is_old ? "this broker is older than walrus-cli and does not support /v1/trace"
         : json.is_object() && json.contains("error") && json["error"].is_string()
             ? json["error"].get<std::string>()
-            : fmt::format("unexpected answer {}", answer->status);
+            : fmt::format("unexpected response (HTTP status {})", answer->status);
     return Error{is_old ? Errc::kUnsupported : Errc::kIo, context.admin_address + ": " + why};
 }
 
@@ -65,10 +65,10 @@ struct Step {
 std::vector<Step> steps_of(const Json& batch, const std::string& node) {
     const Json& durable = batch["durable_us"];
     const auto here = durable.contains(node) ? time_of(durable[node]) : std::nullopt;
-    return {{'.', "before the log took it", time_of(batch["staged_us"])},
-            {'-', "on the way to this node's disk", here},
-            {'=', "until enough copies had it", time_of(batch["committed_us"])},
-            {'#', "until it was answered", time_of(batch["answered_us"])}};
+    return {{'.', "waiting to be appended to the WAL", time_of(batch["staged_us"])},
+            {'-', "writing to the leader's disk", here},
+            {'=', "waiting for replicas", time_of(batch["committed_us"])},
+            {'#', "sending the response", time_of(batch["answered_us"])}};
 }
 
 // Each sign is a share of the slowest batch that is shown.
@@ -101,7 +101,7 @@ std::string explain(const Json& batch, const std::string& node) {
         for (const auto& [copy, at] : batch["durable_us"].items())
             if (copy != node && time_of(at) && *time_of(at) <= *step.until)
                 last = std::max(last, {*time_of(at), copy});
-        if (!last.second.empty()) what += ", the last of them node " + last.second + "'s";
+        if (!last.second.empty()) what += fmt::format(" (slowest: broker {})", last.second);
     }
     return fmt::format("{} of {}: {}", duration(longest), duration(time_of(batch["answered_us"])),
                        what);
@@ -131,7 +131,7 @@ ExitCode trace(const Context& context, const TraceArguments& arguments) {
     Result<Json> answer = ask(context, arguments);
     if (answer && (*answer)["was_watching"] == false) {
         if (!context.quiet)
-            fmt::print(stderr, "the server watches from now on; looks again in {}\n",
+            fmt::print(stderr, "tracing is now enabled on the broker; collecting batches for {}\n",
                        arguments.wait);
         ::poll(nullptr, 0, static_cast<int>(*wait_ms));  // Or until a signal.
         answer = ask(context, arguments);
@@ -142,8 +142,8 @@ ExitCode trace(const Context& context, const TraceArguments& arguments) {
     } else if ((*answer)["batches"].empty()) {
         if (!context.quiet)
             fmt::print(stderr,
-                       "nothing was produced to topics that node {} leads; `walrus-cli "
-                       "cluster topics` shows who leads which\n",
+                       "nothing was produced to the partitions that broker {} leads; `walrus-cli "
+                       "cluster topics` shows the leader of each partition\n",
                        (*answer)["node_id"].dump());
     } else {
         print_trace(context, *answer);
@@ -154,18 +154,24 @@ ExitCode trace(const Context& context, const TraceArguments& arguments) {
 }  // namespace
 
 void add_trace(CLI::App& app, Context& context) {
-    CLI::App* verb = app.add_subcommand("trace", "Where does the time of produce requests go?");
+    CLI::App* verb =
+        app.add_subcommand("trace", "Show a latency breakdown of recent produce requests");
     verb->footer(
-        "\nA node knows the way of what is produced to the topics that it leads. It watches while\n"
-        "somebody looks, and for a minute after.\n\n"
-        "Examples:\n  walrus-cli trace\n  walrus-cli trace --slowest -n 5\n"
-        "  walrus-cli --admin 10.0.0.2:9090 -o json trace --for 10s");
+        "\nExamples:\n"
+        "  walrus-cli trace\n"
+        "  walrus-cli trace --slowest -n 5\n"
+        "  walrus-cli --admin 10.0.0.2:9090 -o json trace --for 10s\n\n"
+        "A broker traces the record batches of the partitions that it leads. This command enables\n"
+        "tracing, which stays enabled for one minute after the last request. TOOK is the total\n"
+        "latency, WAY draws its stages, and MOST OF IT names the longest stage.");
     const auto arguments = std::make_shared<TraceArguments>();
-    verb->add_option("-n,--limit", arguments->limit, "So many batches")
+    verb->add_option("-n,--limit", arguments->limit, "Number of record batches to show")
         ->check(CLI::Range(1, 200))
         ->capture_default_str();
-    verb->add_flag("--slowest", arguments->slowest, "The slowest, not the last");
-    verb->add_option("--for", arguments->wait, "How long to watch when nobody did: 3s, 1m")
+    verb->add_flag("--slowest", arguments->slowest,
+                   "Show the slowest batches instead of the most recent ones");
+    verb->add_option("--for", arguments->wait,
+                     "Time to collect batches if tracing was not yet enabled, such as 3s or 1m")
         ->capture_default_str();
     verb->callback([&context, arguments] {
         context.work = [&context, arguments] { return trace(context, *arguments); };

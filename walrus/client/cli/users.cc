@@ -1,18 +1,21 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <termios.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <fstream>
 #include <iostream>
 #include <map>
 #include <memory>
 
 #include "walrus/base/bytes.h"
+#include "walrus/base/printable.h"
 #include "walrus/base/random.h"
 #include "walrus/client/cli/cluster_request.h"
+#include "walrus/client/cli/line_source.h"
 #include "walrus/client/cli/print.h"
+#include "walrus/client/cli/quotas.h"
 #include "walrus/client/cli/verbs.h"
 #include "walrus/protocol/kafka/user_messages.h"
 #include "walrus/protocol/scram.h"
@@ -29,7 +32,6 @@ struct UserArguments {
     std::string mechanism = "SCRAM-SHA-256";
     std::string password_file;
     std::uint32_t rounds = protocol::kFewestRounds;
-    std::map<std::string, std::optional<std::uint64_t>> limits;
 };
 
 // What is typed is not shown.
@@ -56,21 +58,19 @@ private:
 
 // The first line of the file or of standard input.
 Result<std::string> read_password(const UserArguments& arguments) {
-    std::string password;
-    if (!arguments.password_file.empty()) {
-        std::ifstream file(arguments.password_file);
-        if (!file)
-            return Error{Errc::kInvalidArgument,
-                         "--password-file " + arguments.password_file + ": cannot be read"};
-        std::getline(file, password);
-    } else {
+    const auto prompt = [&] {
         const SilentTerminal terminal;
-        if (terminal.is_one()) fmt::print(stderr, "Password of {}: ", arguments.name);
-        std::getline(std::cin, password);
+        if (terminal.is_one()) fmt::print(stderr, "Password for {}: ", printable(arguments.name));
+        auto line = read_first_line("-");
         if (terminal.is_one()) fmt::print(stderr, "\n");
-    }
-    if (password.ends_with('\r')) password.pop_back();
-    if (password.empty()) return Error{Errc::kInvalidArgument, "the password is empty"};
+        return line;
+    };
+    auto password =
+        arguments.password_file.empty() ? prompt() : read_first_line(arguments.password_file);
+    if (!password)
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("cannot read the password: {}", password.error().message)};
+    if (password->empty()) return Error{Errc::kInvalidArgument, "the password is empty"};
     return password;
 }
 
@@ -85,12 +85,14 @@ std::string draw_salt() {
     return salt;
 }
 
-ExitCode print_line(const Context& context, const UserArguments& arguments) {
+ExitCode print_credential(const Context& context, const UserArguments& arguments) {
     const std::string& name = arguments.name;
     const bool is_word =
         std::ranges::none_of(name, [](unsigned char c) { return c <= ' ' || c == 0x7F; });
     if (name.empty() || !is_word || name.starts_with('#'))
-        return context.usage("a user's name has no spaces and does not begin with #");
+        return context.usage(
+            "a user name must not be empty, contain whitespace or control characters, or start "
+            "with #");
     const auto hash = protocol::parse_mechanism(arguments.mechanism);
     if (!hash) return context.fail(hash.error());
     const auto password = read_password(arguments);
@@ -110,8 +112,7 @@ Result<std::map<std::string, Json>> kept_users(const Context& context) {
     const auto secrets = ask_cluster<DescribeUserScramCredentialsResponse>(
         context, DescribeUserScramCredentialsRequest{}, "cannot list users");
     if (!secrets) return secrets.error();
-    const auto limits = ask_cluster<DescribeClientQuotasResponse>(
-        context, DescribeClientQuotasRequest{}, "cannot list limits");
+    const auto limits = read_quotas(context);
     if (!limits) return limits.error();
     std::map<std::string, Json> users;
     const auto user = [&](const std::string& name) -> Json& {
@@ -125,11 +126,7 @@ Result<std::map<std::string, Json>> kept_users(const Context& context) {
         for (const DescribedSecret& secret : each.secrets)
             user(each.name)["mechanisms"].push_back(secret.mechanism == 1 ? "SCRAM-SHA-256"
                                                                           : "SCRAM-SHA-512");
-    for (const DescribedQuota& each : limits->entries.value_or(std::vector<DescribedQuota>()))
-        for (const auto& [key, value] : each.values)
-            if (each.entity.size() == 1)
-                user(each.entity[0].name.value_or("*"))["limits"][key] =
-                    static_cast<std::uint64_t>(value);
+    for (const auto& [name, quotas] : *limits) user(name)["limits"] = quotas;
     return users;
 }
 
@@ -155,12 +152,13 @@ ExitCode list_users(const Context& context, const UserArguments&) {
 template <class Response>
 ExitCode change_user(const Context& context, const auto& request, const std::string& name,
                      const char* done) {
-    const auto answer = ask_cluster<Response>(context, request, "user " + name);
+    const auto answer = ask_cluster<Response>(
+        context, request, fmt::format("cannot change the credentials of user {}", name));
     if (!answer) return context.fail(answer.error());
     if (context.json())
         print_json(context, {{"name", name}, {"result", done}});
     else if (!context.quiet)
-        std::cout << "user " << name << ": " << done << '\n';
+        print_line("user {}: {}", name, done);
     return context.finish();
 }
 
@@ -185,69 +183,60 @@ ExitCode set_user(const Context& context, const UserArguments& arguments) {
 
 ExitCode delete_user(const Context& context, const UserArguments& arguments) {
     const DescribeUserScramCredentialsRequest question{std::vector<UserName>{{arguments.name}}};
-    const auto known = ask_cluster<DescribeUserScramCredentialsResponse>(context, question,
-                                                                         "user " + arguments.name);
+    const auto known = ask_cluster<DescribeUserScramCredentialsResponse>(
+        context, question, fmt::format("cannot describe user {}", arguments.name));
     if (!known) return context.fail(known.error());
     AlterUserScramCredentialsRequest request;
     for (const DescribedUser& user : known->users)
         for (const DescribedSecret& secret : user.secrets)
             request.deletions.push_back({user.name, secret.mechanism});
     if (request.deletions.empty())
-        return context.fail({Errc::kNotFound, "the cluster keeps no user " + arguments.name +
-                                                  "; those of client_users go from that file"});
+        return context.fail(
+            {Errc::kNotFound,
+             fmt::format("the cluster stores no credentials for user {}; a user defined in "
+                         "users_file (client_users) must be removed from that file on each broker",
+                         arguments.name)});
     return change_user<AlterUserScramCredentialsResponse>(context, request, arguments.name,
                                                           "deleted");
-}
-
-ExitCode limit_user(const Context& context, const UserArguments& arguments) {
-    AlterableQuota quota{{{"user"}}};
-    if (arguments.name != "*") quota.entity[0].name = arguments.name;
-    for (const auto& [key, value] : arguments.limits)
-        if (value) quota.changes.push_back({key, static_cast<double>(*value), *value == 0});
-    if (quota.changes.empty()) return context.usage("name a limit, such as --produce 10MiB");
-    return change_user<AlterClientQuotasResponse>(context, AlterClientQuotasRequest{{quota}},
-                                                  arguments.name, "limits set");
 }
 
 }  // namespace
 
 void add_users(CLI::App& app, Context& context) {
-    CLI::App* noun = app.add_subcommand("users", "Those who may log in, and their limits");
+    CLI::App* noun = app.add_subcommand("users", "Manage SCRAM users and their quotas");
     noun->require_subcommand(1);
+    noun->footer(
+        "\nExamples:\n  walrus-cli users set alice < password.txt\n  walrus-cli users list");
     const auto arguments = std::make_shared<UserArguments>();
     const auto add = [&](const std::string& name, const char* about, const std::string& example,
                          auto work) {
         CLI::App* verb = noun->add_subcommand(name, about);
         verb->footer("\nExamples:\n  walrus-cli users " + name + " " + example);
-        if (name != "list")
-            verb->add_option("name", arguments->name, "The user's name")->required();
+        if (name != "list") verb->add_option("name", arguments->name, "User name")->required();
         verb->callback([&context, arguments, work] {
             context.work = [&context, arguments, work] { return work(context, *arguments); };
         });
         return verb;
     };
-    add("list", "The users and limits that the cluster keeps", "-o json", list_users);
-    CLI::App* set = add("set", "Make a user of the cluster, or give him another password",
-                        "alice < password.txt", set_user);
-    add("delete", "Take a user's password away; his rules and limits stay", "alice", delete_user);
-    CLI::App* limit = add("limit", "What a user ('*': each) may take of a node; 0 lifts a limit",
-                          "alice --produce 10MiB --connections 20", limit_user);
-    limit->add_option("--produce", arguments->limits["producer_byte_rate"], "Bytes a second")
-        ->transform(CLI::AsSizeValue(true));
-    limit->add_option("--consume", arguments->limits["consumer_byte_rate"], "Bytes a second")
-        ->transform(CLI::AsSizeValue(true));
-    limit->add_option("--requests", arguments->limits["request_rate"], "Requests a second");
-    limit->add_option("--connections", arguments->limits["connections"], "At one time");
-    CLI::App* line = add("line", "The line of a user for walrusd's client_users",
-                         "alice >> users.txt", print_line);
-    line->add_option("--mechanism", arguments->mechanism, "SCRAM-SHA-256 or SCRAM-SHA-512")
+    add("list", "List the users and quotas that the cluster stores", "-o json", list_users);
+    CLI::App* set =
+        add("set", "Create a user, or change a user's password", "alice < password.txt", set_user);
+    add("delete", "Delete a user's SCRAM credentials (ACLs and quotas are kept)", "alice",
+        delete_user);
+    add_set_quotas(*noun, "limit", "Set quotas for a user (the same as `quotas set`)", context);
+    CLI::App* line =
+        add("line", "Print a SCRAM credential as a line for the broker's users_file (client_users)",
+            "alice >> users.txt", print_credential);
+    line->add_option("--mechanism", arguments->mechanism,
+                     "SASL mechanism: SCRAM-SHA-256 or SCRAM-SHA-512")
         ->capture_default_str();
     for (CLI::App* verb : {set, line}) {
-        verb->add_option("--password-file", arguments->password_file,
-                         "File whose first line is the password; else standard input has it");
+        verb->add_option(
+            "--password-file", arguments->password_file,
+            "Read the password from the first line of this file (default: standard input)");
         verb->add_option(
                 "--iterations", arguments->rounds,
-                "Rounds of hashing: more make guessing, and each login of a client, slower")
+                "SCRAM iteration count; a higher count slows down both guessing and authentication")
             ->check(CLI::Range(protocol::kFewestRounds, protocol::kMostRounds))
             ->capture_default_str();
     }

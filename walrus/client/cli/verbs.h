@@ -21,6 +21,7 @@ void add_backup(CLI::App& app, Context& context);  // backup, restore
 void add_cluster(CLI::App& app, Context& context);
 void add_users(CLI::App& app, Context& context);
 void add_acls(CLI::App& app, Context& context);
+void add_quotas(CLI::App& app, Context& context);
 void add_wal(CLI::App& app, Context& context);
 void add_doctor(CLI::App& app, Context& context);
 void add_health(CLI::App& app, Context& context);

@@ -20,14 +20,16 @@ wal_tool::Output output_of(Output output) {
 }  // namespace
 
 void add_wal(CLI::App& app, Context& context) {
-    CLI::App* wal =
-        app.add_subcommand("wal", "Look at a log that no server has open, or repair it");
+    CLI::App* wal = app.add_subcommand(
+        "wal", "Verify, dump or repair the write-ahead log (WAL) of a stopped broker");
     wal->require_subcommand(1);
     wal->footer(
-        "\nExamples:\n  walrus-cli wal verify data/node_1/cluster/replicas/wal\n"
-        "  walrus-cli wal dump DIR --topic 7 --limit 20    # its ID in `cluster topics`\n"
+        "\nExamples:\n"
+        "  walrus-cli wal verify data/node_1/cluster/replicas/wal\n"
+        "  walrus-cli wal dump DIR --topic 7 --limit 20    # 7 is an ID from `cluster partitions`\n"
         "  walrus-cli wal repair DIR --yes\n\n"
-        "Exit codes: 0 ok, 1 failure or acknowledged damage, 2 usage, 3 no log there.");
+        "Exit codes: 0 success, 1 failure or corrupt acknowledged data, 2 usage error, 3 no WAL "
+        "found.");
     const auto options = std::make_shared<wal::Options>();
     wal_tool::add_wal_verbs(*wal, [&context, options](auto run) {
         context.work = [&context, options, run = std::move(run)] {
@@ -39,8 +41,9 @@ void add_wal(CLI::App& app, Context& context) {
         };
     });
     for (CLI::App* verb : wal->get_subcommands([](const CLI::App*) { return true; })) {
-        verb->add_option("directory", options->data_dir, "Directory of the log")->required();
-        verb->add_option("--key", options->key, "Name of the log inside the directory");
+        verb->add_option("directory", options->data_dir, "Directory of the WAL")->required();
+        verb->add_option("--key", options->key,
+                         "Instance key, if the directory contains several WALs");
         verb->footer("\nExamples:\n  walrus-cli wal " + verb->get_name() +
                      " DIR\n  walrus-cli -o json wal " + verb->get_name() + " DIR");
     }

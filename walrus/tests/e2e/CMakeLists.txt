@@ -15,9 +15,11 @@ find_program(WALRUS_SYSTEM_PYTHON python3 REQUIRED)
 set(programs
   access_test
   admin_token_test
+  backup_completeness_test
   backup_test
   bad_client_test
   cli_cluster_test
+  cli_messages_test
   cli_system_test
   client_login_test
   client_tls_test

@@ -20,8 +20,8 @@ from kafka import KafkaAdminClient, KafkaConsumer, OffsetAndMetadata
 from kafka import TopicPartition as Place
 
 from lib.kafka_wire import Wire, crc32c, text
-from lib.one_and_three import PATIENCE_S, on_one_and_three, run_tests, start_cluster
-from lib.walrusd_process import Walrusd
+from lib.one_and_three import on_one_and_three, run_tests, start_cluster
+from lib.walrusd_process import PATIENCE_S, Walrusd
 
 DELETE_RECORDS = 21
 FAILURE, NOT_FOUND = 1, 3
@@ -204,7 +204,7 @@ class Backup:
         self.write(topic, 150, codec="gzip")
         second = self.backup()
         self.assertNotIn(gone, second["topics"])
-        self.assertIn("made anew", "\n".join(second["notes"]))
+        self.assertIn("recreated", "\n".join(second["notes"]))
         self.assertIn(f"topic {gone} was deleted", "\n".join(second["notes"]))
         self.restore(topic)
         self.assert_same(topic)
@@ -277,7 +277,7 @@ class Backup:
                 kills += 1
         # The last kill may have come when all was done.
         if process.returncode != 0:
-            self.assertIn("exist there already", said)
+            self.assertIn("already exist", said)
         self.assertGreater(kills, 0)
         self.assert_same(topic, 2)
         self.assertEqual(self.offsets(self.others, "interrupted"),
@@ -329,7 +329,7 @@ class Backup:
         self.backup()
         done = self.restore_while_made(topic, "retention.bytes=-1")
         self.assertEqual(done.returncode, FAILURE)
-        self.assertIn(f"somebody else has just made topic {topic}", done.stderr)
+        self.assertIn(f"another client created topic {topic}", done.stderr)
         self.assertEqual(records(self.others, topic, 1), [[]])
 
     def test_servers_may_die_meanwhile(self) -> None:

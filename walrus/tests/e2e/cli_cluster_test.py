@@ -82,7 +82,7 @@ class Looking(ClusterCase):
             self.assertEqual((segment["state"], sorted(segment["replicas"])), ("open", [1, 2, 3]))
             self.assertEqual(segment["leader"], topic["leader"])
             self.assertEqual((segment["topic_id"], topic["topic_id"]), (1, 1))
-        self.assertIn("nodes               3 live of 3", self.cli("cluster", "status"))
+        self.assertIn("brokers             3 live of 3", self.cli("cluster", "status"))
         heads = {"nodes": "NODE", "topics": "TOPIC", "segments": "TOPIC"}
         for verb, head in heads.items():
             lines = self.cli("cluster", verb).splitlines()
@@ -96,20 +96,21 @@ class Looking(ClusterCase):
 
     def test_one_node_may_be_stopped_and_then_no_second_one(self) -> None:
         self.cli("topics", "create", "logs", "-r", "3")
-        self.assertEqual(self.cli("cluster", "may-stop", "3"), "node 3 may be stopped now\n")
+        self.assertEqual(self.cli("cluster", "may-stop", "3"), "broker 3 may be stopped now\n")
         self.assertEqual(self.json("cluster", "may-stop", at=2)["node_id"], 2)
         self.nodes.pop(3).end()
         until("no second one", lambda: self.run_at(
             1, "cluster", "may-stop", "2").returncode == 1)
         said = self.cli("cluster", "may-stop", "2", code=1)
-        self.assertIn("node 2 must not be stopped now\n  ", said)
+        self.assertIn("broker 2 must not be stopped now\n  ", said)
         self.assertIn("logs", said)
         self.cli("--timeout", "300ms", "cluster", "may-stop", "2", "--wait", code=4)
         waiting = subprocess.Popen([CLI, "--timeout", f"{PATIENCE_S}s", "cluster",
                                     "may-stop", "2", "--wait"], stdout=subprocess.PIPE, text=True,
                                    env=self.nodes[1].cli_environment())
         self.start_node(3, "--node-id=3")
-        self.assertEqual(waiting.communicate(timeout=PATIENCE_S)[0], "node 2 may be stopped now\n")
+        self.assertEqual(waiting.communicate(timeout=PATIENCE_S)[0],
+                         "broker 2 may be stopped now\n")
         self.assertEqual(waiting.returncode, 0)
         self.cli("cluster", "may-stop", "9", code=3)
 
@@ -167,7 +168,7 @@ class Changing(ClusterCase):
         self.start_node(4)
         self.cli("cluster", "add", "4", "--wait")
         self.cli("cluster", "add", "4", code=1)
-        self.assertIn("node id 4 is taken", self.last_error)
+        self.assertIn("broker id 4 is already used", self.last_error)
         self.assertIn("node 1 was removed",
                       self.json("--yes", "cluster", "remove", "1", at=2)["message"])
         self.assertNotEqual(self.nodes[1].wait(), 0)
@@ -183,7 +184,7 @@ class Changing(ClusterCase):
         values = [self.cli("get", "logs").strip() for _ in range(4)]
         self.assertEqual(values, ["one", "led by 2", "led by 3", "led by 1"])
         self.cli("cluster", "add", "1", code=1)
-        self.assertIn("ids are never used again", self.last_error)
+        self.assertIn("cannot be reused", self.last_error)
 
     def test_leaders_are_spread_again(self) -> None:
         self.cli("topics", "create", "even", "-p", "6", "-r", "3")
@@ -194,7 +195,7 @@ class Changing(ClusterCase):
         self.assertEqual(sorted(move["to"] for move in moves), [1, 1, 3, 3])
         leaders = [row["leader"] for row in self.json("cluster", "topics")]
         self.assertEqual(sorted(leaders), [1, 1, 2, 2, 3, 3])
-        self.assertEqual(self.cli("cluster", "balance"), "all nodes lead their share\n")
+        self.assertEqual(self.cli("cluster", "balance"), "partition leaders are already balanced\n")
 
 
 class GivingUp(ClusterCase):

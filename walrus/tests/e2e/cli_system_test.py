@@ -82,9 +82,9 @@ class ClusterVerbs(Case):
         self.assertEqual(made["node_id"], 2)
         self.assertEqual(made["command"], f"walrusd --node-id 2 --join {made['join']}")
         self.cli("cluster", "add", "1", code=1)
-        self.assertIn("node id 1 is taken", self.last_error)
+        self.assertIn("broker id 1 is already used", self.last_error)
         self.cli("--timeout", "200ms", "cluster", "add", "2", "--wait", code=4)
-        self.assertIn("has not come", self.last_error)
+        self.assertIn("timed out waiting for broker 2", self.last_error)
         self.assertEqual(self.json("cluster", "add", "1", "--wait")["state"], "live")
 
 
@@ -262,7 +262,7 @@ class Groups(Case):
         self.assertEqual(self.json("groups", "describe", "readers")[0]["lag"], 6)
         self.assertEqual(
             self.cli("groups", "reset", "readers", "again", "--partition", "1", "--to", "end"),
-            "readers goes on at offset 3 of again, partition 1\n")
+            "group readers reset to offset 3 of topic again, partition 1\n")
         self.assertEqual(self.cli("consume", "again", "-g", "readers", "-e"), "a\nb\nc\n")
         self.cli("groups", "reset", "readers", "again", "--partition", "7", "--to", "end", code=3)
         self.cli("groups", "reset", "readers", "absent", "--to", "end", code=3)
@@ -315,7 +315,7 @@ class Groups(Case):
         self.cli("restore", f"{self.scratch}/nowhere", code=3)
         self.cli("restore", self.scratch, code=3)
         self.cli("backup", self.scratch, code=2)  # The server's.
-        self.assertIn("name a new directory", self.last_error)
+        self.assertIn("specify a new or empty directory", self.last_error)
 
 
 class Looking(Case):
@@ -335,7 +335,7 @@ class Looking(Case):
             self.assertIn("needs a value", self.last_error)
 
     def test_doctor_and_health_tell_what_is_away(self):
-        self.assertIn("cannot connect to http://127.0.0.1:1: nobody answers",
+        self.assertIn("cannot connect to http://127.0.0.1:1: the port is closed",
                       self.cli("--admin", "127.0.0.1:1", "doctor", code=4))
         self.cli("--admin", "127.0.0.1:1", "health", code=4)
         self.assertEqual(self.cli("health"), "ready\n")
@@ -367,7 +367,7 @@ class Looking(Case):
             for log in logs:
                 self.assertIn(str(log), self.last_error)
             self.cli("wal", "dump", str(logs[0]), "--topic", "absent")
-            self.assertIn("nothing here is of topic absent", self.last_error)
+            self.assertIn("no frames of topic absent", self.last_error)
 
 
 class Repl(Case):

@@ -17,18 +17,18 @@ namespace walrus::client {
 namespace {
 
 constexpr const char* kPrompt = "\U0001F9AD > ";
-constexpr const char* kBanner = R"(walrus-cli {}: the text protocol, line by line.
+constexpr const char* kBanner = R"(walrus-cli {}: interactive shell for the text protocol.
   REGISTER topic | PUT topic payload | GET topic | STATE topic | METRICS
-  Tab completes, the arrows bring back earlier lines; help explains; exit, q or Ctrl-D leave.
+  Tab completes, and the arrow keys recall earlier lines. Type help for help, or exit to quit.
 )";
 
 constexpr const char* kCommands =
-    "REGISTER topic       make a topic; fine when it exists\n"
-    "PUT topic payload    append a record: everything behind the one space\n"
-    "GET topic            take the next record from the shared cursor, or EMPTY\n"
-    "STATE topic          its segments and who leads them\n"
-    "METRICS              the node's view of the cluster\n"
-    "exit, quit, q        leave\n";
+    "REGISTER topic       create a topic if it does not exist\n"
+    "PUT topic payload    append a record; the payload is the rest of the line\n"
+    "GET topic            read the next record and advance the shared cursor, or print EMPTY\n"
+    "STATE topic          show the topic's segments and their leaders\n"
+    "METRICS              show the broker's Raft state and cluster membership\n"
+    "exit, quit, q        quit (or press Ctrl-D)\n";
 
 // What is answered here, for people only: a line from a pipe is sent whatever it says.
 bool is_help(std::string_view line) {
@@ -84,7 +84,7 @@ ExitCode run_piped(const Context& context, ReplSession& session) {
         const auto there = lines->next(line);
         if (!there) return context.fail(there.error());
         if (!*there) break;
-        const auto answer = session.line(line);
+        const auto answer = session.line(with_capital_command(line));
         if (answer.next == ReplSession::Next::kQuit) break;
         // What follows may build on what was lost.
         if (!answer.status) return context.fail(answer.status.error());
@@ -105,12 +105,14 @@ ExitCode run_repl(const Context& context) {
 }
 
 void add_repl(CLI::App& app, Context& context) {
-    CLI::App* repl = app.add_subcommand("repl", "Type commands of the text protocol (the default)");
+    CLI::App* repl = app.add_subcommand(
+        "repl", "Run text protocol commands interactively or from a pipe (the default)");
     repl->group("Text protocol");
     repl->footer(
         "\nExamples:\n  walrus-cli\n  walrus-cli --addr 10.0.0.5:8080 repl\n"
         "  printf 'REGISTER t\\nPUT t hello\\nGET t\\n' | walrus-cli\n\n"
-        "Lines from a pipe are sent one by one; the exit code is 1 when a reply was an ERR.");
+        "Command names are case-insensitive. Piped commands are sent one at a time, and the exit\n"
+        "code is 1 if any response was an error.");
     repl->callback([&context] { context.work = [&context] { return run_repl(context); }; });
 }
 

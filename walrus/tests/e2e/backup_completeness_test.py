@@ -1,0 +1,169 @@
+"""A backup contains everything that the source has, and a restore reports what it changes."""
+
+import json
+import os
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from lib.fake_kafka import FakeKafka
+from lib.kafka_wire import crc32c
+from lib.one_and_three import Served, on_one_and_three, run_tests, start_cluster
+from lib.ports import free_port
+from lib.walrusd_process import PATIENCE_S, Walrusd
+
+GROUP_AUTHORIZATION_FAILED, LEADER_NOT_AVAILABLE, COORDINATOR_LOAD_IN_PROGRESS = 30, 5, 14
+
+
+def run_cli(*arguments: str, stdin: str = "") -> subprocess.CompletedProcess:
+    return subprocess.run([os.environ["WALRUS_CLI"], *arguments], input=stdin, capture_output=True,
+                          text=True, timeout=2 * PATIENCE_S)
+
+
+def cli(server: Walrusd, *arguments: str, stdin: str = "") -> subprocess.CompletedProcess:
+    done = run_cli("--kafka", server.kafka, "--addr", server.client, "--admin", server.admin,
+                   "--timeout", f"{PATIENCE_S}s", *arguments, stdin=stdin)
+    assert done.returncode == 0, f"{arguments}: {done.stderr}"
+    return done
+
+
+def read_manifest(directory: str) -> dict:
+    return json.loads(Path(directory, "manifest-000001").read_text().split("\n", 1)[1])
+
+
+def write_manifest(directory: str, manifest: dict) -> None:
+    body = json.dumps(manifest).encode() + b"\n"
+    Path(directory, "manifest-000001").write_bytes(
+        b"walrus-backup 1 %08x %d\n%s" % (crc32c(body), len(body), body))
+
+
+class KafkaAsSource(unittest.TestCase):
+    def setUp(self) -> None:
+        self.kafka = FakeKafka({"audit": 2, "billing": 1, "search": 2})
+        self.addCleanup(self.kafka.close)
+        self.directory = self.enterContext(tempfile.TemporaryDirectory())
+
+    def backup(self, timeout: str) -> subprocess.CompletedProcess:
+        return run_cli("--kafka", self.kafka.address, "--admin", f"127.0.0.1:{free_port()}",
+                       "--timeout", timeout, "--quiet", "backup", self.directory)
+
+    def assert_fails(self, message: str) -> None:
+        done = self.backup("2s")
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn(message, done.stderr)
+        self.assertEqual(list(Path(self.directory).glob("manifest*")), [])
+
+    def test_the_groups_of_all_brokers_are_saved_and_internal_topics_are_not(self) -> None:
+        done = self.backup("60s")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("does not include users, ACLs and quotas", done.stderr)
+        manifest = read_manifest(self.directory)
+        self.assertEqual([group["name"] for group in manifest["groups"]], list(self.kafka.groups))
+        self.assertEqual([(topic["name"], topic["replication_factor"])
+                          for topic in manifest["topics"]], [("orders", 2)])
+
+    def test_a_broker_that_does_not_list_its_groups_fails_the_backup(self) -> None:
+        for error in (GROUP_AUTHORIZATION_FAILED, COORDINATOR_LOAD_IN_PROGRESS):
+            self.kafka.list_groups_errors[2] = error
+            self.assert_fails("consumer groups of broker 2")
+
+    def test_groups_without_a_coordinator_fail_the_backup(self) -> None:
+        self.kafka.offsets_leaders[1] = -1
+        self.assert_fails("partition 1 of __consumer_offsets has no leader")
+
+    def test_a_topic_whose_partitions_are_not_listed_fails_the_backup(self) -> None:
+        self.kafka.topic_error = LEADER_NOT_AVAILABLE
+        self.assert_fails("cannot list the partitions of topic orders")
+
+
+class ReplicationFactor(Served):
+    nodes = 3
+
+    def setUp(self) -> None:
+        self.directory = self.enterContext(tempfile.TemporaryDirectory())
+
+    def restored_factor(self, topic: str) -> str:
+        cli(self.servers[0], "restore", self.directory, "--topics", topic)
+        configs = json.loads(cli(self.servers[0], "-o", "json", "topics", "config", topic).stdout)
+        return next(c["value"] for c in configs if c["name"] == "walrus.replication.factor")
+
+    def brokers(self) -> list[str]:
+        listed = cli(self.servers[0], "-o", "json", "cluster", "nodes").stdout
+        return [broker["state"] for broker in json.loads(listed)]
+
+    def test_a_backup_taken_while_a_broker_is_down_keeps_the_factor(self) -> None:
+        first = self.servers[0]
+        self.until("three brokers", lambda: self.brokers() == ["live"] * 3)
+        self.until("three voters", lambda: len(json.loads(
+            cli(first, "-o", "json", "cluster", "status").stdout)["metadata"]["voters"]) == 3)
+        cli(first, "topics", "create", "orders", "-r", "3", "-c", "walrus.segment.records=2")
+        cli(first, "groups", "reset", "billing", "orders", "--to", "beginning")
+        self.servers[2].kill()
+
+        def newest_segment_has_two_replicas() -> bool:
+            cli(first, "produce", "orders", stdin="record\n")
+            segments = json.loads(cli(first, "-o", "json", "cluster", "segments").stdout)
+            return len([s for s in segments if s["topic"] == "orders"][-1]["replicas"]) == 2
+
+        self.until("a segment without the dead broker", newest_segment_has_two_replicas)
+        cli(first, "backup", self.directory)
+        self.servers[2].start()
+        self.assertEqual([group["name"] for group in read_manifest(self.directory)["groups"]],
+                         ["billing"])
+        self.until("three brokers", lambda: self.brokers() == ["live"] * 3)
+        cli(first, "--yes", "topics", "delete", "orders")
+        self.assertEqual(self.restored_factor("orders"), "3")
+
+    def test_a_backup_of_an_earlier_release_is_corrected(self) -> None:
+        """Such a backup can have Kafka's internal topics, and too low a factor."""
+        def topic(name: str, **configs: str) -> dict:
+            empty = {"start_offset": 0, "end_offset": 0, "last_base_offset": -1, "last_crc32c": 0,
+                     "pieces": []}
+            return {"name": name, "replication_factor": 2, "configs": configs,
+                    "partitions": [empty]}
+
+        self.until("three brokers", lambda: self.brokers() == ["live"] * 3)
+        write_manifest(self.directory, {
+            "number": 1, "taken_ms": 0, "cluster_id": "", "groups": [], "has_cursors": False,
+            "cursors": [], "topics": [topic("__consumer_offsets"), topic("__transaction_state"),
+                                      topic("old", **{"walrus.replication.factor": "3"})]})
+        done = cli(self.servers[0], "-o", "json", "restore", self.directory)
+        self.assertEqual(json.loads(done.stdout)["topics"], ["old"])
+        self.assertIn("topic __transaction_state is internal to Kafka", done.stderr)
+        cli(self.servers[0], "--yes", "topics", "delete", "old")
+        self.assertEqual(self.restored_factor("old"), "3")
+
+
+@on_one_and_three
+class RestoredAcls:
+    """The servers of the class have authorization disabled."""
+
+    def test_a_restore_names_each_broker_that_does_not_enforce_the_acls(self) -> None:
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (directory / "acls").write_text("allow * all everything\n")
+        (source,) = start_cluster(os.environ["WALRUSD"], 1, f"--client-rules={directory / 'acls'}")
+        self.addCleanup(source.close)
+        target, backup = self.servers[0], str(directory / "backup")
+
+        cli(source, "users", "set", "alice", stdin="password\n")
+        cli(source, "backup", backup)
+        self.assertNotIn("enforce", cli(target, "restore", backup).stderr)
+
+        cli(source, "acls", "add", "deny", "alice", "write", "topic:payroll")
+        cli(source, "backup", backup)
+        done = cli(source, "-o", "json", "restore", backup)
+        self.assertEqual((json.loads(done.stdout).get("acls_enforced"), done.stderr), (True, ""))
+        done = cli(target, "--quiet", "restore", backup)
+        self.assertIn("NOT enforced", done.stdout)
+        for broker in range(1, self.nodes + 1):
+            self.assertIn(f"ACLs are not enforced on broker {broker}", done.stderr)
+
+        cli(source, "topics", "create", "payroll")
+        cli(source, "backup", backup)
+        done = cli(target, "--quiet", "restore", backup, "--topics", "payroll")
+        self.assertIn("ACLs, users and quotas are not restored", done.stderr)
+
+
+if __name__ == "__main__":
+    run_tests()
