@@ -20,8 +20,9 @@ Examples:
   walrus-wal dump --shard 0 --from-lsn 268435456 -o jsonl
   walrus-wal repair --yes --data-dir wal_files
 
-The log must not be open.  WALRUS_DATA_DIR and WALRUS_INSTANCE_KEY give the defaults.
-Exit codes: 0 ok, 1 failure or acknowledged damage, 2 usage, 3 no log there.)";
+Stop the process that uses the WAL first. The environment variables WALRUS_DATA_DIR and
+WALRUS_INSTANCE_KEY set the defaults of --data-dir and --key.
+Exit codes: 0 success, 1 failure or corrupt acknowledged data, 2 usage error, 3 no WAL found.)";
 
 }  // namespace
 
@@ -30,24 +31,33 @@ int main(int argc, char** argv) {
     using wal_tool::Output;
     wal_tool::Choices choices{.program = "walrus-wal", .options = wal::Options::from_environment()};
     set_log_sink(stderr_log_sink(wal::quiet_in_environment() ? LogLevel::kWarn : LogLevel::kInfo));
-    CLI::App app("Looks at a Walrus log that nobody has open, and repairs it.", "walrus-wal");
+    CLI::App app("Verify, dump or repair a Walrus write-ahead log (WAL) that is not in use.",
+                 "walrus-wal");
     app.footer(kFooter);
     app.require_subcommand(1);
     app.set_version_flag("--version", fmt::format("walrus-wal {} ({})", kVersion, build_commit()));
-    app.add_option("--data-dir", choices.options.data_dir, "Directory of the log")
+    app.add_option("--data-dir", choices.options.data_dir, "Directory of the WAL")
         ->capture_default_str();
-    app.add_option("--key", choices.options.key, "Name of the log inside the directory");
+    app.add_option("--key", choices.options.key,
+                   "Instance key, if the directory contains several WALs");
     const std::map<std::string, Output> outputs = {
         {"text", Output::kText}, {"json", Output::kJson}, {"jsonl", Output::kJsonLines}};
-    app.add_option("-o,--output", choices.output, "text (default), json, or jsonl: one per line")
-        ->transform(CLI::CheckedTransformer(outputs));
-    app.add_flag("-y,--yes", choices.yes, "repair: give up the damaged records without asking");
+    app.add_option("-o,--output", choices.output,
+                   "Output format: text (default), json, or jsonl (one JSON document per line)")
+        ->transform(CLI::CheckedTransformer(outputs).description(""))
+        ->type_name("FORMAT");
+    app.add_flag("-y,--yes", choices.yes,
+                 "Let repair discard records without asking for confirmation");
     app.fallthrough();
     std::string directory;
     std::function<int(const wal_tool::Choices&)> work;
     wal_tool::add_wal_verbs(app, [&](auto chosen) { work = std::move(chosen); });
-    for (CLI::App* verb : app.get_subcommands([](const CLI::App*) { return true; }))
-        verb->add_option("directory", directory, "Directory of the log, as --data-dir");
+    for (CLI::App* verb : app.get_subcommands([](const CLI::App*) { return true; })) {
+        verb->add_option("directory", directory, "Directory of the WAL; overrides --data-dir");
+        verb->footer(fmt::format(
+            "\nExamples:\n  walrus-wal {0} wal_files\n  walrus-wal -o json {0} wal_files",
+            verb->get_name()));
+    }
 
     try {
         app.parse(argc, argv);

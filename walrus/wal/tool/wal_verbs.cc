@@ -14,6 +14,7 @@
 #include <system_error>
 #include <vector>
 
+#include "walrus/base/printable.h"
 #include "walrus/wal/format.h"
 #include "walrus/wal/verify.h"
 
@@ -39,12 +40,15 @@ struct DumpArguments {
 const char* advice(Errc code) {
     switch (code) {
         case Errc::kNotFound:
-            return "name the directory of an existing log (--data-dir), and its --key if it has "
+            return "specify the directory of an existing WAL (--data-dir), and its --key if it has "
                    "one";
-        case Errc::kBusy: return "stop the process that has the log open, then try again";
-        case Errc::kCorruption: return "`verify` lists the damage, `repair` cuts it off";
-        case Errc::kUnsupported: return "use the build of walrus that wrote this log";
-        case Errc::kIo: return "look into the system log for disk errors; nothing was concluded";
+        case Errc::kBusy: return "stop the process that has the WAL open, then try again";
+        case Errc::kCorruption:
+            return "`verify` lists the corruption, and `repair` truncates the WAL before it";
+        case Errc::kUnsupported:
+            return "use the release of Walrus that wrote this WAL, or a newer one";
+        case Errc::kIo:
+            return "check the system log for disk errors; the WAL could not be verified";
         case Errc::kNoSpace: return "free some disk space, then try again";
         case Errc::kInvalidArgument:
         case Errc::kAlreadyExists:
@@ -57,7 +61,7 @@ const char* advice(Errc code) {
         case Errc::kFenced:
         case Errc::kNotLeader: break;
     }
-    return "see --help";
+    return "run with --help for usage";
 }
 
 // A server keeps its logs some levels below its data directory.
@@ -76,14 +80,15 @@ std::vector<std::string> logs_below(const std::string& directory) {
 }
 
 int fail(const Choices& choices, const Error& error) {
-    std::cerr << choices.program << ": " << error.to_string() << "\n";
+    std::cerr << choices.program << ": " << printable(error.to_string()) << "\n";
     const std::vector<std::string> logs = error.code == Errc::kNotFound
                                               ? logs_below(choices.options.data_dir)
                                               : std::vector<std::string>();
     if (logs.empty())
         std::cerr << "  " << advice(error.code) << '\n';
     else
-        std::cerr << "  there are logs in " << fmt::format("{}", fmt::join(logs, ", ")) << '\n';
+        std::cerr << "  these directories contain a WAL: "
+                  << printable(fmt::format("{}", fmt::join(logs, ", "))) << '\n';
     if (error.code == Errc::kNotFound) return kNotFound;
     return error.code == Errc::kInvalidArgument ? kUsage : kFailure;
 }
@@ -159,28 +164,30 @@ void print_report_json(const VerifyReport& report, bool repaired, Output output)
 
 void print_cuts(const VerifyReport& report, const char* verb) {
     for (const Cut& cut : report.cuts) {
-        std::cout << fmt::format("{} shard {}: it ends {} {} (lsn {}); log files removed: {}\n",
-                                 verb, cut.shard, cut.position == 0 ? "before" : "in", cut.file,
+        std::cout << fmt::format("{} shard {} {} {} (LSN {}); WAL files removed: {}\n", verb,
+                                 cut.shard, cut.position == 0 ? "before" : "in", cut.file,
                                  cut.lsn.value, cut.files_removed);
         for (const CutTopic& topic : cut.topics)
-            std::cout << fmt::format("  topic {}: offsets {} to {} are lost\n", topic.topic,
-                                     topic.end.value, topic.lost_end.value - 1);
+            std::cout << fmt::format("  topic {}: offsets {} to {} are lost\n",
+                                     printable(topic.topic), topic.end.value,
+                                     topic.lost_end.value - 1);
         if (cut.topics.empty())
-            std::cout << "  which records are lost cannot be told from what is left\n";
+            std::cout << "  the remaining data does not show which records are lost\n";
     }
 }
 
 void print_report_text(const VerifyReport& report, bool repaired) {
-    const char* state = report.ok() ? "ok" : repaired ? "repaired" : "DAMAGED";
+    const char* state = report.ok() ? "ok" : repaired ? "repaired" : "CORRUPT";
     std::cout << fmt::format(
-        "{}: {}\n  shards {}, log files {}, bytes {}, frames {}, records {}, topics {}\n",
-        report.directory, state, report.shards, report.files, report.bytes, report.frames,
-        report.records, report.topics);
+        "{}: {}\n"
+        "  shards {}, WAL files {}, bytes {}, frames {}, records {}, topics {}\n",
+        printable(report.directory), state, report.shards, report.files, report.bytes,
+        report.frames, report.records, report.topics);
     for (const Damage& damage : report.damage)
-        std::cout << fmt::format("{}: {} at {} (lsn {}): {}\n",
-                                 damage.acknowledged ? "damage" : "harmless", damage.file,
-                                 damage.position, damage.lsn.value, damage.what);
-    print_cuts(report, repaired ? "cut" : "repair would cut");
+        std::cout << fmt::format(
+            "{}: {} at {} (LSN {}): {}\n", damage.acknowledged ? "corruption" : "harmless",
+            printable(damage.file), damage.position, damage.lsn.value, printable(damage.what));
+    print_cuts(report, repaired ? "truncated" : "repair would truncate");
 }
 
 void print_report(const VerifyReport& report, bool repaired, Output output) {
@@ -194,8 +201,8 @@ int run_verify(const Choices& choices) {
     print_report(*report, false, choices.output);
     if (!report->ok())
         std::cerr << fmt::format(
-            "{0}: acknowledged data is damaged; restore it from a replica or a backup, or give it "
-            "up with `{0} repair`\n",
+            "{0}: acknowledged data is corrupt; restore it from a replica or a backup, or discard "
+            "it with `{0} repair`\n",
             choices.program);
     return finish_output(choices, report->ok() ? kOk : kFailure);
 }
@@ -204,13 +211,13 @@ int run_verify(const Choices& choices) {
 bool confirmed(const Choices& choices, const VerifyReport& report) {
     if (isatty(STDIN_FILENO) == 0) {
         std::cerr << fmt::format(
-            "{0}: repair gives up records for good; pass --yes to do it, or see `{0} verify` "
-            "first\n",
+            "{0}: repair permanently discards records; run `{0} verify` to see which ones, and "
+            "pass --yes to confirm\n",
             choices.program);
         return false;
     }
-    print_cuts(report, "repair will cut");
-    std::cout << "Give these records up for good? [y/N] " << std::flush;
+    print_cuts(report, "repair will truncate");
+    std::cout << "Permanently discard these records? [y/N] " << std::flush;
     std::string answer;
     std::getline(std::cin, answer);
     return answer == "y" || answer == "yes";
@@ -285,7 +292,7 @@ std::string form_of(const DumpedFrame& frame) {
 void print_frame_text(const DumpedFrame& frame, const DumpArguments& arguments) {
     std::cout << fmt::format("{:3} {:>14} {:14} {:>12} {:>6} {:>9}  {}{}\n", frame.shard,
                              frame.lsn.value, frame.type + form_of(frame), frame.first_offset.value,
-                             frame.record_count, frame.body_bytes, frame.topic,
+                             frame.record_count, frame.body_bytes, printable(frame.topic),
                              frame.from_ring ? "  [ring]" : "");
     if (arguments.payload == Payload::kNone) return;
     if (!frame.body.empty())
@@ -327,8 +334,10 @@ int run_dump(const Choices& choices, const DumpArguments& arguments) {
     });
     if (output == Output::kJson) std::cout << "\n]\n";
     if (status && shown == 0 && !arguments.topic.empty())
-        std::cerr << choices.program << ": nothing here is of topic " << arguments.topic
-                  << "\n  a server's log knows a topic by its ID: `walrus-cli cluster topics`\n";
+        std::cerr << fmt::format(
+            "{}: the WAL has no frames of topic {}\n"
+            "  a broker's WAL identifies a partition by its ID; see `walrus-cli cluster topics`\n",
+            choices.program, printable(arguments.topic));
     const int written = finish_output(choices, kOk);
     return status ? written : fail(choices, status.error());
 }
@@ -338,17 +347,20 @@ int run_dump(const Choices& choices, const DumpArguments& arguments) {
 std::shared_ptr<DumpArguments> add_dump_options(CLI::App* dump) {
     auto arguments = std::make_shared<DumpArguments>();
     dump->add_option("--topic", arguments->topic,
-                     "Frames of this topic only; in a server's log, of this ID");
-    dump->add_option("--limit", arguments->limit, "Stop after this many frames (0: all)");
-    dump->add_option("--shard", arguments->range.shard, "This shard only");
-    dump->add_option("--from-lsn", arguments->from_lsn, "Frames at and behind this lsn");
+                     "Print only frames of this topic; in a broker's WAL, give the partition's ID");
+    dump->add_option("--limit", arguments->limit,
+                     "Stop after this many frames (default: 0, no limit)");
+    dump->add_option("--shard", arguments->range.shard, "Print only frames of this shard");
+    dump->add_option("--from-lsn", arguments->from_lsn,
+                     "Start at this log sequence number (LSN), a byte position in the WAL");
     const std::map<std::string, Payload> payloads = {
         {"none", Payload::kNone}, {"text", Payload::kText}, {"hex", Payload::kHex}};
     dump->add_option("--payload", arguments->payload,
-                     "Show what records hold: none (default), text (escaped) or hex")
-        ->transform(CLI::CheckedTransformer(payloads));
+                     "Print record contents: none (default), text (escaped) or hex")
+        ->transform(CLI::CheckedTransformer(payloads).description(""))
+        ->type_name("FORMAT");
     dump->add_option("--payload-bytes", arguments->payload_bytes,
-                     "Show at most this much of a record (64)");
+                     "Maximum number of bytes to print per record (default: 64)");
     return arguments;
 }
 
@@ -356,17 +368,19 @@ std::shared_ptr<DumpArguments> add_dump_options(CLI::App* dump) {
 
 void add_wal_verbs(CLI::App& app,
                    const std::function<void(std::function<int(const Choices&)>)>& chosen) {
-    app.add_subcommand("verify", "Check every frame and index; changes nothing")
+    app.add_subcommand("verify",
+                       "Check every frame and index for corruption, without changing anything")
         ->callback([chosen] { chosen(run_verify); });
 
-    CLI::App* dump = app.add_subcommand("dump", "Print the frames of the log in order");
+    CLI::App* dump = app.add_subcommand("dump", "Print the frames of the WAL in order");
     const auto arguments = add_dump_options(dump);
     dump->callback([chosen, arguments] {
         arguments->range.from = Lsn{arguments->from_lsn};
         chosen([arguments](const Choices& choices) { return run_dump(choices, *arguments); });
     });
 
-    app.add_subcommand("repair", "Cut the log at acknowledged damage, so that it opens again")
+    app.add_subcommand("repair",
+                       "Truncate the WAL before corrupt acknowledged data, so that it opens again")
         ->callback([chosen] { chosen(run_repair); });
 }
 
