@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Uses walrus as a stranger does: installs it, builds this folder's program against it, runs that;
-# and compiles what walrus/spec/library.md shows.
+# and compiles what walrus/docs/library.md shows.
 # ctest calls it (scripts/cmake/WalrusInstall.cmake):
 #   run.sh install      WORK CMAKE BUILD_DIR
 #   run.sh find_package WORK CMAKE CXX
@@ -38,7 +38,7 @@ case $mode in
         "$4" -std=c++20 -Wall -Wextra -Werror "$here/main.cc" "${flags[@]}" \
             -o "$work/pkg_config/consumer"
         # shellcheck disable=SC2016  # The backquotes are the document's.
-        sed -n '/^```cpp$/,/^```$/{/^```/!p}' "$here/../../spec/library.md" >"$work/readme.cc"
+        sed -n '/^```cpp$/,/^```$/{/^```/!p}' "$here/../../docs/library.md" >"$work/readme.cc"
         "$4" -std=c++20 -Wall -Wextra -Werror -fsyntax-only "$work/readme.cc" "${flags[@]}"
         run_consumer "$work/pkg_config/consumer"
         ;;

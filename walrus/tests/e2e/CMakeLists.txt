@@ -38,7 +38,6 @@ set(programs
   keeping_test
   limits_test
   operating_test
-  operations_test
   ordering_test
   power_cut_test
   producers_test
@@ -64,3 +63,14 @@ walrus_target(walrus_log_contents COLD)
 target_link_libraries(walrus_log_contents PRIVATE walrus::wal fmt::fmt)
 set_property(TEST e2e.released_test APPEND PROPERTY
              ENVIRONMENT "WALRUS_LOG_CONTENTS=$<TARGET_FILE:walrus_log_contents>")
+
+# The manual: its commands print what the pages show, and its generated references are current.
+foreach(pages IN ITEMS Basics Operations Security)
+  add_test(NAME docs.${pages}
+           COMMAND ${WALRUS_SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/manual_test.py ${pages})
+endforeach()
+add_test(NAME docs.reference
+         COMMAND ${WALRUS_SYSTEM_PYTHON} -B ${PROJECT_SOURCE_DIR}/scripts/docs/generate.py --check)
+set_tests_properties(docs.Basics docs.Operations docs.Security docs.reference
+                     PROPERTIES LABELS system TIMEOUT 600 SKIP_RETURN_CODE 77
+                     ENVIRONMENT "${environment}")
