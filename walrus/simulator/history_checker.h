@@ -1,7 +1,7 @@
 // HistoryChecker: what clients did and saw, against what the log holds in the end.
 //
 // Outcomes are three-valued: kOk, kFailed (it did not happen, for certain), kUnknown.  The names of
-// the anomalies are those of the harness (design.md section 6).
+// the anomalies are those of the harness (harness/docs/fault-injection.md).
 #pragma once
 
 #include <cstdint>
