@@ -67,6 +67,9 @@ if(WALRUS_BUILD_TESTS)
            COMMAND ${WALRUS_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/report/browser_test.py
                    $<TARGET_FILE:walrus-harness>
                    ${PROJECT_SOURCE_DIR}/results/reference/2026-11-23-engine-quick)
-  set_tests_properties(harness.schema harness.page PROPERTIES LABELS system TIMEOUT 300
-                       SKIP_RETURN_CODE 77)
+  add_test(NAME harness.scenario_files
+           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/cli/scenario_files_test.py
+                   $<TARGET_FILE:walrus-harness> ${PROJECT_SOURCE_DIR})
+  set_tests_properties(harness.schema harness.page harness.scenario_files
+                       PROPERTIES LABELS system TIMEOUT 300 SKIP_RETURN_CODE 77)
 endif()

@@ -26,3 +26,10 @@ else()
   target_compile_definitions(walrus_compare_kafka PRIVATE
     WALRUS_WALRUSD_PATH="" WALRUS_REPLICAS_PATH="")
 endif()
+
+if(WALRUS_BUILD_TESTS AND TARGET walrusd AND TARGET walrus-cli)
+  add_test(NAME compare.external_cluster
+           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/external_cluster_test.py
+                   $<TARGET_FILE:walrus-harness> $<TARGET_FILE:walrusd> $<TARGET_FILE:walrus-cli>)
+  set_tests_properties(compare.external_cluster PROPERTIES LABELS system TIMEOUT 600)
+endif()

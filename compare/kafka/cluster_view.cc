@@ -31,7 +31,7 @@ Result<nlohmann::json> ask_cluster(const std::string& host, std::uint16_t admin_
     if (!answer) return refused(httplib::to_string(answer.error()));
     if (answer->status != 200) return refused(fmt::format("HTTP {}", answer->status));
     auto document = nlohmann::json::parse(answer->body, nullptr, false);
-    if (!document.is_object()) return refused("no object");
+    if (!document.is_object()) return refused("the response is not a JSON object");
     return document;
 }
 
@@ -40,7 +40,7 @@ Result<std::vector<std::uint32_t>> voters_in(const nlohmann::json& cluster) {
     if (!cluster.contains(voters)) return Error{Errc::kIo, "no voters in the cluster's document"};
     std::vector<std::uint32_t> ids;
     for (const auto& voter : cluster.at(voters)) {
-        if (!voter.is_number_unsigned()) return Error{Errc::kIo, "a voter is no number"};
+        if (!voter.is_number_unsigned()) return Error{Errc::kIo, "a voter id is not a number"};
         ids.push_back(voter.get<std::uint32_t>());
     }
     return ids;
@@ -95,7 +95,7 @@ Result<std::string> ask_what_is_missing(const std::string& host, std::uint16_t a
     if (!voters) return voters.error();
     std::string missing;
     if (std::ranges::find(*voters, id) == voters->end()) {
-        missing = fmt::format("node {} does not vote yet; ", id);
+        missing = fmt::format("node {} is not a voter yet; ", id);
     }
     for (const char* what : {"under_replicated_segments", "segments_without_leader"}) {
         const std::uint64_t count = cluster->value(what, std::uint64_t{1});

@@ -60,14 +60,21 @@ Status make_topics(KafkaAdmin& admin, const std::vector<std::string>& names, con
                 waiting.erase(topic.name);
         if (waiting.empty()) return {};
         if (clock.monotonic_ns() >= deadline_ns)
-            return Error{Errc::kTimeout, "topic " + *waiting.begin() + " got no leader"};
+            return Error{Errc::kTimeout, "topic " + *waiting.begin() + " has no leader after 30 s"};
         clock.wait_until(clock.monotonic_ns() + kRetryNs);
     }
 }
 
 Status remove_topics(KafkaAdmin& admin, const std::vector<std::string>& names) {
-    const Status deleted = names.empty() ? Status() : admin.delete_topics(names);
-    return deleted || deleted.error().code == Errc::kNotFound ? Status() : deleted;
+    if (names.empty()) return {};
+    const Status deleted = admin.delete_topics(names);
+    if (deleted || deleted.error().code != Errc::kNotFound) return deleted;
+    // A batch reports only its first error, so a missing topic can hide another failure.
+    for (const std::string& name : names) {
+        const Status one = admin.delete_topics({name});
+        if (!one && one.error().code != Errc::kNotFound) return one;
+    }
+    return {};
 }
 
 Result<Settings> told_topic_config(KafkaAdmin& admin, const std::string& topic) {

@@ -4,6 +4,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <filesystem>
 #include <string>
 #include <vector>
 
@@ -124,23 +125,33 @@ TEST_P(RealServerTest, AnotherProcessOpensARunningServerAndLeavesItRunning) {
     EXPECT_EQ(read_all(*open(Durability::kDisk, attachment)), Texts{"kept"});
 }
 
-TEST_P(RealServerTest, TopicsOfEarlierRepetitionsAreRemovedAndThoseOfThisOneAreNot) {
+TEST_P(RealServerTest, DeletesOnlyTheTopicsThatItCreated) {
     const auto owner = open(Durability::kProcess);
     ASSERT_NE(owner, nullptr);
     ASSERT_TRUE(owner->create_topics(1));
     append(*owner, {"old"});
-    const harness::ScratchDirectory next;
     Settings settings = settings_;
     settings.merge(owner->attachment());
-    const auto guest = driver_->open(
-        {.directory = next.path(), .durability = Durability::kProcess, .settings = settings});
+    const auto open_guest = [&](const std::string& directory) {
+        std::filesystem::create_directories(directory);
+        return driver_->open(
+            {.directory = directory, .durability = Durability::kProcess, .settings = settings});
+    };
+    const harness::ScratchDirectory next;
+    const auto guest = open_guest(next.path());
     ASSERT_TRUE(guest) << guest.error().message;
-    ASSERT_TRUE((*guest)->create_topics(1));
-    append(**guest, {"new"});
     ASSERT_TRUE((*guest)->create_topics(2));
-    EXPECT_EQ(read_all(**guest), Texts{"new"});
-    const Status again = owner->create_topics(2);  // Its first topic is gone.
-    EXPECT_TRUE(again) << again.error().message;
+    ASSERT_TRUE((*guest)->delete_topics());
+
+    // A directory of the same name gives the same topic names, which this guest must not adopt.
+    const auto namesake =
+        open_guest(next.path() / std::filesystem::path(directory_.path()).filename());
+    ASSERT_TRUE(namesake) << namesake.error().message;
+    const Status created = (*namesake)->create_topics(1);
+    ASSERT_FALSE(created);
+    EXPECT_EQ(created.error().code, Errc::kAlreadyExists);
+    ASSERT_TRUE((*namesake)->delete_topics());
+    EXPECT_EQ(read_all(*owner), Texts{"old"});
 }
 
 TEST_P(RealServerTest, AServerDiesWithTheProcessThatOwnsIt) {

@@ -15,9 +15,11 @@
 #include "compare/kafka/request_steps.h"
 #include "compare/kafka/server_group.h"
 #include "compare/kafka/warm_up.h"
+#include "harness/driver/external_cluster.h"
 #include "harness/driver/in_short.h"
 #include "harness/driver/nodes.h"
 #include "harness/driver/shipped_files.h"
+#include "walrus/base/crc32c.h"
 #include "walrus/base/version.h"
 
 namespace walrus::compare {
@@ -30,8 +32,8 @@ constexpr std::uint32_t kMaxTopics = 1'000;
 constexpr std::uint64_t kStopMs = 60'000;
 constexpr std::string_view kTopicPrefix = "bench-";
 
-// Topics carry the name of the directory, which is fresh in every repetition: so that a server
-// that is kept through many of them never serves records of another one.
+// Returns the prefix of a job's topic names.  It is made from the name of the job's directory,
+// which contains the random id of the run, so no two repetitions or runs share a topic.
 std::string topic_stem(const std::string& directory) {
     std::string name = std::filesystem::path(directory).filename();
     for (char& c : name) {
@@ -39,8 +41,11 @@ std::string topic_stem(const std::string& directory) {
                           (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
         if (!fits) c = '_';
     }
-    constexpr std::size_t kMost = 200;  // Of 249.
-    if (name.size() > kMost) name = name.substr(name.size() - kMost);
+    // Kafka allows 249 characters.  The checksum covers the run id if that is cut off.
+    constexpr std::size_t kMaxLength = 200;
+    if (name.size() > kMaxLength) {
+        name = fmt::format("{}-{:08x}", name.substr(0, kMaxLength), crc32c(as_bytes(name)));
+    }
     return fmt::format("{}{}-", kTopicPrefix, name);
 }
 
@@ -48,6 +53,7 @@ struct Parts {
     Brand brand;
     Durability durability;
     KafkaOptions options;
+    std::string directory;
     std::string topic_stem;
 };
 
@@ -74,8 +80,11 @@ public:
         auto admin = open_admin(options.address);
         if (!admin) return std::move(admin).error();
         admin_ = std::move(*admin);
-        const auto answer = admin_->cluster();
-        return answer ? Status() : explain(answer.error());
+        const auto cluster = admin_->cluster();
+        if (!cluster) return explain(cluster.error());
+        if (!options.replication_from_cluster) return {};
+        options.replication = default_replication(parts_.durability, cluster->brokers.size());
+        return {};
     }
 
     Settings effective_config() override {
@@ -85,7 +94,11 @@ public:
         add("topic.", described(told_topic_config(*admin_, topic_name(0))), config);
         add("broker.", described(told_broker_config(*admin_)), config);
         config["librdkafka"] = rd_kafka_version_str();
-        config["started_by"] = group_ == nullptr ? "somebody else" : "the driver";
+        config["started_by"] = is_external() ? "the user" : "the harness";
+        if (is_external()) config[harness::kExternalCluster] = parts_.options.address;
+        // An external broker can compress records itself, whatever the producer does.
+        if (is_external() || parts_.options.compression != "none")
+            config[harness::kMayCompress] = "true";
         if (group_ != nullptr) config["nodes"] = fmt::format("{}", group_->count());
         config["replication"] = fmt::format("{}", parts_.options.replication);
         if (parts_.brand == Brand::kKafka && group_ != nullptr) {
@@ -97,8 +110,11 @@ public:
     }
 
     Settings counters() override {
-        Settings counters = {
-            {"installed_bytes", fmt::format("{}", installed_bytes(parts_.brand, parts_.options))}};
+        Settings counters;
+        if (!is_external()) {
+            counters["installed_bytes"] =
+                fmt::format("{}", installed_bytes(parts_.brand, parts_.options));
+        }
         const std::string& warmed_up = parts_.options.warmed_up;
         if (group_ != nullptr && !warmed_up.empty()) counters["warm_up"] = warmed_up;
         const std::string steps =
@@ -112,14 +128,16 @@ public:
     // Who creates topics is about to write: a server of our own is warmed up first.
     Status create_topics(std::uint32_t count) override {
         WALRUS_RETURN_IF_ERROR(explain(warm_up_once()));
-        WALRUS_RETURN_IF_ERROR(explain(delete_leftovers()));
         std::vector<std::string> names;
         for (std::uint32_t i = topics_; i < count; ++i) names.push_back(topic_name(i));
         if (names.empty()) return {};
-        const Settings config =
-            walrus::compare::topic_config(parts_.brand, parts_.durability, parts_.options);
-        WALRUS_RETURN_IF_ERROR(
-            explain(make_topics(*admin_, names, config, parts_.options.replication)));
+        if (parts_.durability == Durability::kQuorumDisk && parts_.options.replication < 2) {
+            return Error{Errc::kUnsupported,
+                         fmt::format("durability class quorum-disk needs at least 2 brokers, but "
+                                     "the cluster at {} has 1; use durability = \"disk\"",
+                                     parts_.options.address)};
+        }
+        WALRUS_RETURN_IF_ERROR(explain(create_and_record(names)));
         topics_ = count;
         const auto live = told_new_topic_config(*admin_, names.front());
         if (!live) return explain(live.error());
@@ -127,8 +145,9 @@ public:
     }
 
     Status delete_topics() override {
-        return explain(delete_where(
-            [&](const std::string& name) { return name.starts_with(parts_.topic_stem); }));
+        const auto names = harness::recorded_topics(parts_.directory);
+        if (!names) return names.error();
+        return explain(remove_topics(*admin_, *names));
     }
 
     Status use_transactions() override {
@@ -215,7 +234,7 @@ private:
         for (const auto& [name, value] : from) to[prefix + name] = value;
     }
     static Settings described(const Result<Settings>& config) {
-        return config ? *config : Settings{{"not told", config.error().message}};
+        return config ? *config : Settings{{"unavailable", config.error().message}};
     }
 
     std::string topic_name(std::uint32_t topic) const {
@@ -235,20 +254,35 @@ private:
         return {};
     }
 
-    // Of repetitions that were broken off on the same server.
-    Status delete_leftovers() {
-        return delete_where([&](const std::string& name) {
-            return name.starts_with(kTopicPrefix) && !name.starts_with(parts_.topic_stem);
-        });
-    }
+    // Returns true if the harness did not start the brokers.  A server that the harness keeps
+    // across repetitions is also reached by address, but its attachment sets `warmed_up`.
+    bool is_external() const { return group_ == nullptr && parts_.options.warmed_up.empty(); }
 
-    Status delete_where(const std::function<bool(const std::string&)>& dead) {
+    // Creates the topics and records their names for delete_topics().  Fails with kAlreadyExists if
+    // one of them exists, and does not record that topic.
+    Status create_and_record(const std::vector<std::string>& names) {
         const auto cluster = admin_->cluster();
         if (!cluster) return cluster.error();
-        std::vector<std::string> names;
-        for (const client::TopicInfo& topic : cluster->topics)
-            if (dead(topic.name)) names.push_back(topic.name);
-        return remove_topics(*admin_, names);
+        for (const client::TopicInfo& topic : cluster->topics) {
+            if (!topic.name.starts_with(parts_.topic_stem) ||
+                std::ranges::count(names, topic.name) == 0)
+                continue;
+            return Error{Errc::kAlreadyExists,
+                         fmt::format("cannot create topic '{}': it already exists on {}",
+                                     topic.name, parts_.options.address)};
+        }
+        const auto earlier = harness::recorded_topics(parts_.directory);
+        if (!earlier) return earlier.error();
+        std::vector<std::string> all = *earlier;
+        all.insert(all.end(), names.begin(), names.end());
+        WALRUS_RETURN_IF_ERROR(harness::record_topics(parts_.directory, all));
+        const Settings config = topic_config(parts_.brand, parts_.durability, parts_.options);
+        Status created = make_topics(*admin_, names, config, parts_.options.replication);
+        if (!created && created.error().code == Errc::kAlreadyExists) {
+            // Another client was faster.  Leaving a topic behind is safer than deleting its topic.
+            WALRUS_RETURN_IF_ERROR(harness::record_topics(parts_.directory, *earlier));
+        }
+        return created;
     }
 
     // A failure is explained by the server's end, where that is the reason.
@@ -277,13 +311,13 @@ public:
         if (brand_ == Brand::kWalrusd) {
             return {.name = "walrusd",
                     .version = fmt::format("{} ({})", kVersion, build_commit()),
-                    .summary = "Walrus's server over Kafka's protocol",
+                    .summary = "the Walrus broker, through the Kafka protocol",
                     .level = harness::Level::kServer};
         }
         const std::string version = kafka_version(parts_.libs);
         return {.name = "kafka",
                 .version = version.empty() ? "unknown" : version,
-                .summary = "a real Kafka broker, or any at `address`",
+                .summary = "Apache Kafka, or any Kafka-compatible cluster at `address`",
                 .level = harness::Level::kServer};
     }
 
@@ -294,6 +328,8 @@ public:
         std::vector<Durability> durabilities = {Durability::kProcess, options->replication > 1
                                                                           ? Durability::kQuorumDisk
                                                                           : Durability::kDisk};
+        // The size of an external cluster is not known until the driver connects.
+        if (options->replication_from_cluster) durabilities.push_back(Durability::kQuorumDisk);
         // A cluster of walrusd syncs every time or when the system likes.
         if (brand_ == Brand::kKafka || options->nodes == 1) {
             durabilities.push_back(Durability::kOsInterval);
@@ -313,6 +349,7 @@ public:
             std::make_unique<KafkaSystem>(Parts{.brand = brand_,
                                                 .durability = request.durability,
                                                 .options = std::move(*options),
+                                                .directory = request.directory,
                                                 .topic_stem = topic_stem(request.directory)},
                                           parts_);
         WALRUS_RETURN_IF_ERROR(system->open(request));

@@ -18,6 +18,7 @@ using harness::Settings;
 
 constexpr std::uint64_t kMostNodes = 9;
 constexpr std::uint64_t kUsualReplication = 3;
+constexpr std::uint64_t kNsPerMs = 1'000'000;
 constexpr std::uint64_t kWarmUpNs = 30'000'000'000;
 constexpr std::array<std::string_view, 5> kCompressions = {"none", "gzip", "snappy", "lz4", "zstd"};
 // Kafka's way to say never.
@@ -35,10 +36,10 @@ Status read_pids(const std::string& text, std::vector<pid_t>& pids) {
         pid_t pid = 0;
         const auto [stop, trouble] = std::from_chars(text.data() + begin, text.data() + end, pid);
         if (trouble != std::errc{} || stop != text.data() + end || pid <= 0) {
-            return Error{Errc::kInvalidArgument,
-                         fmt::format("setting pid: \"{}\" must be process ids, with commas between "
-                                     "them",
-                                     text)};
+            return Error{
+                Errc::kInvalidArgument,
+                fmt::format("setting pid: \"{}\" must be a comma-separated list of process ids",
+                            text)};
         }
         pids.push_back(pid);
         begin = end + 1;
@@ -58,8 +59,8 @@ Status read_size(harness::SettingsReader& reader, KafkaOptions& options) {
     const bool is_ours = options.address.empty();
     if (replication < 1 || replication > kMostNodes || (is_ours && replication > nodes)) {
         return Error{Errc::kInvalidArgument,
-                     fmt::format("setting replication: {} copies need as many nodes, and there {} "
-                                 "{}: set nodes, or a smaller replication",
+                     fmt::format("setting replication: a replication factor of {} needs that many "
+                                 "brokers, but there {} {}; increase nodes or reduce replication",
                                  replication, nodes == 1 ? "is" : "are", nodes)};
     }
     options.nodes = static_cast<std::uint32_t>(nodes);
@@ -86,8 +87,8 @@ std::string program_path(const std::string& binary, const std::string& walrusd) 
 
 Error not_of_class(Durability durability, const std::string& name, const std::string& value) {
     return Error{Errc::kUnsupported,
-                 fmt::format("the topic has {} = \"{}\", which is not class {}: it was created by "
-                             "somebody else, or the server does not know the setting",
+                 fmt::format("the topic has {} = \"{}\", which does not match durability class {}; "
+                             "the broker overrides or does not support this topic config",
                              name, value, harness::durability_name(durability))};
 }
 
@@ -100,6 +101,11 @@ Result<KafkaOptions> parse_kafka_options(Brand brand, const KafkaParts& parts,
     options.address = reader.text("address", "");
     const Status pids = read_pids(reader.text("pid", ""), options.pids);
     const Status size = read_size(reader, options);
+    options.replication_from_cluster = !options.address.empty() &&
+                                       !settings.contains("replication") &&
+                                       !settings.contains("nodes");
+    options.start_timeout_ms =
+        reader.duration_ns("start_timeout", options.start_timeout_ms * kNsPerMs) / kNsPerMs;
     if (brand == Brand::kKafka) {
         options.libs = reader.text("libs", parts.libs);
         options.heap_initial = reader.text("heap_initial", "1g");
@@ -130,9 +136,15 @@ Result<KafkaOptions> parse_kafka_options(Brand brand, const KafkaParts& parts,
     }
     if (options.address.empty() && !options.pids.empty()) {
         return Error{Errc::kInvalidArgument,
-                     "setting pid: is of the server at `address`: set both"};
+                     "setting pid: requires the setting address, because it names the processes of "
+                     "that cluster"};
     }
     return options;
+}
+
+std::uint32_t default_replication(Durability durability, std::size_t brokers) {
+    if (durability == Durability::kDisk) return 1;
+    return static_cast<std::uint32_t>(std::clamp<std::uint64_t>(brokers, 1, kUsualReplication));
 }
 
 Settings producer_properties(const KafkaOptions& options) {
@@ -210,22 +222,22 @@ Settings topic_config(Brand brand, Durability durability, const KafkaOptions& op
 }
 
 std::string in_short(Brand brand, Durability durability, const KafkaOptions& options) {
-    std::string text = fmt::format("acks=all, {}idempotent, linger.ms={}",
-                                   options.idempotence ? "" : "not ", options.linger_ms);
+    std::string text =
+        fmt::format("replication factor {}, acks=all, {}idempotent, linger.ms={}",
+                    options.replication, options.idempotence ? "" : "not ", options.linger_ms);
+    if (options.compression != "none") text += ", compression.type=" + options.compression;
     const bool synced = durability >= Durability::kDisk;
     if (brand == Brand::kKafka) {
-        text += synced ? "; flush.messages=1, which syncs every batch: Kafka's documentation "
-                         "advises against it and relies on copies"
+        text += synced ? "; flush.messages=1, which syncs every batch (Kafka's documentation "
+                         "recommends replication instead)"
                 : durability == Durability::kOsInterval
                     ? fmt::format("; flush.ms={}", options.sync_interval_ms)
-                    : "; its default, which leaves syncing to the system";
+                    : "; the broker's default flush settings";
     }
     if (options.warmed_up.empty()) return text;
     if (brand == Brand::kKafka) {
-        text += fmt::format(
-            "; threads and heap ({}) as shipped, socket buffers as the system "
-            "sizes them",
-            options.heap);
+        text += fmt::format("; default thread counts, heap {}, OS default socket buffers",
+                            options.heap);
     }
     return text + "; warm-up: " + options.warmed_up;
 }

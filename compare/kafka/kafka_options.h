@@ -23,8 +23,11 @@ struct KafkaOptions {
     // Servers of our own.
     std::uint32_t nodes = 1;
     std::uint32_t replication = 1;  // Copies of each topic; also where the servers are not ours.
-    std::string libs;               // kKafka: directory of the jars.
-    std::string heap_initial;       // kKafka: -Xms and -Xmx.
+    // `address` is set and `replication` is not, so the driver calls default_replication().
+    bool replication_from_cluster = false;
+    std::uint64_t start_timeout_ms = 60'000;  // For each step of starting a broker or a cluster.
+    std::string libs;                         // kKafka: directory of the jars.
+    std::string heap_initial;                 // kKafka: -Xms and -Xmx.
     std::string heap;
     std::string binary;                  // kWalrusd.
     std::vector<std::string> arguments;  // kWalrusd: more of them, as typed.
@@ -62,6 +65,10 @@ struct KafkaParts {
 // kInvalidArgument: unknown settings and bad values.
 Result<KafkaOptions> parse_kafka_options(Brand brand, const KafkaParts& parts,
                                          const harness::Settings& settings);
+
+// Returns the replication factor for an external cluster of `brokers` brokers.  It is 3, or the
+// number of brokers if that is smaller.  The durability class "disk" means one replica.
+std::uint32_t default_replication(harness::Durability durability, std::size_t brokers);
 
 // librdkafka's properties.
 harness::Settings producer_properties(const KafkaOptions& options);

@@ -108,7 +108,7 @@ private:
             const std::uint64_t patience_ns =
                 is_unknown_topic(code) ? kUnknownPatienceNs : kPatienceNs;
             if (!is_passing(code) || clock.monotonic_ns() >= begin_ns + patience_ns) {
-                Error error = rd_error(code, "ask for the end of " + name_);
+                Error error = rd_error(code, "query the end offset of " + name_);
                 if (is_unknown_topic(code)) error.code = Errc::kNotFound;
                 return error;
             }

@@ -19,7 +19,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::uint64_t kFormatMs = 60'000;
 constexpr std::uint64_t kListenPollNs = 500'000;
 constexpr std::string_view kMainJar = "kafka_2.13-";
 
@@ -31,8 +30,11 @@ Status wait_until_up(ServerProcess& server, std::uint64_t timeout_ms, CameUp cam
     while (!came_up()) {
         WALRUS_RETURN_IF_ERROR(server.check_alive());
         if (clock.monotonic_ns() >= deadline_ns) {
-            return Error{Errc::kTimeout,
-                         fmt::format("the server did not come up within {} s", timeout_ms / 1000)};
+            return Error{
+                Errc::kTimeout,
+                fmt::format(
+                    "the broker did not start within {} s; increase the setting start_timeout",
+                    timeout_ms / 1000)};
         }
         clock.wait_until(clock.monotonic_ns() + kListenPollNs);
     }
@@ -49,7 +51,7 @@ Status format_kafka(const ServerKind& kind, const ServerSpec& spec) {
                                         .directory = spec.directory,
                                         .log = spec.directory + "/server.log"});
     if (!format) return std::move(format).error();
-    const Status formatted = (*format)->wait(kFormatMs);
+    const Status formatted = (*format)->wait(kind.options.start_timeout_ms);
     if (formatted) return {};
     return Error{formatted.error().code, "formatting: " + formatted.error().message};
 }
@@ -93,9 +95,9 @@ Status check_parts(Brand brand, const KafkaParts& parts, const KafkaOptions& opt
         if (!options.binary.empty() && fs::exists(options.binary, error)) return {};
         return Error{Errc::kUnsupported,
                      options.binary.empty()
-                         ? "walrusd is neither part of this build, nor beside it, nor on PATH"
-                         : fmt::format("{} is not there: build target walrusd, or have it beside "
-                                       "walrus-harness or on PATH",
+                         ? "walrusd was not found in this build, next to walrus-harness, or on PATH"
+                         : fmt::format("{} does not exist; build the target walrusd, or put it "
+                                       "next to walrus-harness or on PATH",
                                        options.binary)};
     }
     if (parts.java.empty()) {

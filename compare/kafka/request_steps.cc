@@ -41,8 +41,9 @@ std::string step_shares(const std::vector<std::string>& traces) {
     if (answered <= 0) return {};
     const auto share = [&](double us) { return 100 * us / answered; };
     return fmt::format(
-        "its last {} batches were {:.0f} us in the server (mean): {:.0f} % until staged, {:.0f} % "
-        "until stored by the leader, {:.0f} % until on a quorum, {:.0f} % until answered",
+        "the last {} batches spent a mean of {:.0f} us in the broker: {:.0f} % until staged, "
+        "{:.0f} % until stored by the leader, {:.0f} % until on a quorum, {:.0f} % until the "
+        "response",
         count, answered / count, share(staged), share(stored - staged), share(committed - stored),
         share(answered - committed));
 }

@@ -11,8 +11,8 @@ TEST(RequestSteps, SharesAreOfTheTimeOfAllBatchesAndEndWithTheQuorum) {
         {"staged_us": 30, "durable_us": {"2": 900}, "committed_us": 270, "answered_us": 300},
         {"staged_us": null, "durable_us": {}, "committed_us": 1, "answered_us": 2}]})";
     EXPECT_EQ(step_shares({trace}),
-              "its last 2 batches were 200 us in the server (mean): 10 % until staged, 70 % until "
-              "stored by the leader, 10 % until on a quorum, 10 % until answered");
+              "the last 2 batches spent a mean of 200 us in the broker: 10 % until staged, 70 % "
+              "until stored by the leader, 10 % until on a quorum, 10 % until the response");
     EXPECT_EQ(step_shares({"<html>", R"({"node_id": 1, "batches": []})"}), "");
 }
 

@@ -18,8 +18,6 @@ namespace {
 namespace fs = std::filesystem;
 using harness::Role;
 
-constexpr std::uint64_t kStartMs = 60'000;
-constexpr std::uint64_t kFormedNs = 60'000'000'000;
 constexpr std::uint64_t kFindNs = 15'000'000'000;
 constexpr std::uint64_t kCompareMs = 60'000;
 constexpr std::uint64_t kAskMs = 1'500;
@@ -118,30 +116,30 @@ Status ServerGroup::give_ports() {
 }
 
 Status ServerGroup::start_all() {
+    const std::uint64_t timeout_ms = kind_.options.start_timeout_ms;
     // The first member of a new walrusd cluster is there before the others join it.
     const bool one_by_one = kind_.brand == Brand::kWalrusd && count() > 1 && !has_data(count() - 1);
     for (std::uint32_t i = 0; i < count(); ++i) {
         choose_entry(i);
         WALRUS_RETURN_IF_ERROR(launch(i));
-        if (one_by_one) WALRUS_RETURN_IF_ERROR(wait_ready(i, kStartMs));
+        if (one_by_one) WALRUS_RETURN_IF_ERROR(wait_ready(i, timeout_ms));
     }
-    for (std::uint32_t i = 0; i < count(); ++i) WALRUS_RETURN_IF_ERROR(wait_ready(i, kStartMs));
+    for (std::uint32_t i = 0; i < count(); ++i) WALRUS_RETURN_IF_ERROR(wait_ready(i, timeout_ms));
     return count() == 1 ? Status() : wait_until_formed();
 }
 
 Status ServerGroup::wait_until_formed() {
     Status alive;
-    const bool formed = wait_until(kFormedNs, [&] {
+    const bool formed = wait_until(kind_.options.start_timeout_ms * 1'000'000, [&] {
         alive = check_alive();
         return !alive || is_formed();
     });
     if (!alive) return alive;
     if (formed) return {};
-    return Error{
-        Errc::kTimeout,
-        fmt::format("the {} servers did not become a cluster within {} s; what they say is "
-                    "in server.log of their directories",
-                    count(), kFormedNs / 1'000'000'000)};
+    return Error{Errc::kTimeout,
+                 fmt::format("the {} brokers did not form a cluster within {} s; see server.log in "
+                             "their directories, or increase the setting start_timeout",
+                             count(), kind_.options.start_timeout_ms / 1000)};
 }
 
 // As each of them sees it.
@@ -254,7 +252,7 @@ Result<std::vector<std::uint32_t>> ServerGroup::find(Role role, const std::strin
     for (std::uint32_t i = 0; i < count(); ++i) all.push_back(i);
     if (role == Role::kAll) return all;
     if (count() == 1) return role == Role::kFollower ? std::vector<std::uint32_t>{} : all;
-    Result<std::vector<std::uint32_t>> found = Error{Errc::kTimeout, "no server runs"};
+    Result<std::vector<std::uint32_t>> found = Error{Errc::kTimeout, "no broker is running"};
     wait_until(kFindNs, [&] {
         found = find_once(role, topic);
         return found.has_value();
@@ -264,7 +262,7 @@ Result<std::vector<std::uint32_t>> ServerGroup::find(Role role, const std::strin
 
 // The view of a running server in which who is meant runs, too; others are of the past.
 Result<std::vector<std::uint32_t>> ServerGroup::find_once(Role role, const std::string& topic) {
-    Error last{Errc::kTimeout, "no server runs"};
+    Error last{Errc::kTimeout, "no broker is running"};
     for (std::uint32_t i = 0; i < count(); ++i) {
         if (!runs(i)) continue;
         const auto view = ask_server(servers_[i].spec.address(), topic, kAskMs);
@@ -276,7 +274,7 @@ Result<std::vector<std::uint32_t>> ServerGroup::find_once(Role role, const std::
         const auto one = place_of(id);
         if (!one || !runs(*one)) {
             last = Error{Errc::kTimeout,
-                         fmt::format("n{} knows no {} that runs", i + 1, harness::role_name(role))};
+                         fmt::format("n{} knows no running {}", i + 1, harness::role_name(role))};
             continue;
         }
         if (role != Role::kFollower) return std::vector<std::uint32_t>{*one};
@@ -294,7 +292,7 @@ Result<harness::CopyComparison> ServerGroup::compare_copies() {
     std::error_code error;
     const std::string& program = kind_.parts.replicas;
     if (kind_.brand == Brand::kKafka || count() == 1 || !fs::exists(program, error)) {
-        return Error{Errc::kUnsupported, "nothing here compares what its servers hold"};
+        return Error{Errc::kUnsupported, "replicas can be compared only for a walrusd cluster"};
     }
     std::vector<std::string> command = {program};
     for (std::uint32_t i = 0; i < count(); ++i) {

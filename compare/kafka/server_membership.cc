@@ -21,7 +21,7 @@ constexpr std::uint64_t kEndNs = 20'000'000'000;
 Result<std::string> ServerGroup::remove(std::uint32_t node) {
     const std::uint32_t id = servers_[node].spec.id;
     const std::string path = fmt::format("/v1/nodes/{}/remove", id);
-    Result<std::string> answer = Error{Errc::kTimeout, "no other server runs"};
+    Result<std::string> answer = Error{Errc::kTimeout, "no other broker is running"};
     // Not done yet is an answer, too, and asking again waits for it.
     const bool removed = wait_until(kRemoveNs, [&] {
         for (std::uint32_t other = 0; other < count(); ++other) {
@@ -54,17 +54,18 @@ Result<std::string> ServerGroup::join(std::uint32_t node) {
     spec.id = ++last_id_;  // Ids are never used again.
     spec.join = spec.members[helper_];
     WALRUS_RETURN_IF_ERROR(launch(node));
-    return fmt::format("joins as node {} by way of {}", spec.id, spec.join);
+    return fmt::format("joins as node {} through {}", spec.id, spec.join);
 }
 
 Result<std::string> ServerGroup::await_whole(std::uint32_t node, std::uint64_t timeout_ms) {
     const ServerSpec& spec = servers_[node].spec;
-    Result<std::string> missing = std::string("nobody was asked");
+    Result<std::string> missing = std::string("no broker was queried");
     const bool whole = wait_until(timeout_ms * 1'000'000, [&] {
         missing = ask_what_is_missing(spec.place.host, spec.ports.admin, spec.id);
         return missing && missing->empty();
     });
-    if (whole) return fmt::format("node {} votes; every segment has all its copies", spec.id);
+    if (whole)
+        return fmt::format("node {} is a voter, and every segment is fully replicated", spec.id);
     return Error{Errc::kTimeout, missing ? *missing : missing.error().message};
 }
 

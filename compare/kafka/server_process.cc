@@ -149,7 +149,7 @@ std::string ServerProcess::how_it_ended() const {
     const std::string words = telling_words(output());
     const std::string& program = command_.arguments.front();
     if (words.empty()) return fmt::format("{} {}", program, how);
-    return fmt::format("{} {}; its last words: {}", program, how, words);
+    return fmt::format("{} {}; last output: {}", program, how, words);
 }
 
 }  // namespace walrus::compare

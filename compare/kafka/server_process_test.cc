@@ -103,7 +103,7 @@ TEST_F(ServerProcessTest, ADeadServerIsTellingHowItEndedAndItsLastWordsWithoutTh
     const auto server = start("echo 'Exception: port in use'; printf '\\tat a.b.C\\n'; exit 7");
     ASSERT_TRUE(becomes_true([&] { return !server->check_alive(); }));
     EXPECT_EQ(server->check_alive().error().message,
-              "/bin/sh ended with exit code 7; its last words: Exception: port in use");
+              "/bin/sh ended with exit code 7; last output: Exception: port in use");
     EXPECT_EQ(server->wait(kPatienceMs).error().code, Errc::kIo);
 }
 
@@ -112,10 +112,9 @@ TEST_F(ServerProcessTest, TheFirstErrorIsToldAsWellAsTheLastLines) {
         "echo starting; echo 'ERROR: node 2 is not a member'; echo 'ERROR: closing'; echo bye; "
         "echo 'change the configuration'; exit 78");
     ASSERT_TRUE(becomes_true([&] { return !server->check_alive(); }));
-    EXPECT_EQ(
-        server->check_alive().error().message,
-        "/bin/sh ended with exit code 78; its last words: ERROR: node 2 is not a member | bye "
-        "| change the configuration");
+    EXPECT_EQ(server->check_alive().error().message,
+              "/bin/sh ended with exit code 78; last output: ERROR: node 2 is not a member | bye | "
+              "change the configuration");
 }
 
 TEST_F(ServerProcessTest, OneThatDoesNotStopInTimeIsKilled) {

@@ -192,10 +192,11 @@ std::string WarmUpReport::text() const {
     const auto rate = [](double per_s) {
         return harness::format_count(static_cast<std::uint64_t>(per_s));
     };
-    return fmt::format("{} after {} slices of {} s, at {} records/s and {} synced",
-                       flat ? "flat" : "not flat", slices,
-                       static_cast<double>(kFloodNs + kSinglesNs) / 1e9, rate(records_per_s),
-                       rate(synced_records_per_s));
+    return fmt::format(
+        "{} after {} intervals of {} s, at {} records/s without fsync and {} with fsync",
+        flat ? "stable" : "not yet stable", slices,
+        static_cast<double>(kFloodNs + kSinglesNs) / 1e9, rate(records_per_s),
+        rate(synced_records_per_s));
 }
 
 Result<WarmUpReport> warm_up(Brand brand, const KafkaOptions& options) {

@@ -55,8 +55,9 @@ Result<std::string> recycle_log(rocksdb::DB& db, const std::string& directory,
         auto words = words_of_reuse(db, directory);
         if (!words || !words->empty()) return words;
     }
-    return Error{Errc::kUnsupported,
-                 "rocksdb: it reuses no log file: its LOG never says \"reusing log\""};
+    return Error{
+        Errc::kUnsupported,
+        "rocksdb: no log file was recycled: the LOG file does not contain \"reusing log\""};
 }
 
 }  // namespace walrus::compare

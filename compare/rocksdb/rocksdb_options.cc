@@ -62,10 +62,10 @@ void tune_log(const ProfileSettings& settings, rocksdb::Options& options) {
 // Why its figures are what they are, in a line.
 std::string in_short(const rocksdb::Options& live, const ProfileSettings& settings,
                      const std::string& reuse) {
-    std::string text =
-        settings.profile == Profile::kWalOnly ? "PutLogData: its log alone" : "Put with a 16 B key";
+    std::string text = settings.profile == Profile::kWalOnly ? "PutLogData (write-ahead log only)"
+                                                             : "Put with a 16 B key";
     if (settings.profile == Profile::kDefault) {
-        text += ", options as they come";
+        text += ", default options";
     } else {
         text +=
             fmt::format(", {}, write groups up to {}, adaptive yield {}",
@@ -129,7 +129,7 @@ harness::Settings live_options(rocksdb::DB& db, const ProfileSettings& settings,
     live["profile"] = kProfiles[static_cast<std::size_t>(settings.profile)];
     live["preallocation"] = reuse.empty()
                                 ? "log files with fallocate (unwritten extents), keep-size"
-                                : "the log file was written before: " + reuse;
+                                : "the log file is recycled: " + reuse;
     live["crc32c"] = replaces_rocksdb_crc32c() ? "ISA-L, as Walrus's" : "RocksDB's own";
     live[harness::kInShort] = in_short(options, settings, reuse);
     return live;

@@ -138,7 +138,7 @@ public:
     }
 
     Status append_async(std::uint32_t, std::span<const Bytes>, harness::Completion&) override {
-        return Error{Errc::kUnsupported, "the original has no asynchronous append"};
+        return Error{Errc::kUnsupported, "the original Rust Walrus has no asynchronous append"};
     }
     Status drain() override { return {}; }
 
@@ -252,7 +252,7 @@ public:
     harness::Description describe() const override {
         return {.name = "upstream",
                 .version = WALRUS_UPSTREAM_VERSION,
-                .summary = "the original Walrus (crate walrus-rust), backend = fd | mmap",
+                .summary = "the original Rust Walrus (crate walrus-rust), backend = fd | mmap",
                 .level = harness::Level::kEngine};
     }
 

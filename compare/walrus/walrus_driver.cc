@@ -34,7 +34,8 @@ Result<wal::DurabilityClass> engine_class(Durability durability) {
         case Durability::kDisk: return wal::DurabilityClass::kDisk;
         case Durability::kQuorumDisk: break;
     }
-    return Error{Errc::kUnsupported, "one engine has no quorum"};
+    return Error{Errc::kUnsupported,
+                 "the embedded engine does not support durability class quorum-disk"};
 }
 
 Result<wal::Options> make_options(const Settings& settings) {
@@ -194,7 +195,7 @@ public:
             {"read_ahead", harness::format_bytes(options_.read_ahead_bytes)},
             {"preallocation", "the ring and prepared_files are written once before the load"},
             {harness::kInShort,
-             fmt::format("log files of {}, {} of them written once before the clock starts",
+             fmt::format("WAL files of {}, {} of them preallocated before the measurement",
                          harness::format_bytes(options_.file_size), options_.prepared_files)},
         };
     }

@@ -26,8 +26,8 @@ constexpr const char* kReportExamples = R"(
 Examples:
   walrus-harness report BUNDLE                                 tables for the terminal
   walrus-harness report --format md BUNDLE >comment.md         for a pull request
-  walrus-harness report --format hgrm --out histograms BUNDLE  one file a line, in a directory
-  walrus-harness report --write BUNDLE                         renew the pages of the bundle
+  walrus-harness report --format hgrm --out histograms BUNDLE  one file per row and system
+  walrus-harness report --write BUNDLE                         regenerate the bundle's reports
   walrus-harness report --format help                          all formats)";
 
 constexpr const char* kVerifyExamples = R"(
@@ -35,7 +35,7 @@ Examples:
   walrus-harness verify results/reference/*-engine-quick
   walrus-harness -o json verify BUNDLE
 
-Exit codes: 0 every file and figure is what the raw results say, 1 one is not, 2 no bundle.)";
+Exit codes: 0 all files and numbers match the raw results, 1 a mismatch, 2 no bundle.)";
 
 constexpr const char* kCompareExamples = R"(
 Examples:
@@ -56,7 +56,7 @@ constexpr TextFormat kTextFormats[] = {
     {"text", "tables for the terminal (default)", render_tables},
     {"md", "Markdown tables, for a pull request", render_markdown},
     {"html", "one self-contained page with charts", render_html},
-    {"figures", "every printed figure with its place in result.json, as JSON",
+    {"figures", "every reported number with its source in result.json, as JSON",
      [](const RunResult& result, const std::vector<Line>& lines) {
          return figures_json(result, lines).dump(1) + "\n";
      }},
@@ -86,12 +86,13 @@ std::vector<std::string> format_names() {
 // To stdout, to the file `out`, or into the directory `out` when there are several.
 Status deliver(const std::vector<ExportFile>& files, const std::string& out) {
     if (files.empty()) {
-        return Error{Errc::kNotFound, "no row of this bundle has figures for this format"};
+        return Error{Errc::kNotFound,
+                     "no row of this bundle has results that this format can hold"};
     }
     if (out.empty() && files.size() > 1) {
         return Error{
             Errc::kInvalidArgument,
-            fmt::format("this format gives {} files: name a directory with --out", files.size())};
+            fmt::format("this format writes {} files; pass a directory with --out", files.size())};
     }
     if (out.empty()) {
         fmt::print("{}", files.front().text);
@@ -126,7 +127,7 @@ std::string share_problem(const std::string& text, double& share) {
     share = rest == "%" || rest == " %" ? value / 100 : value;
     const bool ok =
         end != text.c_str() && (rest.empty() || share != value) && share > 0 && share < 1;
-    return ok ? "" : "must be a share between 0 and 1, such as 5% or 0.05";
+    return ok ? "" : "must be a fraction between 0 and 1, such as 5% or 0.05";
 }
 
 }  // namespace
@@ -157,36 +158,39 @@ BundleCommands::BundleCommands(CLI::App& app, Prover* prover)
     : app_(app), arguments_(std::make_unique<Arguments>()) {
     Arguments& a = *arguments_;
     a.prover = prover;
-    a.report = app.add_subcommand("report",
-                                  "Tables, page and exports of a bundle, computed from "
-                                  "its raw figures");
+    a.report = app.add_subcommand("report", "Print or export the results of a bundle");
     a.report->footer(kReportExamples);
     a.report->add_option("bundle", a.bundle, "Bundle directory");
-    a.report->add_option("--format", a.format, "What to print; `help` lists the formats")
+    a.report
+        ->add_option("--format", a.format,
+                     "Output format (default: text). Use `help` to list the formats")
         ->check(CLI::IsMember(format_names()));
     a.report->add_option("--out", a.out, "Write to this file (or directory) instead of stdout");
     a.report->add_flag("--write", a.write,
                        "Write figures.json, report.md, report.html and manifest.json into the "
                        "bundle");
 
-    a.verify = app.add_subcommand("verify", "Compute every figure of a bundle again and compare");
+    a.verify = app.add_subcommand(
+        "verify", "Verify a bundle's checksums and recompute its reports from the raw results");
     a.verify->footer(kVerifyExamples);
     a.verify->add_option("bundle", a.bundle, "Bundle directory")->required();
 
-    a.compare = app.add_subcommand("compare", "Is the new run slower than the old one?");
+    a.compare = app.add_subcommand("compare", "Compare the bundles of two benchmark runs");
     a.compare->footer(kCompareExamples);
     a.compare->add_option("old", a.before, "Bundle of the old run")->required();
     a.compare->add_option("new", a.after, "Bundle of the new run")->required();
-    a.compare->add_option("--threshold", a.threshold, "A loss above this share is a regression")
+    a.compare
+        ->add_option("--threshold", a.threshold,
+                     "Regression threshold, as a percentage or a fraction (default: 5%)")
         ->check([&a](const std::string& text) { return share_problem(text, a.rules.threshold); });
-    a.compare->add_option("--format", a.compare_format, "text, md or json")
+    a.compare->add_option("--format", a.compare_format, "Output format: text (default), md or json")
         ->check(CLI::IsMember({"text", "md", "json"}));
     a.compare->add_flag("--allow-unlike-classes", a.rules.allow_unlike_classes,
-                        "Compare rows of different durability, labelled");
+                        "Also compare rows with different durability classes, and label them");
     a.compare->add_flag("--allow-unlike-workloads", a.rules.allow_unlike_workloads,
-                        "Compare rows whose workload was changed, labelled");
+                        "Also compare rows whose workload changed, and label them");
     a.compare->add_flag("--allow-unlike-machines", a.rules.allow_unlike_machines,
-                        "Compare runs of different machines, labelled");
+                        "Also compare runs from different hosts, and label them");
 }
 
 BundleCommands::~BundleCommands() = default;
@@ -208,7 +212,7 @@ ExitCode BundleCommands::Arguments::run_report(Output output) const {
         return ExitCode::kOk;
     }
     if (bundle.empty()) {
-        complain({Errc::kInvalidArgument, "report: name a bundle directory"});
+        complain({Errc::kInvalidArgument, "report: a bundle directory is required"});
         return ExitCode::kUsage;
     }
     if (prover != nullptr && prover->is_bundle(bundle)) return prover->judge(bundle, "", output);
@@ -246,7 +250,7 @@ ExitCode BundleCommands::Arguments::run_verify(Output output) const {
     } else {
         for (const std::string& problem : found->problems) fmt::print("{}\n", problem);
         for (const std::string& note : found->notes) fmt::print("note: {}\n", note);
-        fmt::print("{}: {}: {} files hashed, {} figures computed again, {} problems\n", bundle,
+        fmt::print("{}: {}: {} files hashed, {} numbers recomputed, {} problems\n", bundle,
                    found->ok() ? "verified" : "NOT VERIFIED", found->files, found->figures,
                    found->problems.size());
     }

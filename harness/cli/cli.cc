@@ -32,10 +32,10 @@ Examples:
   walrus-harness compare --threshold 5% OLD_BUNDLE NEW_BUNDLE
   walrus-harness gate main HEAD
   walrus-harness history bundles
-  walrus-harness VERB --help
+  walrus-harness SUBCOMMAND --help
 
 Exit codes: 0 ok, 1 failure, 2 usage, 10 regression, 11 inconclusive (too noisy),
-12 comparator missing (--require), 20 safety violation, 21 liveness violation, 22 setup failed,
+12 a system is missing (--require), 20 safety violation, 21 liveness violation, 22 setup failed,
 130/143 ended by a signal.)";
 
 constexpr const char* kRunExamples = R"(
@@ -47,16 +47,16 @@ Examples:
   walrus-harness -o json run --no-gate --quick FILE.toml >result.json
   walrus-harness run --jobs 6 scenarios/suites/quick.toml
 
-A repetition that other work on the machine disturbed is rejected and taken again; a system that
-never had a quiet moment gets no verdict (exit code 11).)";
+A repetition that other load on the host disturbed is discarded and repeated. If that happens in
+more than a third of the rounds, the system gets no verdict (exit code 11).)";
 
 constexpr const char* kJudgeExamples = R"(
 Examples:
-  walrus-harness judge BUNDLE                          every history of a resilience run
-  walrus-harness judge BUNDLE/histories/walrusd.jsonl  one, with nothing expected or allowed
+  walrus-harness judge BUNDLE                          check every history of a run
+  walrus-harness judge BUNDLE/histories/walrusd.jsonl  check one history; allow no anomaly
   walrus-harness judge --scenario scenarios/recovery/wiped.toml HISTORY
 
-Exit codes: 0 passed, 11 proves nothing, 20 safety violation, 21 liveness violation.)";
+Exit codes: 0 passed, 11 invalid or inconclusive, 20 safety violation, 21 liveness violation.)";
 
 constexpr const char* kListExamples = R"(
 Examples:
@@ -74,7 +74,7 @@ Examples:
   walrus-harness doctor --data /mnt/disk/scratch
   walrus-harness -o json doctor
 
-Exit codes: 0 fit for measuring (perhaps with warnings), 22 not fit.)";
+Exit codes: 0 the host is suitable for benchmarks (possibly with warnings), 22 it is not.)";
 
 // The command line as typed, words with spaces in quotes.
 std::string join_arguments(int argc, char** argv) {
@@ -87,38 +87,70 @@ std::string join_arguments(int argc, char** argv) {
 }
 
 CLI::App* add_run(CLI::App& app, RunArguments& arguments, bool& quiet) {
-    CLI::App* run = app.add_subcommand("run", "Run scenario files and suites");
+    CLI::App* run =
+        app.add_subcommand("run", "Run benchmark scenarios, fault injection scenarios or suites");
     run->footer(kRunExamples);
-    run->add_option("scenario", arguments.scenarios, "Scenario or suite files (TOML)")->required();
+    run->add_option("scenario", arguments.scenarios,
+                    "Scenario or suite files (TOML), or OpenMessaging workloads (YAML)")
+        ->required();
     run->add_option("--set", arguments.overrides,
-                    "Change one value: key=value, * for every element")
+                    "Override one scenario value, as key=value. In the key, * selects every "
+                    "element of a list")
         ->allow_extra_args(false);
-    run->add_option("--seed", arguments.seed, "Replaces the scenario's seed");
-    run->add_option("--repetitions", arguments.repetitions, "Replaces the scenario's number")
+    run->add_option("--seed", arguments.seed, "Random seed (default: the scenario's seed)");
+    run->add_option("--repetitions", arguments.repetitions,
+                    "Number of repetitions of each row (default: the scenario's value)")
         ->check(CLI::Range(1, 1000));
     run->add_option("--out", arguments.out,
-                    "Bundle directory (default: bundles/<date>-<name>-<seed>)");
+                    "Directory for the result bundle (default: bundles/<date>-<name>-<seed>)");
     run->add_option("--data", arguments.data,
-                    "Where systems keep their data: on the disk to be measured");
+                    "Data directory for the systems under test. Put it on the disk that you want "
+                    "to measure (default: inside the bundle)");
     run->add_option("--jobs", arguments.jobs,
-                    "Resilience scenarios side by side; they mostly wait (default: 1)")
+                    "Number of fault injection scenarios to run in parallel (default: 1)")
         ->check(CLI::Range(1, 32));
     run->add_option("--gate-wait", arguments.gate_wait,
-                    "How long to wait for a quiet machine before a retake (default: 20s)");
-    run->add_option("--gate-budget", arguments.gate_budget,
-                    "Time for retakes and waits of the whole run (default: 150s)")
+                    "Maximum time to wait for an idle host before repeating a disturbed repetition "
+                    "(default: 20s)");
+    run->add_option(
+           "--gate-budget", arguments.gate_budget,
+           "Maximum total time for waiting and for repeating disturbed repetitions (default: 150s)")
         ->take_last();  // scripts/compare.sh has one of its own.
     run->add_option("--child-timeout", arguments.child_timeout,
-                    "What a child process may take beyond its planned time (default: 2m)");
-    run->add_flag("--quick", arguments.quick, "Short windows, 3 repetitions: indicative only");
-    run->add_flag("--require", arguments.require, "Fail (12) when a system is not in this build");
+                    "Time that a worker process may run beyond its planned duration before it is "
+                    "killed (default: 2m)");
+    run->add_flag(
+        "--quick", arguments.quick,
+        "Use short measurement windows and at most 3 repetitions. Results are indicative only");
+    run->add_flag("--require", arguments.require,
+                  "Exit with code 12 if a system is not available, instead of skipping it");
     run->add_flag("--keep-disturbed", arguments.keep_disturbed,
-                  "Count what found no quiet moment, labelled, rather than end without a verdict");
+                  "Count and label a disturbed repetition that cannot be repeated, instead of "
+                  "giving no verdict");
     run->add_flag("--no-gate", arguments.no_gate,
-                  "Count repetitions that other work disturbed: for smoke tests, marks the result");
-    run->add_flag("--keep-data", arguments.keep_data, "Keep the data of failed repetitions");
-    run->add_flag("--quiet", quiet, "No progress line");
+                  "Turn off the noise check and count every repetition. Use it for smoke tests; "
+                  "the report is marked");
+    run->add_flag("--keep-data", arguments.keep_data,
+                  "Keep the local data directories of failed repetitions");
+    run->add_flag("--quiet", quiet, "Do not show the progress line");
     return run;
+}
+
+void add_judge(CLI::App& app, std::string& history, std::string& expectations) {
+    CLI::App* judge =
+        app.add_subcommand("judge", "Check the saved history of a fault injection run again");
+    judge->footer(kJudgeExamples);
+    judge->add_option("path", history, "Bundle directory, or one history file (.jsonl)")
+        ->required();
+    judge->add_option("--scenario", expectations,
+                      "Scenario whose [check] table applies to a single history file");
+}
+
+void add_doctor(CLI::App& app, std::string& data) {
+    CLI::App* doctor =
+        app.add_subcommand("doctor", "Check whether this host is suitable for benchmarks");
+    doctor->footer(kDoctorExamples);
+    doctor->add_option("--data", data, "Data directory to check (default: the current directory)");
 }
 
 // For "walrus-harness dance": what was meant?
@@ -132,7 +164,7 @@ std::string unknown_verb(const CLI::App& app) {
         if (!verb->get_group().empty()) names.push_back(verb->get_name());
     }
     const std::vector<std::string_view> known(names.begin(), names.end());
-    return fmt::format("unknown verb \"{}\"{}", *word, did_you_mean(*word, known));
+    return fmt::format("unknown subcommand \"{}\"{}", *word, did_you_mean(*word, known));
 }
 
 int explain(const CLI::App& app, const CLI::ParseError& error) {
@@ -156,8 +188,10 @@ ProveJob prove_job(Prover* prover) {
 
 int run_command_line(int argc, char** argv, const Registry& registry, Prover* prover,
                      const Environment& environment) {
-    CLI::App app("Measures logs, breaks them on purpose, and proves what survived.",
-                 "walrus-harness");
+    CLI::App app(
+        "Benchmarks distributed logs, injects faults into them, and checks that no acknowledged "
+        "record is lost.",
+        "walrus-harness");
     app.footer(kExamples);
     app.require_subcommand(1);
     app.set_version_flag("--version",
@@ -165,7 +199,7 @@ int run_command_line(int argc, char** argv, const Registry& registry, Prover* pr
     Terminal terminal;
     const std::map<std::string, Output> outputs = {{"text", Output::kText},
                                                    {"json", Output::kJson}};
-    app.add_option("-o,--output", terminal.output, "text (default) or json")
+    app.add_option("-o,--output", terminal.output, "Output format: text (default) or json")
         ->transform(CLI::CheckedTransformer(outputs));
     app.fallthrough();
 
@@ -173,21 +207,17 @@ int run_command_line(int argc, char** argv, const Registry& registry, Prover* pr
     run.command_line = join_arguments(argc, argv);
     bool quiet = false;
     add_run(app, run, quiet);
-    app.add_subcommand("list", "The systems this build can measure")->footer(kListExamples);
+    app.add_subcommand("list", "List the drivers in this build")->footer(kListExamples);
     std::vector<std::string> paths;
-    CLI::App* validate = app.add_subcommand("validate", "Check scenario files without running");
+    CLI::App* validate =
+        app.add_subcommand("validate", "Check scenario files without running them");
     validate->footer(kValidateExamples);
     validate->add_option("scenario", paths, "Scenario files (TOML)")->required();
     std::string history;
     std::string expectations;
-    CLI::App* judge = app.add_subcommand("judge", "Judge what a resilience run left, again");
-    judge->footer(kJudgeExamples);
-    judge->add_option("path", history, "Bundle directory, or a history (.jsonl)")->required();
-    judge->add_option("--scenario", expectations, "What to expect of a history alone");
+    add_judge(app, history, expectations);
     std::string data = ".";
-    CLI::App* doctor = app.add_subcommand("doctor", "Is this machine fit for measuring?");
-    doctor->footer(kDoctorExamples);
-    doctor->add_option("--data", data, "Where systems would keep their data (default: here)");
+    add_doctor(app, data);
     const BundleCommands bundles(app, prover);
     GateCommand gate(app, run.command_line);
     const HistoryCommand trends(app);

@@ -177,7 +177,7 @@ TEST_F(CliTest, ClaimingDiskWithoutFlushesIsWithheld) {
         run_scenario(scenario("file", "misbehave = \"no-sync\"", "disk", "writers = 1"));
     if (result().host.at("device").starts_with("not visible")) GTEST_SKIP() << "no block device";
     EXPECT_EQ(outcome.exit_code, 1) << outcome.output;
-    EXPECT_THAT(outcome.output, HasSubstr("its flushes allow only process; withheld"));
+    EXPECT_THAT(outcome.output, HasSubstr("the measured disk flushes allow only process"));
 }
 
 // --- bad input ---
@@ -194,8 +194,8 @@ TEST_F(CliTest, UsageErrorsExitWithTwo) {
 
 TEST_F(CliTest, AMisspeltVerbIsAnsweredWithTheNearestOne) {
     EXPECT_THAT(run("vaildate x.toml").output,
-                HasSubstr("unknown verb \"vaildate\" (did you mean \"validate\"?)"));
-    EXPECT_THAT(run("-o json dance").output, HasSubstr("unknown verb \"dance\" (known: "));
+                HasSubstr("unknown subcommand \"vaildate\" (did you mean \"validate\"?)"));
+    EXPECT_THAT(run("-o json dance").output, HasSubstr("unknown subcommand \"dance\" (known: "));
     EXPECT_THAT(run("dance").output, ::testing::Not(HasSubstr("child")));
 }
 
@@ -243,7 +243,7 @@ TEST_F(CliTest, AnExistingBundleIsNotOverwritten) {
     EXPECT_EQ(run_scenario(scenario("file", "")).exit_code, 0);
     const ShellResult again = run_scenario(scenario("file", ""));
     EXPECT_EQ(again.exit_code, 22);
-    EXPECT_THAT(again.output, HasSubstr("holds a bundle already"));
+    EXPECT_THAT(again.output, HasSubstr("already contains a bundle"));
 }
 
 TEST_F(CliTest, AnUnwritableOutputDirectoryIsASetupError) {

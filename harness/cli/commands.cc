@@ -144,7 +144,7 @@ void complain_about(const RunResult& result, const std::string& bundle) {
         return;
     }
     fmt::print(stderr,
-               "walrus-harness: interrupted by signal {} ({}): what was measured so far is in {}, "
+               "walrus-harness: interrupted by signal {} ({}): the results so far are in {}, "
                "marked incomplete\n",
                noted_signal(), ::sigdescr_np(noted_signal()), bundle);
 }
@@ -274,7 +274,7 @@ Result<std::vector<Task>> load_tasks(const RunArguments& arguments, const Regist
         const auto kind = document_kind(path);
         if (!kind) return kind.error();
         if (*kind == DocumentKind::kSuite) {
-            return Error{Errc::kInvalidArgument, path + ": a suite cannot be part of a suite"};
+            return Error{Errc::kInvalidArgument, path + ": a suite cannot include another suite"};
         }
         auto task = load_task(arguments, path, *kind, registry);
         if (!task) return std::move(task).error();
@@ -370,8 +370,8 @@ void complain(const Error& error) {
 
 Error no_prover() {
     return {Errc::kUnsupported,
-            "this walrus-harness only measures (it was built with WALRUS_HARNESS_PROOFS=OFF); that "
-            "of `cmake --workflow --preset release` also breaks systems"};
+            "this walrus-harness was built without fault injection (WALRUS_HARNESS_PROOFS=OFF); "
+            "build it with `cmake --workflow --preset release`"};
 }
 
 ExitCode run_command(const RunArguments& given, const Registry& registry, Prover* prover,
@@ -406,7 +406,9 @@ ExitCode run_command(const RunArguments& given, const Registry& registry, Prover
         }
     }
     if (given.jobs > 1 && !std::ranges::all_of(*tasks, proves)) {
-        complain({Errc::kInvalidArgument, "--jobs: what is measured needs the machine for itself"});
+        complain({Errc::kInvalidArgument,
+                  "--jobs applies only to fault injection scenarios, because parallel benchmarks "
+                  "would disturb each other"});
         return ExitCode::kUsage;
     }
     note_signals_instead_of_dying();
@@ -437,7 +439,7 @@ ExitCode list_command(const Registry& registry, Output output) {
                    nlohmann::json{{"drivers", drivers}, {"absent", registry.absent()}}.dump(1));
         return ExitCode::kOk;
     }
-    std::vector<std::vector<std::string>> rows = {{"driver", "version", "what it is"}};
+    std::vector<std::vector<std::string>> rows = {{"driver", "version", "description"}};
     for (const auto& [name, driver] : registry.drivers()) {
         const Description about = driver->describe();
         rows.push_back({name, about.version, about.summary});

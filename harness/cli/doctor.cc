@@ -33,7 +33,7 @@ Finding finding(std::string topic, const std::string& trouble, std::string all_w
 Finding machine_finding(const MachineSurvey& survey) {
     return {.topic = "machine",
             .health = Health::kOk,
-            .what = fmt::format("{}, {} processors, {} memory, {}{}", fact(survey, "cpu_model"),
+            .what = fmt::format("{}, {} CPUs, {} memory, {}{}", fact(survey, "cpu_model"),
                                 fact(survey, "cpu_count"), fact(survey, "memory"),
                                 fact(survey, "kernel"),
                                 fact(survey, "hypervisor") == "yes" ? ", virtual machine" : ""),
@@ -42,16 +42,16 @@ Finding machine_finding(const MachineSurvey& survey) {
 
 Finding build_finding() {
     return finding("build", build_warning(build_is_optimised(), build_sanitizer()),
-                   "optimised, no sanitizer", "measure with the preset \"release\"");
+                   "optimised, no sanitizer", "build with the CMake preset \"release\"");
 }
 
 Finding clock_finding(const MachineSurvey& survey) {
     const std::string source = fact(survey, "clock");
     const bool fast = source.starts_with("time stamp counter");
-    return finding("clock", fast ? "" : source + ": a reading costs more than 20 ns",
-                   source + ", about 10 ns a reading",
-                   "short appends are measured with this cost included; a machine with a constant "
-                   "and unstopped time stamp counter has less");
+    return finding("clock", fast ? "" : source + ": reading the clock takes more than 20 ns",
+                   source + ", about 10 ns per reading",
+                   "measured latencies include this cost; use a host with an invariant time stamp "
+                   "counter (TSC)");
 }
 
 Finding governor_finding(const MachineSurvey& survey) {
@@ -61,15 +61,16 @@ Finding governor_finding(const MachineSurvey& survey) {
 }
 
 Finding neighbours_finding(const MachineSurvey& survey) {
-    return finding("neighbours", survey.neighbours, "quiet during the last second",
-                   "end the other work: a run waits for quiet, and gives no verdict without it");
+    return finding("neighbours", survey.neighbours, "no other load during the last second",
+                   "stop the other load; a benchmark gives no verdict on a busy host");
 }
 
 Finding pressure_finding(const MachineSurvey& survey) {
     const bool visible = fact(survey, "pressure_stall_information") == "yes";
-    return finding("pressure", visible ? "" : "the kernel gives no pressure stall information",
-                   "pressure stall information is there",
-                   "boot with psi=1, so that waiting for the disk and for memory can be seen");
+    return finding("pressure",
+                   visible ? "" : "the kernel provides no pressure stall information (PSI)",
+                   "pressure stall information (PSI) is available",
+                   "boot with psi=1, so that the harness can detect I/O and memory stalls");
 }
 
 Finding io_uring_finding(const MachineSurvey& survey) {
@@ -81,8 +82,10 @@ Finding io_uring_finding(const MachineSurvey& survey) {
 
 Finding caches_finding(const MachineSurvey& survey) {
     return finding(
-        "page cache", survey.can_drop_caches ? "" : "only single files can be put out of the cache",
-        "can be dropped", "run as root for cold reads that are cold for metadata as well");
+        "page cache",
+        survey.can_drop_caches ? "" : "only individual files can be evicted from the page cache",
+        "can be dropped",
+        "run as root, so that cold reads also miss the file system's metadata cache");
 }
 
 Finding directory_finding(const MachineSurvey& survey) {
@@ -90,25 +93,26 @@ Finding directory_finding(const MachineSurvey& survey) {
         return {.topic = "data directory",
                 .health = Health::kFail,
                 .what = survey.directory_error,
-                .advice = "name a directory you may write to with --data"};
+                .advice = "pass a writable directory with --data"};
     }
     const bool in_memory = fact(survey, "file_system") == "tmpfs";
-    return finding("data directory", in_memory ? "tmpfs: nothing there is ever durable" : "",
+    return finding("data directory",
+                   in_memory ? "tmpfs: data in this directory is never durable" : "",
                    fmt::format("{} on {} ({})", survey.data_directory, fact(survey, "file_system"),
                                fact(survey, "mount_options")),
-                   "name a directory on the disk to be measured with --data");
+                   "pass a directory on the disk that you want to measure with --data");
 }
 
 Finding space_finding(const MachineSurvey& survey) {
     return finding("space", disk_space_warning(survey.free_bytes, survey.total_bytes),
                    fmt::format("{} of {} free", format_bytes(survey.free_bytes),
                                format_bytes(survey.total_bytes)),
-                   "free some, or name another directory with --data");
+                   "free disk space, or pass another directory with --data");
 }
 
 Finding direct_finding(const MachineSurvey& survey) {
     const std::string& error = survey.direct_error;
-    return finding("O_DIRECT", error.empty() ? "" : "refused: " + error, "works",
+    return finding("O_DIRECT", error.empty() ? "" : "not supported: " + error, "works",
                    "Walrus falls back to buffered writes; use ext4 or XFS on a block device");
 }
 
@@ -116,14 +120,14 @@ Finding device_finding(const MachineSurvey& survey) {
     return finding(
         "device", survey.flushes_counted ? "" : "the block device is not visible",
         fmt::format("{}, scheduler {}", fact(survey, "device"), fact(survey, "device_scheduler")),
-        "its flushes cannot be counted, so no durability class can be confirmed; use a "
-        "file system on a block device");
+        "disk flushes cannot be counted, so no durability class can be verified; use a file system "
+        "on a block device");
 }
 
 Finding write_cache_finding(const MachineSurvey& survey) {
     return finding("write cache", write_cache_warning(survey.host),
                    fact(survey, "device_write_cache"),
-                   "say with every figure of class disk what the disk is");
+                   "state the disk model when you publish results of durability class disk");
 }
 
 Finding floor_finding(const MachineSurvey& survey) {
@@ -133,7 +137,7 @@ Finding floor_finding(const MachineSurvey& survey) {
         return {.topic = "floor",
                 .health = Health::kFail,
                 .what = "no durable write could be measured: " + survey.floor_error,
-                .advice = "name a directory on a healthy disk with --data"};
+                .advice = "pass a directory on a healthy disk with --data"};
     }
     const Histogram& best = overwrite.count() > 0 ? overwrite : append;
     const std::string figures =
@@ -142,7 +146,7 @@ Finding floor_finding(const MachineSurvey& survey) {
                     format_duration(append.quantile(0.5)));
     const bool free = best.quantile(0.5) < kFreeFlushNs;
     return finding("floor", free ? figures + ": flushes are nearly free here" : "", figures,
-                   "figures of class disk will not carry over to real disks");
+                   "results of durability class disk will not apply to real disks");
 }
 
 std::string_view health_name(Health health) {
@@ -225,10 +229,11 @@ std::vector<Finding> diagnose_drivers(const Registry& registry) {
                             .advice = ""});
     }
     for (const auto& [name, reason] : registry.absent()) {
-        findings.push_back({.topic = "driver " + name,
-                            .health = Health::kWarn,
-                            .what = "absent: " + reason,
-                            .advice = "scripts/setup.sh installs what it needs; build again"});
+        findings.push_back(
+            {.topic = "driver " + name,
+             .health = Health::kWarn,
+             .what = "not in this build: " + reason,
+             .advice = "run scripts/setup.sh to install the dependencies, then rebuild"});
     }
     return findings;
 }

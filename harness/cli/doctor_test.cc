@@ -61,7 +61,7 @@ TEST(Doctor, EachWeaknessIsAWarningWithAdvice) {
     survey.host["device_write_cache"] = "unknown";
     survey.host["file_system"] = "tmpfs";
     survey.host["pressure_stall_information"] = "no";
-    survey.neighbours = "other processes used 80 % of a processor";
+    survey.neighbours = "other processes used 80 % of a CPU";
     survey.io_uring_error = "Operation not permitted";
     survey.direct_error = "Invalid argument";
     survey.can_drop_caches = false;
@@ -78,7 +78,7 @@ TEST(Doctor, EachWeaknessIsAWarningWithAdvice) {
     expect_warning(survey, "neighbours", "80 %");
     expect_warning(survey, "io_uring", "not permitted");
     expect_warning(survey, "O_DIRECT", "Invalid argument");
-    expect_warning(survey, "page cache", "single files");
+    expect_warning(survey, "page cache", "individual files");
     expect_warning(survey, "device", "not visible");
     expect_warning(survey, "space", "nearly full");
     expect_warning(survey, "floor", "nearly free");
@@ -108,7 +108,7 @@ TEST(Doctor, AbsentDriversAreNamedWithTheReason) {
     const auto findings = diagnose_drivers(registry);
     EXPECT_EQ(find(findings, "driver null").health, Health::kOk);
     EXPECT_EQ(find(findings, "driver ghost").health, Health::kWarn);
-    EXPECT_EQ(find(findings, "driver ghost").what, "absent: needs libghost");
+    EXPECT_EQ(find(findings, "driver ghost").what, "not in this build: needs libghost");
 }
 
 TEST(Doctor, TheSurveyOfThisMachineLeavesNothingBehind) {

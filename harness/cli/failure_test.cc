@@ -51,7 +51,7 @@ TEST_F(FailureTest, AChildThatLeavesIsNamedWithItsExitCode) {
 
 TEST_F(FailureTest, AHangIsEndedByTheTimeout) {
     EXPECT_EQ(run_with("hang", "--child-timeout 3s").exit_code, 1);
-    EXPECT_THAT(repetition().error, HasSubstr("gave no answer within"));
+    EXPECT_THAT(repetition().error, HasSubstr("did not respond within"));
     expect_nothing_left();
 }
 
@@ -71,12 +71,12 @@ TEST_F(FailureTest, AStopThatNeverReturnsIsEndedByTheTimeout) {
 TEST_F(FailureTest, AnErrorOfTheSystemComesWithItsLastWords) {
     EXPECT_EQ(run_with("refuse-open").exit_code, 1);
     EXPECT_THAT(repetition().error, HasSubstr("the system refused to start"));
-    EXPECT_THAT(repetition().error, HasSubstr("its last words: no licence found"));
+    EXPECT_THAT(repetition().error, HasSubstr("last output: no licence found"));
 }
 
 TEST_F(FailureTest, RubbishInTheAnswerPipeIsNoAnswer) {
     EXPECT_EQ(run_with("bad-answer").exit_code, 1);
-    EXPECT_THAT(repetition().error, HasSubstr("bad answer"));
+    EXPECT_THAT(repetition().error, HasSubstr("invalid response"));
     expect_nothing_left();
 }
 
@@ -268,7 +268,7 @@ TEST_F(FailureTest, WithoutQuietThereIsNoVerdict) {
     EXPECT_EQ(outcome.exit_code, 11) << outcome.output;
     EXPECT_THAT(outcome.output, HasSubstr("no verdict: tiny row / sut"));
     const Repetition rejected = repetition();
-    EXPECT_THAT(rejected.rejected, HasSubstr("of a processor"));
+    EXPECT_THAT(rejected.rejected, HasSubstr("of a CPU"));
     EXPECT_GT(rejected.write.records, 0u);  // Kept as evidence.
     EXPECT_TRUE(rejected.checked);
     EXPECT_FALSE(rejected.measured());

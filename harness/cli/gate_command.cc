@@ -22,17 +22,17 @@ namespace {
 
 constexpr const char* kGateExamples = R"(
 Examples:
-  walrus-harness gate main HEAD                    two commits; both are built, once
-  walrus-harness gate old/build new/build          two folders with programs, or two programs
-  walrus-harness gate --calibrate main main        how often is it wrong here?  printed from then on
-  walrus-harness gate --only counts main HEAD      instructions, flushes, ... of a record: 2 minutes
+  walrus-harness gate main HEAD                    compare two commits; builds are cached
+  walrus-harness gate old/build new/build          compare two build directories or programs
+  walrus-harness gate --calibrate main main        measure the gate's error rates on this host
+  walrus-harness gate --only counts main HEAD      compare only costs per record (2 minutes)
   walrus-harness gate --scenario mine.toml --build 'make -j4' v1.2 HEAD
-                                                   any system: {side} in a setting of the
-                                                   scenario is the folder that was built
+                                                   use your own scenario; {side} in a setting
+                                                   is the directory of the measured build
 
-A loss that is wanted is accepted in a commit message: Perf-Accept: ROW PERCENT REASON
+To accept a regression, add this line to a commit message: Perf-Accept: ROW PERCENT REASON
 
-Exit codes: 0 no regression (rows that were inconclusive are named), 10 regression, 11 more than
+Exit codes: 0 no regression (inconclusive rows are listed), 10 regression, 11 more than
 half of the rows are inconclusive, 1 the new build fails, 22 nothing could be measured.)";
 
 constexpr const char* kUsualScenario = "scenarios/gate.toml";
@@ -74,8 +74,8 @@ Result<GateSubject> GateCommand::Arguments::subject() const {
         auto loaded = load_scenario(find_shipped_file(scenario), overrides);
         if (!loaded && loaded.error().code == Errc::kNotFound && scenario == kUsualScenario) {
             return Error{Errc::kNotFound, loaded.error().message +
-                                              ": name your own with --scenario, or run this in "
-                                              "Walrus's source folder"};
+                                              "; pass your own scenario with --scenario, or run "
+                                              "the gate in the Walrus source directory"};
         }
         if (!loaded) return std::move(loaded).error();
         subject.scenario = std::move(*loaded);
@@ -90,7 +90,8 @@ Result<GateSubject> GateCommand::Arguments::subject() const {
         return subject;
     }
     for (auto [typed, side] : {std::pair{&base, &subject.base}, std::pair{&head, &subject.head}}) {
-        if (options.on_progress) options.on_progress(*typed + ": finding its programs");
+        if (options.on_progress)
+            options.on_progress(*typed + ": building or locating the programs");
         auto built = builder.resolve(*typed);
         if (!built) return std::move(built).error();
         *side = std::move(*built);
@@ -103,7 +104,8 @@ Status GateCommand::Arguments::finish() {
     options.executable = std::filesystem::read_symlink("/proc/self/exe");
     options.rules.first.bar = parse_share(bar);
     if (options.rules.first.bar == 0) {
-        return Error{Errc::kInvalidArgument, "--bar: \"" + bar + "\" is no share, such as 5%"};
+        return Error{Errc::kInvalidArgument,
+                     "--bar: \"" + bar + "\" is not a percentage (example: 5%)"};
     }
     if (!budget.empty()) {
         const auto parsed = parse_duration_ns(budget);
@@ -114,7 +116,8 @@ Status GateCommand::Arguments::finish() {
     options.times = only != "counts";
     if (options.calibrate && (base != head || !options.times)) {
         return Error{Errc::kInvalidArgument,
-                     "--calibrate measures times of a build against itself: name it twice"};
+                     "--calibrate times a build against itself: pass the same build twice, without "
+                     "--only counts"};
     }
     options.counts = options.counts && !options.calibrate;
     options.calibrations = build.cache + "/calibration.json";
@@ -128,27 +131,38 @@ GateCommand::GateCommand(CLI::App& app, std::string command_line)
     : arguments_(std::make_unique<Arguments>()) {
     Arguments& a = *arguments_;
     a.options.command_line = std::move(command_line);
-    CLI::App* gate = app.add_subcommand("gate", "Is this change slower?  Measures two builds");
+    CLI::App* gate =
+        app.add_subcommand("gate", "Compare two builds and fail on a performance regression");
     gate->footer(kGateExamples);
-    gate->add_option("base", a.base, "What is there: a commit, a folder or a program")->required();
-    gate->add_option("head", a.head, "What would come")->required();
-    gate->add_option("--scenario", a.scenario, "Rows to measure (default: scenarios/gate.toml)");
-    gate->add_option("--set", a.overrides, "Change one value of the scenario: key=value")
+    gate->add_option("base", a.base, "Baseline build: a commit, a directory or a program")
+        ->required();
+    gate->add_option("head", a.head, "Build with the change: a commit, a directory or a program")
+        ->required();
+    gate->add_option("--scenario", a.scenario,
+                     "Scenario with the rows to measure (default: scenarios/gate.toml)");
+    gate->add_option("--set", a.overrides, "Override one scenario value, as key=value")
         ->allow_extra_args(false);
-    gate->add_option("--bar", a.bar, "The loss that matters (default: 5%)");
-    gate->add_option("--budget", a.budget, "Time for measuring (default: 18m)");
-    gate->add_option("--only", a.only, "counts: what a record costs; times: the scenario's rows")
+    gate->add_option("--bar", a.bar, "Regression threshold, as a percentage (default: 5%)");
+    gate->add_option("--budget", a.budget, "Maximum time for measuring (default: 18m)");
+    gate->add_option("--only", a.only,
+                     "Run one stage only: counts (instructions, system calls and other costs per "
+                     "record) or times (the scenario's rows)")
         ->check(CLI::IsMember({"counts", "times"}));
-    gate->add_option("--seed", a.options.seed, "Of orders and payloads (default: 1)");
+    gate->add_option("--seed", a.options.seed,
+                     "Random seed for the run order and the payloads (default: 1)");
     gate->add_option("--out", a.options.out, "Directory for comment.md, gate.json and junit.xml");
-    gate->add_option("--data", a.options.data, "Where systems keep their data");
-    gate->add_option("--repository", a.build.repository, "Of the commits (default: here)");
-    gate->add_option("--cache", a.build.cache, "Of built commits (default: build/gate-cache)");
-    gate->add_option("--build", a.build.command,
-                     "Builds a commit, in its source folder (default: Walrus's own programs)");
+    gate->add_option("--data", a.options.data,
+                     "Data directory for the systems under test (default: inside --out)");
+    gate->add_option("--repository", a.build.repository,
+                     "Git repository that contains the commits (default: the current directory)");
+    gate->add_option("--cache", a.build.cache,
+                     "Cache directory for built commits (default: build/gate-cache)");
+    gate->add_option(
+        "--build", a.build.command,
+        "Shell command that builds a commit, run in its source directory (default: build Walrus)");
     gate->add_flag("--calibrate", a.options.calibrate,
-                   "Measure the gate's own errors with equal builds");
-    gate->add_flag("--quiet", a.quiet, "Say nothing before the verdict");
+                   "Measure the gate's false alarm rate and sensitivity, using identical builds");
+    gate->add_flag("--quiet", a.quiet, "Do not print progress");
 }
 
 GateCommand::~GateCommand() = default;

@@ -16,13 +16,13 @@ namespace {
 
 constexpr const char* kHistoryExamples = R"(
 Examples:
-  walrus-harness history bundles                     the latest figures, and history.html
+  walrus-harness history bundles                     print the latest results; write history.html
   walrus-harness history --out nightly.html bundles results/reference
   walrus-harness -o json history bundles             every point and every change
 
 Rows are joined when their workload, durability class and machine are the same.
 
-Exit codes: 0 drawn (what was left out is named), 1 no bundle could be read or no page written,
+Exit codes: 0 ok (skipped bundles are listed), 1 no bundle could be read or no page written,
 2 no such directory, or no bundle in it.)";
 
 constexpr const char* kUsualPage = "history.html";
@@ -33,7 +33,7 @@ void complain_about_left_out(const std::vector<std::string>& left_out) {
         fmt::print(stderr, "left out: {}\n", left_out[i]);
     }
     if (left_out.size() > kNamedAtMost) {
-        fmt::print(stderr, "left out: {} more; the page names them all\n",
+        fmt::print(stderr, "left out: {} more; the page lists all of them\n",
                    left_out.size() - kNamedAtMost);
     }
 }
@@ -48,10 +48,13 @@ struct HistoryCommand::Arguments {
 HistoryCommand::HistoryCommand(CLI::App& app) : arguments_(std::make_unique<Arguments>()) {
     Arguments& a = *arguments_;
     CLI::App* history =
-        app.add_subcommand("history", "Draws what many runs have measured, and marks changes");
+        app.add_subcommand("history", "Chart the results of many runs over time and mark changes");
     history->footer(kHistoryExamples);
-    history->add_option("directory", a.directories, "Where bundles lie, at any depth")->required();
-    history->add_option("--out", a.out, "The page (default: history.html; with -o json: none)");
+    history
+        ->add_option("directory", a.directories, "Directories to search for bundles, recursively")
+        ->required();
+    history->add_option("--out", a.out,
+                        "HTML file to write (default: history.html; with -o json: none)");
 }
 
 HistoryCommand::~HistoryCommand() = default;

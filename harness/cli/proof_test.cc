@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "harness/cli/test_program.h"
+#include "harness/report/bundle.h"
 
 namespace walrus::harness {
 namespace {
@@ -110,7 +111,22 @@ TEST_F(ProofTest, AHistoryThatWasChangedDoesNotVerify) {
     const ShellResult outcome = verb("verify");
     EXPECT_EQ(outcome.exit_code, 1);
     EXPECT_THAT(outcome.output, HasSubstr("histories/sut.jsonl: was changed"));
-    EXPECT_THAT(outcome.output, HasSubstr("is not what the history says"));
+    EXPECT_THAT(outcome.output, HasSubstr("does not match the history"));
+}
+
+TEST_F(ProofTest, ABundleWithTheWordingOfAnEarlierVersionVerifies) {
+    ASSERT_EQ(run(scenario("drop")).exit_code, 20);
+    const auto edit = [&](const std::string& name, const auto& change) {
+        auto document = nlohmann::json::parse(read_whole_file(bundle() + name).value_or(""));
+        change(document);
+        ASSERT_TRUE(write_whole_file(bundle() + name, document.dump()));
+    };
+    edit("/result.json", [](nlohmann::json& result) { result["runs"][0]["reasons"][0] = "old"; });
+    ASSERT_TRUE(write_whole_file(bundle() + "/report.md", "old"));
+    ASSERT_TRUE(write_manifest(bundle()));
+    EXPECT_EQ(verb("verify").exit_code, 1);
+    edit("/manifest.json", [](nlohmann::json& manifest) { manifest["page_format"] = 4; });
+    EXPECT_EQ(verb("verify").exit_code, 0);
 }
 
 TEST_F(ProofTest, AKilledHarnessLeavesAHistoryThatCanBeJudged) {
@@ -161,7 +177,7 @@ TEST_F(ProofTest, WhatIsMeasuredIsNeverRunSideBySide) {
                            "systems = [\"sut\"]\n";
     const ShellResult outcome = run(path + " --jobs 2");
     EXPECT_EQ(outcome.exit_code, 2);
-    EXPECT_THAT(outcome.output, HasSubstr("needs the machine for itself"));
+    EXPECT_THAT(outcome.output, HasSubstr("parallel benchmarks would disturb each other"));
 }
 
 TEST_F(ProofTest, ASystemThatCannotBeSetUpIsASetupFailure) {

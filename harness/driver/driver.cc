@@ -31,12 +31,13 @@ std::string_view durability_name(Durability durability) {
 
 std::string_view durability_meaning(Durability durability) {
     switch (durability) {
-        case Durability::kNone: return "acknowledged from process memory; survives nothing";
+        case Durability::kNone: return "acknowledged from process memory; a crash can lose records";
         case Durability::kProcess:
             return "an acknowledged record survives kill -9, not a power cut";
-        case Durability::kOsInterval: return "survives kill -9; synced every so often";
-        case Durability::kDisk: return "synced to the device before the acknowledgement";
-        case Durability::kQuorumDisk: return "synced on a quorum of replicas before it is acked";
+        case Durability::kOsInterval: return "survives kill -9; synced to disk periodically";
+        case Durability::kDisk: return "synced to disk before the acknowledgement";
+        case Durability::kQuorumDisk:
+            return "synced on a quorum of replicas before the acknowledgement";
     }
     return "unknown";
 }
@@ -93,18 +94,21 @@ Status check_supported(const Capabilities& capabilities, Durability durability,
                        std::uint32_t topics, bool async, bool live_read) {
     if (std::ranges::find(capabilities.durabilities, durability) ==
         capabilities.durabilities.end()) {
-        return Error{Errc::kUnsupported, fmt::format("durability class {} is not offered",
-                                                     durability_name(durability))};
+        return Error{Errc::kUnsupported,
+                     fmt::format("durability class {} is not supported with these settings (for "
+                                 "brokers, disk needs replication = 1 and quorum-disk needs more)",
+                                 durability_name(durability))};
     }
     if (topics > capabilities.max_topics) {
-        return Error{Errc::kUnsupported, fmt::format("{} topics asked for, at most {} offered",
-                                                     topics, capabilities.max_topics)};
+        return Error{Errc::kUnsupported,
+                     fmt::format("the workload has {} topics, but the driver supports at most {}",
+                                 topics, capabilities.max_topics)};
     }
     if (async && !capabilities.async_append) {
-        return Error{Errc::kUnsupported, "asynchronous appends are not offered"};
+        return Error{Errc::kUnsupported, "the driver does not support asynchronous appends"};
     }
     if (live_read && !capabilities.live_read) {
-        return Error{Errc::kUnsupported, "reading while writing goes on is not offered"};
+        return Error{Errc::kUnsupported, "the driver does not support reading during writes"};
     }
     return {};
 }

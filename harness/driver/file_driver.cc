@@ -237,7 +237,7 @@ public:
     Description describe() const override {
         return {.name = "file",
                 .version = "1",
-                .summary = "plain file, one write (and fdatasync) per append: a yardstick",
+                .summary = "a plain file with one write (and fdatasync) per append, as a reference",
                 .level = Level::kEngine};
     }
     Result<Capabilities> capabilities(const Settings& settings) const override {

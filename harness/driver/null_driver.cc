@@ -42,7 +42,7 @@ public:
     Description describe() const override {
         return {.name = "null",
                 .version = "1",
-                .summary = "acknowledges and stores nothing: the harness's own ceiling",
+                .summary = "acknowledges without storing; measures the harness's own overhead",
                 .level = Level::kEngine};
     }
     Result<Capabilities> capabilities(const Settings& settings) const override {

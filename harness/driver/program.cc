@@ -37,7 +37,7 @@ Result<std::string> find_tool(const std::string& name) {
         if (::access(path.c_str(), X_OK) == 0) return path;
     }
     return Error{Errc::kUnsupported,
-                 fmt::format("{} is not installed (scripts/setup.sh does that)", name)};
+                 fmt::format("{} is not installed (run scripts/setup.sh)", name)};
 }
 
 Result<std::string> run_program(const std::vector<std::string>& arguments,

@@ -42,8 +42,8 @@ AcceptedLosses read_accepted(std::string_view messages) {
         std::getline(words, reason);
         const double share = parse_share(percent);
         if (share == 0 || reason.empty()) {
-            losses.problems.push_back(
-                fmt::format("\"{}\" accepts nothing: write Perf-Accept: ROW PERCENT REASON", line));
+            losses.problems.push_back(fmt::format(
+                "\"{}\" is ignored; the format is Perf-Accept: ROW PERCENT REASON", line));
             continue;
         }
         losses.rows.push_back({.row = as_file_name(row), .share = share, .reason = reason});

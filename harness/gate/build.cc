@@ -158,7 +158,7 @@ Result<Build> Builder::build(const std::string& revision) const {
                                      {options_.repository, *commit, folder.string()});
         if (!built) {
             return Error{Errc::kIo,
-                         fmt::format("{} does not build:\n{}(all of it: {})", revision,
+                         fmt::format("{} does not build:\n{}(full output: {})", revision,
                                      last_lines(read_whole_file(log).value_or(""), 1500), log)};
         }
         WALRUS_RETURN_IF_ERROR(write_whole_file(done, *how));

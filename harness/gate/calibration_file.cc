@@ -51,7 +51,7 @@ Result<Calibrations> read_calibrations(const std::string& path) {
     try {
         const nlohmann::json document = nlohmann::json::parse(*text);
         if (document.at("schema") != kCalibrationSchema) {
-            return Error{Errc::kCorruption, path + ": another schema than " + kCalibrationSchema};
+            return Error{Errc::kCorruption, path + ": the schema is not " + kCalibrationSchema};
         }
         for (const auto& [key, row] : document.at("rows").items()) {
             calibrations[key] = known_errors_from(row);

@@ -44,11 +44,10 @@ Status engine_takes(const Row& row) {
                        workload.arrivals == Arrivals::kUniform && workload.readers == 0 &&
                        workload.max_bytes == 0 && row.durability != Durability::kQuorumDisk;
     if (takes) return {};
-    return Error{
-        Errc::kUnsupported,
-        "each build loads its own engine, with measure = \"append\", load = \"closed\", "
-        "\"window\" or \"open\" and uniform arrivals, for a duration; for anything else take "
-        "driver = \"walrusd\""};
+    return Error{Errc::kUnsupported,
+                 "driver = \"walrus\" in the gate supports only measure = \"append\", load = "
+                 "\"closed\", \"window\" or \"open\" and uniform arrivals, for a duration; for "
+                 "other workloads use driver = \"walrusd\""};
 }
 
 Result<EngineProgram> EngineProgram::start(const EngineOrder& order) {
@@ -78,7 +77,7 @@ Result<Appended> EngineProgram::appended(const std::string& order, std::uint64_t
     std::string word;
     std::istringstream(*line) >> word >> appended.records >> appended.ns >> appended.median_ns;
     if (word == "done" && appended.ns > 0) return appended;
-    return Error{Errc::kIo, "the engine's load answered \"" + *line + "\""};
+    return Error{Errc::kIo, "walrus-engine-load responded with \"" + *line + "\""};
 }
 
 Result<Appended> EngineProgram::append(std::uint64_t records, std::uint64_t payload_bytes) {

@@ -164,7 +164,7 @@ std::string gate_junit(const GateResult& result) {
         if (!program.left_out.empty()) add(program.name, "skipped", program.left_out);
         for (const CountedCost& cost : program.costs) {
             add(cost.id, cost.regressed() ? "failure" : "",
-                fmt::format("{} instead of {} for a record", amount(cost.change.head),
+                fmt::format("{} instead of {} per record", amount(cost.change.head),
                             amount(cost.change.base)));
         }
     }

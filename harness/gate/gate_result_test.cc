@@ -99,11 +99,10 @@ TEST(GateResultTest, TheCommentLeadsWithTheVerdictAndSaysHowToAcceptALoss) {
     }
     const GatedRow same = row_with(GateVerdict::kNoRegression, 0);
     const std::string text = gate_markdown(result_with({same, lost}));
-    EXPECT_THAT(text, StartsWith("**Performance: 1 regression**\n\n"
-                                 "| not as before | base | head | change [95 %] | verdict |\n"
-                                 "|---|--:|--:|--:|---|\n"
-                                 "| engine, disk | 1000 a second | 880 a second | "
-                                 "-12.0 % [-12, -12] | regressed |\n"));
+    EXPECT_THAT(
+        text, StartsWith("**Performance: 1 regression**\n\n| changed or inconclusive | base | head "
+                         "| change \\[95 %\\] | verdict |\n|---|--:|--:|--:|---|\n| engine, disk | "
+                         "1000 a second | 880 a second | -12.0 % \\[-12, -12\\] | regressed |\n"));
     EXPECT_THAT(text, HasSubstr("Perf-Accept: engine-disk 13% REASON"));
     // What is as it was comes once, folded.
     EXPECT_GT(text.find("no regression"), text.find("<details>"));
@@ -121,7 +120,8 @@ TEST(GateResultTest, WithoutALossTheCommentSaysSoInItsFirstLine) {
 
 TEST(GateResultTest, KnownErrorsStandBesideEachRow) {
     GatedRow row = row_with(GateVerdict::kNoRegression, 0);
-    EXPECT_THAT(gate_text(result_with({row})), HasSubstr("losses from 5 % could be seen"));
+    EXPECT_THAT(gate_text(result_with({row})),
+                HasSubstr("regressions of 5 % or more were detectable"));
     row.calibration = {.false_alarms = 0.001,
                        .finds_loss = 0.08,
                        .slower_percent = 15,
@@ -129,8 +129,8 @@ TEST(GateResultTest, KnownErrorsStandBesideEachRow) {
                        .finds_slower = 0.97,
                        .pairs = 40};
     EXPECT_THAT(gate_text(result_with({row})),
-                HasSubstr("8 %; 0.1 % false alarms; 15 % more time for each append, which cost "
-                          "14 %, 97 times in 100"));
+                HasSubstr("8 %; 0.1 % false alarms; an injected 15 % delay per append (a 14 % "
+                          "regression) was detected in 97 % of trials"));
 }
 
 TEST(GateResultTest, NamesOfUsersStayText) {

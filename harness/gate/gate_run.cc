@@ -125,8 +125,8 @@ private:
         } while (program.takes < kMostTakes && noted_signal() == 0 &&
                  std::ranges::any_of(program.costs, may_be_chance));
         progress(program.left_out.empty()
-                     ? fmt::format("{}: {:.0f} instructions a record, {:.0f} before", name, head[0],
-                                   base[0])
+                     ? fmt::format("{}: {:.0f} instructions per record (base: {:.0f})", name,
+                                   head[0], base[0])
                      : fmt::format("{}: not counted: {}", name, program.left_out));
         result_.programs.push_back(std::move(program));
     }
@@ -207,12 +207,12 @@ private:
             add_pairs(result_.rows[count + i].outcome.first, errors.pairs.slowed);
             errors.pairs.slower_percent = kSlowerPercent;
             if (errors.pairs.equal.size() < kLeastPairs) {
-                result_.notes.push_back(fmt::format(
-                    "{}: has {} pairs and needs {}: calibrate again, which adds to them", row.name,
-                    errors.pairs.equal.size(), kLeastPairs));
+                result_.notes.push_back(
+                    fmt::format("{}: has {} pairs but needs {}; run --calibrate again to add more",
+                                row.name, errors.pairs.equal.size(), kLeastPairs));
                 continue;
             }
-            progress(fmt::format("{}: playing gates with its pairs", row.name));
+            progress(fmt::format("{}: simulating gate runs with the measured pairs", row.name));
             errors.rates = calibrate(errors.pairs, row.bar, options_.rules, random);
         }
         const Status written = write_calibrations(options_.calibrations, known);
@@ -221,13 +221,14 @@ private:
 
     std::string why_left_out(const GateRow& row) const {
         for (const Build* build : {&subject_.base, &subject_.head}) {
-            if (const auto system = system_on(row.system, *build); !system) {
-                return system.error().message;
-            }
+            // Check each build's own settings, in which {side} is replaced by its path.
+            const auto system = system_on(row.system, *build);
+            if (!system) return system.error().message;
+            const Status usable =
+                is_engine(*system) ? engine_takes(row.row) : check_present(*system, registry_);
+            if (!usable) return usable.error().message;
         }
-        const Status takes =
-            is_engine(row.system) ? engine_takes(row.row) : check_present(row.system, registry_);
-        return takes ? "" : takes.error().message;
+        return "";
     }
 
     void take(Session& session, const NextPair& next) {
@@ -259,7 +260,7 @@ private:
         progress(fmt::format("{}, pair {}{}: {} and {}, {}{}", gated.name, next.index + 1,
                              next.confirms ? " of the confirmation" : "", pair.base_shown,
                              pair.head_shown, percent(pair.ratio - 1),
-                             pair.retaken ? ", disturbed: again" : ""));
+                             pair.retaken ? ", disturbed and will be repeated" : ""));
         gated.pairs.push_back(std::move(pair));
     }
 
@@ -287,8 +288,9 @@ private:
     void note_unused_acceptance() {
         for (const Accepted& accepted : subject_.accepted.rows) {
             if (std::ranges::find(used_, accepted.row) != used_.end()) continue;
-            result_.notes.push_back(fmt::format(
-                "Perf-Accept: {}: no such row here, so nothing was accepted", accepted.row));
+            result_.notes.push_back(
+                fmt::format("Perf-Accept: {}: the scenario has no such row, so the line is ignored",
+                            accepted.row));
         }
     }
 

@@ -102,6 +102,15 @@ class GateTest(unittest.TestCase):
 
 
 class CommitsTest(GateTest):
+    def test_side_is_replaced_before_the_program_is_looked_for(self):
+        scenario = self.place / "side.toml"
+        scenario.write_text(SCENARIO.replace(
+            'driver = "file"', 'driver = "walrusd"\nsettings = { binary = "{side}/missing" }'))
+        done = self.gate("--only", "times", "--scenario", str(scenario), str(self.place),
+                         str(self.place))
+        self.assertNotIn("{side}", done.stdout)
+        self.assertIn("not measured", done.stdout)
+
     def test_a_commit_is_built_once_and_each_pair_is_written_down(self) -> None:
         self.repository("second\n\nPerf-Accept: appends 50% a trial\nPerf-Accept: other 9% gone")
         words = ["--only", "times", "--budget", "2s", "--build", "echo x >>../../times", "HEAD^1",

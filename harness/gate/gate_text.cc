@@ -6,6 +6,7 @@
 
 #include "harness/driver/settings.h"
 #include "harness/gate/gate_words.h"
+#include "harness/report/escape.h"
 #include "harness/report/tables.h"
 
 namespace walrus::harness {
@@ -21,7 +22,7 @@ struct Measured {
 };
 
 const Cells kTitles = {"", "base", "head", "change [95 %]", "verdict"};
-constexpr const char* kErrorsTitle = "finds 9 times in 10";
+constexpr const char* kErrorsTitle = "detectable regression (90 % power)";
 
 std::string revision_text(const Build& build) {
     return build.commit.empty() || build.commit == build.typed
@@ -64,7 +65,7 @@ std::vector<Measured> costs_of(const GateResult& result) {
 
 std::string markdown_line(const Cells& cells) {
     std::string line = "|";
-    for (const std::string& cell : cells) line += " " + markdown_cell(cell) + " |";
+    for (const std::string& cell : cells) line += " " + markdown_text(cell) + " |";
     return line + "\n";
 }
 
@@ -114,9 +115,8 @@ std::string how_to_accept(const GateResult& result) {
         }
     }
     if (lines.empty()) return "";
-    return "\nA loss that is worth its price says so in a commit message, and then "
-           "passes:\n\n```\n" +
-           lines + "```\n";
+    return "\nTo accept an intended regression, add this to a commit message:\n\n```\n" + lines +
+           "```\n";
 }
 
 }  // namespace
@@ -152,24 +152,24 @@ std::string gate_markdown(const GateResult& result) {
         std::ranges::copy_if(*lines, std::back_inserter(notable), &Measured::notable);
     }
     std::string text = fmt::format("**Performance: {}**\n", gate_headline(result));
-    text += markdown_table("not as before", notable, false) + how_to_accept(result);
-    for (const std::string& note : result.notes) text += "\n" + markdown_cell(note) + "\n";
+    text += markdown_table("changed or inconclusive", notable, false) + how_to_accept(result);
+    for (const std::string& note : result.notes) text += "\n" + markdown_text(note) + "\n";
     text += fmt::format(
-        "\n<details><summary>All that was measured: {} rows in pairs, {} costs of a record"
-        "</summary>\n",
+        "\n<details><summary>All results: {} timed rows, {} costs per record</summary>\n",
         rows.size(), costs.size());
-    text += markdown_table("row", rows, true) + markdown_table("one record costs", costs, false);
-    return text + fmt::format("\n{} against {}, {}. Again:\n\n```\n{}\n```\n</details>\n",
-                              markdown_cell(revision_text(result.head)),
-                              markdown_cell(revision_text(result.base)),
-                              format_duration(result.elapsed_ns), result.command_line);
+    text += markdown_table("row", rows, true) + markdown_table("cost per record", costs, false);
+    return text + fmt::format("\n{} against {}, {}. To repeat it:\n\n{}</details>\n",
+                              markdown_text(revision_text(result.head)),
+                              markdown_text(revision_text(result.base)),
+                              format_duration(result.elapsed_ns),
+                              markdown_code_block(result.command_line));
 }
 
 std::string gate_text(const GateResult& result) {
     std::string text = fmt::format("{}: {} against {}\n", gate_headline(result),
                                    revision_text(result.head), revision_text(result.base));
     text += terminal_table("row", rows_of(result), true);
-    text += terminal_table("one record costs", costs_of(result), false);
+    text += terminal_table("cost per record", costs_of(result), false);
     for (const std::string& note : result.notes) text += "\n" + note + "\n";
     return text;
 }

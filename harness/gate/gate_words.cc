@@ -20,8 +20,8 @@ std::string accepted_text(const std::optional<Accepted>& accepted) {
 }
 
 std::string sees_text(const Change& change) {
-    if (change.sees_loss >= 1) return "no loss could be seen";
-    return fmt::format("losses from {:.0f} % could be seen",
+    if (change.sees_loss >= 1) return "no regression was detectable";
+    return fmt::format("regressions of {:.0f} % or more were detectable",
                        std::ceil(change.sees_loss * 100 - 1e-6));
 }
 
@@ -110,11 +110,12 @@ std::string known_errors(const GatedRow& row) {
     }
     const Calibration& known = *row.calibration;
     std::string text =
-        known.finds_loss >= 1 ? "no loss" : fmt::format("{:.0f} %", known.finds_loss * 100);
+        known.finds_loss >= 1 ? "none" : fmt::format("{:.0f} %", known.finds_loss * 100);
     text += fmt::format("; {:.1f} % false alarms", known.false_alarms * 100);
     if (known.slower_percent > 0) {
         text += fmt::format(
-            "; {} % more time for each append, which cost {:.0f} %, {:.0f} times in 100",
+            "; an injected {} % delay per append (a {:.0f} % regression) was detected in {:.0f} % "
+            "of trials",
             known.slower_percent, known.slower_lost * 100, known.finds_slower * 100);
     }
     return text;

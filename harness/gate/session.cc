@@ -14,8 +14,9 @@ constexpr std::size_t kFreeRetakes = 2;
 constexpr std::size_t kPairsPerRetake = 4;
 
 std::string_view instead_of(GateVerdict verdict) {
-    return verdict == GateVerdict::kInconclusive ? "flagged, and fresh pairs did not decide it"
-                                                 : "flagged, and fresh pairs did not confirm it";
+    return verdict == GateVerdict::kInconclusive
+               ? "a regression was suspected, but new pairs were inconclusive"
+               : "a regression was suspected, but new pairs did not confirm it";
 }
 
 SessionRules with_level_for(std::size_t rows, SessionRules rules) {
@@ -146,12 +147,13 @@ RowOutcome Session::outcome(std::size_t index) const {
     if (!row.gave_up.empty()) {
         outcome.why = row.gave_up;
     } else if (!row.decided) {
-        outcome.why = row.flagged ? "flagged, and the time ran out before fresh pairs confirmed it"
-                                  : "the time ran out";
+        outcome.why = row.flagged ? "a regression was suspected, but the time budget ended before "
+                                    "new pairs confirmed it"
+                                  : "the time budget ended";
     } else if (!row.confirm.empty() && row.verdict != GateVerdict::kRegressed) {
         outcome.why = instead_of(row.verdict);
     } else if (row.verdict == GateVerdict::kInconclusive) {
-        outcome.why = "too noisy for its number of pairs";
+        outcome.why = "too noisy for the number of pairs";
     }
     return outcome;
 }

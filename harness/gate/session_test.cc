@@ -126,7 +126,7 @@ TEST(SessionTest, AnAlarmThatFreshPairsDoNotShowIsNone) {
     play(session, {[](const NextPair& pair) { return pair.confirms ? 1.0 : 0.75; }}, pairs);
     const RowOutcome outcome = session.outcome(0);
     EXPECT_EQ(outcome.verdict, GateVerdict::kNoRegression);
-    EXPECT_EQ(outcome.why, "flagged, and fresh pairs did not confirm it");
+    EXPECT_EQ(outcome.why, "a regression was suspected, but new pairs did not confirm it");
     EXPECT_NEAR(outcome.change.value, 0, 1e-9);
 }
 
@@ -140,7 +140,7 @@ TEST(SessionTest, WhatTheBudgetDoesNotReachIsInconclusive) {
     EXPECT_EQ(pairs.size(), 15u);
     const RowOutcome outcome = session.outcome(1);
     EXPECT_EQ(outcome.verdict, GateVerdict::kInconclusive);
-    EXPECT_EQ(outcome.why, "the time ran out");
+    EXPECT_EQ(outcome.why, "the time budget ended");
     EXPECT_EQ(outcome.change.pairs, 7u);
 }
 
@@ -164,8 +164,9 @@ TEST(SessionTest, ALossThatIsSeenOnlyAtTheEndOfTheBudgetIsNotConfirmed) {
     play(session, {[](const NextPair& pair) { return pair.index == 3 ? 1.2 : 0.75; }}, pairs);
     EXPECT_EQ(pairs.size(), 15u);
     EXPECT_EQ(session.verdict(0), GateVerdict::kInconclusive);
-    EXPECT_EQ(session.outcome(0).why,
-              "flagged, and the time ran out before fresh pairs confirmed it");
+    EXPECT_EQ(
+        session.outcome(0).why,
+        "a regression was suspected, but the time budget ended before new pairs confirmed it");
 }
 
 TEST(SessionTest, AnAlarmThatCannotBeConfirmedInTimeIsInconclusive) {
@@ -175,8 +176,9 @@ TEST(SessionTest, AnAlarmThatCannotBeConfirmedInTimeIsInconclusive) {
     std::vector<NextPair> pairs;
     play(session, {slower}, pairs);
     EXPECT_EQ(session.verdict(0), GateVerdict::kInconclusive);
-    EXPECT_EQ(session.outcome(0).why,
-              "flagged, and the time ran out before fresh pairs confirmed it");
+    EXPECT_EQ(
+        session.outcome(0).why,
+        "a regression was suspected, but the time budget ended before new pairs confirmed it");
 }
 
 TEST(SessionTest, ARowThatCannotBeMeasuredSaysWhyAndStopsNoOther) {

@@ -10,6 +10,7 @@
 #include "harness/gate/engine_program.h"
 #include "harness/report/summary.h"
 #include "harness/runner/runner.h"
+#include "harness/runner/topic_cleanup.h"
 
 namespace walrus::harness {
 namespace {
@@ -59,20 +60,25 @@ protected:
     const std::string log_;
 };
 
-// Its directory is removed after its process has ended.
+// The directory of one side.  Destroy it after the side's process has ended.  The destructor
+// deletes the topics that the job created on an external cluster, and then the directory.
 class Directory {
 public:
-    explicit Directory(std::string path) : path_(std::move(path)) {}
-    Directory(Directory&& other) noexcept : path_(std::exchange(other.path_, "")) {}
+    Directory(Job job, const SideTools& tools) : job_(std::move(job)), tools_(tools) {}
+    Directory(Directory&& other) noexcept
+        : job_(std::exchange(other.job_, {})), tools_(other.tools_) {}
     Directory& operator=(Directory&&) = delete;
     ~Directory() {
+        if (path().empty()) return;
+        delete_created_topics(tools_.jobs, tools_.workspace, job_);
         std::error_code ignored;
-        if (!path_.empty()) std::filesystem::remove_all(path_, ignored);
+        std::filesystem::remove_all(path(), ignored);
     }
-    const std::string& path() const { return path_; }
+    const std::string& path() const { return job_.directory; }
 
 private:
-    std::string path_;
+    Job job_;
+    const SideTools tools_;
 };
 
 class EngineSide final : public RunningSide {
@@ -188,9 +194,9 @@ private:
     Result<Reading> write_only() const {
         auto path = tools_.workspace.make_directory(label_);
         if (!path) return std::move(path).error();
-        const Directory directory(std::move(*path));
         Job job = job_;
-        job.directory = directory.path();
+        job.directory = std::move(*path);
+        const Directory directory(job, tools_);
         auto answer = tools_.jobs.ask(job, tools_.workspace.log_path(label_ + ".log"),
                                       longest_load_ns(row_.row) / 1'000'000 + kPatienceMs);
         if (!answer) return std::move(answer).error();
@@ -215,7 +221,7 @@ Result<std::unique_ptr<Side>> start_side(const SidePlan& plan, const SideTools& 
         return std::unique_ptr<Side>(new WholeSide(plan, *system, tools));
     auto path = tools.workspace.make_directory(plan.label);
     if (!path) return std::move(path).error();
-    Directory directory(std::move(*path));
+    Directory directory(job_of(plan, *system, *path), tools);
     return is_engine(*system) ? EngineSide::start(plan, *system, tools, std::move(directory))
                               : SystemSide::start(plan, *system, tools, std::move(directory));
 }

@@ -44,16 +44,16 @@ std::vector<std::string> reasons_of(const ActivityDelta& delta, const QuietLimit
         reasons.push_back(fmt::format(fmt::runtime(text), value * 100));
     };
     if (delta.other_cpu_share > limits.other_cpu_share + allowance) {
-        share(delta.other_cpu_share, "other processes used {:.0f} % of a processor");
+        share(delta.other_cpu_share, "other processes used {:.0f} % of a CPU");
     }
     if (delta.unexplained_cpu_share > kUnexplainedLimit + sampling_error) {
         share(delta.unexplained_cpu_share,
-              "processes that cannot be seen from here used {:.0f} % of a processor");
+              "processes outside this container used {:.0f} % of a CPU");
     }
     const double explained = explained_share(delta, limits.host_cost);
     if (delta.steal_share - explained > tolerated_steal(delta, limits)) {
-        share(delta.steal_share, "the host took {:.0f} % of a processor");
-        if (explained > 0) share(explained, "our own disk traffic explains {:.0f} % of it");
+        share(delta.steal_share, "the hypervisor took {:.0f} % of a CPU (steal time)");
+        if (explained > 0) share(explained, "the benchmark's own disk I/O explains {:.0f} % of it");
     }
     const auto others_bytes = static_cast<double>(delta.total.others_io_bytes);
     if (others_bytes > limits.other_io_bytes_per_s * seconds + kIoAllowanceBytes) {
@@ -77,8 +77,8 @@ std::string steal_explained(const ActivityDelta& delta, const QuietLimits& limit
     const double explained = explained_share(delta, limits.host_cost);
     if (explained == 0 || !steal_matters(delta, limits)) return "";
     return fmt::format(
-        "the host took processor time for the system's own disk traffic: {:.0f} % of a processor, "
-        "of which its price for that traffic explains {:.0f} %",
+        "CPU steal caused by the benchmark's own disk I/O: the hypervisor took {:.0f} % of a CPU, "
+        "and that I/O accounts for {:.0f} % of a CPU",
         delta.steal_share * 100, explained * 100);
 }
 
@@ -90,7 +90,7 @@ std::string idle_disturbance(const ActivityDelta& delta, const QuietLimits& limi
         reasons.push_back(
             fmt::format("other tasks waited for {} {:.0f} % of the time", what, share * 100));
     };
-    waited(delta.total.cpu_pressure_us, "a processor");
+    waited(delta.total.cpu_pressure_us, "a CPU");
     waited(delta.total.io_pressure_us, "the disk");
     waited(delta.total.memory_pressure_us, "memory");
     return fmt::format("{}", fmt::join(reasons, "; "));

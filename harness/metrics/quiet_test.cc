@@ -27,10 +27,10 @@ TEST(Quiet, OurOwnLoadAndTheKernelsAreNoDisturbance) {
 TEST(Quiet, NeighboursTheHostAndTheirDiskTrafficAreNamed) {
     ActivityDelta delta = quiet_second();
     delta.other_cpu_share = 0.5;
-    EXPECT_EQ(disturbance(delta), "other processes used 50 % of a processor");
+    EXPECT_EQ(disturbance(delta), "other processes used 50 % of a CPU");
     delta.steal_share = 0.2;
     EXPECT_EQ(disturbance(delta),
-              "other processes used 50 % of a processor; the host took 20 % of a processor");
+              "other processes used 50 % of a CPU; the hypervisor took 20 % of a CPU (steal time)");
     delta = quiet_second();
     delta.total.others_io_bytes = 100 << 20;
     EXPECT_EQ(disturbance(delta), "other processes read and wrote 100 MiB/s");
@@ -49,19 +49,20 @@ constexpr QuietLimits kPricedDisk{.host_cost = {.known = true, .ns_per_byte = 1}
 TEST(Quiet, WhatTheHostTakesForOurOwnDiskTrafficIsNoDisturbance) {
     const ActivityDelta delta = writing_second(0.42);
     EXPECT_TRUE(steal_matters(delta));
-    EXPECT_EQ(disturbance(delta), "the host took 42 % of a processor");
+    EXPECT_EQ(disturbance(delta), "the hypervisor took 42 % of a CPU (steal time)");
     EXPECT_EQ(disturbance(delta, kPricedDisk), "");
-    EXPECT_THAT(
-        steal_explained(delta, kPricedDisk),
-        HasSubstr("42 % of a processor, of which its price for that traffic explains 40 %"));
+    EXPECT_THAT(steal_explained(delta, kPricedDisk),
+                HasSubstr("42 % of a CPU, and that I/O accounts for 40 %"));
 }
 
 TEST(Quiet, StealBeyondThePriceOfOurTrafficIsStillSomebodyElses) {
     EXPECT_EQ(disturbance(writing_second(0.60), kPricedDisk),
-              "the host took 60 % of a processor; our own disk traffic explains 40 % of it");
+              "the hypervisor took 60 % of a CPU (steal time); the benchmark's own disk I/O "
+              "explains 40 % of it");
     ActivityDelta without_traffic = quiet_second();
     without_traffic.steal_share = 0.20;
-    EXPECT_EQ(disturbance(without_traffic, kPricedDisk), "the host took 20 % of a processor");
+    EXPECT_EQ(disturbance(without_traffic, kPricedDisk),
+              "the hypervisor took 20 % of a CPU (steal time)");
 }
 
 TEST(Quiet, AnAllowanceThatWasNotNeededIsNotMentioned) {
@@ -83,7 +84,7 @@ TEST(Quiet, WorkThatNoVisibleProcessExplainsCountsBeyondItsSamplingError) {
     delta.unexplained_cpu_share = 0.10;
     EXPECT_EQ(disturbance(delta), "");
     delta.unexplained_cpu_share = 0.80;
-    EXPECT_THAT(disturbance(delta), HasSubstr("cannot be seen from here used 80 %"));
+    EXPECT_THAT(disturbance(delta), HasSubstr("outside this container used 80 %"));
 }
 
 TEST(Quiet, PressureCountsOnlyWhileWeAreIdle) {

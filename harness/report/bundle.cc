@@ -112,14 +112,15 @@ private:
     Status check_manifest() {
         const auto text = read_whole_file(directory_ + "/" + kManifest);
         if (!text) {
-            problem(kManifest, fmt::format("there is none, so nothing says what the files were; {}",
-                                           kRewrite));
+            problem(
+                kManifest,
+                fmt::format("the file is missing, so checksums cannot be verified; {}", kRewrite));
             return {};
         }
         const json manifest = json::parse(*text, nullptr, false);
         if (!manifest.is_object() || manifest.value("schema", "") != kManifestSchema ||
             !manifest.contains("files") || !manifest.at("files").is_object()) {
-            problem(kManifest, fmt::format("is no {} document", kManifestSchema));
+            problem(kManifest, fmt::format("is not a {} document", kManifestSchema));
             return {};
         }
         page_format_ = manifest.value("page_format", 0);
@@ -159,7 +160,7 @@ private:
         found_.figures += computed.at("floor").size();
         const auto text = read_whole_file(directory_ + "/" + kFigures);
         if (!text) {
-            problem(kFigures, fmt::format("there is none; {}", kRewrite));
+            problem(kFigures, fmt::format("the file is missing; {}", kRewrite));
             return;
         }
         const json stored = json::parse(*text, nullptr, false);
@@ -207,15 +208,15 @@ private:
     void check_text(const std::string& name, const std::string& rendered) {
         const auto stored = read_whole_file(directory_ + "/" + name);
         if (!stored) {
-            problem(name, fmt::format("there is none; {}", kRewrite));
+            problem(name, fmt::format("the file is missing; {}", kRewrite));
             return;
         }
         if (*stored == rendered) return;
         if (is_older()) {
-            found_.notes.push_back(fmt::format(
-                "{}: is as the manifest says; it was not drawn again, because it has page format "
-                "{} and this program draws {}",
-                name, page_format_, kPageFormat));
+            found_.notes.push_back(
+                fmt::format("{}: matches the manifest; it was not regenerated, because it has page "
+                            "format {} and this program writes {}",
+                            name, page_format_, kPageFormat));
             return;
         }
         if (page_format_ != 0 && page_format_ != kPageFormat) {
@@ -231,12 +232,12 @@ private:
             if (found[i] == expected[i] || ++shown > kShownProblems) continue;
             const auto differ = std::ranges::mismatch(found[i], expected[i]);
             const auto at = static_cast<std::size_t>(differ.in1 - found[i].begin());
-            problem(name, fmt::format("line {}: is '{}', computed again '{}'", i + 1,
+            problem(name, fmt::format("line {}: is '{}', recomputed '{}'", i + 1,
                                       excerpt(found[i], at), excerpt(expected[i], at)));
         }
         if (found.size() != expected.size()) {
             problem(name,
-                    fmt::format("has {} lines, computed again {}", found.size(), expected.size()));
+                    fmt::format("has {} lines, recomputed {}", found.size(), expected.size()));
         } else if (shown == 0) {
             problem(name, "differs in its last line break");
         }

@@ -143,9 +143,8 @@ TEST_F(BundleTest, AChangedFigureIsFoundWithItsPlace) {
                 [](json& figures) { figures["/lines/0/figures/p99_ns/value"_json_pointer] = 1; });
     EXPECT_THAT(problems(), Contains(StartsWith("figures.json: was changed")));
     renew_manifest();
-    EXPECT_THAT(problems(), ::testing::ElementsAre(
-                                StartsWith("figures.json: /lines/0/figures/p99_ns/value: is 1, "
-                                           "computed again ")));
+    EXPECT_THAT(problems(), ::testing::ElementsAre(StartsWith(
+                                "figures.json: /lines/0/figures/p99_ns/value: is 1, recomputed ")));
 }
 
 TEST_F(BundleTest, AFigureThatIsMissingOrAddedIsFound) {
@@ -203,7 +202,7 @@ TEST_F(BundleTest, WhatTheFiguresCannotShowIsFoundInTheRawResult) {
     EXPECT_THAT(found_after([&](json& result) {
                     result.at(first)[0]["write"]["activity"]["other_cpu_share"] = 0.7;
                 }),
-                Contains(HasSubstr("is empty, but other processes used 70 % of a processor")));
+                Contains(HasSubstr("is empty, but other processes used 70 % of a CPU")));
     EXPECT_THAT(found_after([&](json& result) {
                     result["run"]["command_line"] = "walrus-harness run --quick small.toml";
                 }),

@@ -89,7 +89,7 @@ TEST_F(BundleCommandsTest, EveryFormatThatIsListedWorks) {
 TEST_F(BundleCommandsTest, SeveralFilesNeedADirectory) {
     const Outcome outcome = run("report " + path("old") + " --format hgrm");
     EXPECT_EQ(outcome.exit_code, 2);
-    EXPECT_THAT(outcome.output, HasSubstr("gives 2 files: name a directory with --out"));
+    EXPECT_THAT(outcome.output, HasSubstr("writes 2 files; pass a directory with --out"));
 }
 
 TEST_F(BundleCommandsTest, WhatReportWritesVerifies) {

@@ -30,7 +30,7 @@ std::string chart_figure(const std::string& title, const std::string& detail,
 }
 
 std::string class_title(const std::string& what, Durability durability) {
-    return fmt::format("{} \u00b7 class {}", what, durability_name(durability));
+    return fmt::format("{} \u00b7 durability class {}", what, durability_name(durability));
 }
 
 Mark mark_of(const RunResult& result, const Line& line, const std::string& name,

@@ -55,7 +55,7 @@ public:
         check_machines();
         std::vector<Match> matches = match_lines();
         if (matches.empty()) {
-            refusals_.push_back("the two have no row and system in common");
+            refusals_.push_back("the two runs have no row and system in common");
         }
         for (const Match& match : matches) compare(match);
         if (!refusals_.empty()) return refuse();
@@ -66,7 +66,7 @@ public:
 
 private:
     Error refuse() const {
-        std::string message = "these two cannot be compared:";
+        std::string message = "the two runs cannot be compared:";
         for (const std::string& refusal : refusals_) message += "\n  " + refusal;
         return {Errc::kInvalidArgument, message};
     }
@@ -77,7 +77,7 @@ private:
             const std::string new_fact = fact(after_, name);
             if (old_fact == new_fact) continue;
             const std::string what =
-                fmt::format("unlike machines: {} is '{}', was '{}'", name, new_fact, old_fact);
+                fmt::format("different hosts: {} is '{}', was '{}'", name, new_fact, old_fact);
             if (comparison_.rules.allow_unlike_machines) {
                 comparison_.remarks.push_back(what);
             } else {
@@ -106,8 +106,8 @@ private:
             if (old == before_lines_.end()) {
                 remark(line, "only in the new run");
             } else if (line.repetitions == 0 || old->repetitions == 0) {
-                remark(line, line.repetitions == 0 ? "has no figures in the new run"
-                                                   : "has no figures in the old run");
+                remark(line, line.repetitions == 0 ? "has no results in the new run"
+                                                   : "has no results in the old run");
             } else {
                 matches.push_back({&*old, &line});
             }
@@ -140,7 +140,7 @@ private:
                    "--allow-unlike-classes");
         } else if (old.class_mismatch || now.class_mismatch) {
             unlike(rules.allow_unlike_classes,
-                   fmt::format("the flushes of the {} run allow only class {}",
+                   fmt::format("the disk flushes of the {} run allow only durability class {}",
                                now.class_mismatch ? "new" : "old",
                                now.class_mismatch ? now.derived_class : old.derived_class),
                    "--allow-unlike-classes");
@@ -151,9 +151,8 @@ private:
             old_row.workload != new_row.workload) {
             const bool words_differ = old.workload != now.workload;
             unlike(rules.allow_unlike_workloads,
-                   fmt::format("workload {}, was {}",
-                               words_differ ? now.workload : "with other settings",
-                               words_differ ? old.workload : "the same in words"),
+                   words_differ ? fmt::format("workload {}, was {}", now.workload, old.workload)
+                                : "the workload parameters, the measure or the ending differ",
                    "--allow-unlike-workloads");
         }
     }
@@ -227,11 +226,12 @@ private:
                                    (1 - line.ratio.low) * 100);
         } else if (moved > bar && line.ratio.low < 1) {
             inconclusive(fmt::format(
-                "the baselines themselves moved by {:.0f} %, more than the bar", moved * 100));
+                "the baselines themselves changed by {:.0f} %, which is more than the threshold",
+                moved * 100));
         } else if (line.ratio.low < 1 - bar) {
             inconclusive(
-                fmt::format("the interval spans the bar; a change below {:.0f} % could "
-                            "not be seen",
+                fmt::format("the confidence interval includes the threshold; a change below {:.0f} "
+                            "% is not detectable",
                             line.ratio.detectable() * 100));
         }
     }

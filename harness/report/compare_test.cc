@@ -91,7 +91,8 @@ TEST(Compare, AnIntervalThatSpansTheBarIsInconclusive) {
     spread(after, 0, 0.2);
     const Comparison comparison = compared(sample_result(7), after);
     EXPECT_EQ(comparison.gate, Gate::kInconclusive);
-    EXPECT_THAT(comparison.lines[0].why, HasSubstr("the interval spans the bar"));
+    EXPECT_THAT(comparison.lines[0].why,
+                HasSubstr("the confidence interval includes the threshold"));
 }
 
 // The comparator did not change, so the machine did: what it lost, others may have lost too.
@@ -102,7 +103,7 @@ TEST(Compare, AMachineThatMovedFurtherThanTheBarMakesALossInconclusive) {
     const Comparison comparison = compared(sample_result(7), after);
     EXPECT_EQ(comparison.gate, Gate::kInconclusive);
     EXPECT_NEAR(comparison.machine_moved.at(Durability::kDisk), 0.2, 0.01);
-    EXPECT_THAT(comparison.lines[0].why, HasSubstr("moved by 20 %"));
+    EXPECT_THAT(comparison.lines[0].why, HasSubstr("changed by 20 %"));
     speed_up(after, 0, 0.5);
     EXPECT_EQ(compared(sample_result(7), after).gate, Gate::kRegression);
 }
@@ -181,7 +182,7 @@ TEST(Compare, AClassThatTheFlushesDenyIsUnlike) {
         r.write.activity.total.device.flushes = 1;
     }
     EXPECT_THAT(refusal(sample_result(5), after),
-                HasSubstr("the flushes of the new run allow only class process"));
+                HasSubstr("the disk flushes of the new run allow only durability class process"));
 }
 
 TEST(Compare, UnlikeWorkloadsAreRefusedUnlessAskedFor) {
@@ -201,7 +202,7 @@ TEST(Compare, UnlikeMachinesAreRefusedUnlessAskedFor) {
     EXPECT_THAT(refusal(sample_result(5), after), Not(HasSubstr("kernel")));
     const Comparison comparison =
         compared(sample_result(5), after, {.allow_unlike_machines = true});
-    EXPECT_THAT(comparison.remarks, Contains(HasSubstr("unlike machines: cpu_model")));
+    EXPECT_THAT(comparison.remarks, Contains(HasSubstr("different hosts: cpu_model")));
     EXPECT_THAT(comparison.remarks, Contains("kernel is 'Linux 6.2', was 'Linux 6.1'"));
 }
 

@@ -5,6 +5,7 @@
 
 #include "harness/driver/settings.h"
 #include "harness/report/compare.h"
+#include "harness/report/escape.h"
 #include "harness/report/table_model.h"
 #include "harness/report/tables.h"
 
@@ -63,7 +64,8 @@ std::vector<Group> groups_of(const Comparison& comparison) {
 
 std::string banner_of(const Group& group) {
     const Durability durability = group.front()->durability;
-    return fmt::format("class {}: {}", durability_name(durability), durability_meaning(durability));
+    return fmt::format("durability class {}: {}", durability_name(durability),
+                       durability_meaning(durability));
 }
 
 std::vector<std::string> remarks_of(const Group& group) {
@@ -97,13 +99,15 @@ std::vector<std::string> closing(const Comparison& comparison) {
         const std::string_view name = durability_name(durability);
         sentences.push_back(
             moved == 0
-                ? fmt::format("no baseline of class {} moved measurably between the runs", name)
-                : fmt::format("baselines of class {} moved by up to {:.1f} % between the "
-                              "runs: that is the machine",
+                ? fmt::format(
+                      "no baseline of durability class {} changed measurably between the runs",
+                      name)
+                : fmt::format("baselines of durability class {} changed by up to {:.1f} % between "
+                              "the runs, which is noise from the host",
                               name, moved * 100));
     }
     if (comparison.geometric_mean > 0) {
-        sentences.push_back(fmt::format("geometric mean of {} judged lines: {:.3f}x",
+        sentences.push_back(fmt::format("geometric mean of {} compared results: {:.3f}x",
                                         comparison.judged, comparison.geometric_mean));
     }
     return sentences;
@@ -132,10 +136,10 @@ std::string render_comparison(const Comparison& comparison) {
 std::string render_comparison_markdown(const Comparison& comparison) {
     std::string text =
         fmt::format("## {}\n\nold: {}  \nnew: {}\n", verdict_sentence(comparison),
-                    markdown_cell(comparison.before), markdown_cell(comparison.after));
+                    markdown_text(comparison.before), markdown_text(comparison.after));
     const auto row_text = [](const std::vector<std::string>& cells) {
         std::string row = "|";
-        for (const std::string& cell : cells) row += " " + markdown_cell(cell) + " |";
+        for (const std::string& cell : cells) row += " " + markdown_text(cell) + " |";
         return row + "\n";
     };
     for (const Group& group : groups_of(comparison)) {
@@ -144,12 +148,12 @@ std::string render_comparison_markdown(const Comparison& comparison) {
         for (const ComparedLine* line : group) text += row_text(cells_of(*line));
         text += "\n";
         for (const std::string& remark : remarks_of(group)) {
-            text += "- :warning: " + markdown_cell(remark) + "\n";
+            text += "- :warning: " + markdown_text(remark) + "\n";
         }
     }
     text += "\n";
     for (const std::string& sentence : closing(comparison)) {
-        text += "- " + markdown_cell(sentence) + "\n";
+        text += "- " + markdown_text(sentence) + "\n";
     }
     return text;
 }

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <limits>
 
+#include "harness/driver/in_short.h"
 #include "harness/driver/settings.h"
 #include "harness/report/chart_common.h"
 
@@ -171,13 +172,14 @@ std::string ratio_chart(const RunResult& result, const Table& table) {
 std::string flush_chart(const RunResult& result, const Table& table) {
     if (!has_append_latency(table.measure)) return "";
     DotChart chart;
-    chart.title = class_title("Device flushes per record", table.durability);
-    chart.detail = "counted by the kernel during the window; what makes an acknowledgement durable";
+    chart.title = class_title("Disk flushes per record", table.durability);
+    chart.detail =
+        "counted by the kernel during the measurement; a flush makes acknowledged records durable";
     chart.axis = "flushes per acknowledged record (logarithmic)";
     for (const TableLine& entry : table.lines) {
         const Line& line = *entry.line;
-        if (line.repetitions == 0) continue;
-        const std::string text = flush_text(line.flushes_per_record) + " per record";
+        if (line.repetitions == 0 || line.derived_class == kClassNotVerifiable) continue;
+        const std::string text = flush_text(line.flushes_per_record) + " flushes per record";
         chart.dots.push_back(
             {&line, line.flushes_per_record, 0, 0, text,
              mark_of(result, line, "flushes_per_record", line.system + ": " + text)});

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "harness/report/escape.h"
 #include "harness/report/export_common.h"
 #include "harness/report/figures.h"
 #include "harness/report/table_model.h"
@@ -82,16 +83,6 @@ json bencher(const std::vector<Line>& lines) {
     return document;
 }
 
-std::string csv_field(const std::string& text) {
-    if (text.find_first_of(",\"\r\n") == std::string::npos) return text;
-    std::string quoted = "\"";
-    for (const char c : text) {
-        if (c == '"') quoted += '"';
-        quoted += c;
-    }
-    return quoted + "\"";
-}
-
 // RFC 4180, with line feeds alone.
 std::string csv(const std::vector<Line>& lines) {
     std::vector<std::string> names;  // In the order of their first appearance.
@@ -106,8 +97,8 @@ std::string csv(const std::vector<Line>& lines) {
     text += "\n";
     for (const Line& line : lines) {
         if (!quotable(line)) continue;
-        text += fmt::format("{},{},{},{},{}", durability_name(line.durability), csv_field(line.row),
-                            csv_field(line.system), measure_name(line.measure), verdict_text(line));
+        text += fmt::format("{},{},{},{},{}", durability_name(line.durability), csv_text(line.row),
+                            csv_text(line.system), measure_name(line.measure), verdict_text(line));
         const std::vector<Figure> figures = figures_of(line);
         for (const std::string& name : names) {
             const auto found = std::ranges::find(figures, name, &Figure::name);
@@ -170,7 +161,7 @@ std::string_view export_summary(ExportFormat format) {
         case ExportFormat::kGithubSmaller:
             return "github-action-benchmark, customSmallerIsBetter: latency, restart";
         case ExportFormat::kBencher: return "Bencher Metric Format";
-        case ExportFormat::kCsv: return "every figure, one line per row and system";
+        case ExportFormat::kCsv: return "all results, one line per row and system";
         case ExportFormat::kHdr:
             return "HdrHistogram percentile tables, one file per row and system";
     }

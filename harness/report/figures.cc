@@ -6,6 +6,8 @@
 #include <cmath>
 #include <nlohmann/json.hpp>
 
+#include "harness/driver/in_short.h"
+
 namespace walrus::harness {
 namespace {
 
@@ -90,8 +92,7 @@ void collect(const json& expected, const json& found, const std::string& at, std
     const std::string here = at.empty() ? "/" : at;
     if (expected.is_number() && found.is_number()) {
         if (!same_number(expected, found)) {
-            differ(here,
-                   fmt::format("is {}, computed again {}", shorten(found), shorten(expected)));
+            differ(here, fmt::format("is {}, recomputed {}", shorten(found), shorten(expected)));
         }
     } else if (expected.is_object() && found.is_object()) {
         for (const auto& [key, value] : expected.items()) {
@@ -109,8 +110,21 @@ void collect(const json& expected, const json& found, const std::string& at, std
             collect(expected[i], found[i], fmt::format("{}/{}", at, i), limit, differences);
         }
     } else if (expected != found) {
-        differ(here, fmt::format("is {}, computed again {}", shorten(found), shorten(expected)));
+        differ(here, fmt::format("is {}, recomputed {}", shorten(found), shorten(expected)));
     }
+}
+
+// Appends the figures that depend on this host's disk.  `each` is the source path of the line's
+// repetitions.
+void add_disk_figures(const Line& line, const std::string& each, std::vector<Figure>& figures) {
+    if (line.derived_class == kClassNotVerifiable) return;
+    const std::string flushes = each + "/write/activity/device/flushes";
+    figures.push_back({"flushes_per_append", line.flushes_per_append, "", flushes});
+    figures.push_back({"flushes_per_record", line.flushes_per_record, "", flushes});
+    if (line.p50_over_floor == 0) return;
+    figures.push_back({"p50_over_floor", line.p50_over_floor, "x", each + "/write/latency_ns"});
+    figures.push_back({"floor_p50_ns", double(line.floor_p50_ns), "ns",
+                       line.own_floor ? each + "/floor" : "/floor"});
 }
 
 }  // namespace
@@ -143,13 +157,7 @@ std::vector<Figure> figures_of(const Line& line) {
         add("p50_ns", double(line.p50_ns), "ns", "/write/latency_ns");
         add("p99_ns", double(line.p99_ns), "ns", "/write/latency_ns");
         add("p999_ns", double(line.p999_ns), "ns", "/write/latency_ns");
-        add("flushes_per_append", line.flushes_per_append, "", "/write/activity/device/flushes");
-        add("flushes_per_record", line.flushes_per_record, "", "/write/activity/device/flushes");
-        if (line.p50_over_floor > 0) {
-            add("p50_over_floor", line.p50_over_floor, "x", "/write/latency_ns");
-            figures.push_back({"floor_p50_ns", double(line.floor_p50_ns), "ns",
-                               line.own_floor ? each + "/floor" : "/floor"});
-        }
+        add_disk_figures(line, each, figures);
     }
     if (line.offered_per_s > 0) {
         add("offered_per_s", double(line.offered_per_s), "records/s", "/write/offered_rate_per_s");

@@ -32,6 +32,19 @@ std::string legend(const RunResult& result) {
     return text + "</ul>\n";
 }
 
+// Returns the length of the measurement window, as "1.00 s" or "800 ms to 2.00 s".  Returns "" if
+// every row ends by size.
+std::string window_text(const RunResult& result) {
+    std::vector<std::uint64_t> durations;
+    for (const RowResult& row : result.rows) {
+        if (row.row.workload.max_bytes == 0) durations.push_back(row.row.workload.duration_ns);
+    }
+    if (durations.empty()) return "";
+    const auto [shortest, longest] = std::ranges::minmax(durations);
+    if (shortest == longest) return format_duration(shortest);
+    return fmt::format("{} to {}", format_duration(shortest), format_duration(longest));
+}
+
 std::string head(const RunResult& result, const std::vector<Line>& lines) {
     std::uint64_t checked = 0;
     std::uint64_t anomalies = 0;
@@ -49,30 +62,34 @@ std::string head(const RunResult& result, const std::vector<Line>& lines) {
         "<code>{}</code></p>\n",
         escape_xml(result.scenario.title), escape_xml(result.started_at),
         escape_xml(host_value(result, "cpu_model") + ", " + host_value(result, "cpu_count") +
-                   " processors"),
+                   " CPUs"),
         escape_xml(host_value(result, "kernel")), escape_xml(host_value(result, "file_system")),
         escape_xml(host_value(result, "device")), result.scenario.seed,
         escape_xml(result.revision));
     if (anomalies > 0) {
         text += notice(
-            "SAFETY VIOLATION: acknowledged records were lost or damaged; see the "
-            "remarks below the tables.",
+            "SAFETY VIOLATION: acknowledged records were lost or corrupted; see the notes below "
+            "the tables.",
             true);
     }
     if (!result.complete) {
         text += notice("INCOMPLETE: the run did not finish; there are no verdicts.", true);
     }
-    if (result.quick) text += notice("--quick: short windows; the figures are indicative.", false);
+    if (result.quick)
+        text += notice("--quick: short windows; the results are indicative only.", false);
     text += "<ul class=\"headlines\">\n";
     for (const std::string& headline : headlines(lines)) {
         text += "<li>" + escape_xml(with_signs(headline)) + "</li>\n";
     }
     text += "</ul>\n<ul class=\"facts\">\n";
     text += fact_tile(format_count(result.rows.size()), "workloads");
-    text += fact_tile(format_count(repetitions), "repetitions that count");
-    text += fact_tile(format_count(unusable), "failed or rejected");
+    if (const std::string window = window_text(result); !window.empty()) {
+        text += fact_tile(window, "measured per repetition");
+    }
+    text += fact_tile(format_count(repetitions), "repetitions used");
+    text += fact_tile(format_count(unusable), "failed, or discarded as noisy");
     text += fact_tile(format_count(checked), "acknowledged records read back");
-    text += fact_tile(format_count(anomalies), "lost, damaged or doubled");
+    text += fact_tile(format_count(anomalies), "records lost, corrupt or duplicated");
     return text + "</ul>\n" + legend(result) + "</header>\n";
 }
 
@@ -172,8 +189,8 @@ std::string panels(const RunResult& result, const Table& table) {
 
 std::string section(const RunResult& result, const Table& table) {
     std::string text = fmt::format(
-        "<section class=\"class\" data-class=\"{0}\">\n<div class=\"banner\"><h2>{1}</h2>"
-        "<span class=\"pill\">class {0}</span><span>{2}</span></div>\n",
+        "<section class=\"class\" data-class=\"{0}\">\n<div class=\"banner\"><h2>{1}</h2><span "
+        "class=\"pill\">durability class {0}</span><span>{2}</span></div>\n",
         durability_name(table.durability), table.title(),
         escape_xml(durability_meaning(table.durability)));
     if (!table.floor.empty()) {
@@ -214,7 +231,7 @@ std::string configurations(const RunResult& result) {
             if (std::ranges::find(known, first->write.effective_config) != known.end()) continue;
             known.push_back(first->write.effective_config);
             text += settings_html(
-                fmt::format("{}, class {}: {}", system.system,
+                fmt::format("{}, durability class {}: {}", system.system,
                             durability_name(measured.row.durability), first->write.version),
                 first->write.effective_config,
                 fmt::format("/rows/{}/systems/{}/repetitions/{}/write/effective_config", row, i,
@@ -226,19 +243,17 @@ std::string configurations(const RunResult& result) {
 
 std::string foot(const RunResult& result, const std::vector<Line>& lines) {
     std::string text =
-        "<section class=\"class\">\n<div class=\"banner\"><h2>What it was measured "
-        "on, and how</h2></div>\n";
+        "<section class=\"class\">\n<div class=\"banner\"><h2>Host and configuration</h2></div>\n";
     text += settings_html("Machine", result.host, "/host") + configurations(result);
     text += "</section>\n<footer>\n";
     for (const std::string& sentence : closing_sentences(result, lines)) {
         text += "<p>" + escape_xml(sentence) + "</p>\n";
     }
-    return text +
-           fmt::format(
-               "<p>Rest the pointer on a number to see its place in <code>result.json</code>."
-               " <code>walrus-harness verify</code> computes every number of this page "
-               "again.</p>\n<p>Run <code>{}</code>: <code>{}</code></p>\n</footer>\n",
-               escape_xml(result.uuid), escape_xml(result.command_line));
+    return text + fmt::format(
+                      "<p>Hover over a number to see its source in <code>result.json</code>. "
+                      "<code>walrus-harness verify</code> recomputes every number on this "
+                      "page.</p>\n<p>Run <code>{}</code>: <code>{}</code></p>\n</footer>\n",
+                      escape_xml(result.uuid), escape_xml(result.command_line));
 }
 
 }  // namespace

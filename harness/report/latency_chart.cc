@@ -5,6 +5,7 @@
 #include <cmath>
 #include <limits>
 
+#include "harness/driver/in_short.h"
 #include "harness/driver/settings.h"
 #include "harness/report/chart_common.h"
 
@@ -69,8 +70,8 @@ void draw_latency_axes(const LatencyPlot& plot, const RunResult& result, bool sy
     if (synced && floor.count() > 0) {
         const double y = plot.y.at(static_cast<double>(floor.quantile(0.5)));
         svg.line({kPanelLeft, y}, {kPanelRight, y}, "reference");
-        svg.text({kPanelRight - 2, y - 4}, "end", "tick", "device floor, p50",
-                 {.title = "device floor p50: " + with_signs(format_duration(floor.quantile(0.5))),
+        svg.text({kPanelRight - 2, y - 4}, "end", "tick", "disk sync p50",
+                 {.title = "disk sync p50: " + with_signs(format_duration(floor.quantile(0.5))),
                   .figure = "/floor",
                   .source = "/floor"});
     }
@@ -98,7 +99,8 @@ std::string latency_chart(const RunResult& result, const std::vector<const Line*
     }
     if (systems.empty() || !has_append_latency(row.front()->measure)) return "";
     const Line& first = *systems.front().first;
-    const bool synced = first.durability >= Durability::kDisk;
+    const bool synced =
+        first.durability >= Durability::kDisk && first.derived_class != kClassNotVerifiable;
     Svg svg(kPanelWidth, kPanelHeight, "Latency by percentile: " + first.row);
     draw_latency_axes(plot, result, synced, svg);
     for (const auto& [line, latency] : systems) draw_latency_of(result, *line, latency, plot, svg);

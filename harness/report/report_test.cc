@@ -139,8 +139,8 @@ TEST(Summary, AFootprintIsATimeAndWhatIdlingCosts) {
     EXPECT_EQ(lines[0].resident_bytes, 40u << 20);
     EXPECT_EQ(lines[0].installed_bytes, 12u << 20);
     const std::string text = render_tables(result, lines);
-    for (const char* said :
-         {"Footprint, class disk", "start to first ack", "50.0 ms", "40 MiB", "0.25 %", "12 MiB"}) {
+    for (const char* said : {"Footprint, durability class disk", "start to first ack", "50.0 ms",
+                             "40 MiB", "0.25 %", "12 MiB"}) {
         EXPECT_THAT(text, HasSubstr(said));
     }
     const auto again = parse_result(nlohmann::json(result).dump());
@@ -196,8 +196,8 @@ TEST(Summary, ABaselineOfAnotherClassIsRefused) {
     EXPECT_THAT(render_tables(result, summarise(result)),
                 HasSubstr(", against slow in acknowledged early\n"));
     EXPECT_EQ(line.no_verdict,
-              "the baseline slow in acknowledged early is of class process, this row of class "
-              "disk");
+              "the baseline slow in acknowledged early has durability class process, but this row "
+              "has disk");
 }
 
 TEST(Tables, ClassesAreNeverMixed) {
@@ -213,7 +213,7 @@ TEST(Tables, ClassesAreNeverMixed) {
     ASSERT_NE(process, std::string::npos);
     EXPECT_EQ(text.find("others", disk) > process, true);
     EXPECT_THAT(text, HasSubstr("2.00x [2.00-2.00]"));
-    EXPECT_THAT(text, HasSubstr("device floor"));
+    EXPECT_THAT(text, HasSubstr("disk sync latency"));
     EXPECT_THAT(text, HasSubstr("/ fast: no verdict: 3 usable pairs"));
 }
 
@@ -255,7 +255,7 @@ TEST(Tables, ARangeIsNotCalledAnInterval) {
     const RunResult five = sample_result(5);
     const std::string text = render_tables(five, summarise(five));
     EXPECT_THAT(text, HasSubstr("ratio [range]"));
-    EXPECT_THAT(text, HasSubstr("of 5 it is a 93.75 % interval"));
+    EXPECT_THAT(text, HasSubstr("93.75 % confidence for 5"));
     const RunResult six = sample_result(6);
     EXPECT_THAT(render_tables(six, summarise(six)), HasSubstr("ratio [95 %]"));
     EXPECT_THAT(render_tables(six, summarise(six)), Not(HasSubstr("93.75")));
@@ -301,10 +301,10 @@ TEST(Tables, MarkdownHasATablePerClassAndEscapesWhatIsMarkup) {
     RunResult result = sample_result(5);
     result.rows[0].row.name = "a | b * c";
     const std::string text = render_markdown(result, summarise(result));
-    EXPECT_THAT(text, HasSubstr("### Appends, class disk: "));
+    EXPECT_THAT(text, HasSubstr("### Appends, durability class disk: "));
     EXPECT_THAT(text, HasSubstr("| workload | system | records/s |"));
     EXPECT_THAT(text, HasSubstr("| a \\| b \\* c | fast | 2,040 |"));
-    EXPECT_THAT(text, HasSubstr("| 2.00x [2.00-2.00] | faster |"));
+    EXPECT_THAT(text, HasSubstr("| 2.00x \\[2.00-2.00\\] | faster |"));
 }
 
 TEST(ResultJson, SaysTheSameAfterTheRoundTrip) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "harness/driver/in_short.h"
 #include "walrus/base/text.h"
 
 namespace walrus::harness {
@@ -104,6 +105,10 @@ std::uint64_t floor_of(const RunResult& result, const SystemResult& system, Line
     return (floor.overwrite_ns.count() > 0 ? floor.overwrite_ns : floor.append_ns).quantile(0.5);
 }
 
+bool is_on_external_cluster(const Repetition& repetition) {
+    return repetition.write.effective_config.contains(kExternalCluster);
+}
+
 void add_latency(const RunResult& result, const SystemResult& system, Line& line, const Row& row) {
     const Histogram latency = merged_latency(system);
     std::uint64_t appends = 0;
@@ -122,6 +127,11 @@ void add_latency(const RunResult& result, const SystemResult& system, Line& line
     line.p99_ns = latency.quantile(0.99);
     line.p999_ns = latency.quantile(0.999);
     line.slowest_ns = latency.max();
+    if (std::ranges::any_of(system.repetitions, is_on_external_cluster)) {
+        // The flush count and the sync time are those of the client's disk, not the broker's.
+        line.derived_class = kClassNotVerifiable;
+        return;
+    }
     if (appends > 0) {
         line.flushes_per_append = static_cast<double>(flushes) / static_cast<double>(appends);
     }
@@ -229,9 +239,9 @@ const SystemResult* baseline_of(const RunResult& result, const RowResult& row, L
     if (base == nullptr) {
         line.no_verdict = fmt::format("the baseline {} is not in this result", line.baseline);
     } else if (base_row->row.durability != shape.durability) {
-        line.no_verdict = fmt::format("the baseline {} is of class {}, this row of class {}",
-                                      line.baseline, durability_name(base_row->row.durability),
-                                      durability_name(shape.durability));
+        line.no_verdict = fmt::format(
+            "the baseline {} has durability class {}, but this row has {}", line.baseline,
+            durability_name(base_row->row.durability), durability_name(shape.durability));
         base = nullptr;
     } else if (!base->skipped.empty()) {
         line.no_verdict = fmt::format("the baseline {} was skipped", line.baseline);
@@ -258,7 +268,8 @@ void add_ratio(const RunResult& result, const RowResult& row, const SystemResult
     line.judgement = judge(line.ratio);
     line.no_verdict = why_no_judgement(line.ratio);
     if (!system.no_verdict.empty()) line.no_verdict = system.no_verdict;
-    if (line.class_mismatch) line.no_verdict = "its flushes deny the declared class";
+    if (line.class_mismatch)
+        line.no_verdict = "too few disk flushes for the declared durability class";
     if (!result.complete) line.no_verdict = "the run is incomplete";
     if (!line.no_verdict.empty()) {
         line.judgement = Judgement::kNone;

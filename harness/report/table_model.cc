@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <map>
 #include <set>
 
@@ -82,24 +83,24 @@ std::vector<Column> columns_of(const Table& table) {
     if (has_append_latency(measure)) {
         for (const char* title : {"p50", "p99", "p99.9", "slowest"}) add(title);
         if (table.open_loop) {
-            add("delay p99");
-            add("late");
+            add("send delay p99");
+            add("late sends");
         }
-        if (table.synced()) add("x floor");
+        if (table.synced()) add("p50/disk sync");
         add("flushes/append");
     }
     if (measure == Measure::kTail) {
         add("read p50");
         add("read p99");
     }
-    if (measure == Measure::kScan) add("read/returned");
+    if (measure == Measure::kScan) add("read amplification");
     if (reads_backlog(measure)) add("caught up");
     if (measure == Measure::kFootprint) {
-        for (const char* title : {"resident", "idle CPU", "installed"}) add(title);
+        for (const char* title : {"memory (RSS)", "idle CPU", "installed size"}) add(title);
     }
     const std::string interval = " " + interval_name(table.lines);
     if (table.by_latency()) add("p50 ratio" + interval);
-    add((measure == Measure::kScan ? "of plain reads"
+    add((measure == Measure::kScan ? "ratio to plain reads"
          : table.by_latency()      ? "p99 ratio"
                                    : "ratio") +
         interval);
@@ -127,7 +128,9 @@ void add_latency_cells(const Line& line, const Table& table, std::vector<Cell>& 
             cells.push_back({known ? fmt::format("{:.1f}x", line.p50_over_floor) : "",
                              known ? "p50_over_floor" : ""});
         }
-        cells.push_back({flush_text(line.flushes_per_append), "flushes_per_append"});
+        cells.push_back(line.derived_class == kClassNotVerifiable
+                            ? Cell{"-", ""}
+                            : Cell{flush_text(line.flushes_per_append), "flushes_per_append"});
     }
     if (line.measure == Measure::kTail) {
         duration(line.read_p50_ns, "read_p50_ns");
@@ -182,9 +185,9 @@ std::string floor_text(const FloorResult& floor) {
         text += fmt::format("{} p50 {} p99 {}", name, format_duration(latency.quantile(0.5)),
                             format_duration(latency.quantile(0.99)));
     };
-    one("O_DIRECT+DSYNC into a written file", floor.overwrite_ns);
+    one("overwrite with O_DIRECT+O_DSYNC", floor.overwrite_ns);
     one("append+fdatasync", floor.append_ns);
-    return text.empty() ? "" : "device floor, one durable 4 KiB write: " + text;
+    return text.empty() ? "" : "disk sync latency for one 4 KiB write: " + text;
 }
 
 // "19 of 45 repetitions ...": one sentence for the whole table; the result file has each.
@@ -199,12 +202,13 @@ std::vector<std::string> counted_remarks(const std::vector<TableLine>& lines) {
     }
     std::vector<std::string> remarks;
     if (rejected > 0) {
-        remarks.push_back(fmt::format("{} of {} repetitions were rejected and count in no figure",
-                                      rejected, used + rejected));
+        remarks.push_back(
+            fmt::format("{} of {} repetitions were discarded because of other load on the host",
+                        rejected, used + rejected));
     }
     if (disturbed > 0) {
         remarks.push_back(fmt::format(
-            "{} of {} repetitions were disturbed by other load on the machine", disturbed, used));
+            "{} of {} repetitions were disturbed by other load on the host", disturbed, used));
     }
     return remarks;
 }
@@ -274,9 +278,16 @@ std::vector<std::string> remarks_of(const std::vector<TableLine>& lines) {
             remark(fmt::format("{} repetitions failed: {}", line.failed, line.first_error));
         }
         if (line.anomalies > 0) remark("SAFETY VIOLATION: " + line.anomaly_summary);
+        if (line.derived_class == kClassNotVerifiable && line.durability >= Durability::kDisk) {
+            remark(
+                "syncing is not verifiable from here, because the disks of an external cluster are "
+                "not visible; the topic configuration was checked instead");
+        }
         if (line.class_mismatch) {
-            remark(fmt::format("declares class {}, but its flushes allow only {}; withheld",
-                               durability_name(line.durability), line.derived_class));
+            remark(
+                fmt::format("result withheld: the row declares durability class {}, but the "
+                            "measured disk flushes allow only {}",
+                            durability_name(line.durability), line.derived_class));
         }
     }
     for (std::string& remark : warning_remarks(lines)) remarks.push_back(std::move(remark));
@@ -306,8 +317,11 @@ std::string ratio_text(const Ratio& ratio) {
 
 std::string flush_text(double flushes_per_append) {
     if (flushes_per_append == 0) return "0";
-    if (flushes_per_append >= 0.01) return fmt::format("{:.2f}", flushes_per_append);
-    return "1/" + format_count(static_cast<std::uint64_t>(1 / flushes_per_append + 0.5));
+    // Two decimals, or two significant digits for rare flushes.
+    const int decimals = flushes_per_append >= 0.01
+                             ? 2
+                             : 1 - static_cast<int>(std::floor(std::log10(flushes_per_append)));
+    return fmt::format("{:.{}f}", flushes_per_append, decimals);
 }
 
 std::string verdict_text(const Line& line) {
@@ -325,11 +339,11 @@ std::string_view Table::title() const {
     switch (measure) {
         case Measure::kAppend: return open_loop ? "Appends at a fixed rate" : "Appends";
         case Measure::kScan: return "Cold sequential reads";
-        case Measure::kRestart: return "Opening again";
+        case Measure::kRestart: return "Restart time";
         case Measure::kMaxRate: return "Highest sustained rate";
-        case Measure::kTail: return "Readers behind writers";
-        case Measure::kCatchUp: return "Catching up";
-        case Measure::kDrain: return "Draining";
+        case Measure::kTail: return "End-to-end latency of tailing readers";
+        case Measure::kCatchUp: return "Catch-up reads";
+        case Measure::kDrain: return "Backlog drain";
         case Measure::kFootprint: return "Footprint";
     }
     return "";
@@ -337,7 +351,7 @@ std::string_view Table::title() const {
 
 std::string Table::banner() const {
     // Engines are what a table is about unless it says otherwise.
-    return fmt::format("{}{}, class {}: {}", level == Level::kServer ? "System level: " : "",
+    return fmt::format("{}{}, durability class {}: {}", level == Level::kServer ? "Brokers: " : "",
                        title(), durability_name(durability), durability_meaning(durability));
 }
 
@@ -355,10 +369,11 @@ std::vector<Table> make_tables(const RunResult& result, const std::vector<Line>&
             added.durability = line.durability;
             added.measure = line.measure;
             added.open_loop = open;
-            if (added.synced() && has_append_latency(line.measure)) {
-                added.floor = floor_text(result.floor);
-            }
             table = std::prev(tables.end());
+        }
+        if (table->synced() && has_append_latency(line.measure) &&
+            line.derived_class != kClassNotVerifiable) {
+            table->floor = floor_text(result.floor);
         }
         std::string heading;
         if (table->lines.empty() || table->lines.back().line->row != line.row) {
@@ -417,26 +432,30 @@ std::vector<std::string> closing_sentences(const RunResult& result,
     for (const Line& line : lines) checked += line.records_checked;
     const bool ranges =
         std::ranges::any_of(lines, [](const Line& line) { return is_range(line.ratio); });
-    const char* interval = ranges ? "a 95 % interval, or the range of all where there are fewer "
-                                    "than 6 (of 5 it is a 93.75 % interval)"
-                                  : "a 95 % interval";
+    const char* interval = ranges ? "a 95 % confidence interval, or the full range if there are "
+                                    "fewer than 6 rounds (93.75 % confidence for 5)"
+                                  : "a 95 % confidence interval";
     std::vector<std::string> sentences = {
-        fmt::format("Medians of up to {} interleaved repetitions, fresh process and directory "
-                    "each; seed {}.",
+        fmt::format("Results are medians of up to {} interleaved repetitions, each with a new "
+                    "process and directory. The seed is {}.",
                     result.scenario.repetitions, result.scenario.seed),
         fmt::format(
-            "Ratios are medians over paired rounds, with {}; \"faster\" and \"slower\" need "
-            "an interval wholly beyond 2 %, \"no difference\" one within 10 %.",
+            "Ratios are medians over paired rounds, with {}. \"faster\" and \"slower\" mean that "
+            "the whole interval is beyond 2 %. \"no difference\" means that it is within 10 %.",
             interval),
         fmt::format("{} acknowledged records were read back by another process after the writer "
-                    "was ended.",
+                    "was stopped.",
                     format_count(checked))};
     if (result.quick) sentences.push_back("--quick: short windows, indicative only.");
     if (!result.complete) {
         sentences.push_back("INCOMPLETE: the run did not finish; no verdict.");
     }
     for (const std::string& note : result.scenario.notes) sentences.push_back("note: " + note);
-    for (const std::string& note : result.notes) sentences.push_back("note: " + note);
+    for (const std::string& note : result.notes) {
+        // The runner copies the scenario's notes into the result.
+        if (std::ranges::count(result.scenario.notes, note) == 0)
+            sentences.push_back("note: " + note);
+    }
     return sentences;
 }
 

@@ -62,7 +62,7 @@ std::vector<std::string> closing_sentences(const RunResult& result, const std::v
 std::string figure_text(Measure measure, double figure);
 // "11.69x [9.92-13.93]".
 std::string ratio_text(const Ratio& ratio);
-// "0.11", "1/320", "0".
+// "0.11", "0.0031", "0".
 std::string flush_text(double flushes_per_append);
 // What a verdict is called in a table: "faster", "p50 slower, p99 faster", "" for a baseline.
 std::string verdict_text(const Line& line);

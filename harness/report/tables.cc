@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "harness/report/escape.h"
 #include "harness/report/table_model.h"
 
 namespace walrus::harness {
@@ -43,14 +44,14 @@ std::string markdown_table(const Table& table) {
     std::string text = "| workload |";
     std::string rule = "|:--|";
     for (const Column& column : table.columns) {
-        text += " " + markdown_cell(column.title) + " |";
+        text += " " + markdown_text(column.title) + " |";
         rule += column.left ? ":--|" : "--:|";
     }
     text += "\n" + rule + "\n";
     for (const TableLine& line : table.lines) {
-        text += "| " + markdown_cell(line.heading) + " |";
+        text += "| " + markdown_text(line.heading) + " |";
         for (std::size_t i = 0; i < table.columns.size(); ++i) {
-            text += " " + (i < line.cells.size() ? markdown_cell(line.cells[i].text) : "") + " |";
+            text += " " + (i < line.cells.size() ? markdown_text(line.cells[i].text) : "") + " |";
         }
         text += "\n";
     }
@@ -79,15 +80,6 @@ std::string align_columns(const std::vector<std::vector<std::string>>& rows,
     return text;
 }
 
-std::string markdown_cell(const std::string& text) {
-    std::string escaped;
-    for (const char c : text) {
-        if (c == '|' || c == '\\' || c == '*' || c == '_' || c == '`' || c == '<') escaped += '\\';
-        escaped += c == '\n' ? ' ' : c;
-    }
-    return escaped;
-}
-
 std::string render_tables(const RunResult& result, const std::vector<Line>& lines) {
     std::string text = fmt::format("\n{}\n", result.scenario.title);
     for (const std::string& headline : headlines(lines)) text += "  " + headline + "\n";
@@ -105,9 +97,9 @@ std::string render_tables(const RunResult& result, const std::vector<Line>& line
 }
 
 std::string render_markdown(const RunResult& result, const std::vector<Line>& lines) {
-    std::string text = fmt::format("## {}\n\n", result.scenario.title);
+    std::string text = fmt::format("## {}\n\n", markdown_text(result.scenario.title));
     for (const std::string& headline : headlines(lines)) {
-        text += "- " + markdown_cell(headline) + "\n";
+        text += "- " + markdown_text(headline) + "\n";
     }
     for (const Table& table : make_tables(result, lines)) {
         text += fmt::format("\n### {}\n\n", table.banner());
@@ -115,15 +107,15 @@ std::string render_markdown(const RunResult& result, const std::vector<Line>& li
         text += markdown_table(table);
         if (!table.settings.empty() || !table.remarks.empty()) text += "\n";
         for (const std::string& setting : table.settings) {
-            text += "- " + markdown_cell(setting) + "\n";
+            text += "- " + markdown_text(setting) + "\n";
         }
         for (const std::string& remark : table.remarks) {
-            text += "- :warning: " + markdown_cell(remark) + "\n";
+            text += "- :warning: " + markdown_text(remark) + "\n";
         }
     }
     text += "\n";
     for (const std::string& sentence : closing_sentences(result, lines)) {
-        text += markdown_cell(sentence) + "\n";
+        text += markdown_text(sentence) + "\n";
     }
     return text;
 }

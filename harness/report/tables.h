@@ -18,7 +18,4 @@ std::string render_markdown(const RunResult& result, const std::vector<Line>& li
 std::string align_columns(const std::vector<std::vector<std::string>>& rows,
                           std::size_t left_columns);
 
-// `text` as a Markdown table cell.
-std::string markdown_cell(const std::string& text);
-
 }  // namespace walrus::harness

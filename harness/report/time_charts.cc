@@ -163,7 +163,7 @@ std::string time_chart(const RunResult& result, const std::vector<const Line*>& 
     for (const double tick : linear_ticks(0, seconds, 6)) {
         svg.text({axes.x.at(tick), kPanelBottom + 15}, "middle", "tick", fmt::format("{:g}", tick));
     }
-    draw_panel_frame(svg, "seconds into the window");
+    draw_panel_frame(svg, "seconds since the measurement started");
     for (const Series& series : systems) draw_series(result, series, subject, axes, svg);
     return chart_figure(class_title(subject.title, first.durability), first.row, svg.finish());
 }
@@ -249,7 +249,7 @@ std::string search_chart(const RunResult& result, const std::vector<const Line*>
     }
     if (bound > 0) {
         svg.line({kPanelLeft, axes.y.at(bound)}, {kPanelRight, axes.y.at(bound)}, "reference");
-        svg.text({kPanelRight - 2, axes.y.at(bound) - 4}, "end", "tick", "bound of p99");
+        svg.text({kPanelRight - 2, axes.y.at(bound) - 4}, "end", "tick", "p99 limit");
     }
     draw_panel_frame(svg, "offered records per second; \u00d7: not sustained");
     for (const Step& step : steps) draw_step(result, step, axes, svg);

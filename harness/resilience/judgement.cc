@@ -67,7 +67,7 @@ void judge_safety(const History& history, const ResilienceCheck& check, ProofJud
         if (contains(judgement.expected, name)) continue;
         reasons.add(
             ProofOutcome::kInvalid,
-            fmt::format("{} was expected and not found: did the fault do what it says?", name));
+            fmt::format("{} was expected and not found; check that the fault took effect", name));
     }
 }
 
@@ -108,8 +108,8 @@ void judge_liveness(const History& history, const ResilienceCheck& check,
         if (!poll.final_read || poll.reached_end || poll.node.empty()) continue;
         if (std::ranges::find(unread, poll.topic) != unread.end()) continue;
         reasons.add(ProofOutcome::kLiveness,
-                    fmt::format("topic {} could not be read to its end by way of {}: {}",
-                                poll.topic, poll.node, poll.error));
+                    fmt::format("topic {} could not be read to its end through {}: {}", poll.topic,
+                                poll.node, poll.error));
     }
     for (const FaultFigures& figures : judgement.recovery.faults) {
         const FaultRecord& fault = history.faults[figures.id];
@@ -121,12 +121,34 @@ void judge_liveness(const History& history, const ResilienceCheck& check,
     }
 }
 
+// Returns a plain description of an anomaly.  The names themselves are Jepsen's.
+std::string_view anomaly_meaning(AnomalyKind kind) {
+    switch (kind) {
+        case AnomalyKind::kLostWrite: return "acknowledged records are missing from the log";
+        case AnomalyKind::kDuplicate: return "records are in the log more than once";
+        case AnomalyKind::kNonmonotonicPoll:
+            return "records are out of order, or a consumer moved backwards";
+        case AnomalyKind::kCorrupt: return "records fail their checksum";
+        case AnomalyKind::kPhantom: return "records were read that were never sent to the topic";
+        case AnomalyKind::kFailedVisible: return "failed or aborted records were read";
+        case AnomalyKind::kInconsistentOffsets: return "different records were seen at one offset";
+        case AnomalyKind::kPollSkip: return "a consumer skipped records";
+        case AnomalyKind::kUnseen: return "records in the log never reached a consumer";
+        case AnomalyKind::kReplicaDivergence: return "replicas hold different records";
+        case AnomalyKind::kStaleRead: return "a read missed records that were already acknowledged";
+        case AnomalyKind::kOpenVisible: return "records of an open transaction were read";
+        case AnomalyKind::kHalfTransaction: return "only part of a transaction is in the log";
+    }
+    return "";
+}
+
 json optional_number(const std::optional<std::uint64_t>& value) {
     return value ? json(*value) : json();
 }
 
-std::string optional_time(const std::optional<std::uint64_t>& value) {
-    return value ? format_duration(*value) : "never";
+// Returns "2.05 s after injection", or "never".
+std::string time_after(const std::optional<std::uint64_t>& value, std::string_view event) {
+    return value ? fmt::format("{} after {}", format_duration(*value), event) : "never";
 }
 
 json copies_json(const History& history) {
@@ -241,29 +263,34 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
         text += fmt::format("  network: {}\n", history.header.network);
     }
     text += fmt::format(
-        "  records: {} acknowledged, {} failed, {} unknown ({} of them there), {} in the log\n",
+        "  records: {} acknowledged, {} failed, {} with unknown outcome ({} of those stored), {} "
+        "in the log\n",
         format_count(verdict.acknowledged), format_count(verdict.failed),
         format_count(verdict.unknown), format_count(verdict.unknown_found),
         format_count(verdict.in_log));
     for (const AnomalyKind kind : verdict.found()) {
         const bool expected = contains(judgement.expected, anomaly_name(kind));
-        text += fmt::format("  {}: {}{}\n", anomaly_name(kind), format_count(verdict[kind].count),
-                            expected ? " (expected)" : "");
+        const std::string total =
+            kind == AnomalyKind::kLostWrite ? " of " + format_count(verdict.acknowledged) : "";
+        text +=
+            fmt::format("  {}: {}{}{}: {}\n", anomaly_name(kind), format_count(verdict[kind].count),
+                        total, expected ? " (expected)" : "", anomaly_meaning(kind));
     }
     if (verdict.found().empty()) text += "  anomalies: none\n";
     if (history.copies) {
-        text += fmt::format("  copies on disk: {} compared byte for byte, {} differ\n",
+        text += fmt::format("  replicas on disk: {} pairs compared byte for byte, {} differ\n",
                             format_count(history.copies->compared),
                             format_count(history.copies->differ.size()));
     }
     for (const FaultFigures& figures : judgement.recovery.faults) {
         const FaultRecord& fault = history.faults[figures.id];
         text += fmt::format(
-            "  fault {}: {} of {}: away {}, first ack {} after it began, recovered {} after the "
-            "heal began; {} of {} appends in it acknowledged\n",
+            "  fault {}: {} of {}: lasted {}, first ack {}, recovered {}; {} of {} appends during "
+            "the fault were acknowledged\n",
             fault.id, fault.kind, fault.node, format_duration(figures.down_ns),
-            optional_time(figures.first_ack_ns), optional_time(figures.recovered_ns),
-            format_count(figures.acknowledged), format_count(figures.attempts));
+            time_after(figures.first_ack_ns, "injection"),
+            time_after(figures.recovered_ns, "healing began"), format_count(figures.acknowledged),
+            format_count(figures.attempts));
     }
     for (const PhaseFigures& phase : judgement.recovery.phases) {
         if (phase.appends == 0) continue;
@@ -275,9 +302,10 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
             format_duration(phase.latency_ns.max()));
     }
     for (const TopicAvailability& topic : judgement.recovery.topics) {
-        text += fmt::format("  topic {}: longest without an acknowledgement {}, unavailable {}\n",
-                            topic.topic, format_duration(topic.longest_gap_ns),
-                            format_duration(topic.unavailable_ns));
+        text +=
+            fmt::format("  topic {}: longest gap between acknowledgements {}, unavailable for {}\n",
+                        topic.topic, format_duration(topic.longest_gap_ns),
+                        format_duration(topic.unavailable_ns));
     }
     return text;
 }

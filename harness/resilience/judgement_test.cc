@@ -37,7 +37,8 @@ TEST(Judgement, AnAnomalyIsASafetyViolationUnlessTheScenarioAllowsIt) {
     const ProofJudgement allowed = judge(written.history(), {.allow = {"lost-write"}});
     EXPECT_EQ(allowed.outcome, ProofOutcome::kPassed);
     EXPECT_THAT(allowed.expected, ElementsAre("lost-write"));
-    EXPECT_THAT(judgement_text(written.history(), allowed), HasSubstr("lost-write: 1 (expected)"));
+    EXPECT_THAT(judgement_text(written.history(), allowed),
+                HasSubstr("(expected): acknowledged records are missing"));
 }
 
 TEST(Judgement, AnExpectedAnomalyThatIsNotFoundProvesNothing) {
@@ -63,7 +64,7 @@ TEST(Judgement, BeingLateIsALivenessViolation) {
 // Ten of seventeen scenarios failed so beside a build that used the whole machine.
 TEST(Judgement, BeingLateOnABusyMachineProvesNothing) {
     HandWritten written = killed();
-    written.history().busy = {"fault: other processes used 170 % of a processor"};
+    written.history().busy = {"fault: other processes used 170 % of a CPU"};
     const ProofJudgement late = judge(written.done(), {.first_ack_within_ns = 1});
     EXPECT_EQ(late.outcome, ProofOutcome::kTooBusy);
     EXPECT_EQ(outcome_text(late.outcome), "inconclusive");
@@ -75,7 +76,7 @@ TEST(Judgement, BeingLateOnABusyMachineProvesNothing) {
 
 TEST(Judgement, ABusyMachineExcusesNoLoss) {
     HandWritten written = killed(true);
-    written.history().busy = {"fault: other processes used 170 % of a processor"};
+    written.history().busy = {"fault: other processes used 170 % of a CPU"};
     const ProofJudgement judgement = judge(written.done(), {.first_ack_within_ns = 1});
     EXPECT_EQ(judgement.outcome, ProofOutcome::kSafety);
     EXPECT_THAT(judgement.reasons.front(), HasSubstr("lost-write"));
@@ -107,7 +108,7 @@ TEST(Judgement, EveryNodeThatIsBackMustLeadToAllThereIs) {
     written.history().polls.push_back(by_way_of);
     const ProofJudgement judgement = judge(written.done(), {});
     EXPECT_EQ(judgement.outcome, ProofOutcome::kLiveness);
-    EXPECT_THAT(judgement.reasons, Contains(HasSubstr("by way of n2: no leader")));
+    EXPECT_THAT(judgement.reasons, Contains(HasSubstr("through n2: no leader")));
 }
 
 TEST(Judgement, CopiesThatDifferAreASafetyViolation) {
@@ -115,7 +116,7 @@ TEST(Judgement, CopiesThatDifferAreASafetyViolation) {
     written.history().copies = {.compared = 4, .differ = {}};
     ProofJudgement judgement = judge(written.done(), {});
     EXPECT_EQ(judgement.outcome, ProofOutcome::kPassed);
-    EXPECT_THAT(judgement_text(written.history(), judgement), HasSubstr("4 compared"));
+    EXPECT_THAT(judgement_text(written.history(), judgement), HasSubstr("4 pairs compared"));
     written.history().copies->differ = {"differ segment 1.1"};
     judgement = judge(written.history(), {});
     EXPECT_EQ(judgement.outcome, ProofOutcome::kSafety);
@@ -128,7 +129,7 @@ TEST(Judgement, TheWorstReasonDecidesAndIsNamedFirst) {
     const ProofJudgement judgement = judge(written.done(), {});
     EXPECT_EQ(judgement.outcome, ProofOutcome::kSafety);
     EXPECT_THAT(judgement.reasons.front(), HasSubstr("lost-write: 1 (writer 0 record 2)"));
-    EXPECT_THAT(judgement.reasons.back(), HasSubstr("was not witnessed"));
+    EXPECT_THAT(judgement.reasons.back(), HasSubstr("was not observed to take effect"));
 }
 
 TEST(Judgement, TheDocumentHasEveryNameAndTheSameBytesEachTime) {

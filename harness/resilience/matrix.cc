@@ -109,16 +109,15 @@ json matrix_json(const std::vector<MatrixRow>& rows) {
 
 std::string matrix_page(const std::vector<MatrixRow>& rows, const std::string& directory) {
     std::string text = fmt::format(
-        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n"
-        "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n"
-        "<title>Mutation matrix</title>\n<style>{}{}</style>\n</head>\n<body>\n<main>\n<header>\n"
-        "<div class=\"eyebrow\">walrus-harness resilience report</div>\n"
-        "<h1>Mutation matrix: {} of {} defects caught</h1>\n"
-        "<p class=\"muted\">Each row is a server with one deliberate defect. It is caught when "
-        "its scenario finds exactly the expected anomalies in it, and none in the sound server."
-        "</p>\n</header>\n<section class=\"class\">\n<div class=\"scroll\"><table>\n"
-        "<tr><th>defect</th><th>caught</th><th>what it does</th><th>expected</th><th>found</th>"
-        "<th>controls</th></tr>\n",
+        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n<meta "
+        "name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<title>Mutation "
+        "matrix</title>\n<style>{}{}</style>\n</head>\n<body>\n<main>\n<header>\n<div "
+        "class=\"eyebrow\">walrus-harness resilience report</div>\n<h1>Mutation matrix: {} of {} "
+        "defects caught</h1>\n<p class=\"muted\">Each row is a server with one deliberate defect. "
+        "It is caught when its scenario finds exactly the expected anomalies in it, and none in "
+        "the unmodified server.</p>\n</header>\n<section class=\"class\">\n<div "
+        "class=\"scroll\"><table>\n<tr><th>defect</th><th>caught</th><th>description</"
+        "th><th>expected</th><th>found</th><th>controls</th></tr>\n",
         page_style(), kMatrixStyle, caught_among(rows), rows.size());
     for (const MatrixRow& row : rows) {
         std::error_code error;

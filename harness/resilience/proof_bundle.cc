@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/report/escape.h"
+#include "harness/report/html.h"
 #include "harness/resilience/proof_page.h"
 
 namespace walrus::harness {
@@ -25,11 +27,12 @@ Result<json> read_document(const std::string& bundle) {
                       document.contains("runs") && document.at("runs").is_array();
     if (fits) return document;
     return Error{Errc::kCorruption,
-                 fmt::format("{}/result.json: is no {} document", bundle, kResilienceSchema)};
+                 fmt::format("{}/result.json: is not a {} document", bundle, kResilienceSchema)};
 }
 
 std::string markdown_of(const ProofResult& result) {
-    return fmt::format("# {}\n\n```\n{}```\n", result.scenario, result_text(result));
+    return fmt::format("# {}\n\n{}", markdown_text(result.scenario),
+                       markdown_code_block(result_text(result)));
 }
 
 std::string page_of(const ProofResult& result) {
@@ -41,6 +44,22 @@ std::string page_of(const ProofResult& result) {
                          .judgement = run.judgement});
     }
     return render_proof_page(result.scenario, parts);
+}
+
+// Returns true if an earlier version wrote the bundle.  Its sentences and pages are worded
+// differently.
+bool has_older_wording(const std::string& bundle) {
+    const json manifest =
+        json::parse(read_whole_file(bundle + "/manifest.json").value_or(""), nullptr, false);
+    if (!manifest.is_object()) return false;
+    const json format = manifest.value("page_format", json());
+    return format.is_number_integer() && format > 0 && format < kPageFormat;
+}
+
+// Returns true if the JSON pointer `path` names a sentence of a judgement.
+bool is_sentence(const std::string& path) {
+    return path.find("/reasons/") != std::string::npos ||
+           path.find("/examples/") != std::string::npos;
 }
 
 }  // namespace
@@ -140,14 +159,22 @@ Result<Verification> verify_proof(const std::string& bundle) {
     const json computed = runs_json(*again);
     found->figures = computed.flatten().size();
     const json difference = json::diff(document->at("runs"), computed);
+    const bool is_older = has_older_wording(bundle);
     for (const json& step : difference) {
-        found->problems.push_back(fmt::format("result.json: /runs{}: is not what the history says",
+        if (is_older && step.at("op") == "replace" && is_sentence(step.value("path", ""))) continue;
+        found->problems.push_back(fmt::format("result.json: /runs{}: does not match the history",
                                               step.value("path", "")));
+    }
+    if (is_older) {
+        found->notes.emplace_back(
+            "report.md and report.html were checked against the manifest only, because an earlier "
+            "version wrote them");
+        return found;
     }
     for (const auto& [name, text] :
          {std::pair{"report.md", markdown_of(*again)}, std::pair{"report.html", page_of(*again)}}) {
         if (read_whole_file(bundle + "/" + name).value_or("") == text) continue;
-        found->problems.push_back(fmt::format("{}: is not what the history says", name));
+        found->problems.push_back(fmt::format("{}: does not match the history", name));
     }
     return found;
 }

@@ -29,6 +29,7 @@ constexpr std::uint64_t kLeastIntervalNs = 50'000'000;
 constexpr std::string_view kOwnStyle =
     ".band{fill:var(--alarm-bg);stroke:none}.recovery{fill:var(--warn-bg);stroke:none}"
     ".mark{stroke:var(--muted);stroke-dasharray:3 3;fill:none}"
+    ".pill.alarm{background:var(--alarm-ink);color:var(--alarm-bg)}"
     ".lane{fill:var(--accent);stroke:none}"
     // Readable on top of curves and grid lines.
     "svg "
@@ -144,8 +145,10 @@ std::string latency_chart(const ProofPagePart& part, const Timeline& time) {
     }
     svg.path(points, "curve s0");
     draw_labels(part, time, svg);
-    return figure("Slowest append of each moment, by when it was due; errors and timeouts included",
-                  svg);
+    return figure(
+        "Maximum append latency over time, from the scheduled send time, including errors and "
+        "timeouts",
+        svg);
 }
 
 std::string unread_chart(const ProofPagePart& part, const Timeline& time) {
@@ -169,7 +172,8 @@ std::string unread_chart(const ProofPagePart& part, const Timeline& time) {
     }
     svg.path(points, "curve s1");
     draw_labels(part, time, svg);
-    return figure("Acknowledged records that the slowest consumer has not read yet", svg);
+    return figure("Consumer lag: acknowledged records that the slowest consumer has not read yet",
+                  svg);
 }
 
 // A lane for each topic, whole while it acknowledges: a gap is as long as it was away.
@@ -205,10 +209,12 @@ std::string topics_chart(const ProofPagePart& part, const Timeline& time) {
         svg.text({time.x.at(tick), bottom + 16}, "middle", "tick", fmt::format("{:g} s", tick));
     }
     const std::size_t left_out = part.history.header.topics - topics;
-    return figure(fmt::format("When each topic acknowledged; a gap is more than {} without{}",
-                              format_duration(kUnavailableNs),
-                              left_out == 0 ? "" : fmt::format("; {} more topics", left_out)),
-                  svg);
+    return figure(
+        fmt::format(
+            "Write availability of each topic; a gap is more than {} without an acknowledgement{}",
+            format_duration(kUnavailableNs),
+            left_out == 0 ? "" : fmt::format("; {} more topics", left_out)),
+        svg);
 }
 
 std::string witnesses(const History& history) {
@@ -232,16 +238,17 @@ std::string render_proof_page(const std::string& scenario,
         "<div class=\"eyebrow\">walrus-harness resilience report</div>\n<h1>{0}</h1>\n",
         escape_xml(scenario), page_style(), kOwnStyle);
     text +=
-        "<p class=\"muted\">Red: from a fault to the moment its node was back. Yellow: until "
-        "everything was as before. Every figure follows from histories/ "
-        "(walrus-harness judge BUNDLE).</p>\n</header>\n";
+        "<p class=\"muted\">Red bands last from a fault until its node is back. Yellow bands last "
+        "until recovery is complete. Every number is computed from histories/ (walrus-harness "
+        "judge BUNDLE).</p>\n</header>\n";
     for (const ProofPagePart& part : parts) {
         const bool judged = part.history.header.begin_ns != 0;
+        const bool is_violation = judged && part.judgement.outcome >= ProofOutcome::kLiveness;
         const std::string outcome(judged ? outcome_text(part.judgement.outcome) : "not judged");
         text += fmt::format(
             "<section class=\"class\">\n<div class=\"banner\"><h2>{}</h2>"
-            "<span class=\"pill\">{}</span></div>\n",
-            escape_xml(part.system), escape_xml(outcome));
+            "<span class=\"pill{}\">{}</span></div>\n",
+            escape_xml(part.system), is_violation ? " alarm" : "", escape_xml(outcome));
         if (!part.error.empty()) {
             text += fmt::format("<p class=\"notice alarm\">{}</p>\n", escape_xml(part.error));
         }

@@ -12,6 +12,7 @@
 #include "harness/resilience/faultfs/private_mounts.h"
 #include "harness/runner/child_jobs.h"
 #include "harness/runner/run_identity.h"
+#include "harness/runner/topic_cleanup.h"
 #include "harness/runner/workspace.h"
 #include "walrus/base/version.h"
 
@@ -28,7 +29,8 @@ std::uint64_t longest_ms(const ResilienceScenario& scenario, std::uint64_t slack
     std::uint64_t ns = phases.warm_up_ns + phases.steady_ns + phases.fault_ns + phases.healed_ns +
                        scenario.load.settle_ns;
     for (const DueFault& due : due_faults(scenario)) ns += due.plan->duration_ns;
-    return ns / 1'000'000 + slack_ms * (1 + scenario.faults.size());
+    return ns / 1'000'000 +
+           slack_ms * scenario.check.timeout_multiplier * (1 + scenario.faults.size());
 }
 
 class ProofRunner {
@@ -108,6 +110,7 @@ private:
                      .logs = workspace_.bundle() + "/logs"};
         const auto answer = jobs_.ask(job, workspace_.log_path(as_file_name(system.name) + ".log"),
                                       longest_ms(task_.scenario, options_.child_slack_ms));
+        delete_created_topics(jobs_, workspace_, job);
         if (!answer) workspace_.keep_server_logs(*directory, as_file_name(system.name));
         const bool keep = options_.keep_data && !answer;
         if (!keep) workspace_.remove_directory(*directory);

@@ -168,7 +168,8 @@ private:
         const std::uint64_t deadline_ns = clock_.monotonic_ns() + kPatienceForAcksNs;
         while (acknowledged() < target) {
             if (clock_.monotonic_ns() >= deadline_ns) {
-                history_->note(fmt::format("after_acks = {}: they did not come", count));
+                history_->note(fmt::format(
+                    "after_acks = {}: timed out waiting for the acknowledgements", count));
                 return;
             }
             clock_.wait_until(clock_.monotonic_ns() + kLookNs);
@@ -184,9 +185,11 @@ private:
 
     void do_fault(const FaultPlan& plan) {
         Nodes* nodes = system_.nodes();
-        const auto targets = nodes == nullptr
-                                 ? Error{Errc::kUnsupported, "the system has no nodes of its own"}
-                                 : nodes->find(plan.target);
+        const auto targets =
+            nodes == nullptr
+                ? Error{Errc::kUnsupported,
+                        "faults can be injected only into brokers that the harness started"}
+                : nodes->find(plan.target);
         if (!targets || targets->empty()) {
             history_->note(
                 fmt::format("{} of {}: {}", fault_name(plan.kind), role_name(plan.target),
@@ -207,6 +210,7 @@ private:
 
     // Broken together, healed together.
     void break_nodes(const FaultPlan& plan, Nodes& nodes, std::span<const std::uint32_t> chosen) {
+        const std::uint64_t start_timeout_ms = kStartTimeoutMs * scenario_.check.timeout_multiplier;
         std::vector<Begun> begun;
         for (const std::uint32_t node : chosen) {
             begun.push_back({.id = next_fault_++,
@@ -216,7 +220,8 @@ private:
                                                   .random = random_,
                                                   .network = request_.network,
                                                   .disk = request_.disk,
-                                                  .record = some_record()},
+                                                  .record = some_record(),
+                                                  .start_timeout_ms = start_timeout_ms},
                                                  node)});
             inject(plan, begun.back());
         }
@@ -326,7 +331,7 @@ private:
     Result<std::unique_ptr<Reader>> open_reader(std::uint32_t topic, const Source& source) {
         if (source.node) return system_.nodes()->reader(*source.node, topic);
         // A client would look for a server for half a minute.
-        if (nobody_runs()) return Error{Errc::kClosed, "no node runs any more"};
+        if (nobody_runs()) return Error{Errc::kClosed, "no node is running"};
         return system_.reader(topic);
     }
 
@@ -376,7 +381,7 @@ private:
             // Who would not start again has said so, and it is part of the fault.
             if (has_ended(facts) && !refused_.contains(facts.name)) {
                 history_->crash(
-                    fmt::format("{} (pid {}) has ended by itself", facts.name, facts.pid));
+                    fmt::format("{} (pid {}) exited unexpectedly", facts.name, facts.pid));
             }
             const std::string log = read_whole_file(facts.log).value_or("");
             search(facts.name, log);
@@ -397,7 +402,7 @@ private:
             history_->copies(
                 {.compared = found->compared, .differ = std::move(found->differences)});
         } else if (found.error().code != Errc::kUnsupported) {
-            history_->note("compare the nodes' copies: " + found.error().message);
+            history_->note("cannot compare the replicas: " + found.error().message);
         }
     }
 
@@ -407,7 +412,7 @@ private:
             if (at == std::string_view::npos) continue;
             const auto line = at == 0 ? 0 : log.rfind('\n', at) + 1;
             history_->crash(
-                fmt::format("{} says: {}", node, log.substr(line, log.find('\n', at) - line)));
+                fmt::format("{} logged: {}", node, log.substr(line, log.find('\n', at) - line)));
         }
     }
 

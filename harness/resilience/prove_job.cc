@@ -5,7 +5,9 @@
 #include <filesystem>
 #include <utility>
 
+#include "harness/driver/settings.h"
 #include "harness/resilience/fault/data_fault.h"
+#include "harness/resilience/fault/fault.h"
 #include "harness/resilience/faultfs/fault_disk.h"
 #include "harness/resilience/network/network.h"
 #include "harness/resilience/prove.h"
@@ -49,6 +51,18 @@ std::string network_text(const Network* network, const std::string& warning) {
     return std::string(network_name(network->kind()));
 }
 
+// Multiplies the system's start_timeout setting, if its driver has that setting.
+void scale_start_timeout(const Registry& registry, std::uint64_t multiplier, SystemSpec& system) {
+    constexpr std::uint64_t kNsPerMs = 1'000'000;
+    const auto driver = registry.find(system.driver);
+    if (multiplier == 1 || !driver) return;
+    const std::uint64_t timeout_ns =
+        SettingsReader(system.settings).duration_ns("start_timeout", kStartTimeoutMs * kNsPerMs);
+    Settings scaled = system.settings;
+    scaled["start_timeout"] = fmt::format("{}ms", timeout_ns / kNsPerMs * multiplier);
+    if ((*driver)->capabilities(scaled)) system.settings = std::move(scaled);
+}
+
 }  // namespace
 
 Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& held) {
@@ -68,6 +82,7 @@ Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& he
     }
     job.row.durability = scenario->load.durability;
     job.row.workload.writers = scenario->load.writers;
+    scale_start_timeout(registry, scenario->check.timeout_multiplier, job.system);
     std::string warning;
     auto network = make_network(scenario->network, nodes_of(job.system), warning);
     if (!network) return std::move(network).error();

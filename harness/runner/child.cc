@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "harness/check/checker.h"
+#include "harness/driver/external_cluster.h"
 #include "harness/driver/settings.h"
 #include "harness/metrics/device_floor.h"
 #include "harness/metrics/plain_read.h"
@@ -24,8 +25,11 @@ namespace walrus::harness {
 namespace {
 
 Settings settings_of(const Job& job) {
-    const Settings own = merged_settings(job.system.settings, job.row.settings);
-    return merged_settings(own, job.attachment);
+    return merged_settings(scenario_settings(job), job.attachment);
+}
+
+bool is_external(const Job& job) {
+    return !external_address(scenario_settings(job)).empty();
 }
 
 // Fills `answer` and keeps the system open in `system`, so that the parent decides how it ends.
@@ -124,9 +128,15 @@ Status do_read_back(const Registry& registry, const Job& job, Answer& answer,
         *system, job.row.workload.topics, [&] { checker.begin_topic(); },
         [&](Bytes record) { checker.observe(record); }));
     figures.verdict = checker.finish();
-    // Now, and not while the next repetition is measured; servers of somebody else keep nothing.
-    const bool stays = job.row.ending == Ending::kKeep || system->nodes() == nullptr;
-    return stays ? system->delete_topics() : Status();
+    // Free a kept server now, not while the next repetition is measured.  The parent process cleans
+    // up an external cluster (topic_cleanup.h).
+    return keeps_servers(job.row) && !is_external(job) ? system->delete_topics() : Status();
+}
+
+Status do_delete_topics(const Registry& registry, const Job& job) {
+    const auto system = open_system(registry, job);
+    if (!system) return system.error();
+    return (*system)->delete_topics();
 }
 
 Status do_floor(const Job& job, Answer& answer) {
@@ -145,7 +155,9 @@ Status do_serve(const Registry& registry, const Job& job, Answer& answer,
     WALRUS_RETURN_IF_ERROR(system->create_topics(0));  // What comes before any topic: warming up.
     answer.attachment = system->attachment();
     if (!answer.attachment.empty()) return {};
-    return Error{Errc::kUnsupported, "the system cannot be kept: it has no attachment"};
+    return Error{
+        Errc::kUnsupported,
+        "ending = \"keep\" is not supported: the driver cannot connect to a running system"};
 }
 
 bool send_answer(const Answer& answer) {
@@ -196,9 +208,10 @@ Status do_job(const Registry& registry, const Job& job, Answer& answer,
         case JobKind::kFloor: return do_floor(job, answer);
         case JobKind::kServe: return do_serve(registry, job, answer, system);
         case JobKind::kTurns: return do_turns(registry, job);
+        case JobKind::kDeleteTopics: return do_delete_topics(registry, job);
         case JobKind::kProve: break;
     }
-    return Error{Errc::kUnsupported, "not a kind of job that this build does"};
+    return Error{Errc::kUnsupported, "this build does not support the requested job"};
 }
 
 }  // namespace
@@ -215,6 +228,8 @@ Result<std::unique_ptr<System>> open_system(const Registry& registry, const Job&
 }
 
 std::string version_of(const Registry& registry, const Job& job) {
+    // The driver knows only the locally installed version, and the Kafka protocol reports none.
+    if (is_external(job)) return "(external cluster, version unknown)";
     const auto driver = registry.find(job.system.driver);
     return driver ? (*driver)->describe().version : "unknown";
 }

@@ -18,21 +18,22 @@ Result<ChildProcess> ChildJobs::start(const Job& job, const std::string& log) co
 }
 
 Result<Answer> ChildJobs::read_answer(ChildProcess& child, const std::string& log,
-                                      std::uint64_t timeout_ms) {
-    const auto line = child.read_line(timeout_ms);
+                                      std::uint64_t timeout_ms, OnSignal on_signal) {
+    const auto line = child.read_line(timeout_ms, on_signal);
     if (!line) return with_last_words(line.error(), log);
     try {
         return nlohmann::json::parse(*line).get<Answer>();
     } catch (const nlohmann::json::exception& error) {
-        return Error{Errc::kCorruption, fmt::format("bad answer: {}", error.what())};
+        return Error{Errc::kCorruption,
+                     fmt::format("invalid response from the worker process: {}", error.what())};
     }
 }
 
-Result<Answer> ChildJobs::ask(const Job& job, const std::string& log,
-                              std::uint64_t timeout_ms) const {
+Result<Answer> ChildJobs::ask(const Job& job, const std::string& log, std::uint64_t timeout_ms,
+                              OnSignal on_signal) const {
     auto child = start(job, log);
     if (!child) return std::move(child).error();
-    auto answer = read_answer(*child, log, timeout_ms);
+    auto answer = read_answer(*child, log, timeout_ms, on_signal);
     child->kill();
     if (!answer) return answer;
     if (!answer->error.empty()) return with_last_words({Errc::kIo, answer->error}, log);
@@ -49,7 +50,7 @@ Error ChildJobs::with_last_words(const Error& error, const std::string& log) {
     }
     const auto newline = text.rfind('\n');
     const std::string last = newline == std::string::npos ? text : text.substr(newline + 1);
-    return Error{error.code, fmt::format("{}; its last words: {}", error.message, last)};
+    return Error{error.code, fmt::format("{}; last output: {}", error.message, last)};
 }
 
 void ChildJobs::remove_if_empty(const std::string& log) {

@@ -20,10 +20,12 @@ public:
     // kCorruption: the answer is no answer.  Otherwise the errors of ChildProcess::read_line, with
     // the last line of the log.
     static Result<Answer> read_answer(ChildProcess& child, const std::string& log,
-                                      std::uint64_t timeout_ms);
+                                      std::uint64_t timeout_ms,
+                                      OnSignal on_signal = OnSignal::kStopWaiting);
     // A job that needs no orderly end: starts, waits for the answer, kills.  An error in the answer
     // is returned as kIo.
-    Result<Answer> ask(const Job& job, const std::string& log, std::uint64_t timeout_ms) const;
+    Result<Answer> ask(const Job& job, const std::string& log, std::uint64_t timeout_ms,
+                       OnSignal on_signal = OnSignal::kStopWaiting) const;
 
     // `error` with the last line the child said.
     static Error with_last_words(const Error& error, const std::string& log);

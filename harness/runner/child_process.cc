@@ -151,13 +151,13 @@ Status ChildProcess::send_line(const std::string& line) {
     while (!rest.empty()) {
         const ssize_t written = ::write(input_.get(), rest.data(), rest.size());
         if (written < 0 && errno == EINTR) continue;
-        if (written < 0) return Error{Errc::kClosed, "the child " + how_it_ended()};
+        if (written < 0) return Error{Errc::kClosed, "the worker process " + how_it_ended()};
         rest = rest.subspan(static_cast<std::size_t>(written));
     }
     return {};
 }
 
-Result<std::string> ChildProcess::read_line(std::uint64_t timeout_ms) {
+Result<std::string> ChildProcess::read_line(std::uint64_t timeout_ms, OnSignal on_signal) {
     const std::uint64_t deadline = now_ms() + timeout_ms;
     for (;;) {
         if (const auto end = received_.find('\n'); end != std::string::npos) {
@@ -165,17 +165,20 @@ Result<std::string> ChildProcess::read_line(std::uint64_t timeout_ms) {
             received_.erase(0, end + 1);
             return line;
         }
-        if (noted_signal() != 0) return Error{Errc::kFenced, "interrupted"};
+        if (noted_signal() != 0 && on_signal == OnSignal::kStopWaiting) {
+            return Error{Errc::kFenced, "interrupted"};
+        }
         if (now_ms() >= deadline) {
-            return Error{Errc::kTimeout,
-                         fmt::format("the child gave no answer within {} s", timeout_ms / 1000)};
+            return Error{
+                Errc::kTimeout,
+                fmt::format("the worker process did not respond within {} s", timeout_ms / 1000)};
         }
         pollfd wanted{.fd = answer_.get(), .events = POLLIN, .revents = 0};
         if (::poll(&wanted, 1, static_cast<int>(kPollMs)) <= 0) continue;
         std::array<char, 65536> piece;
         const ssize_t got = ::read(answer_.get(), piece.data(), piece.size());
         if (got < 0 && errno == EINTR) continue;
-        if (got <= 0) return Error{Errc::kClosed, "the child " + how_it_ended()};
+        if (got <= 0) return Error{Errc::kClosed, "the worker process " + how_it_ended()};
         received_.append(piece.data(), static_cast<std::size_t>(got));
     }
 }
@@ -196,13 +199,13 @@ Status ChildProcess::wait(std::uint64_t timeout_ms) {
         if (noted_signal() != 0) return Error{Errc::kFenced, "interrupted"};
         if (now_ms() >= deadline) {
             kill();
-            return Error{Errc::kTimeout,
-                         fmt::format("the child did not stop within {} s", timeout_ms / 1000)};
+            return Error{Errc::kTimeout, fmt::format("the worker process did not stop within {} s",
+                                                     timeout_ms / 1000)};
         }
         ::poll(nullptr, 0, 1);
     }
     if (WIFEXITED(exit_status_) && WEXITSTATUS(exit_status_) == 0) return {};
-    return Error{Errc::kIo, "the child " + how_it_ended()};
+    return Error{Errc::kIo, "the worker process " + how_it_ended()};
 }
 
 void ChildProcess::reap() {
@@ -226,7 +229,7 @@ std::string ChildProcess::how_it_ended() {
             }
             ::poll(nullptr, 0, 10);
         }
-        if (pid_ >= 0) return "closed its answer pipe and hangs";
+        if (pid_ >= 0) return "closed its result pipe but did not exit";
     }
     if (WIFSIGNALED(exit_status_)) {
         return fmt::format("crashed: signal {} ({})", WTERMSIG(exit_status_),

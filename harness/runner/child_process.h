@@ -12,6 +12,9 @@
 
 namespace walrus::harness {
 
+// What a wait does when SIGINT or SIGTERM has asked this program to end.
+enum class OnSignal { kStopWaiting, kKeepWaiting };
+
 // Used by one thread.  The destructor kills the whole group and reaps it: no orphan survives, and
 // the kernel kills the child when the parent dies first.
 class ChildProcess {
@@ -26,7 +29,8 @@ public:
     Status send_line(const std::string& line);
     // The next line of the answer pipe.  kTimeout: none within `timeout_ms`.  kClosed: the child
     // ended without one; the message says how.  kFenced: a signal asked this program to end.
-    Result<std::string> read_line(std::uint64_t timeout_ms);
+    Result<std::string> read_line(std::uint64_t timeout_ms,
+                                  OnSignal on_signal = OnSignal::kStopWaiting);
     // SIGKILL to the group, and waits for its end.
     void kill();
     // Waits for an orderly end; kTimeout (and the child is killed) when it does not come.

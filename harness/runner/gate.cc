@@ -43,8 +43,8 @@ std::string no_verdict_reason(const SystemResult& system, std::uint32_t rounds) 
         rejected, [&](std::uint32_t round) { return !counted.contains(round); }));
     if (lost * 3 <= rounds) return "";
     return fmt::format(
-        "the machine was not quiet in {} of {} rounds ({}): end the other work, or use a quieter "
-        "machine, and run again",
+        "the host was busy in {} of {} rounds ({}); stop the other load or use an idle host, and "
+        "run again",
         lost, rounds, last_reason);
 }
 

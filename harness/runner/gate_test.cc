@@ -126,7 +126,7 @@ TEST(NoVerdict, OneLostRoundOfThreeIsBearableTwoAreNot) {
     system.repetitions = {taken(0, "a compiler"), taken(1, ""), taken(2, "")};
     EXPECT_EQ(no_verdict_reason(system, 3), "");
     system.repetitions = {taken(0, "a compiler"), taken(1, "a backup"), taken(2, "")};
-    EXPECT_THAT(no_verdict_reason(system, 3), HasSubstr("not quiet in 2 of 3 rounds (a backup)"));
+    EXPECT_THAT(no_verdict_reason(system, 3), HasSubstr("busy in 2 of 3 rounds (a backup)"));
 }
 
 TEST(NoVerdict, ASingleRoundThatWasLostIsNoVerdict) {

@@ -27,6 +27,10 @@ void from_json(const json& document, WriterJournal& journal) {
     }
 }
 
+Settings scenario_settings(const Job& job) {
+    return merged_settings(job.system.settings, job.row.settings);
+}
+
 std::string turn_line(const Turn& turn) {
     return fmt::format("turn {} {}\n", turn.warmup_ns, turn.duration_ns);
 }

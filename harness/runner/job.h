@@ -19,12 +19,13 @@ namespace walrus::harness {
 inline constexpr int kAnswerDescriptor = 3;
 
 enum class JobKind {
-    kWrite,     // Open a fresh directory and run the load.
-    kReadBack,  // Open what a writer left, read everything and check it.
-    kFloor,     // Measure the device's own floor.
-    kServe,     // Start a server, warm it up, and keep it until told to stop.
-    kProve,     // Open a fresh directory and do what a resilience scenario says.
-    kTurns,     // As kWrite, but the load comes in turns, each when the parent says so.
+    kWrite,         // Open a fresh directory and run the load.
+    kReadBack,      // Open what a writer left, read everything and check it.
+    kFloor,         // Measure the device's own floor.
+    kServe,         // Start a server, warm it up, and keep it until told to stop.
+    kProve,         // Open a fresh directory and do what a resilience scenario says.
+    kTurns,         // As kWrite, but the load comes in turns, each when the parent says so.
+    kDeleteTopics,  // Delete the topics that an earlier job recorded in the directory.
 };
 
 // kProve: the scenario as its file has it, and where to write.
@@ -59,6 +60,9 @@ struct Job {
     std::uint64_t duration_ns = 0;     // kFloor, of each of its two halves.
     ProofOrder proof;
 };
+
+// Returns the settings that the scenario gives the job's system, without those of the attachment.
+Settings scenario_settings(const Job& job);
 
 // The answer: `error` or the part that belongs to the kind of job.
 struct Answer {

@@ -6,6 +6,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "harness/driver/external_cluster.h"
+#include "harness/runner/topic_cleanup.h"
 #include "harness/scenario/scenario_json.h"
 
 namespace walrus::harness {
@@ -49,14 +51,15 @@ Result<FloorResult> RepetitionTaker::measure_floor(std::uint64_t duration_ns) co
     workspace_.remove_directory(*directory);
     if (!answer) {
         const Error& error = answer.error();
-        return Error{error.code, fmt::format("measuring the device's floor: {}{}", error.message,
+        return Error{error.code, fmt::format("measuring disk sync latency: {}{}", error.message,
                                              advice_for(error.message, workspace_.data()))};
     }
     return std::move(answer->floor);
 }
 
 void RepetitionTaker::take(Job job, const std::string& label, Repetition& repetition) {
-    if (keeps_servers(job.row)) {
+    // An external cluster is already running, so there is no server to start and keep.
+    if (keeps_servers(job.row) && external_address(scenario_settings(job)).empty()) {
         auto attachment = servers_.attach(job.system);
         if (!attachment) {
             repetition.error = "starting the server: " + attachment.error().message;
@@ -71,11 +74,12 @@ void RepetitionTaker::take(Job job, const std::string& label, Repetition& repeti
     }
     job.directory = *directory;
     const Status status = write_and_read_back(job, label, repetition);
+    delete_created_topics(jobs_, workspace_, job);
     if (!status) {
         const std::string& message = status.error().message;
         repetition.error = message + advice_for(message, workspace_.data());
     }
-    if (!status && keeps_servers(job.row)) servers_.drop(job.system.name);
+    if (!status && !job.attachment.empty()) servers_.drop(job.system.name);
     if (!status) workspace_.keep_server_logs(*directory, label);
     const bool keep = !status && options_.keep_data && noted_signal() == 0;
     if (!keep) workspace_.remove_directory(*directory);

@@ -104,8 +104,8 @@ private:
         result_.host["quiet_gate"] = options_.gate.enabled ? "on" : "off";
         if (!options_.gate.enabled) {
             result_.notes.push_back(
-                "--no-gate: repetitions count whatever else the machine was doing; indicative "
-                "only");
+                "--no-gate: repetitions were counted regardless of other load on the host, so the "
+                "results are indicative only");
         }
         started_ns_ = machine_clock().monotonic_ns();
         return write_whole_file(workspace_.bundle() + "/scenario.json",

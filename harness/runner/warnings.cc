@@ -55,7 +55,7 @@ std::string client_bound_warning(double rate_per_s, double ceiling_per_s) {
     if (ceiling_per_s <= 0 || rate_per_s <= kClientBoundShare * ceiling_per_s) return "";
     return fmt::format(
         "client-bound: the harness itself reaches {} records/s with this workload (null driver), "
-        "and {:.0f} % of that was measured: the system may be faster than the figure",
+        "and the result is {:.0f} % of that, so the system may be faster than reported",
         format_count(static_cast<std::uint64_t>(ceiling_per_s)), rate_per_s / ceiling_per_s * 100);
 }
 
@@ -63,8 +63,8 @@ std::string rollover_warning(const Settings& effective_config, std::uint64_t pay
     const std::uint64_t file_bytes = rollover_bytes(effective_config);
     if (payload_bytes >= file_bytes) return "";
     return fmt::format(
-        "too short for a rollover: {} were written in the window and a file of the system holds "
-        "{}: lengthen the duration to include it",
+        "too short for a rollover: the measurement wrote {} and one log file holds {}; increase "
+        "the duration to include a file rollover",
         format_bytes(payload_bytes), format_bytes(file_bytes));
 }
 
@@ -76,7 +76,7 @@ std::string short_window_warning(const Workload& workload, const WriteFigures& w
     const std::uint64_t covered_ns = used * write.series_interval_ns;
     // The last interval may be a partial one.
     if (covered_ns + write.series_interval_ns >= workload.duration_ns) return "";
-    return fmt::format("window shorter than asked: nothing was acknowledged in the last {} of {}",
+    return fmt::format("writes stalled: nothing was acknowledged in the last {} of {}",
                        format_duration(workload.duration_ns - covered_ns),
                        format_duration(workload.duration_ns));
 }
@@ -94,7 +94,8 @@ std::string governor_warning(const Settings& host) {
     const std::string governor = value_of(host, "cpu_governor");
     if (governor == "performance" || governor == "unknown") return "";
     return fmt::format(
-        "the processor's frequency varies (governor {}): choose \"performance\" to compare figures",
+        "the CPU frequency varies (governor {}); use the \"performance\" governor for comparable "
+        "results",
         governor);
 }
 
@@ -103,14 +104,13 @@ std::string throttling_warning(const Settings& before, const Settings& after) {
     const std::string is = value_of(after, "cpu_throttled");
     if (was == is) return "";
     return fmt::format(
-        "the processor was too hot and slowed down during the run ({} events before, {} after)",
-        was, is);
+        "the CPU was thermally throttled during the run ({} events before, {} after)", was, is);
 }
 
 std::string write_cache_warning(const Settings& host) {
     if (value_of(host, "device_write_cache") != "unknown") return "";
-    return "the device's write cache is unknown: whether a flush reaches stable media cannot be "
-           "seen from here";
+    return "the disk's write cache mode is unknown, so the harness cannot tell whether a flush "
+           "reaches stable storage";
 }
 
 std::string disk_space_warning(std::uint64_t free_bytes, std::uint64_t total_bytes) {
@@ -124,9 +124,11 @@ std::string disk_space_warning(std::uint64_t free_bytes, std::uint64_t total_byt
 
 std::string build_warning(bool optimised, std::string_view sanitizer) {
     if (!sanitizer.empty()) {
-        return fmt::format("built with {}: figures say nothing about speed", sanitizer);
+        return fmt::format("built with {}: the results do not represent real performance",
+                           sanitizer);
     }
-    return optimised ? "" : "built without optimisation: figures say nothing about speed";
+    return optimised ? ""
+                     : "built without optimisation: the results do not represent real performance";
 }
 
 std::vector<std::string> repetition_warnings(const Row& row, const Repetition& repetition,

@@ -17,17 +17,16 @@ constexpr std::uint64_t kGiB = 1 << 30;
 TEST(Warnings, ClientBoundAboveHalfOfWhatTheHarnessReaches) {
     EXPECT_EQ(client_bound_warning(400'000, 1'000'000), "");
     EXPECT_EQ(client_bound_warning(400'000, 0), "");  // Unknown.
-    EXPECT_THAT(
-        client_bound_warning(600'000, 1'000'000),
-        HasSubstr("reaches 1,000,000 records/s with this workload (null driver), and 60 %"));
+    EXPECT_THAT(client_bound_warning(600'000, 1'000'000),
+                HasSubstr("reaches 1,000,000 records/s with this workload (null driver), and the "
+                          "result is 60 %"));
 }
 
 TEST(Warnings, TooShortForARolloverOfTheSystemsFiles) {
     EXPECT_EQ(rollover_warning({}, 1), "");  // The system does not say.
     EXPECT_EQ(rollover_warning({{"file_size", "64 MiB"}}, 65 * kMiB), "");
-    EXPECT_THAT(
-        rollover_warning({{"file_size", "64 MiB"}}, 3 * kMiB),
-        HasSubstr("3 MiB were written in the window and a file of the system holds 64 MiB"));
+    EXPECT_THAT(rollover_warning({{"file_size", "64 MiB"}}, 3 * kMiB),
+                HasSubstr("the measurement wrote 3 MiB and one log file holds 64 MiB"));
     EXPECT_NE(rollover_warning({{"write_buffer_size", "67108864"}}, kMiB), "");
     EXPECT_EQ(rollover_warning({{"rollover_bytes", "4096"}, {"file_size", "64 MiB"}}, kMiB), "");
     EXPECT_EQ(rollover_warning({{"rollover_bytes", "never"}, {"write_buffer_size", "67108864"}}, 1),

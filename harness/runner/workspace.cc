@@ -34,7 +34,7 @@ Result<Workspace> Workspace::create(const std::string& bundle, const std::string
     std::error_code error;
     if (fs::exists(bundle + "/result.json", error)) {
         return Error{Errc::kAlreadyExists,
-                     fmt::format("{} holds a bundle already: choose another --out", bundle)};
+                     fmt::format("{} already contains a bundle; choose another --out", bundle)};
     }
     Workspace workspace;
     workspace.bundle_ = bundle;

@@ -5,11 +5,14 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <cstdint>
 #include <filesystem>
+#include <map>
 #include <optional>
 
 #include "harness/driver/settings.h"
+#include "harness/scenario/text_encoding.h"
 #include "harness/scenario/toml_reader.h"
 
 namespace walrus::harness {
@@ -73,10 +76,11 @@ public:
         workload.minutes = number("testDurationMinutes", {}, 1, kMostMinutes);
         workload.warmup_minutes = number("warmupDurationMinutes", 1, 0, kMostMinutes);
         if (workload.backlog_gib > 0 && workload.subscriptions == 0) {
-            problem("consumerBacklogSizeGB", "needs subscriptionsPerTopic: who drains it");
+            problem("consumerBacklogSizeGB",
+                    "needs subscriptionsPerTopic, so that a consumer drains the backlog");
         }
         if (workload.backlog_gib > 0 && workload.rate_per_s == 0) {
-            problem("consumerBacklogSizeGB", "needs producerRate: how fast writing goes on");
+            problem("consumerBacklogSizeGB", "needs producerRate, the write rate during the drain");
         }
         return workload;
     }
@@ -88,8 +92,16 @@ public:
 
 private:
     void check_keys() {
+        std::map<std::string, std::uint64_t> first_lines;
         for (const auto& entry : root_) {
             const std::string key = entry.first.IsScalar() ? entry.first.Scalar() : "";
+            const auto [first, is_new] = first_lines.emplace(key, line_of(entry.first));
+            if (!is_new) {
+                problems_.add(line_of(entry.first),
+                              fmt::format("duplicate key \"{}\": it is already set on line {}", key,
+                                          first->second));
+                continue;
+            }
             if (std::ranges::find(kKeys, key) != kKeys.end()) continue;
             problems_.add(line_of(entry.first),
                           fmt::format("unknown key \"{}\"{}", key, did_you_mean(key, kKeys)));
@@ -101,7 +113,7 @@ private:
                          std::uint64_t least, std::uint64_t most) {
         const YAML::Node node = root_[key];
         if (!node) {
-            if (!fallback) problems_.add(line_of(root_), fmt::format("{}: is needed", key));
+            if (!fallback) problems_.add(line_of(root_), fmt::format("{}: is required", key));
             return fallback.value_or(least);
         }
         std::int64_t value = 0;
@@ -174,8 +186,8 @@ std::string to_toml(const OmbWorkload& workload, const std::string& path) {
 
 std::vector<std::string> notes_of(const OmbWorkload& workload, const OmbReader& reader) {
     std::vector<std::string> notes = {
-        "from an OpenMessaging Benchmark workload: a partition is a topic here, a subscription is "
-        "one reader",
+        "from an OpenMessaging Benchmark workload: each partition runs as a separate "
+        "single-partition topic, and each subscription as one reader without a consumer group",
         fmt::format("at most {} appends in flight per producer", kOutstanding)};
     if (workload.rate_per_s == 0) {
         notes.push_back(
@@ -185,7 +197,8 @@ std::vector<std::string> notes_of(const OmbWorkload& workload, const OmbReader& 
     }
     const std::string keys = reader.text("keyDistributor");
     if (!keys.empty() && keys != "NO_KEY") {
-        notes.push_back(fmt::format("keyDistributor {}: records have no key here", keys));
+        notes.push_back(fmt::format(
+            "keyDistributor {}: ignored, because the harness sends records without keys", keys));
     }
     if (!reader.text("payloadFile").empty() || reader.text("useRandomizedPayloads") == "true") {
         notes.emplace_back("payloads are always random bytes from the seed, with a header");
@@ -195,10 +208,27 @@ std::vector<std::string> notes_of(const OmbWorkload& workload, const OmbReader& 
 
 }  // namespace
 
+bool is_yaml_path(const std::string& path) {
+    std::string lower = path;
+    for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    return lower.ends_with(".yaml") || lower.ends_with(".yml");
+}
+
 Result<OmbScenario> read_omb_workload(std::string_view text, const std::string& path) {
+    // Unlike TOML, YAML allows UTF-16 and UTF-32, and yaml-cpp decodes them.
+    if (wide_encoding(text).empty()) WALRUS_RETURN_IF_ERROR(check_utf8(text, path));
     Problems problems(path);
     try {
-        const YAML::Node root = YAML::Load(std::string(text));
+        const std::vector<YAML::Node> documents = YAML::LoadAll(std::string(text));
+        const auto count =
+            std::ranges::count_if(documents, [](const YAML::Node& node) { return !node.IsNull(); });
+        if (count > 1) {
+            problems.add(
+                1, fmt::format("the file has {} YAML documents; put each workload in its own file",
+                               count));
+            return problems.error();
+        }
+        const YAML::Node root = documents.empty() ? YAML::Node() : documents.front();
         if (!root.IsMap()) {
             problems.add(1, "must be a table of key: value lines");
             return problems.error();

@@ -94,8 +94,8 @@ TEST(OmbYaml, WhatIsDoneInAnotherWayIsSaid) {
 
 TEST(OmbYamlErrors, UnknownKeysHaveTheirLineAndASuggestion) {
     EXPECT_EQ(workload_problems_of(edited_workload("producerRate", "producersRate")),
-              "x.yaml:10: unknown key \"producersRate\" (did you mean \"producerRate\"?)\n"
-              "x.yaml:1: producerRate: is needed");
+              "x.yaml:10: unknown key \"producersRate\" (did you mean "
+              "\"producerRate\"?)\nx.yaml:1: producerRate: is required");
 }
 
 TEST(OmbYamlErrors, ValuesThatCannotBeHaveTheirLine) {

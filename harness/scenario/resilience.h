@@ -1,6 +1,6 @@
 // Resilience scenarios: load at a rate, faults on the way, and what must hold afterwards.
 //
-// A scenario file with kind = "resilience"; by example: scenarios/README.md.
+// A scenario file with kind = "resilience"; see harness/docs/scenario-reference.md.
 #pragma once
 
 #include <cstdint>
@@ -99,6 +99,9 @@ struct ResilienceCheck {
     // Of every fault; 0: not checked.  From its begin, and from the beginning of its heal.
     std::uint64_t first_ack_within_ns = 0;
     std::uint64_t recovered_within_ns = 0;
+    // Scales the timeouts for starting and restarting nodes.  The two limits above already include
+    // it.
+    std::uint64_t timeout_multiplier = 1;
 };
 
 struct ResilienceScenario {

@@ -86,11 +86,12 @@ TEST(Resilience, IsReadWithItsFaultsInOrderOfTime) {
     EXPECT_THAT(order, ElementsAre("1000 kill", "2000 pause", "3000 kill", "5000 kill"));
 }
 
-TEST(Resilience, PatienceIsForTheBoundsOfTimeOnly) {
+TEST(Resilience, PatienceMultipliesTheTimeLimits) {
     const auto scenario = parse_resilience(kSmallProof, "x.toml", {"check.patience=3"});
     ASSERT_TRUE(scenario) << scenario.error().message;
     EXPECT_EQ(scenario->check.recovered_within_ns, 15'000'000'000u);
     EXPECT_EQ(scenario->check.first_ack_within_ns, 0u);  // None was asked for.
+    EXPECT_EQ(scenario->check.timeout_multiplier, 3u);
 }
 
 TEST(Resilience, EveryProblemIsNamedWithItsLine) {
@@ -100,13 +101,13 @@ TEST(Resilience, EveryProblemIsNamedWithItsLine) {
     EXPECT_THAT(proof_problems_of(edited_proof("\"leader\"", "\"boss\"")),
                 HasSubstr("target: unknown value"));
     EXPECT_THAT(proof_problems_of(edited_proof("every = \"2s\"\n", "")),
-                HasSubstr("every: is needed"));
+                HasSubstr("every: is required"));
     EXPECT_THAT(proof_problems_of(edited_proof("\"lost-write\"", "\"lost\"")),
                 HasSubstr("no anomaly is called \"lost\""));
     EXPECT_THAT(proof_problems_of(edited_proof("steady = \"1s\"", "steady = \"0s\"")),
                 HasSubstr("must be more than 0"));
     EXPECT_THAT(proof_problems_of(edited_proof("\"kill\"", "\"disk-full\"")),
-                HasSubstr("set disk ="));
+                HasSubstr("for example disk ="));
     EXPECT_THAT(proof_problems_of(edited_proof("topics = 2", "topic = 2")),
                 HasSubstr("did you mean"));
     EXPECT_THAT(proof_problems_of("name = \"x\""), HasSubstr("at least one [[system]]"));
@@ -129,7 +130,7 @@ TEST(Resilience, FaultsOfADiskNeedADiskThatHasThem) {
         HasSubstr("torn"));
     EXPECT_THAT(
         proof_problems_of(edited_proof("kind = \"kill\"", "kind = \"power-loss\"\ntorn = \"100\"")),
-        HasSubstr("torn: is the size of a sector: 512 or 4096"));
+        HasSubstr("torn: must be a sector size, 512 or 4096"));
 }
 
 TEST(Resilience, ExpectationsOfOneSystemNeedThatSystem) {
@@ -148,7 +149,7 @@ TEST(Resilience, AnEngineHasNoProcessToBreak) {
     const auto scenario = parse_resilience(kSmallProof, "x.toml");
     ASSERT_TRUE(scenario);
     EXPECT_THAT(check_against(*scenario, registry).error().message,
-                HasSubstr("x.toml:3: system a: is an engine"));
+                HasSubstr("x.toml:3: system a: is an embedded engine"));
     std::string without = kSmallProof;
     without = without.substr(0, without.find("[[fault]]"));
     EXPECT_TRUE(check_against(*parse_resilience(without, "x.toml"), registry));
@@ -165,7 +166,7 @@ TEST(Resilience, ASuiteNamesFilesFromItsOwnPlace) {
               DocumentKind::kResilience);
     const auto suite = load_suite(path);
     ASSERT_FALSE(suite);
-    EXPECT_THAT(suite.error().message, HasSubstr("b.toml is not there"));
+    EXPECT_THAT(suite.error().message, HasSubstr("b.toml does not exist"));
 }
 
 TEST(Resilience, AMemberThatGoesLeavesAMajority) {
@@ -199,7 +200,7 @@ TEST(Resilience, SaysWhatAFaultOfTheNetworkNeeds) {
                 HasSubstr("direction"));
     EXPECT_THAT(proof_problems_of(of_network("one-way", "direction = \"up\"")), HasSubstr("up"));
     EXPECT_THAT(proof_problems_of(of_network("partition-halves", "target = \"all\"")),
-                HasSubstr("must be one node"));
+                HasSubstr("must select one node"));
     EXPECT_THAT(proof_problems_of(of_network("slow-network", "delay = \"1ms\"")),
                 HasSubstr("needs network = \"proxy\""));
     EXPECT_THAT(proof_problems_of(of_network("slow-network", "", "proxy")),

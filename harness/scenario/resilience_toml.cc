@@ -8,6 +8,7 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/settings.h"
 #include "harness/scenario/names.h"
+#include "harness/scenario/omb_yaml.h"
 #include "harness/scenario/resilience.h"
 #include "harness/scenario/scenario_parts.h"
 #include "harness/scenario/toml_reader.h"
@@ -77,15 +78,19 @@ void read_phases(const toml::table* node, ResiliencePhases& phases, Problems& pr
     phases.fault_ns = table.duration_ns("fault", phases.fault_ns);
     phases.healed_ns = table.duration_ns("healed", phases.healed_ns);
     table.finish();
-    if (phases.steady_ns == 0) table.problem("steady", "must be more than 0: it is what is lost");
-    if (phases.healed_ns == 0) table.problem("healed", "must be more than 0: it shows recovery");
+    if (phases.steady_ns == 0)
+        table.problem(
+            "steady",
+            "must be more than 0, so that records are acknowledged before the first fault");
+    if (phases.healed_ns == 0)
+        table.problem("healed", "must be more than 0, so that recovery can be measured");
 }
 
 // What only faults of the network have, and what they need.
 void read_network_fault(TomlTable& table, const ResilienceScenario& scenario, FaultPlan& plan) {
     if (least_nodes_to_cut(plan.kind) > 0 && scenario.network == NetworkKind::kNone) {
         table.problem("kind",
-                      "needs a network of the run's own: set network = \"auto\" at the top (or "
+                      "needs a private network: set network = \"auto\" at the top level (or "
                       "\"namespaces\", \"proxy\")");
     }
     if (plan.kind == FaultKind::kOneWay) {
@@ -98,7 +103,7 @@ void read_network_fault(TomlTable& table, const ResilienceScenario& scenario, Fa
     }
     if (plan.kind == FaultKind::kHalves || plan.kind == FaultKind::kRing) {
         if (plan.target == Role::kAll) {
-            table.problem("target", "must be one node, which is to be in the minority");
+            table.problem("target", "must select one node, which is placed in the minority");
         }
     }
     if (plan.kind != FaultKind::kSlow) return;
@@ -119,7 +124,7 @@ void read_disk_fault(TomlTable& table, FaultPlan& plan) {
     if (plan.kind == FaultKind::kPowerLoss) {
         plan.torn_bytes = table.bytes("torn", plan.torn_bytes);
         if (plan.torn_bytes != 0 && plan.torn_bytes != 512 && plan.torn_bytes != 4096) {
-            table.problem("torn", "is the size of a sector: 512 or 4096");
+            table.problem("torn", "must be a sector size, 512 or 4096");
         }
     }
     if (plan.kind == FaultKind::kSlowDisk) {
@@ -131,7 +136,7 @@ void read_fault(const toml::table& node, ResilienceScenario& scenario, Problems&
     TomlTable table(node, "[[fault]]", problems);
     FaultPlan plan;
     plan.line = table.line();
-    if (!table.has("kind")) table.problem("kind", "is needed");
+    if (!table.has("kind")) table.problem("kind", "is required");
     plan.kind = enumerator(table, "kind", plan.kind, kFaultKinds, fault_name);
     plan.target = enumerator(table, "target", plan.target, kTargets, role_name);
     plan.at_ns = table.duration_ns("at", plan.at_ns);
@@ -149,12 +154,12 @@ void read_fault(const toml::table& node, ResilienceScenario& scenario, Problems&
     plan.lasts = table.flag("lasts", plan.lasts);
     read_disk_fault(table, plan);
     if (plan.times > 1 && plan.every_ns == 0) {
-        table.problem("every", "is needed with times: how far apart they are");
+        table.problem("every", "is required with times (the interval between the faults)");
     }
     if (plan.kind == FaultKind::kDiskFull && scenario.disk_bytes == 0) {
         table.problem("kind",
-                      "disk-full needs a small disk of the run's own: set disk = \"64MiB\" "
-                      "or so at the top");
+                      "disk-full needs a small private disk: set disk at the top level, for "
+                      "example disk = \"64MiB\"");
     }
     read_network_fault(table, scenario, plan);
     table.finish();
@@ -177,9 +182,14 @@ void read_check(const toml::table* node, ResilienceCheck& check, Problems& probl
     read_anomalies(table, "allow", check.allow);
     check.expect_of = table.text("expect_of", "");
     check.may_refuse = table.flag("may_refuse", check.may_refuse);
-    const std::uint64_t patience = table.count("patience", 1, 1, 100);
-    check.first_ack_within_ns = patience * table.duration_ns("first_ack_within", 0);
-    check.recovered_within_ns = patience * table.duration_ns("recovered_within", 0);
+    // "patience" is the original name of the key.
+    check.timeout_multiplier =
+        table.count("timeout_multiplier", table.count("patience", 1, 1, 100), 1, 100);
+    if (table.has("patience") && table.has("timeout_multiplier")) {
+        table.problem("patience", "is another name for timeout_multiplier; set only one of them");
+    }
+    check.first_ack_within_ns = check.timeout_multiplier * table.duration_ns("first_ack_within", 0);
+    check.recovered_within_ns = check.timeout_multiplier * table.duration_ns("recovered_within", 0);
     table.finish();
 }
 
@@ -355,8 +365,9 @@ Status check_against(const ResilienceScenario& scenario, const Registry& registr
                          : capabilities.error();
         }
         if (status && !scenario.faults.empty() && (*driver)->describe().level != Level::kServer) {
-            status = Error{Errc::kInvalidArgument,
-                           "is an engine: it has no process that a fault could be done to"};
+            status =
+                Error{Errc::kInvalidArgument,
+                      "is an embedded engine, so it has no server process to inject faults into"};
         }
         if (status) status = check_nodes(scenario, system);
         if (status) continue;
@@ -368,7 +379,7 @@ Status check_against(const ResilienceScenario& scenario, const Registry& registr
 }
 
 Result<DocumentKind> document_kind(const std::string& path) {
-    if (path.ends_with(".yaml") || path.ends_with(".yml")) return DocumentKind::kMeasure;
+    if (is_yaml_path(path)) return DocumentKind::kMeasure;
     const auto text = read_whole_file(path);
     if (!text) return text.error();
     const auto root = parse_toml(*text, path, {});
@@ -397,7 +408,7 @@ Result<Suite> load_suite(const std::string& path) {
         const std::string found = (base / scenario).lexically_normal();
         std::error_code error;
         if (!std::filesystem::exists(found, error)) {
-            table.problem("scenarios", fmt::format("{} is not there", found));
+            table.problem("scenarios", fmt::format("{} does not exist", found));
         }
         suite.scenarios.push_back(found);
     }

@@ -161,7 +161,8 @@ Status check_levels(const Row& row, const Scenario& scenario, const Registry& re
     if (engine.empty() || server.empty()) return {};
     return Error{
         Errc::kInvalidArgument,
-        fmt::format("{} is an engine and {} is a server: they are not compared", engine, server)};
+        fmt::format("{} is an engine and {} is a server: they cannot be compared in one row",
+                    engine, server)};
 }
 
 }  // namespace

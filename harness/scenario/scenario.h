@@ -1,6 +1,6 @@
 // Scenario: what to run, parsed once from TOML into typed structs.
 //
-// The file format by example: scenarios/README.md.  Unknown keys and impossible combinations are
+// File format: harness/docs/scenario-reference.md.  Unknown keys and impossible combinations are
 // errors that name file, line and the nearest known word; nothing is guessed.
 #pragma once
 

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "harness/scenario/text_encoding.h"
+
 namespace walrus::harness {
 namespace {
 
@@ -53,13 +55,14 @@ Status apply_override(toml::table& root, const Override& change) {
     set_value(root, path, *parsed.get("v"), found);
     if (found) return {};
     return Error{Errc::kInvalidArgument,
-                 fmt::format("--set {}: no such place in the scenario", change)};
+                 fmt::format("--set {}: the scenario has no such key or list element", change)};
 }
 
 }  // namespace
 
 Result<toml::table> parse_toml(std::string_view text, const std::string& path,
                                const std::vector<Override>& overrides) {
+    WALRUS_RETURN_IF_ERROR(check_utf8(text, path));
     toml::table root;
     try {
         root = toml::parse(text, path);

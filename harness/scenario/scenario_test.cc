@@ -236,7 +236,7 @@ TEST(ScenarioErrors, ImpossibleCombinationsAreRefused) {
                 HasSubstr("outstanding > 1 needs load = \"window\""));
     EXPECT_THAT(problems_of(edited("name = \"appends\"", "name = \"s\"\nmeasure = \"scan\"")),
                 HasSubstr("measure = \"scan\" needs max_bytes"));
-    EXPECT_THAT(problems_of(edited("\"2s\"", "\"0s\"")), HasSubstr("nothing is measured in 0 s"));
+    EXPECT_THAT(problems_of(edited("\"2s\"", "\"0s\"")), HasSubstr("must be more than 0"));
     EXPECT_THAT(problems_of(edited("payload_bytes = 100", "payload_bytes = 8")),
                 HasSubstr("8 is not between 40 and"));
 }
@@ -270,7 +270,7 @@ TEST(ScenarioErrors, LoadsAndMeasuresNeedWhatBelongsToThemAndNothingElse) {
     EXPECT_THAT(with("load = \"opened\""),
                 HasSubstr("unknown value \"opened\" (did you mean \"open\"?)"));
     EXPECT_THAT(with("load = \"open\", rate_per_s = 5, max_bytes = \"1MiB\""),
-                HasSubstr("load = \"open\" takes its duration"));
+                HasSubstr("load = \"open\" runs for a fixed duration"));
     EXPECT_THAT(with("payload_bytes_max = 50"), HasSubstr("50 is less than payload_bytes, 100"));
     EXPECT_THAT(with("readers = 1"), HasSubstr("readers needs measure = \"tail\""));
     EXPECT_THAT(with("under_load = true"), HasSubstr("under_load needs measure = \"drain\""));
@@ -285,10 +285,10 @@ TEST(ScenarioErrors, MeasuresNeedWhatTheyAreMadeOf) {
         return problems_of(text);
     };
     EXPECT_THAT(with("max-rate", "batch = 1"), HasSubstr("needs load = \"open\""));
-    EXPECT_THAT(with("max-rate", "load = \"open\""), HasSubstr("[[row]] p99: is needed"));
+    EXPECT_THAT(with("max-rate", "load = \"open\""), HasSubstr("[[row]] p99: is required"));
     EXPECT_THAT(with("tail", "batch = 1"), HasSubstr("measure = \"tail\" needs readers"));
     EXPECT_THAT(with("tail", "readers = 1, max_bytes = \"1MiB\""),
-                HasSubstr("measure = \"tail\" takes its duration"));
+                HasSubstr("measure = \"tail\" runs for a fixed duration"));
     EXPECT_THAT(with("catch-up", "readers = 1"), HasSubstr("needs max_bytes"));
     EXPECT_THAT(with("footprint", "topics = 2"), HasSubstr("appends one record"));
     EXPECT_EQ(with("drain", "readers = 1, max_bytes = \"1MiB\""), "none");
@@ -307,7 +307,7 @@ TEST(ScenarioErrors, UnlikeRowsAreNotCompared) {
                              "[[row]]\nname = \"other\"\ndurability = \"process\"\n"
                              "systems = [\"a\"]\nbaseline = \"a\"\n"
                              "baseline_row = \"appends, 1 writer\"\n";
-    EXPECT_THAT(problems_of(text), HasSubstr("unlike rows are not compared"));
+    EXPECT_THAT(problems_of(text), HasSubstr("such rows cannot be compared"));
 }
 
 TEST(ScenarioErrors, WrongTypesAndBadSyntaxHaveTheirLine) {
@@ -319,7 +319,7 @@ TEST(ScenarioErrors, WrongTypesAndBadSyntaxHaveTheirLine) {
 
 TEST(ScenarioErrors, AnOverrideMustFindItsPlace) {
     EXPECT_THAT(problems_of(kSmall, {"nonsense"}), HasSubstr("must be key=value"));
-    EXPECT_THAT(problems_of(kSmall, {"row.7.name=x"}), HasSubstr("no such place"));
+    EXPECT_THAT(problems_of(kSmall, {"row.7.name=x"}), HasSubstr("no such key or list element"));
     EXPECT_THAT(problems_of(kSmall, {"repetition=3"}),
                 HasSubstr("unknown key \"repetition\" (did you mean \"repetitions\"?)"));
 }
@@ -338,7 +338,7 @@ TEST(ScenarioErrors, WhatADriverCannotDoIsRefusedBeforeTheRun) {
     EXPECT_EQ(problems(kSmall), "none");
     EXPECT_THAT(problems(edited("\"disk\"", "\"none\"")),
                 HasSubstr("x.toml:11: row \"appends, 1 writer\" with system a: durability class "
-                          "none is not offered"));
+                          "none is not supported"));
     EXPECT_THAT(problems(edited("\"drop\"", "\"dorp\"")), HasSubstr("did you mean \"drop\"?"));
     EXPECT_THAT(problems(edited("driver = \"file\"", "driver = \"fill\"")),
                 HasSubstr("x.toml:4: unknown driver \"fill\" (did you mean \"file\"?)"));

@@ -24,9 +24,10 @@ void check_row(const Row& row, TomlTable& table, const Scenario& scenario) {
     const bool opens_again = row.measure == Measure::kScan || row.measure == Measure::kRestart;
     const bool starts = row.measure == Measure::kFootprint;
     if (keeps_servers(row) && opens_again) {
-        table.problem("ending", fmt::format("\"keep\" does not fit measure = \"{}\", which opens "
-                                            "the system again",
-                                            measure_name(row.measure)));
+        table.problem(
+            "ending",
+            fmt::format("\"keep\" does not fit measure = \"{}\", which restarts the system",
+                        measure_name(row.measure)));
     }
     if (keeps_servers(row) && starts) {
         table.problem("ending",
@@ -40,7 +41,8 @@ void check_row(const Row& row, TomlTable& table, const Scenario& scenario) {
         table.problem("systems", fmt::format("no [[system]] is called \"{}\"{}", system,
                                              did_you_mean(system, known)));
     }
-    if (row.systems.empty()) table.problem("systems", "is needed: which systems to measure");
+    if (row.systems.empty())
+        table.problem("systems", "is required (the names of the systems to measure)");
     if (row.baseline.empty()) {
         if (!row.baseline_row.empty()) table.problem("baseline_row", "needs baseline as well");
         return;
@@ -70,8 +72,8 @@ void check_baseline_rows(const Scenario& scenario, Problems& problems) {
                                      row.baseline_row, did_you_mean(row.baseline_row, known)));
         } else if (other->durability != row.durability || other->measure != row.measure) {
             problems.add(row.line,
-                         fmt::format("[[row]] baseline_row: \"{}\" has another durability class "
-                                     "or measure; unlike rows are not compared",
+                         fmt::format("[[row]] baseline_row: \"{}\" has another durability class or "
+                                     "measure; such rows cannot be compared",
                                      row.baseline_row));
         } else if (std::ranges::find(other->systems, row.baseline) == other->systems.end()) {
             problems.add(row.line, fmt::format("[[row]] baseline_row: \"{}\" does not measure {}",
@@ -146,7 +148,7 @@ Result<Scenario> parse_scenario(std::string_view text, const std::string& path,
 Result<Scenario> load_scenario(const std::string& path, const std::vector<Override>& overrides) {
     const auto text = read_whole_file(path);
     if (!text) return text.error();
-    if (!path.ends_with(".yaml") && !path.ends_with(".yml")) {
+    if (!is_yaml_path(path)) {
         return parse_scenario(*text, path, overrides);
     }
     auto omb = read_omb_workload(*text, path);

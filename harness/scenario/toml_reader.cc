@@ -49,13 +49,13 @@ std::string TomlTable::text(std::string_view key, std::string fallback) {
     const toml::node* node = take(key);
     if (node == nullptr) return fallback;
     if (const auto value = node->value_exact<std::string>()) return *value;
-    problem(key, "must be a text in quotes");
+    problem(key, "must be a quoted string");
     return fallback;
 }
 
 std::string TomlTable::required_text(std::string_view key) {
     std::string value = text(key, "");
-    if (value.empty()) problem(key, "is needed");
+    if (value.empty()) problem(key, "is required");
     return value;
 }
 
@@ -91,7 +91,7 @@ std::vector<std::uint64_t> TomlTable::counts(std::string_view key, std::uint64_t
     for (const toml::node& element : *array) {
         values.push_back(checked_count(element, key, fallback, least, most));
     }
-    if (values.empty()) problem(key, "an empty list measures nothing");
+    if (values.empty()) problem(key, "the list must not be empty");
     return values;
 }
 
@@ -125,14 +125,14 @@ std::vector<std::string> TomlTable::texts(std::string_view key) {
     if (node == nullptr) return values;
     const toml::array* array = node->as_array();
     if (array == nullptr) {
-        problem(key, "must be a list of texts");
+        problem(key, "must be a list of strings");
         return values;
     }
     for (const toml::node& element : *array) {
         if (const auto value = element.value_exact<std::string>()) {
             values.push_back(*value);
         } else {
-            problem(key, "must be a list of texts");
+            problem(key, "must be a list of strings");
         }
     }
     return values;
@@ -145,7 +145,7 @@ Settings TomlTable::settings(std::string_view key) {
     for (const auto& [name, node] : *inner) {
         if (node.is_table() || node.is_array() || node.is_date() || node.is_time() ||
             node.is_date_time()) {
-            problem(key, fmt::format("{} must be a text, a number, true or false", name.str()));
+            problem(key, fmt::format("{} must be a string, a number, true or false", name.str()));
             continue;
         }
         settings[std::string(name.str())] = scalar_text(node);

@@ -50,14 +50,14 @@ void check_load(const Row& row, TomlTable& table) {
         problem("outstanding > 1 needs load = \"window\" or \"open\"");
     }
     if (open && !searches && workload.rate_per_s == 0) {
-        problem("load = \"open\" needs rate_per_s: how many records per second to send");
+        problem("load = \"open\" needs rate_per_s (records per second)");
     }
     if (!open && workload.rate_per_s > 0) problem("rate_per_s needs load = \"open\"");
     if (!open && workload.arrivals != Arrivals::kUniform) {
         problem("arrivals needs load = \"open\"");
     }
     if (workload.load == Load::kBurst && workload.bursts.records == 0) {
-        problem("load = \"burst\" needs burst_records: how many records a burst has");
+        problem("load = \"burst\" needs burst_records (records per burst)");
     }
     if (workload.load != Load::kBurst && workload.bursts != Bursts{}) {
         problem("burst_records, burst_pause, ... need load = \"burst\"");
@@ -71,7 +71,9 @@ void check_load(const Row& row, TomlTable& table) {
         problem("measure = \"max-rate\" needs a duration of 400ms at least for each step");
     }
     if (searches && row.p99_ns == 0) {
-        table.problem("p99", "is needed: the bound that a sustained rate keeps, e.g. \"10ms\"");
+        table.problem(
+            "p99",
+            "is required (the p99 latency limit for a sustained rate), for example \"10ms\"");
     }
     if (!open && row.p99_ns > 0) table.problem("p99", "needs load = \"open\"");
 }
@@ -82,13 +84,14 @@ void check_amounts(const Row& row, TomlTable& table) {
     const bool by_bytes = row.measure == Measure::kScan || row.measure == Measure::kRestart ||
                           row.measure == Measure::kCatchUp || row.measure == Measure::kDrain;
     if (by_bytes && workload.max_bytes == 0) {
-        problem(fmt::format("measure = \"{}\" needs max_bytes: how much to write",
+        problem(fmt::format("measure = \"{}\" needs max_bytes (the amount of data to write)",
                             measure_name(row.measure)));
     }
     const bool timed = row.measure == Measure::kTail || row.measure == Measure::kMaxRate;
     if (timed && workload.max_bytes > 0) {
-        problem(fmt::format("measure = \"{}\" takes its duration: max_bytes does not fit",
-                            measure_name(row.measure)));
+        problem(fmt::format(
+            "measure = \"{}\" runs for a fixed duration and cannot be combined with max_bytes",
+            measure_name(row.measure)));
     }
     Workload one;
     one.payload_bytes = workload.payload_bytes;
@@ -96,16 +99,18 @@ void check_amounts(const Row& row, TomlTable& table) {
     one.duration_ns = workload.duration_ns;
     if (row.measure == Measure::kFootprint && workload != one) {
         problem(
-            "measure = \"footprint\" appends one record: it takes payload_bytes, warmup (how "
-            "long to settle) and duration (how long to look at it idle), nothing else");
+            "measure = \"footprint\" appends one record: it accepts only payload_bytes, warmup "
+            "(the time to settle) and duration (the time to observe the idle system)");
     }
     const bool paced = workload.load == Load::kOpen || workload.load == Load::kBurst;
     if (paced && !timed && !reads_live(row.measure) && workload.max_bytes > 0) {
-        problem(fmt::format("load = \"{}\" takes its duration: max_bytes does not fit",
-                            load_name(workload.load)));
+        problem(fmt::format(
+            "load = \"{}\" runs for a fixed duration and cannot be combined with max_bytes",
+            load_name(workload.load)));
     }
     if (reads_live(row.measure) && workload.readers == 0) {
-        problem(fmt::format("measure = \"{}\" needs readers: how many", measure_name(row.measure)));
+        problem(fmt::format("measure = \"{}\" needs readers (the number of readers)",
+                            measure_name(row.measure)));
     }
     if (!reads_live(row.measure) && workload.readers > 0) {
         problem("readers needs measure = \"tail\", \"catch-up\" or \"drain\"");
@@ -127,12 +132,12 @@ void check_reading(const Row& row, TomlTable& table) {
     }
     if (!workload.cold) return;
     if (row.measure != Measure::kCatchUp && row.measure != Measure::kDrain) {
-        problem("cold needs measure = \"catch-up\" or \"drain\"; a scan always is");
+        problem("cold needs measure = \"catch-up\" or \"drain\"; a scan is always cold");
     }
     if (keeps_servers(row)) {
         problem(
-            "cold needs ending = \"stop\" or \"kill\": a server that is kept has its files "
-            "elsewhere");
+            "cold needs ending = \"stop\" or \"kill\", because the files of a kept server cannot "
+            "be evicted from the page cache");
     }
 }
 
@@ -168,7 +173,7 @@ WorkloadSweep read_workload(const toml::table* node, const std::string& where,
     base.warmup_ns = table.duration_ns("warmup", base.warmup_ns);
     base.duration_ns = table.duration_ns("duration", base.duration_ns);
     base.max_bytes = table.bytes("max_bytes", base.max_bytes);
-    if (base.duration_ns == 0) table.problem("duration", "nothing is measured in 0 s");
+    if (base.duration_ns == 0) table.problem("duration", "must be more than 0");
     table.finish();
     return sweep;
 }

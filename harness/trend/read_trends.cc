@@ -44,7 +44,7 @@ std::string why_unreadable(const std::string& text, const Error& error) {
         !document.at("schema").is_string() || document.at("schema") == kResultSchema) {
         return error.message;
     }
-    return fmt::format("has no figures to draw ({})", document.at("schema").get<std::string>());
+    return fmt::format("has no results to chart ({})", document.at("schema").get<std::string>());
 }
 
 }  // namespace
@@ -62,7 +62,7 @@ Result<Trends> read_trends(const std::vector<std::string>& directories) {
     if (bundles.empty()) {
         return Error{
             Errc::kNotFound,
-            fmt::format("{}: no bundle there: `walrus-harness run --out DIR ...` makes one",
+            fmt::format("{}: no bundle found; create one with `walrus-harness run --out DIR ...`",
                         fmt::join(directories, ", "))};
     }
     std::ranges::sort(bundles);

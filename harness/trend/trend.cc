@@ -85,9 +85,9 @@ TrendPoint point_of(const RunResult& result, const Line& line, std::size_t run) 
 // Why a line of a run is not drawn; "" when it is.
 std::string why_not(const Line& line) {
     if (!line.skipped.empty()) return line.skipped;
-    if (line.anomalies > 0) return "it lost or damaged records";
-    if (line.repetitions == 0) return "no repetition counts";
-    if (line.class_mismatch) return "its flushes deny the declared class";
+    if (line.anomalies > 0) return "records were lost or corrupted";
+    if (line.repetitions == 0) return "no repetition is usable";
+    if (line.class_mismatch) return "too few disk flushes for the declared durability class";
     return "";
 }
 
@@ -125,8 +125,9 @@ void TrendCollector::leave_out(const std::string& place, const std::string& why)
 
 void TrendCollector::add(const std::string& bundle, const RunResult& result) {
     if (!result.complete) return leave_out(bundle, "the run did not finish");
-    if (result.quick) return leave_out(bundle, "made with --quick: its figures are indicative");
-    if (!is_time_text(result.started_at)) return leave_out(bundle, "it does not say when it began");
+    if (result.quick)
+        return leave_out(bundle, "made with --quick: the results are indicative only");
+    if (!is_time_text(result.started_at)) return leave_out(bundle, "the bundle has no start time");
     runs_.push_back(
         {.bundle = bundle, .started_at = result.started_at, .revision = result.revision});
     for (const Line& line : summarise(result)) add_line(bundle, result, line);
@@ -137,7 +138,7 @@ void TrendCollector::add_line(const std::string& bundle, const RunResult& result
     const Row& row = result.rows[line.row_index].row;
     std::string why = why_not(line);
     const TrendPoint point = why.empty() ? point_of(result, line, runs_.size() - 1) : TrendPoint{};
-    if (why.empty() && point.value <= 0) why = "it has no figure";
+    if (why.empty() && point.value <= 0) why = "there is no result";
     if (!why.empty()) {
         return leave_out(fmt::format("{}: {} / {}", bundle, row.name, line.system), why);
     }

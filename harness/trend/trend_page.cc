@@ -68,7 +68,7 @@ void draw_axes(const Trends& trends, const TrendRow& row, const Axes& axes, Svg&
         svg.text({kPanelRight, kPanelBottom + 16}, "end", "tick", run_text(axes.last));
     }
     svg.text({(kPanelLeft + kPanelRight) / 2, kPanelHeight - 4}, "middle", "axis",
-             "runs in the order of time");
+             "runs, oldest first");
 }
 
 void draw_line(const Trends& trends, const TrendRow& row, std::size_t style, const Axes& axes,
@@ -151,8 +151,8 @@ std::string table(const Trends& trends, const std::vector<const TrendRow*>& rows
 std::string section(const Trends& trends, const std::vector<const TrendRow*>& rows) {
     const Durability durability = rows.front()->durability;
     std::string text = fmt::format(
-        "<section class=\"class\" data-class=\"{0}\">\n<div class=\"banner\"><h2>Class {0}</h2>"
-        "<span>{1}</span></div>\n",
+        "<section class=\"class\" data-class=\"{0}\">\n<div class=\"banner\"><h2>Durability class "
+        "{0}</h2><span>{1}</span></div>\n",
         durability_name(durability), escape_xml(durability_meaning(durability)));
     text += table(trends, rows) + "<div class=\"panels\">\n";
     for (const TrendRow* row : rows) text += chart(trends, *row);
@@ -168,8 +168,8 @@ std::string head(const Trends& trends) {
         }
     }
     std::string text =
-        "<header>\n<div class=\"eyebrow\">walrus-harness history</div>\n<h1>What runs have "
-        "measured, one after the other</h1>\n";
+        "<header>\n<div class=\"eyebrow\">walrus-harness history</div>\n<h1>Benchmark results over "
+        "time</h1>\n";
     if (!trends.runs.empty()) {
         text += fmt::format("<p class=\"muted\">{} to {}</p>\n",
                             escape_xml(trends.runs.front().started_at),
@@ -180,7 +180,7 @@ std::string head(const Trends& trends) {
     text += fact_tile(format_count(lines), "rows and systems");
     text += fact_tile(format_count(changes), "changes");
     text += "</ul>\n";
-    if (trends.rows.empty()) text += notice("There is nothing to draw.", true);
+    if (trends.rows.empty()) text += notice("There are no results to chart.", true);
     return text + "</header>\n";
 }
 

@@ -135,7 +135,7 @@ TEST(Trend, WhatSaysNothingIsNamedAndNotDrawn) {
     const Trends trends = collector.finish();
     EXPECT_EQ(trends.runs.size(), 1u);
     EXPECT_THAT(trends.left_out, ElementsAre("half: the run did not finish",
-                                             "timeless: it does not say when it began",
+                                             "timeless: the bundle has no start time",
                                              "part: appends / fast: not in this build"));
     EXPECT_EQ(trends.rows[0].lines.size(), 1u);
 }

@@ -65,7 +65,7 @@ Result<LoadReport> measure_footprint(System& system, const LoadRequest& request,
     const std::vector<pid_t> pids = system.processes();
     if (pids.empty()) {
         return Error{Errc::kUnsupported,
-                     "measure = \"footprint\": the system has no processes of its own to look at"};
+                     "measure = \"footprint\": the system has no server process to observe"};
     }
     if (status) {
         clock.wait_until(clock.monotonic_ns() + workload.warmup_ns);

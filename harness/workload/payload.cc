@@ -61,18 +61,19 @@ bool identify_payload(Bytes record, RecordIdentity& identity) {
 PayloadStream::PayloadStream(const PayloadShape& shape)
     : run_id_(shape.run_id),
       writer_(shape.writer),
-      slot_bytes_(align_up(std::max(shape.bytes, shape.bytes_max), kCacheLine)) {
+      slot_bytes_(align_up(std::max(shape.bytes, shape.bytes_max), kCacheLine)),
+      unique_bodies_(shape.unique_bodies),
+      random_(shape.seed ^ (shape.run_id * 0x9e3779b97f4a7c15) ^
+              (std::uint64_t{shape.writer} << 32)) {
     WALRUS_ASSERT(shape.bytes >= kPayloadHeaderBytes && shape.batch > 0);
     const std::uint64_t largest = std::max(shape.bytes, shape.bytes_max);
     const std::size_t slots = std::max<std::size_t>(shape.batch, kPoolBytes / slot_bytes_ + 1);
     storage_.resize(slots * slot_bytes_);
-    SeededRandom random(shape.seed ^ (shape.run_id * 0x9e3779b97f4a7c15) ^
-                        (std::uint64_t{shape.writer} << 32));
     for (std::size_t slot = 0; slot < slots; ++slot) {
-        const std::size_t bytes = shape.bytes + random.below(largest - shape.bytes + 1);
+        const std::size_t bytes = shape.bytes + random_.below(largest - shape.bytes + 1);
         const MutableBytes record(storage_.data() + slot * slot_bytes_, bytes);
         const MutableBytes body = record.subspan(kPayloadHeaderBytes);
-        fill_random(body, random);
+        fill_random(body, random_);
         body_crcs_.push_back(crc32c(body));
         slots_.push_back(record);
     }
@@ -86,7 +87,20 @@ std::span<const Bytes> PayloadStream::next(std::uint32_t count, std::uint64_t se
     return {slots_.data() + first, count};
 }
 
+void PayloadStream::renew_body(std::size_t slot) {
+    // The body is already random, so XOR with one new word removes every match that a codec could
+    // find.  Slots are padded to a cache line, so the last word stays inside the slot.
+    std::byte* record = storage_.data() + slot * slot_bytes_;
+    const std::uint64_t mask = random_.next();
+    const std::size_t size = slots_[slot].size();
+    for (std::size_t at = kPayloadHeaderBytes; at < size; at += sizeof(mask)) {
+        store_le(record + at, load_le<std::uint64_t>(record + at) ^ mask);
+    }
+    body_crcs_[slot] = crc32c(slots_[slot].subspan(kPayloadHeaderBytes));
+}
+
 void PayloadStream::stamp(std::size_t slot, std::uint64_t sequence, std::uint64_t sent_ns) {
+    if (unique_bodies_) renew_body(slot);
     std::byte* at = storage_.data() + slot * slot_bytes_;
     store_le(at, kMagic);
     store_le(at + kWriterAt, writer_);

@@ -6,7 +6,8 @@
 //    | magic| writer|  sequence |  run id | sent at ns | body crc | header crc | body ...
 //
 // The body repeats after some hundred records of a writer (never within one append), so that
-// making a record costs a few nanoseconds; its checksum is computed once.
+// making a record costs a few nanoseconds; its checksum is computed once.  A codec would find
+// those repetitions in a large batch, so `unique_bodies` turns them off.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +15,7 @@
 #include <vector>
 
 #include "walrus/base/bytes.h"
+#include "walrus/base/random.h"
 
 namespace walrus::harness {
 
@@ -44,6 +46,8 @@ struct PayloadShape {
     std::uint64_t bytes = 0;      // At least kPayloadHeaderBytes.
     std::uint64_t bytes_max = 0;  // Sizes are uniform in [bytes, bytes_max]; 0: all of `bytes`.
     std::uint32_t batch = 1;      // The most records asked for at once.
+    // Never repeat a body.  This costs two passes over each record.
+    bool unique_bodies = false;
 };
 
 // Makes one writer's records.  Used by one thread at a time.
@@ -57,11 +61,15 @@ public:
     std::uint64_t sequence() const { return sequence_; }
 
 private:
+    // Changes the body in `slot` to bytes that no earlier record had, and updates its checksum.
+    void renew_body(std::size_t slot);
     void stamp(std::size_t slot, std::uint64_t sequence, std::uint64_t sent_ns);
 
     const std::uint64_t run_id_;
     const std::uint32_t writer_;
     const std::size_t slot_bytes_;  // The largest record, rounded up to a cache line.
+    const bool unique_bodies_;
+    SeededRandom random_;
     std::uint64_t sequence_ = 0;
     std::size_t next_slot_ = 0;
     std::vector<std::byte> storage_;

@@ -73,6 +73,23 @@ TEST(Payload, RecordsOfOneAppendDiffer) {
     }
 }
 
+TEST(Payload, UniqueBodiesShareNoEightBytesAcrossManyBatches) {
+    PayloadShape shape = shape_of(1'003, 0, 10);
+    shape.unique_bodies = true;
+    PayloadStream stream(shape);
+    constexpr std::size_t kAppends = 200;  // About eight times the pool of bodies.
+    std::set<std::string> samples;
+    for (std::size_t append = 0; append < kAppends; ++append) {
+        for (const Bytes record : stream.next(10, 0)) {
+            RecordIdentity identity;
+            ASSERT_EQ(inspect_payload(record, identity), PayloadState::kIntact);
+            samples.emplace(as_text(record.subspan(kPayloadHeaderBytes, 8)));
+            samples.emplace(as_text(record.last(8)));
+        }
+    }
+    EXPECT_EQ(samples.size(), kAppends * 10 * 2);
+}
+
 TEST(Payload, TheSameSeedMakesTheSameBytesAndAnotherWriterOthers) {
     PayloadStream one(shape_of(200)), same(shape_of(200)), other(shape_of(200, 1));
     const Bytes first = one.next(1, 5).front();

@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "harness/driver/in_short.h"
 #include "harness/workload/reader.h"
 #include "harness/workload/recorder.h"
 #include "harness/workload/slowed_producer.h"
@@ -133,6 +134,7 @@ Result<std::unique_ptr<LoadSession>> LoadSession::make(System& system, const Wor
                                                        const SessionPlan& plan, PacedClock& clock) {
     WALRUS_RETURN_IF_ERROR(system.create_topics(workload.topics));
     std::unique_ptr<LoadSession> session(new LoadSession(system, plan, clock));
+    const bool may_compress = system.effective_config().contains(kMayCompress);
     session->writers_.resize(workload.writers);
     for (std::uint32_t i = 0; i < workload.writers; ++i) {
         auto producer = system.producer(i);
@@ -148,7 +150,8 @@ Result<std::unique_ptr<LoadSession>> LoadSession::make(System& system, const Wor
                                                          .writer = i,
                                                          .bytes = workload.payload_bytes,
                                                          .bytes_max = workload.payload_bytes_max,
-                                                         .batch = workload.batch});
+                                                         .batch = workload.batch,
+                                                         .unique_bodies = may_compress});
     }
     return session;
 }

@@ -88,7 +88,7 @@ Result<std::string> wipe_directory(const std::string& directory) {
         ++files;
         bytes += entry.file_size(error);
     }
-    if (files == 0) return Error{Errc::kNotFound, directory + ": nothing is in it"};
+    if (files == 0) return Error{Errc::kNotFound, directory + ": the directory is empty"};
     for (const auto& entry : fs::directory_iterator(directory, error)) {
         fs::remove_all(entry.path(), error);
         if (error) return os_error("remove", entry.path(), error.value());
@@ -96,7 +96,7 @@ Result<std::string> wipe_directory(const std::string& directory) {
     if (!fs::is_empty(directory, error) || error) {
         return os_error("empty", directory, error.value());
     }
-    return fmt::format("{} files with {} are gone", files, format_bytes(bytes));
+    return fmt::format("deleted {} files with {}", files, format_bytes(bytes));
 }
 
 Result<std::string> flip_bit_of_record(const std::string& directory, const RecordBytes& record) {
@@ -115,15 +115,16 @@ Result<std::string> flip_bit_of_record(const std::string& directory, const Recor
     if (where.empty()) {
         return Error{Errc::kNotFound, fmt::format("{}: no file holds {}", directory, name)};
     }
-    return fmt::format("a bit of {} is flipped at {}", name, fmt::join(where, ", "));
+    return fmt::format("flipped one bit of {} at {}", name, fmt::join(where, ", "));
 }
 
 Result<Ballast> Ballast::fill(const std::string& directory) {
     struct statvfs before {};
-    if (::statvfs(directory.c_str(), &before) != 0) return os_error("look at", directory, errno);
+    if (::statvfs(directory.c_str(), &before) != 0) return os_error("inspect", directory, errno);
     if (before.f_blocks * before.f_frsize > kLargestDisk) {
-        return Error{Errc::kUnsupported,
-                     directory + ": is on a large disk, which is not filled up: set disk = ..."};
+        return Error{Errc::kUnsupported, directory +
+                                             ": is on a large disk, which the harness will not "
+                                             "fill; set disk = ... in the scenario"};
     }
     const std::string path = directory + "/walrus-harness-ballast";
     auto file = open_file(path, O_WRONLY | O_CREAT | O_TRUNC);
@@ -142,8 +143,8 @@ Result<Ballast> Ballast::fill(const std::string& directory) {
         }
     }
     struct statvfs after {};
-    if (::statvfs(directory.c_str(), &after) != 0) return os_error("look at", directory, errno);
-    ballast.what_ = fmt::format("{} of ballast, {} left", format_bytes(size),
+    if (::statvfs(directory.c_str(), &after) != 0) return os_error("inspect", directory, errno);
+    ballast.what_ = fmt::format("wrote {} of filler, {} left", format_bytes(size),
                                 format_bytes(after.f_bavail * after.f_frsize));
     return ballast;
 }
@@ -154,7 +155,7 @@ Result<std::string> Ballast::release() {
     if (::unlink(path.c_str()) != 0) return os_error("remove", path, errno);
     struct statvfs now {};
     const std::string directory = fs::path(path).parent_path();
-    if (::statvfs(directory.c_str(), &now) != 0) return os_error("look at", directory, errno);
+    if (::statvfs(directory.c_str(), &now) != 0) return os_error("inspect", directory, errno);
     return fmt::format("{} are free again", format_bytes(now.f_bavail * now.f_frsize));
 }
 
@@ -165,8 +166,8 @@ Status mount_private_disk(const std::string& directory, std::uint64_t size_bytes
                 options.c_str()) == 0) {
         return {};
     }
-    return Error{Errc::kUnsupported, "a disk of the run's own cannot be made here: " +
-                                         os_error("mount", directory, errno).message};
+    return Error{Errc::kUnsupported,
+                 "cannot create a private disk: " + os_error("mount", directory, errno).message};
 }
 
 }  // namespace walrus::harness

@@ -24,7 +24,8 @@ public:
 
     Result<std::string> inject() final {
         if (tools_.disk == nullptr)
-            return Error{Errc::kUnsupported, "there is no fault disk under the nodes"};
+            return Error{Errc::kUnsupported,
+                         "the nodes do not run on the fault injection file system"};
         return inject_on(*tools_.disk);
     }
 
@@ -109,7 +110,7 @@ public:
         if (!ended_) return fmt::format("{} operations were slow", hits);
         const auto started = DiskFault::heal();
         if (!started) return started;
-        return "it had ended by itself; " + *started;
+        return "the process had already exited; " + *started;
     }
     Result<std::string> await_healed() override {
         return ended_ ? DiskFault::await_healed() : std::string();

@@ -91,7 +91,7 @@ public:
         // A server may end for want of space; whoever runs it would start it again.
         const auto started = NodeFault::heal();
         if (!started) return started;
-        return *released + "; it had ended by itself; " + *started;
+        return *released + "; the process had already exited; " + *started;
     }
     Result<std::string> await_healed() override {
         return ended_ ? NodeFault::await_healed() : std::string();

@@ -16,6 +16,9 @@
 
 namespace walrus::harness {
 
+// How long a broker may take to start, unless the scenario has a timeout multiplier.
+inline constexpr std::uint64_t kStartTimeoutMs = 60'000;
+
 // What faults work with; all of it outlives them.
 struct FaultTools {
     Nodes& nodes;
@@ -24,6 +27,7 @@ struct FaultTools {
     FaultDisk* disk = nullptr;   // Under all nodes; for faults that need it.
     // An acknowledged record, for kBitFlip; nothing: there is none yet.
     std::optional<RecordBytes> record = {};
+    std::uint64_t start_timeout_ms = kStartTimeoutMs;  // For a node that is restarted.
 };
 
 // Used by the thread that uses the nodes.  heal() and then await_healed() are called once each,

@@ -128,14 +128,14 @@ TEST_F(FaultTest, AProcessThatHasEndedIsNotKilledAgain) {
         make_fault({.kind = FaultKind::kKill}, {.nodes = node, .random = random_}, 0);
     const auto seen = fault->inject();
     ASSERT_FALSE(seen);
-    EXPECT_THAT(seen.error().message, HasSubstr("had ended before"));
+    EXPECT_THAT(seen.error().message, HasSubstr("had already exited"));
     EXPECT_THAT(seen.error().message, HasSubstr("exit code 3"));
 }
 
 TEST_F(FaultTest, WipeRemovesWhatTheNodeKept) {
     ProcessNode node(Life::kWaits, data());
     ASSERT_TRUE(write_whole_file(data() + "/log", "records"));
-    inject_and_heal(FaultKind::kWipe, node, "1 files with 7 B are gone");
+    inject_and_heal(FaultKind::kWipe, node, "deleted 1 files with 7 B");
     EXPECT_TRUE(std::filesystem::is_empty(data()));
 }
 

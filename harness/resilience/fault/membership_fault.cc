@@ -30,7 +30,7 @@ public:
     Result<std::string> await_healed() override {
         const auto ready = NodeFault::await_healed();
         if (!ready || members() == nullptr) return ready;
-        const auto whole = members()->await_whole(node_, kNodeReadyMs);
+        const auto whole = members()->await_whole(node_, tools_.start_timeout_ms);
         if (!whole) return whole;
         return *ready + "; " + *whole;
     }
@@ -75,7 +75,7 @@ public:
         }
         for (std::uint32_t node = 0; node < tools_.nodes.count(); ++node) {
             if (node == node_) continue;
-            WALRUS_RETURN_IF_ERROR(tools_.nodes.wait_ready(node, kNodeReadyMs));
+            WALRUS_RETURN_IF_ERROR(tools_.nodes.wait_ready(node, tools_.start_timeout_ms));
         }
         auto healed = ReplacedFault::heal();
         if (!healed) return healed;
@@ -93,7 +93,7 @@ public:
 
     Result<std::string> inject() override {
         if (members() == nullptr) {
-            return Error{Errc::kUnsupported, "who is a member of this system cannot change"};
+            return Error{Errc::kUnsupported, "this system does not support membership changes"};
         }
         return members()->remove(node_);
     }

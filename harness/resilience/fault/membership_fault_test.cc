@@ -116,7 +116,7 @@ TEST_F(MembershipFaultTest, AWipedMemberIsTakenOutAndJoinsAsAnother) {
     const auto fault = fault_of(FaultKind::kWipe);
     const auto seen = fault->inject();
     ASSERT_TRUE(seen) << seen.error().message;
-    EXPECT_THAT(*seen, HasSubstr("1 files with 7 B are gone"));
+    EXPECT_THAT(*seen, HasSubstr("deleted 1 files with 7 B"));
     EXPECT_THAT(nodes_.done, IsEmpty());
     ASSERT_TRUE(fault->heal());
     const auto healed = fault->await_healed();
@@ -176,7 +176,7 @@ TEST_F(MembershipFaultTest, NobodyIsRecycledWhereMembersCannotChange) {
     nodes_.members_change = false;
     const auto seen = fault_of(FaultKind::kRecycle)->inject();
     ASSERT_FALSE(seen);
-    EXPECT_THAT(seen.error().message, HasSubstr("cannot change"));
+    EXPECT_THAT(seen.error().message, HasSubstr("does not support membership changes"));
     EXPECT_NE(process_state(nodes_.facts(1).pid), 'Z');
 }
 

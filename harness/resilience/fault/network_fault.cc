@@ -50,7 +50,7 @@ public:
 
 private:
     static Error nothing_to_cut() {
-        return {Errc::kUnsupported, "the run has no network of its own: set network = \"auto\""};
+        return {Errc::kUnsupported, "the run has no private network: set network = \"auto\""};
     }
 
     Network* const network_;

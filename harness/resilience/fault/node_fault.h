@@ -10,8 +10,6 @@
 
 namespace walrus::harness {
 
-inline constexpr std::uint64_t kNodeReadyMs = 60'000;
-
 // The node is started again, or was never down.
 class NodeFault : public Fault {
 public:
@@ -22,7 +20,7 @@ public:
         return fmt::format("started as pid {}", facts().pid);
     }
     Result<std::string> await_healed() override {
-        WALRUS_RETURN_IF_ERROR(tools_.nodes.wait_ready(node_, kNodeReadyMs));
+        WALRUS_RETURN_IF_ERROR(tools_.nodes.wait_ready(node_, tools_.start_timeout_ms));
         return fmt::format("pid {} answers at {}", facts().pid, facts().address);
     }
 

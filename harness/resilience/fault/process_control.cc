@@ -78,7 +78,7 @@ char process_state(pid_t pid) {
 
 Result<std::string> kill_process(pid_t pid) {
     if (has_ended(pid)) {
-        return Error{Errc::kNotFound, "it had ended before: " + describe_end(pid)};
+        return Error{Errc::kNotFound, "the process had already exited: " + describe_end(pid)};
     }
     WALRUS_RETURN_IF_ERROR(send(pid, SIGKILL));
     if (await(kWitnessMs, [&] { return has_ended(pid); })) return describe_end(pid);
@@ -87,7 +87,7 @@ Result<std::string> kill_process(pid_t pid) {
 
 Result<std::string> terminate_process(pid_t pid, std::uint64_t timeout_ms) {
     if (has_ended(pid)) {
-        return Error{Errc::kNotFound, "it had ended before: " + describe_end(pid)};
+        return Error{Errc::kNotFound, "the process had already exited: " + describe_end(pid)};
     }
     WALRUS_RETURN_IF_ERROR(send(pid, SIGTERM));
     if (await(timeout_ms, [&] { return has_ended(pid); })) return describe_end(pid);

@@ -72,7 +72,7 @@ Status FaultDisk::check_present() {
         return Error{Errc::kUnsupported, "power cuts: built without libfuse3 (libfuse3-dev)"};
     if (::access(program.c_str(), X_OK) != 0)
         return Error{Errc::kUnsupported,
-                     "power cuts: " + program + " is not there: build target walrus-faultfs"};
+                     "power cuts: " + program + ": not found; build the target walrus-faultfs"};
     if (::access("/dev/fuse", R_OK | W_OK) == 0) return {};
     return Error{Errc::kUnsupported,
                  "power cuts: " + os_error("open", "/dev/fuse", errno).message +
@@ -115,7 +115,7 @@ Result<std::string> FaultDisk::read_line() {
     for (;;) {
         pollfd ready{.fd = from_.get(), .events = POLLIN, .revents = 0};
         if (::poll(&ready, 1, kAnswerMs) <= 0)
-            return Error{Errc::kTimeout, "walrus-faultfs does not answer"};
+            return Error{Errc::kTimeout, "walrus-faultfs does not respond"};
         char c = 0;
         const ssize_t got = ::read(from_.get(), &c, 1);
         if (got <= 0) return Error{Errc::kClosed, "walrus-faultfs has ended"};
@@ -151,12 +151,13 @@ Result<std::string> FaultDisk::cut_power(const PowerLoss& loss) {
     std::uint64_t kept = 0;
     std::uint64_t entries = 0;
     std::istringstream(*answer) >> files >> bytes >> kept >> entries;
-    return fmt::format("{} files lost {} that were not synced{}, {} names are as they were", files,
-                       format_bytes(bytes),
-                       loss.torn_bytes == 0 ? ""
-                                            : fmt::format(" ({} more survived, in sectors of {})",
-                                                          format_bytes(kept), loss.torn_bytes),
-                       entries);
+    return fmt::format(
+        "{} files lost {} that were not synced{}, {} directory changes were reverted", files,
+        format_bytes(bytes),
+        loss.torn_bytes == 0 ? ""
+                             : fmt::format(" ({} more survived, in sectors of {})",
+                                           format_bytes(kept), loss.torn_bytes),
+        entries);
 }
 
 Status FaultDisk::fail_syncs(const std::string& directory, std::uint64_t times) {

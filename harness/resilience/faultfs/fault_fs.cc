@@ -15,7 +15,7 @@ namespace walrus::harness {
 namespace {
 
 Error bad_line(const std::string& line) {
-    return {Errc::kInvalidArgument, fmt::format("\"{}\" is no command", line)};
+    return {Errc::kInvalidArgument, fmt::format("unknown command \"{}\"", line)};
 }
 
 // The rest of a line as a path; "": everything.

@@ -12,11 +12,11 @@
 namespace walrus::harness {
 
 Status enter_private_mounts() {
-    WALRUS_RETURN_IF_ERROR(enter_namespaces(CLONE_NEWNS, "a disk of the run's own"));
+    WALRUS_RETURN_IF_ERROR(enter_namespaces(CLONE_NEWNS, "a private disk"));
     // Whatever is mounted from here on stays here.
     if (::mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0) return {};
     return Error{Errc::kUnsupported,
-                 "a disk of the run's own: " + os_error("make private", "/", errno).message};
+                 "a private disk: " + os_error("make private", "/", errno).message};
 }
 
 Status check_private_mounts() {
@@ -24,8 +24,7 @@ Status check_private_mounts() {
     const auto tried = run_program({"unshare", "--user", "--map-root-user", "--mount", "true"});
     if (tried) return {};
     return Error{Errc::kUnsupported,
-                 "a disk of the run's own cannot be made here (run as root, or "
-                 "allow user namespaces): " +
+                 "cannot create a private disk (run as root, or allow user namespaces): " +
                      tried.error().message};
 }
 

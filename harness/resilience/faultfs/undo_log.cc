@@ -20,7 +20,7 @@ std::uint64_t size_of(int fd) {
 Status write_back(int fd, const std::byte* from, std::uint64_t size, std::uint64_t offset) {
     while (size > 0) {
         const ssize_t written = ::pwrite(fd, from, size, static_cast<off_t>(offset));
-        if (written <= 0) return os_error("put back", "a block", errno);
+        if (written <= 0) return os_error("restore", "a block", errno);
         from += written;
         offset += static_cast<std::uint64_t>(written);
         size -= static_cast<std::uint64_t>(written);
@@ -49,7 +49,7 @@ Status UndoLog::open() {
 
 Result<UndoLog::FileState*> UndoLog::state_of(int fd, const std::string& path) {
     struct stat facts {};
-    if (::fstat(fd, &facts) != 0) return os_error("look at", path, errno);
+    if (::fstat(fd, &facts) != 0) return os_error("inspect", path, errno);
     const auto [at, is_new] = files_.try_emplace({facts.st_dev, facts.st_ino});
     FileState& state = at->second;
     state.path = path;
@@ -231,7 +231,7 @@ void UndoLog::put_back(const Entry& entry, PowerCutReport& report) {
                 failed = ::renameat(root_, entry.kept.c_str(), root_, entry.to.c_str());
             break;
     }
-    if (failed != 0) report.problems.push_back(os_error("put back", entry.path, errno).message);
+    if (failed != 0) report.problems.push_back(os_error("restore", entry.path, errno).message);
     ++report.entries;
 }
 

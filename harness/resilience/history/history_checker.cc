@@ -23,7 +23,7 @@ RecordId make_id(std::uint32_t writer, std::uint64_t sequence) {
 }
 
 std::string name_of(RecordId id) {
-    if (id == kDamaged) return "a damaged record";
+    if (id == kDamaged) return "a corrupt record";
     if (id == kForeign) return "a record of another run";
     return fmt::format("writer {} record {}", id >> kSequenceBits,
                        id & ((RecordId{1} << kSequenceBits) - 1));
@@ -183,8 +183,8 @@ private:
             RecordId& last = latest[append->writer];
             if (id < last) {
                 note(AnomalyKind::kNonmonotonicPoll, 1,
-                     fmt::format("topic {} offset {}: {} is behind {}", topic, offset, name_of(id),
-                                 name_of(last - 1)));
+                     fmt::format("topic {} offset {}: {} is stored after {}", topic, offset,
+                                 name_of(id), name_of(last - 1)));
             } else {
                 last = id + 1;
             }
@@ -220,7 +220,7 @@ private:
         for (const auto& [which, parts] : transactions)
             if (parts.there && parts.missing)
                 note(AnomalyKind::kHalfTransaction, 1,
-                     name_of(*parts.there) + " is there without " + name_of(*parts.missing));
+                     name_of(*parts.there) + " is in the log without " + name_of(*parts.missing));
     }
 
     // It is there, and counted as corrupt already.
@@ -286,7 +286,7 @@ private:
                 append->outcome != Outcome::kAcknowledged || append->done_ns >= poll.begin_ns)
                 continue;
             note(AnomalyKind::kStaleRead, 1,
-                 fmt::format("topic {} offset {}: {} came only with a later read", poll.topic,
+                 fmt::format("topic {} offset {}: {} appeared only in a later read", poll.topic,
                              offset, name_of(id)));
         }
     }
@@ -340,7 +340,7 @@ private:
         for (auto at = log.lower_bound(gap.begin); at != log.end() && at->first < gap.end; ++at) {
             if (got.contains(at->first)) continue;
             note(AnomalyKind::kPollSkip, 1,
-                 fmt::format("consumer {} was led past {} at offset {} of topic {}", id,
+                 fmt::format("consumer {} skipped {} at offset {} of topic {}", id,
                              name_of(at->second), at->first, topic));
         }
     }
@@ -353,7 +353,7 @@ private:
             if (append == nullptr || append->outcome != Outcome::kAcknowledged) continue;
             if (!log.final_ids.contains(at->second)) continue;  // Lost, for everybody.
             note(AnomalyKind::kUnseen, 1,
-                 fmt::format("consumer {} never got {} at offset {} of topic {}", consumer,
+                 fmt::format("consumer {} never received {} at offset {} of topic {}", consumer,
                              name_of(at->second), at->first, topic));
         }
     }
@@ -382,7 +382,7 @@ HistoryVerdict judge_history(const History& history) {
 std::vector<std::string> reasons_for_invalidity(const History& history, bool may_refuse) {
     std::vector<std::string> reasons = history.notes;
     if (!history.complete) {
-        reasons.emplace_back("the history has no end: the harness ended early");
+        reasons.emplace_back("the history is incomplete: the harness ended early");
     }
     std::uint64_t first_fault_ns = ~std::uint64_t{0};
     for (const FaultRecord& fault : history.faults) {
@@ -391,7 +391,7 @@ std::vector<std::string> reasons_for_invalidity(const History& history, bool may
             fmt::format("fault {} ({} of {})", fault.id, fault.kind, fault.node);
         const std::string last = fault.what.empty() ? "" : ": " + fault.what.back();
         if (fault.witnessed_ns == 0) {
-            reasons.push_back(fmt::format("{} was not witnessed{}", name, last));
+            reasons.push_back(fmt::format("{} was not observed to take effect{}", name, last));
             continue;
         }
         if (fault.healed_ns == 0 && !may_refuse) {
@@ -401,7 +401,7 @@ std::vector<std::string> reasons_for_invalidity(const History& history, bool may
         const bool worked = std::ranges::any_of(history.appends, [&](const AppendOp& append) {
             return append.sent_ns >= fault.begun_ns && append.sent_ns < until_ns;
         });
-        if (!worked) reasons.push_back(name + ": nothing was attempted while it lasted");
+        if (!worked) reasons.push_back(name + ": no append was attempted during the fault");
     }
     const bool began = std::ranges::any_of(history.appends, [&](const AppendOp& append) {
         return append.outcome == Outcome::kAcknowledged && append.done_ns < first_fault_ns;

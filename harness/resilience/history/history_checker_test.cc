@@ -254,8 +254,8 @@ TEST(HistoryChecker, AFinalReadThatEndsBeforeWhatALaterOneHasIsStale) {
     written.ok(0).ok(1).ok(2).final_read({{0, 0, 0, 1}}).final_read({{0, 0, 0, 3}});
     EXPECT_EQ(anomalies_of(written), "stale-read 2");
     EXPECT_THAT(judge_history(written.history())[AnomalyKind::kStaleRead].examples,
-                ElementsAre("topic 0 offset 1: writer 0 record 1 came only with a later read",
-                            "topic 0 offset 2: writer 0 record 2 came only with a later read"));
+                ElementsAre("topic 0 offset 1: writer 0 record 1 appeared only in a later read",
+                            "topic 0 offset 2: writer 0 record 2 appeared only in a later read"));
 }
 
 TEST(HistoryChecker, WhatWasNotAcknowledgedBeforeAReadMayComeWithTheNext) {
@@ -287,14 +287,14 @@ TEST(HistoryValidity, AFaultNobodySawProvesNothing) {
     written.ok(0).begun().unknown().healing().healed();
     written.history().faults.back().what = {"still there"};
     EXPECT_THAT(reasons_of(written),
-                ElementsAre("fault 0 (kill of n1) was not witnessed: still there"));
+                ElementsAre("fault 0 (kill of n1) was not observed to take effect: still there"));
 }
 
 TEST(HistoryValidity, AFaultWithoutWorkInItProvesNothing) {
     HandWritten written;
     written.ok(0).begun().witnessed().healing().healed().ok(1);
     EXPECT_THAT(reasons_of(written),
-                ElementsAre("fault 0 (kill of n1): nothing was attempted while it lasted"));
+                ElementsAre("fault 0 (kill of n1): no append was attempted during the fault"));
 }
 
 TEST(HistoryValidity, AFaultThatWasNotHealedProvesNothing) {
@@ -317,7 +317,7 @@ TEST(HistoryValidity, AnIncompleteHistoryProvesNothing) {
     written.ok(0);
     written.history().complete = false;
     EXPECT_THAT(reasons_of(written),
-                ElementsAre("the history has no end: the harness ended early"));
+                ElementsAre("the history is incomplete: the harness ended early"));
 }
 
 TEST(HistoryChecker, ATransactionOfUnknownOutcomeIsThereWholeOrNotAtAll) {

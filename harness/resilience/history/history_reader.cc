@@ -54,7 +54,7 @@ private:
 
     std::string begin(const json& line) {
         if (line.value("schema", "") != kHistorySchema) {
-            return fmt::format("is no {}: written by another version", kHistorySchema);
+            return fmt::format("is not {}: written by another version", kHistorySchema);
         }
         history_.header = {.run_id = line.at("run"),
                            .scenario = line.at("scenario"),
@@ -169,13 +169,13 @@ Result<History> parse_history(std::string_view text, const std::string& path) {
             const std::string what = parser.take(json::parse(text.substr(0, end)));
             if (!what.empty()) return wrong(what);
         } catch (const json::exception& error) {
-            return wrong(fmt::format("is no line of a history: {}", error.what()));
+            return wrong(fmt::format("is not a valid history line: {}", error.what()));
         }
         text.remove_prefix(end + 1);
     }
     History history = std::move(parser).finish();
     if (history.header.begin_ns == 0) {
-        return Error{Errc::kCorruption, path + ": is empty, so it is no history"};
+        return Error{Errc::kCorruption, path + ": the history file is empty"};
     }
     return history;
 }

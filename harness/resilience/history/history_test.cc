@@ -130,7 +130,7 @@ TEST_F(HistoryTest, ALineThatIsCutOffIsLeftOut) {
 }
 
 TEST_F(HistoryTest, WhatIsNoHistoryIsRefusedWithItsLine) {
-    EXPECT_THAT(problem_of("rubbish"), HasSubstr("h:2: is no line of a history"));
+    EXPECT_THAT(problem_of("rubbish"), HasSubstr("h:2: is not a valid history line"));
     EXPECT_THAT(problem_of(R"({"op":"dance"})"), HasSubstr("unknown op \"dance\""));
     EXPECT_THAT(problem_of(R"({"op":"ok","w":0,"s":5,"at":1})"), HasSubstr("never sent"));
     EXPECT_THAT(problem_of(R"({"op":"append","w":9,"s":0,"n":1,"t":0,"due":1,"at":1})"),

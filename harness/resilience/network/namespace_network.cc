@@ -161,7 +161,7 @@ Result<std::unique_ptr<Network>> NamespaceNetwork::make(std::uint32_t nodes) {
 Status NamespaceNetwork::build() {
     auto home = own_namespace();
     if (!home) return std::move(home).error();
-    WALRUS_RETURN_IF_ERROR(enter_namespaces(CLONE_NEWNET, "a network of the run's own"));
+    WALRUS_RETURN_IF_ERROR(enter_namespaces(CLONE_NEWNET, "a private network"));
     home_ = std::move(*home);
     std::string steps = fmt::format(
         "link set lo up\n"
@@ -240,7 +240,7 @@ Result<NamespaceNetwork::Counters> NamespaceNetwork::counters() const {
     if (!text) return text.error();
     Counters found;
     const auto document = nlohmann::json::parse(*text, nullptr, false);
-    if (document.is_discarded()) return Error{Errc::kIo, "nft: what it listed is no JSON"};
+    if (document.is_discarded()) return Error{Errc::kIo, "nft: the output is not valid JSON"};
     for (const auto& object : document.value("nftables", nlohmann::json::array())) {
         if (!object.contains("set") || !object["set"].contains("elem")) continue;
         for (const auto& entry : object["set"]["elem"]) {

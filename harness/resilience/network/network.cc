@@ -96,8 +96,8 @@ Result<std::unique_ptr<Network>> make_network(NetworkKind kind, std::uint32_t no
         auto made = make_namespace_network(nodes);
         if (made || kind == NetworkKind::kNamespaces) return made;
         warning = fmt::format(
-            "network: a proxy instead of namespaces, so what is cut is held back "
-            "and not dropped: {}",
+            "network: using a proxy instead of namespaces, so traffic on cut links is delayed and "
+            "not dropped: {}",
             made.error().message);
     }
     return make_proxy_network(nodes);

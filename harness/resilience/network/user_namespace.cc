@@ -16,8 +16,7 @@ namespace walrus::harness {
 Status enter_namespaces(int flags, std::string_view what) {
     const auto refused = [&](const char* step) {
         return Error{Errc::kUnsupported,
-                     fmt::format("{} cannot be made here: {} (run as root, or allow user "
-                                 "namespaces)",
+                     fmt::format("cannot create {}: {} (run as root, or allow user namespaces)",
                                  what, os_error("do", step, errno).message)};
     };
     if (::unshare(flags) == 0) return {};

@@ -1,0 +1,179 @@
+#!/usr/bin/env python3
+"""How walrus-harness reads scenario files, and whether the reference documents every key.
+
+  scenario_files_test.py HARNESS PROJECT [Class.method]
+"""
+
+import csv
+import io
+import json
+import re
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+HARNESS, PROJECT = (Path(word).resolve() for word in sys.argv[1:3])
+
+SYSTEM = '[[system]]\nname = "s"\ndriver = "file"\n'
+ROW = '[[row]]\nname = "r"\ndurability = "process"\nsystems = ["s"]\n'
+BENCHMARK = 'name = "n"\n' + SYSTEM + ROW
+RESILIENCE = 'name = "n"\nkind = "resilience"\n' + SYSTEM
+WORKLOAD = """name: café
+topics: 1
+messageSize: 100
+producersPerTopic: 1
+producerRate: 10
+testDurationMinutes: 1
+"""
+
+
+def harness(*arguments):
+    return subprocess.run([HARNESS, *arguments], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True, timeout=120).stdout
+
+
+class FileCase(unittest.TestCase):
+    def setUp(self):
+        self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def write(self, content, name="s.toml"):
+        path = self.work / name
+        path.write_bytes(content if isinstance(content, bytes) else content.encode())
+        return path
+
+    def validate(self, content, name="s.toml"):
+        return harness("validate", self.write(content, name))
+
+
+class Reference(FileCase):
+    """For a word that resembles no known one, the parser's error lists all that it accepts."""
+
+    UNKNOWN = "q" * 40
+    KEY = f"{UNKNOWN} = 1\n"
+
+    def accepted(self, text, name="s.toml"):
+        output = self.validate(text, name)
+        lists = re.findall(self.UNKNOWN + r'" \(known: ([^)]*)\)', output)
+        self.assertTrue(lists, output)
+        return {word for words in lists for word in words.split(", ")}
+
+    def assert_documented(self, heading, words):
+        page = (PROJECT / "harness/docs/scenario-reference.md").read_text()
+        section = re.search(rf"^#+ {re.escape(heading)}\n(.*?)(?=^##|\Z)", page, re.M | re.S)
+        self.assertIsNotNone(section, heading)
+        documented = set(re.findall(r"`\[*([\w-]+)\]*`", section[1]))
+        self.assertEqual(words - documented, set(), f"missing under '{heading}'")
+
+    def test_every_key_of_a_table_is_documented(self):
+        for heading, text in {
+            "Benchmark scenarios": self.KEY + BENCHMARK,
+            "Systems": 'name = "n"\n' + SYSTEM + self.KEY + ROW,
+            "Rows": BENCHMARK + self.KEY,
+            "Workloads": BENCHMARK + "[workload]\n" + self.KEY,
+            "Fault injection scenarios": self.KEY + RESILIENCE,
+            "Load": RESILIENCE + "[load]\n" + self.KEY,
+            "Phases": RESILIENCE + "[phases]\n" + self.KEY,
+            "Checks": RESILIENCE + "[check]\n" + self.KEY,
+            "Suites": 'name = "n"\nkind = "suite"\n' + self.KEY,
+        }.items():
+            self.assert_documented(heading, self.accepted(text))
+
+    def test_every_fault_and_its_keys_are_documented(self):
+        kinds = self.accepted(RESILIENCE + f'[[fault]]\nkind = "{self.UNKNOWN}"\n')
+        self.assert_documented("Faults", kinds)
+        faults = "".join(f'[[fault]]\nkind = "{kind}"\n{self.KEY}' for kind in kinds)
+        self.assert_documented("Faults", self.accepted(RESILIENCE + faults))
+
+    def test_every_value_of_an_enumeration_is_documented(self):
+        unknown = f'"{self.UNKNOWN}"'
+        for heading, text in [
+            ("Rows", BENCHMARK + f"measure = {unknown}\nending = {unknown}\n"),
+            ("Rows", BENCHMARK.replace('"process"', unknown)),
+            ("Workloads", BENCHMARK + f"[workload]\nload = {unknown}\narrivals = {unknown}\n"),
+            ("Fault injection scenarios", f"network = {unknown}\n" + RESILIENCE),
+            ("Faults", RESILIENCE + f'[[fault]]\nkind = "kill"\ntarget = {unknown}\n'),
+            ("Checks", RESILIENCE + f"[check]\nexpect = [{unknown}]\n"),
+        ]:
+            self.assert_documented(heading, self.accepted(text))
+
+    def test_every_driver_setting_is_documented(self):
+        names = {driver["name"] for driver in json.loads(harness("-o", "json", "list"))["drivers"]}
+        self.assert_documented("Systems", names)
+        for name in names - {"null"}:  # The null driver has no settings.
+            system = SYSTEM.replace("file", name) + f"settings = {{ {self.UNKNOWN} = 1 }}\n"
+            heading = "kafka and walrusd" if name in ("kafka", "walrusd") else name
+            self.assert_documented(f"Settings of {heading}",
+                                   self.accepted('name = "n"\n' + system + ROW))
+
+    def test_every_openmessaging_key_is_documented(self):
+        keys = self.accepted(WORKLOAD + f"{self.UNKNOWN}: 1\n", "w.yaml")
+        self.assert_documented("OpenMessaging workloads", keys)
+
+
+class Reading(FileCase):
+    def test_the_yaml_suffix_may_have_any_case(self):
+        for name in ("w.YAML", "w.Yml"):
+            self.assertIn(": ok", self.validate(WORKLOAD, name))
+
+    def test_a_duplicate_yaml_key_is_rejected_with_both_lines(self):
+        self.assertIn('w.yaml:7: duplicate key "topics": it is already set on line 2',
+                      self.validate(WORKLOAD + '"topics": 2\n', "w.yaml"))
+
+    def test_a_second_yaml_document_is_rejected(self):
+        self.assertIn(": ok", self.validate(f"---\n{WORKLOAD}---\n", "w.yaml"))
+        self.assertIn("2 YAML documents", self.validate(f"{WORKLOAD}---\n{WORKLOAD}", "w.yaml"))
+
+    def test_the_error_names_the_encoding_of_a_toml_file(self):
+        for encoding in ("UTF-16-LE", "UTF-16-BE", "UTF-32-LE", "UTF-32-BE"):
+            expected = f"encoded as {encoding[:6]}"
+            self.assertIn(f"{expected};", self.validate(BENCHMARK.encode(encoding)))
+            self.assertIn(f"{expected} with a byte order mark (BOM)",
+                          self.validate(("\ufeff" + RESILIENCE).encode(encoding)))
+        self.assertIn("w.yaml:1: byte 0xe9 is not valid UTF-8",
+                      self.validate(WORKLOAD.encode("latin-1"), "w.yaml"))
+        self.assertIn("s.toml:2: a byte order mark", self.validate("\n\ufeff" + BENCHMARK))
+
+    def test_a_utf8_bom_and_utf16_yaml_are_accepted(self):
+        self.assertIn(": ok", self.validate("\ufeff" + BENCHMARK))
+        for encoding in ("utf-8-sig", "utf-16"):
+            self.assertIn(": ok", self.validate(WORKLOAD.encode(encoding), "w.yaml"))
+
+    def test_patience_is_an_alias_of_timeout_multiplier(self):
+        check = RESILIENCE + "[check]\n"
+        self.assertNotIn("[check]", self.validate(check + "timeout_multiplier = 2\n"))
+        self.assertNotIn("[check]", self.validate(check + "patience = 2\n"))
+        self.assertIn("set only one", self.validate(check + "patience = 2\ntimeout_multiplier = 2"))
+
+
+class Running(FileCase):
+    def test_names_stay_text_in_csv_and_markdown(self):
+        scenario = self.write(
+            'title = "<b>\\n# x"\nrepetitions = 1\nworkload = { duration = "200ms" }\n'
+            + BENCHMARK.replace('"s"', '"=1+1"').replace('"r"', '"@[a](b)"'))
+        bundle = self.work / "bundle"
+        harness("run", "--no-gate", "--out", bundle, scenario)
+        rows = list(csv.reader(io.StringIO(harness("report", "--format", "csv", bundle))))
+        self.assertEqual(rows[1][1:3], ["'@[a](b)", "'=1+1"])
+        markdown = (bundle / "report.md").read_text()
+        self.assertTrue(markdown.startswith("## \\<b\\> \\# x\n"), markdown)
+        self.assertIn(r"| \@\[a\](b) |", markdown)
+
+    def test_the_timeout_multiplier_applies_to_starting_a_broker(self):
+        if "walrusd" in json.loads(harness("-o", "json", "list"))["absent"]:
+            self.skipTest("built without librdkafka")
+        never_ready = self.write("#!/bin/sh\nexec sleep 600\n", "broker")
+        never_ready.chmod(0o755)
+        scenario = self.write(
+            RESILIENCE.replace('"n"', '"<b>```"').replace("file", "walrusd")
+            + f'settings = {{ binary = "{never_ready}", start_timeout = "500ms" }}\n'
+            + "[check]\npatience = 4\n")
+        bundle = self.work / "bundle"
+        self.assertIn("did not start within 2 s", harness("run", "--out", bundle, scenario))
+        markdown = (bundle / "report.md").read_text()
+        self.assertTrue(markdown.startswith("# \\<b\\>\\`\\`\\`\n\n````\n"), markdown)
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:])

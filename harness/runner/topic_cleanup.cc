@@ -1,0 +1,62 @@
+#include "harness/runner/topic_cleanup.h"
+
+#include <fmt/format.h>
+
+#include <cstdint>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
+
+#include "harness/driver/external_cluster.h"
+#include "harness/driver/file_descriptor.h"
+
+namespace walrus::harness {
+namespace {
+
+// Longer than the driver's own timeouts for connecting and deleting, so that its error is reported.
+constexpr std::uint64_t kCleanupTimeoutMs = 120'000;
+
+}  // namespace
+
+void delete_created_topics(const ChildJobs& jobs, const Workspace& workspace, Job job) {
+    const std::string address = external_address(scenario_settings(job));
+    if (address.empty()) return;
+    const auto topics = recorded_topics(job.directory);
+    if (!topics) {
+        fmt::print(stderr, "walrus-harness: cannot delete this run's topics on {}: {}\n", address,
+                   topics.error().message);
+        return;
+    }
+    if (topics->empty()) return;
+
+    const std::string path = workspace.bundle() + "/topics.jsonl";
+    const std::string earlier = read_whole_file(path).value_or("");
+    const auto list_topics = [&](bool deleted) {
+        std::string text = earlier;
+        for (const std::string& topic : *topics) {
+            const nlohmann::json entry = {{"system", job.system.name},
+                                          {"address", address},
+                                          {"topic", topic},
+                                          {"deleted", deleted}};
+            text += entry.dump() + "\n";
+        }
+        const Status written = write_whole_file(path, text);
+        if (!written) fmt::print(stderr, "walrus-harness: {}\n", written.error().message);
+    };
+    // List the topics first, because a second signal ends the harness immediately.
+    list_topics(false);
+    job.kind = JobKind::kDeleteTopics;
+    job.journal.clear();
+    const auto deleted = jobs.ask(job, workspace.log_path("delete-topics.log"), kCleanupTimeoutMs,
+                                  OnSignal::kKeepWaiting);
+    if (deleted) {
+        list_topics(true);
+        return;
+    }
+    fmt::print(stderr,
+               "walrus-harness: cannot delete {} topic(s) that this run created on {}: {}; delete "
+               "them by hand, their names are in {}\n",
+               topics->size(), address, deleted.error().message, path);
+}
+
+}  // namespace walrus::harness
