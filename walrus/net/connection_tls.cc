@@ -19,7 +19,7 @@ void Connection::hear_first_bytes() {
     const Bytes words = as_bytes(host_.options().plain_refusal);
     std::error_code error;
     if (!words.empty()) socket_.write_some({&words, 1}, error);
-    refuse_insecure("it does not speak TLS, and this port takes nothing else");
+    refuse_insecure("the client does not use TLS, but this listener requires it");
 }
 
 void Connection::speak_tls() {
@@ -41,7 +41,7 @@ bool Connection::shake_hands() {
         ++host_.counters().tls_connections;
         return true;
     }
-    refuse_insecure(tls_->why().empty() ? "TLS: it leaves before the handshake is done"
+    refuse_insecure(tls_->why().empty() ? "TLS: the client disconnected during the handshake"
                                         : tls_->why());
     return false;
 }
@@ -54,7 +54,7 @@ bool Connection::refuse_tls() {
     if (tls_ != nullptr || tls_hello(first) != TlsHello::kYes) return false;
     if (first.size() <= kHeaderBytes || first[kHeaderBytes] != kClientHello) return false;
     TlsStream::refuse(socket_.fd());
-    refuse_insecure("it speaks TLS, and this port does not (client_tls)");
+    refuse_insecure("the client uses TLS, but TLS is off for this listener (client_tls)");
     return true;
 }
 

@@ -117,7 +117,7 @@ TEST_F(FrameServerTlsTest, WhereTlsIsRequiredAPlainClientIsToldSoAndLoggedOnce) 
     }
     EXPECT_EQ(stats().requests, 0U);
     EXPECT_EQ(stats().tls_refused, 20U);
-    EXPECT_EQ(lines_with("test: refuses 127.0.0.1: it does not speak TLS"), 1);
+    EXPECT_EQ(lines_with("test: refuses 127.0.0.1: the client does not use TLS"), 1);
     TestClient secure = connect();
     expect_served(secure);
 }
@@ -125,7 +125,7 @@ TEST_F(FrameServerTlsTest, WhereTlsIsRequiredAPlainClientIsToldSoAndLoggedOnce) 
 TEST_F(FrameServerTlsTest, WhereTlsIsOffWhoSpeaksItIsToldSo) {
     serve({});
     EXPECT_THAT(refusal_of(connect()), HasSubstr("protocol version"));
-    EXPECT_EQ(lines_with("refuses 127.0.0.1: it speaks TLS, and this port does not"), 1);
+    EXPECT_EQ(lines_with("refuses 127.0.0.1: the client uses TLS, but TLS is off"), 1);
     TestClient plain(port_, {.speaks_tls = false});
     expect_served(plain);
 }
@@ -200,7 +200,7 @@ TEST_F(FrameServerTlsTest, AClientThatDoesNotTrustTheServerLeavesAndIsLogged) {
     SocketClient last(port_);  // Its answer comes behind what the other has said.
     last.send(frame_of("?"));
     last.receive_frame();
-    EXPECT_EQ(lines_with("it refuses this node's certificate: unknown CA"), 1);
+    EXPECT_EQ(lines_with("rejected this broker's certificate: unknown CA"), 1);
     EXPECT_EQ(stats().tls_refused, 1U);
 }
 
@@ -215,9 +215,9 @@ TEST_F(FrameServerTlsTest, WhereCertificatesAreRequiredOnlyThoseOfTheAuthorityAr
     }
     EXPECT_EQ(stats().requests, 2U);
     EXPECT_EQ(stats().tls_refused, 6U);
-    EXPECT_EQ(lines_with("refuses 127.0.0.1: TLS: it shows no certificate"), 1);
-    EXPECT_EQ(lines_with("'/CN=mallory' is refused"), 1);
-    EXPECT_EQ(lines_with("'/CN=old' is refused: certificate has expired"), 1);
+    EXPECT_EQ(lines_with("refuses 127.0.0.1: TLS: the remote side presented no certificate"), 1);
+    EXPECT_EQ(lines_with("'/CN=mallory' was rejected"), 1);
+    EXPECT_EQ(lines_with("'/CN=old' was rejected: certificate has expired"), 1);
 }
 
 TEST_F(FrameServerTlsTest, WhereCertificatesAreAskedForNoneIsFineAndAWrongOneIsNot) {
@@ -283,11 +283,11 @@ TEST_F(FrameServerTlsTest, FilesThatCannotBeUsedAreNamedWithTheReason) {
     files.authority = "/no/such.pem";
     EXPECT_EQ(error_of(files), "") << "nobody asks for it";
     EXPECT_THAT(error_of(files, ClientProof::kAsked),
-                HasSubstr("door: authority /no/such.pem: No such file or directory"));
+                HasSubstr("door: certificate authority /no/such.pem: No such file or directory"));
     files.key = authority_.issue().key;
     EXPECT_THAT(error_of(files), HasSubstr("door: key " + files.key + ": "));
     EXPECT_THAT(error_of(authority_.issue({.purpose = "clientAuth"})),
-                HasSubstr("is not one of a server"));
+                HasSubstr("lacks serverAuth"));
     EXPECT_EQ(error_of(other_.issue({.purpose = "serverAuth"})), "");
 }
 

@@ -1,5 +1,7 @@
 #include "walrus/net/listener.h"
 
+#include <fmt/format.h>
+
 #include <cerrno>
 #include <utility>
 
@@ -99,8 +101,9 @@ void Listener::tell_shortage(const std::string& cause) {
     const std::uint64_t now_ms = loop_.now_ms();
     if (told_shortage_ms_ && now_ms - *told_shortage_ms_ < kShortageMs) return;
     told_shortage_ms_ = now_ms;
-    log(LogLevel::kWarn, name_ + ": new connections wait: " + cause +
-                             "; raise the limit of open files (LimitNOFILE, ulimit -n)");
+    log(LogLevel::kWarn, fmt::format("{}: cannot accept new connections: {}; raise the limit of "
+                                     "open files (LimitNOFILE, ulimit -n)",
+                                     name_, cause));
 }
 
 void Listener::close() {

@@ -1,16 +1,20 @@
 #include "walrus/net/tls_context.h"
 
+#include <fmt/format.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <cstring>
 #include <ctime>
 #include <utility>
+#include <vector>
 
 #include "walrus/base/assert.h"
 #include "walrus/base/log.h"
+#include "walrus/net/distinguished_name.h"
 #include "walrus/net/tls_stream.h"
 
 namespace walrus::net {
@@ -22,7 +26,7 @@ std::string openssl_cause() {
     ERR_clear_error();
     if (ERR_SYSTEM_ERROR(code)) return std::strerror(ERR_GET_REASON(code));
     if (ERR_GET_LIB(code) == ERR_LIB_PEM && ERR_GET_REASON(code) == PEM_R_NO_START_LINE)
-        return "there is none in it in PEM form";
+        return "the file has no such entry in PEM format";
     const char* const reason = ERR_reason_error_string(code);
     return reason == nullptr ? "cannot be used" : reason;
 }
@@ -42,14 +46,49 @@ int verify_mode(TlsRole role, ClientProof proof) {
 
 const char* who_refuses(TlsRole role) {
     switch (role) {
-        case TlsRole::kPeer: return "peers will refuse this node";
-        case TlsRole::kServer: return "clients will refuse this node";
+        case TlsRole::kPeer: return "other brokers will reject it";
+        case TlsRole::kServer: return "clients will reject it";
         case TlsRole::kClient: break;
     }
-    return "servers will refuse it";
+    return "brokers will reject it";
+}
+
+using Certificate = std::unique_ptr<X509, void (*)(X509*)>;
+
+std::vector<Certificate> read_certificates(const std::string& path) {
+    std::vector<Certificate> certificates;
+    const std::unique_ptr<BIO, void (*)(BIO*)> file(BIO_new_file(path.c_str(), "r"), &BIO_free_all);
+    bool was_asked = false;
+    while (file != nullptr) {
+        X509* const next = PEM_read_bio_X509_AUX(file.get(), nullptr, &no_password, &was_asked);
+        if (next == nullptr) break;
+        certificates.emplace_back(next, &X509_free);
+    }
+    return certificates;
 }
 
 }  // namespace
+
+void trust_intermediate_authorities(ssl_ctx_st* context) {
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
+}
+
+// A client can send any chain, so it is enough that one CA has a trusted key or was signed by one.
+std::string shared_authority(const std::string& trusted, const std::string& issuing) {
+    const std::vector<Certificate> anchors = read_certificates(trusted);
+    std::string subject;
+    for (const Certificate& candidate : read_certificates(issuing)) {
+        const bool is_trusted = std::ranges::any_of(anchors, [&](const Certificate& anchor) {
+            EVP_PKEY* const key = X509_get0_pubkey(anchor.get());
+            return EVP_PKEY_eq(key, X509_get0_pubkey(candidate.get())) == 1 ||
+                   X509_verify(candidate.get(), key) == 1;
+        });
+        if (is_trusted && subject.empty())
+            subject = rfc2253_name(*X509_get_subject_name(candidate.get()));
+    }
+    ERR_clear_error();
+    return subject;
+}
 
 void TlsContext::Free::operator()(ssl_ctx_st* context) const {
     SSL_CTX_free(context);
@@ -91,7 +130,7 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::load(std::string name, Tls
 
 Error TlsContext::unusable(std::string_view what, const std::string& path,
                            const std::string& cause) const {
-    return {Errc::kInvalidArgument, name_ + ": " + std::string(what) + " " + path + ": " + cause};
+    return {Errc::kInvalidArgument, fmt::format("{}: {} {}: {}", name_, what, path, cause)};
 }
 
 Status TlsContext::trust(const std::string& authority) {
@@ -102,7 +141,8 @@ Status TlsContext::trust(const std::string& authority) {
         return {};
     }
     if (SSL_CTX_load_verify_file(context, authority.c_str()) != 1)
-        return unusable("authority", authority, openssl_cause());
+        return unusable("certificate authority", authority, openssl_cause());
+    trust_intermediate_authorities(context);
     // By these names a client with several certificates chooses.
     if (role_ == TlsRole::kServer)
         SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(authority.c_str()));
@@ -119,11 +159,14 @@ Status TlsContext::show(const TlsFiles& files) {
     const bool is_used = SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM);
     SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
     const std::string cause = is_used ? "" : openssl_cause();
-    if (was_asked) return unusable("key", files.key, "has a password; give it one without");
+    if (was_asked)
+        return unusable("key", files.key,
+                        "the key is encrypted with a password; use an unencrypted key");
     // OpenSSL compares them as soon as it has both.
     if (!is_used) return unusable("key", files.key, cause);
     if (SSL_CTX_check_private_key(context) != 1)
-        return unusable("key", files.key, "is not of certificate " + files.certificate);
+        return unusable("key", files.key,
+                        "the key does not match the certificate " + files.certificate);
     return {};
 }
 
@@ -136,14 +179,14 @@ Status TlsContext::check_own_certificate(const TlsFiles& files) const {
         WALRUS_RETURN_IF_ERROR(check_chain(files));
     else if (X509_check_purpose(own, purpose, 0) != 1)
         return unusable("certificate", files.certificate,
-                        role_ == TlsRole::kServer ? "is not one of a server (extended key usage)"
-                                                  : "is not one of a client (extended key usage)");
+                        role_ == TlsRole::kServer ? "its extended key usage lacks serverAuth"
+                                                  : "its extended key usage lacks clientAuth");
     const char* untimely = nullptr;
     if (X509_cmp_current_time(X509_get0_notBefore(own)) > 0) untimely = "is not valid yet";
     if (X509_cmp_current_time(X509_get0_notAfter(own)) < 0) untimely = "has expired";
     if (untimely != nullptr)
-        log(LogLevel::kWarn, name_ + ": certificate " + files.certificate + " " + untimely + ": " +
-                                 who_refuses(role_));
+        log(LogLevel::kWarn, fmt::format("{}: certificate {} {}; {}", name_, files.certificate,
+                                         untimely, who_refuses(role_)));
     return {};
 }
 
@@ -158,13 +201,14 @@ Status TlsContext::check_chain(const TlsFiles& files) const {
         X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context_.get()),
                             SSL_CTX_get0_certificate(context_.get()), chain);
         X509_STORE_CTX_set_default(check.get(), purpose);
-        X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_NO_CHECK_TIME);
+        X509_STORE_CTX_set_flags(check.get(),
+                                 X509_V_FLAG_NO_CHECK_TIME | X509_V_FLAG_PARTIAL_CHAIN);
         if (X509_verify_cert(check.get()) == 1) continue;
         const int verdict = X509_STORE_CTX_get_error(check.get());
         ERR_clear_error();
         return unusable("certificate", files.certificate,
-                        "peers that trust " + files.authority +
-                            " would refuse it: " + X509_verify_cert_error_string(verdict));
+                        fmt::format("brokers that trust {} would reject it: {}", files.authority,
+                                    X509_verify_cert_error_string(verdict)));
     }
     return {};
 }

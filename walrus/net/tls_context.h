@@ -67,4 +67,13 @@ private:
     std::unique_ptr<ssl_ctx_st, Free> context_;
 };
 
+// Makes every certificate in the context's trust store a trust anchor, as Java does.  By default
+// OpenSSL trusts an intermediate CA only together with its root, and so with all its siblings.
+void trust_intermediate_authorities(ssl_ctx_st* context);
+
+// Returns the subject of a CA in the file `issuing` whose certificates are also accepted by a
+// server that trusts the file `trusted`.  That is the case if both files have the same CA, or if
+// the CA descends from a trusted one.  Returns "" if there is none, or a file cannot be read.
+std::string shared_authority(const std::string& trusted, const std::string& issuing);
+
 }  // namespace walrus::net

@@ -1,5 +1,6 @@
 #include "walrus/net/tls_stream.h"
 
+#include <fmt/format.h>
 #include <openssl/bio.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -14,6 +15,7 @@
 #include <utility>
 
 #include "walrus/base/assert.h"
+#include "walrus/net/distinguished_name.h"
 
 namespace walrus::net {
 namespace {
@@ -79,14 +81,7 @@ bool TlsStream::is_certified() const {
 
 std::string TlsStream::certified_name() const {
     if (!is_certified()) return {};
-    const std::unique_ptr<BIO, void (*)(BIO*)> text(BIO_new(BIO_s_mem()), &BIO_free_all);
-    WALRUS_ASSERT(text != nullptr);
-    // As Kafka's servers name it; letters beyond ASCII stay what they are.
-    X509_NAME_print_ex(text.get(), X509_get_subject_name(SSL_get0_peer_certificate(ssl_.get())), 0,
-                       XN_FLAG_RFC2253 & ~static_cast<unsigned long>(ASN1_STRFLGS_ESC_MSB));
-    const char* letters = nullptr;
-    const long size = BIO_get_mem_data(text.get(), &letters);
-    return {letters, static_cast<std::size_t>(std::max(size, 0L))};
+    return rfc2253_name(*X509_get_subject_name(SSL_get0_peer_certificate(ssl_.get())));
 }
 
 void TlsStream::expect_host(const std::string& host) {
@@ -183,17 +178,20 @@ std::string TlsStream::explanation() const {
     const int reason = ERR_GET_REASON(code);
     const int alert = reason - SSL_AD_REASON_OFFSET;
     const char* const text = ERR_reason_error_string(code);
-    const std::string cause = text == nullptr ? "it failed" : text;
+    const std::string cause = text == nullptr ? "unknown error" : text;
     const bool is_client = role_ == TlsRole::kClient;
     if (ERR_GET_LIB(code) != ERR_LIB_SSL) return "TLS: " + cause;
     if (is_client && (is_not_tls(code) || alert == SSL_AD_PROTOCOL_VERSION))
-        return "TLS: this server does not speak it, or only a version that is too old";
-    if (is_not_tls(code)) return "TLS: it does not speak TLS, and this node does";
-    if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED) return "TLS: its " + verdict_;
-    if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) return "TLS: it shows no certificate";
+        return "TLS: the server does not use TLS, or only a version older than 1.2";
+    if (is_not_tls(code))
+        return "TLS: the remote side does not use TLS, but this broker requires it";
+    if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED) return "TLS: " + verdict_;
+    if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
+        return "TLS: the remote side presented no certificate";
     if (alert > 0 && is_about_certificates(alert))
-        return std::string("TLS: it refuses ") + (is_client ? "the client's" : "this node's") +
-               " certificate: " + std::string(SSL_alert_desc_string_long(alert));
+        return fmt::format("TLS: the remote side rejected {} certificate: {}",
+                           is_client ? "the client's" : "this broker's",
+                           SSL_alert_desc_string_long(alert));
     return "TLS: " + cause;
 }
 
@@ -202,7 +200,7 @@ int TlsStream::check_peer(int is_good, X509_STORE_CTX* chain) {
     if (is_good == 1) return is_good;
     const void* const ssl = X509_STORE_CTX_get_ex_data(chain, SSL_get_ex_data_X509_STORE_CTX_idx());
     auto* const stream = static_cast<TlsStream*>(SSL_get_app_data(static_cast<const SSL*>(ssl)));
-    stream->verdict_ = subject_of(X509_STORE_CTX_get_current_cert(chain)) + " is refused: " +
+    stream->verdict_ = subject_of(X509_STORE_CTX_get_current_cert(chain)) + " was rejected: " +
                        X509_verify_cert_error_string(X509_STORE_CTX_get_error(chain));
     return is_good;
 }

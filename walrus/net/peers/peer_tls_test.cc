@@ -225,8 +225,8 @@ TEST_F(PeerTlsTest, FilesThatAreReadAgainAreForNewConnections) {
 TEST_F(PeerTlsTest, ANodeOfAnotherAuthorityIsRefusedOnBothSides) {
     start_stranger(with(other_.issue({.name = "intruder"})));
     // Each dials the other, and neither takes the other for one of its own.
-    wait_for_part("error peer: does not talk to node 1", "'/CN=node' is refused");
-    wait_for_part("error peer: does not talk to node 2", "'/CN=intruder' is refused");
+    wait_for_part("error peer: does not talk to node 1", "'/CN=node' was rejected");
+    wait_for_part("error peer: does not talk to node 2", "'/CN=intruder' was rejected");
     expect_nobody_met();
     EXPECT_GT(stats(1).refusals, 0U);
 }
@@ -239,24 +239,25 @@ TEST_F(PeerTlsTest, ADialerWhoseCertificateIsNotTrustedIsToldSo) {
     start(1, trusted());
     start(2, with(files));
     introduce(2, 1, nodes_[1].address);
-    wait_for_part("warn peer: refuses 127.0.0.1:", "'/CN=intruder' is refused");
+    wait_for_part("warn peer: refuses 127.0.0.1:", "'/CN=intruder' was rejected");
     wait_for_part("error peer: does not talk to node 1",
-                  "it refuses this node's certificate: unknown CA");
+                  "rejected this broker's certificate: unknown CA");
     expect_nobody_met();
     EXPECT_TRUE(notes_with("1 got").empty());
 }
 
 TEST_F(PeerTlsTest, ACertificateOutOfItsTimeIsRefused) {
     start_stranger(with(authority_.issue({.name = "old", .until_s = -10})));
-    wait_for_part("warn peer TLS: certificate ", "has expired: peers will refuse this node");
-    wait_for_part("warn peer: refuses 127.0.0.1:", "'/CN=old' is refused: certificate has expired");
+    wait_for_part("warn peer TLS: certificate ", "has expired; other brokers will reject it");
+    wait_for_part("warn peer: refuses 127.0.0.1:",
+                  "'/CN=old' was rejected: certificate has expired");
     wait_for_part("error peer: does not talk to node 1",
-                  "it refuses this node's certificate: certificate expired");
+                  "rejected this broker's certificate: certificate expired");
     wait_for_part("error peer: does not talk to node 2", "certificate has expired");
     start(3, with(authority_.issue({.name = "early", .from_s = 600})));
     introduce(3, 1, nodes_[1].address);
     wait_for_part("warn peer: refuses 127.0.0.1:",
-                  "'/CN=early' is refused: certificate is not yet valid");
+                  "'/CN=early' was rejected: certificate is not yet valid");
     expect_nobody_met();
 }
 
@@ -274,7 +275,7 @@ TEST_F(PeerTlsTest, AQuestionOfAStrangerIsNotHeard) {
 
 TEST_F(PeerTlsTest, APlainNodeAndOneWithTlsRefuseEachOther) {
     start_stranger(quick());
-    wait_for_part("warn peer: refuses 127.0.0.1:", "it does not speak TLS, and this node does");
+    wait_for_part("warn peer: refuses 127.0.0.1:", "does not use TLS, but this broker requires it");
     wait_for_part("error peer: does not talk to node 1", "it speaks TLS, and this node does not");
     wait_for_part("warn peer: refuses 127.0.0.1:", "it speaks TLS, and this node does not");
     expect_nobody_met();
@@ -292,7 +293,7 @@ TEST_F(PeerTlsTest, ADialerWithTlsIsToldThatAPlainNodeMayBeThere) {
 TEST_F(PeerTlsTest, AClientWithoutACertificateIsRefused) {
     start(1, trusted());
     EXPECT_THAT(TlsClient().end_of(port(1)), HasSubstr("certificate required"));
-    wait_for_part("warn peer: refuses 127.0.0.1:", "it shows no certificate");
+    wait_for_part("warn peer: refuses 127.0.0.1:", "presented no certificate");
 }
 
 TEST_F(PeerTlsTest, NothingOlderThanTls13IsSpoken) {
@@ -350,7 +351,7 @@ TEST_F(PeerTlsTest, FilesThatCannotBeUsedAreNamedWithTheReason) {
     EXPECT_THAT(changed(&Files::authority, "/no/such.pem"),
                 HasSubstr("authority /no/such.pem: No such file or directory"));
     const std::string text = authority_.write("text.pem", "not a certificate\n");
-    EXPECT_THAT(changed(&Files::certificate, text), HasSubstr("there is none in it in PEM form"));
+    EXPECT_THAT(changed(&Files::certificate, text), HasSubstr("no such entry in PEM format"));
     EXPECT_THAT(changed(&Files::key, text), HasSubstr("key " + text + ": "));
     EXPECT_THAT(changed(&Files::authority, text), HasSubstr("authority " + text + ": "));
     for (const auto member : {&Files::certificate, &Files::key, &Files::authority})
@@ -364,9 +365,9 @@ TEST_F(PeerTlsTest, FilesThatDoNotBelongTogetherAreRefused) {
     files = authority_.issue();
     files.authority = other_.file();
     EXPECT_THAT(load_error(files),
-                HasSubstr("peers that trust " + other_.file() + " would refuse it"));
+                HasSubstr("brokers that trust " + other_.file() + " would reject it"));
     files = authority_.issue({.purpose = "serverAuth"});
-    EXPECT_THAT(load_error(files), HasSubstr("would refuse it: unsuitable certificate purpose"));
+    EXPECT_THAT(load_error(files), HasSubstr("would reject it: unsuitable certificate purpose"));
     EXPECT_TRUE(try_listen(authority_.issue({.purpose = "serverAuth, clientAuth"})));
 }
 
@@ -374,7 +375,7 @@ TEST_F(PeerTlsTest, FilesThatDoNotBelongTogetherAreRefused) {
 TEST_F(PeerTlsTest, AKeyWithAPasswordIsRefused) {
     PeerTlsFiles files = authority_.issue();
     files.key = authority_.write("locked.pem", with_password(read_text(files.key), "secret"));
-    EXPECT_THAT(load_error(files), HasSubstr("has a password; give it one without"));
+    EXPECT_THAT(load_error(files), HasSubstr("encrypted with a password"));
 }
 
 }  // namespace

@@ -65,11 +65,11 @@ class Serving(TlsTest):
         newer = [flag.partition("=")[2] for flag in self.ours.peer_flags("second")]
         shutil.copy(newer[0], files[0])
         one.send_signal(signal.SIGHUP)
-        one.wait_for_log("the certificates stay as they were", files[1])
+        one.wait_for_log("keeping the previous peer certificates", files[1])
         self.assertEqual(self.shown_by(1), "first")
         shutil.copy(newer[1], files[1])
         one.send_signal(signal.SIGHUP)
-        one.wait_for_log("the peers' certificates are read again")
+        one.wait_for_log("reloaded the peer certificates")
         self.assertEqual(self.shown_by(1), "second")
         self.assertIn("walrus_peer_certificate_expiry_timestamp_seconds", one.get("/metrics"))
         self.secured(3)
@@ -88,14 +88,14 @@ class Refusing(TlsTest):
     def test_a_node_of_another_authority_does_not_join(self) -> None:
         one = self.secured(1)
         text = self.cannot_join(78, *self.theirs.peer_flags("intruder"))
-        self.assertIn("TLS: its certificate '/CN=node1' is refused", text)
+        self.assertIn("TLS: certificate '/CN=node1' was rejected", text)
         one.wait_for_log("refuses 127.0.0.1:", "unknown CA")
         # It trusts the cluster, but the cluster does not trust it.
         flags = self.theirs.peer_flags("intruder")
         ours = self.ours.peer_flags("unused")[2]
         text = self.cannot_join(78, *flags[:2], self.bundle(ours))
-        self.assertIn("it refuses this node's certificate: unknown CA", text)
-        one.wait_for_log("refuses 127.0.0.1:", "'/CN=intruder' is refused")
+        self.assertIn("rejected this broker's certificate: unknown CA", text)
+        one.wait_for_log("refuses 127.0.0.1:", "'/CN=intruder' was rejected")
         self.secured(2)
 
     def bundle(self, flag: str) -> str:
@@ -110,15 +110,15 @@ class Refusing(TlsTest):
     def test_an_expired_certificate_is_refused(self) -> None:
         one = self.secured(1)
         text = self.cannot_join(78, *self.ours.peer_flags("old", days=-1))
-        self.assertIn("has expired: peers will refuse this node", text)
-        self.assertIn("it refuses this node's certificate: certificate expired", text)
-        one.wait_for_log("refuses 127.0.0.1:", "'/CN=old' is refused", "has expired")
+        self.assertIn("has expired; other brokers will reject it", text)
+        self.assertIn("rejected this broker's certificate: certificate expired", text)
+        one.wait_for_log("refuses 127.0.0.1:", "'/CN=old' was rejected", "has expired")
         self.secured(2)
 
     def test_a_node_without_tls_does_not_join(self) -> None:
         one = self.secured(1)
         self.assertIn("it speaks TLS, and this node does not", self.cannot_join(78))
-        one.wait_for_log("refuses 127.0.0.1:", "it does not speak TLS")
+        one.wait_for_log("refuses 127.0.0.1:", "does not use TLS")
         self.secured(2)
 
     def test_a_node_with_tls_does_not_join_one_without(self) -> None:
@@ -151,7 +151,7 @@ class Refusing(TlsTest):
                 (good[2:], "peer_tls_cert, peer_tls_key: must be set"),
                 ((good[0], absent, good[2]), "key /no/such.key: No such file or directory"),
                 ((good[0], other[1], good[2]), "key values mismatch"),
-                ((*good[:2], f"--peer-tls-ca={self.theirs.file}"), "would refuse it")):
+                ((*good[:2], f"--peer-tls-ca={self.theirs.file}"), "would reject it")):
             text = self.refused(78, "--bootstrap", *flags)
             self.assertIn(reason, text)
         self.assertFalse(os.path.exists(os.path.join(self.data_dir, "node_1", "cluster")))
