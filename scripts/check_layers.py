@@ -94,7 +94,7 @@ LIBRARIES = {
     "snappy": ("walrus/records/*",),
     "toml++/": ("harness/scenario/*", "walrus/node/*"),
     "xxhash": ("walrus/records/*",),
-    "re2": ("walrus/node/kafka/*",),
+    "re2": ("walrus/node/access/*", "walrus/node/kafka/*"),
     "xxh_x86dispatch": ("walrus/records/*",),
     "yaml-cpp/": ("harness/scenario/*",),
     "zlib": ("walrus/records/*",),

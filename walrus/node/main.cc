@@ -34,7 +34,7 @@
 #include "walrus/node/config/config.h"
 #include "walrus/node/config/door_settings.h"
 #include "walrus/node/config/reload.h"
-#include "walrus/node/config/strangers.h"
+#include "walrus/node/config/security_warnings.h"
 #include "walrus/node/disk_facts.h"
 #include "walrus/node/log_output.h"
 #include "walrus/node/server.h"
@@ -105,7 +105,8 @@ struct Arguments {
 };
 
 int complain(int code, std::string_view message) {
-    fmt::print(stderr, "walrusd: {}\n", message);
+    // Unlike fmt::print(), this does not throw if stderr cannot be written.
+    std::fputs(fmt::format("walrusd: {}\n", message).c_str(), stderr);
     return code;
 }
 
@@ -413,8 +414,6 @@ int Running::run() {
 void Running::on_ready() {
     const bool has_spoken = start_notice_->end();
     start_notice_.reset();
-    const std::string open = open_to_strangers(config_.config, server_->ports());
-    if (!open.empty()) log(LogLevel::kWarn, open);
     tell_ready(server_->ports());
     notify_service_manager(manager_, has_spoken ? "READY=1\nSTATUS=serves clients" : "READY=1");
 }
@@ -460,37 +459,37 @@ void Running::read_again() {
     if (sink) {
         set_log_sink(*std::move(sink));
         config_ = found.config;
-        log(LogLevel::kInfo, "SIGHUP: the log is opened anew" +
-                                 (found.taken.empty() ? "" : "; taken over: " + found.taken));
+        log(LogLevel::kInfo, fmt::format("SIGHUP: reopened the server log{}{}",
+                                         found.taken.empty() ? "" : "; applied: ", found.taken));
     } else {
         keep_door_settings(found.config.config, config_.config);
-        log(LogLevel::kError, "SIGHUP: the log goes on as before: " + sink.error().to_string());
+        log(LogLevel::kError,
+            fmt::format("SIGHUP: reload failed, keeping the previous server log settings: {}",
+                        sink.error().to_string()));
     }
     server_->show_config(config_);
     if (!read)
         log(LogLevel::kError,
-            "SIGHUP: the configuration stays as it was: " + read.error().to_string());
+            fmt::format("SIGHUP: reload failed, keeping the previous configuration: {}",
+                        read.error().to_string()));
     if (!found.need_restart.empty())
-        log(LogLevel::kWarn, "SIGHUP: takes a restart: " + found.need_restart);
+        log(LogLevel::kWarn,
+            fmt::format("SIGHUP: changed settings that require a restart: {}", found.need_restart));
     renew_certificates();
     if (!is_ending_) notify_service_manager(manager_, "READY=1");
 }
 
 // `wanted` has what holds afterwards.
 void Running::secure_clients(Config& wanted) {
-    const auto is_open = [](const Config& config) {
-        return config.client_tls == ClientUse::kOff && config.client_login == ClientUse::kOff &&
-               config.admin_token_file.empty();
-    };
-    if (is_open(config_.config) && is_open(wanted)) return;
     const Status secured = server_->secure_clients(wanted);
     if (secured)
         return log(LogLevel::kInfo,
-                   wanted.client_tls == ClientUse::kOff
-                       ? "SIGHUP: users and token are read again"
-                       : "SIGHUP: TLS for clients is set up anew, for new connections");
+                   "SIGHUP: reloaded the client security settings and files; TLS changes apply to "
+                   "new connections");
     keep_door_settings(config_.config, wanted);
-    log(LogLevel::kError, "SIGHUP: who is served stays as it was: " + secured.error().message);
+    log(LogLevel::kError,
+        fmt::format("SIGHUP: reload failed, keeping the previous client security settings: {}",
+                    secured.error().message));
 }
 
 void Running::renew_certificates() {
@@ -498,8 +497,9 @@ void Running::renew_certificates() {
     const Status renewed = server_->renew_certificates();
     if (!renewed)
         return log(LogLevel::kError,
-                   "SIGHUP: the certificates stay as they were: " + renewed.error().message);
-    log(LogLevel::kInfo, "SIGHUP: the peers' certificates are read again, for new connections");
+                   fmt::format("SIGHUP: reload failed, keeping the previous peer certificates: {}",
+                               renewed.error().message));
+    log(LogLevel::kInfo, "SIGHUP: reloaded the peer certificates; they apply to new connections");
 }
 
 // sd_notify(3): with Type=notify-reload the manager waits for the next READY=1.
@@ -526,6 +526,8 @@ int check_config(const ResolvedConfig& config, bool is_quiet) {
     net::AsioLoop loop;
     const Status status = Server::check(config, loop, open_storage);
     if (!status) return complain(kBadConfig, status.error().message);
+    for (const SecurityWarning& warning : config_warnings(config.config))
+        complain(0, "warning: " + warning.message);
     if (!is_quiet) fmt::print("ok\n");
     return kClean;
 }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -19,6 +20,7 @@
 #include "walrus/net/tls_hello.h"
 #include "walrus/node/admin/admin_server.h"
 #include "walrus/node/config/door_settings.h"
+#include "walrus/node/config/security_warnings.h"
 #include "walrus/node/kafka/service.h"
 #include "walrus/node/ready_watch.h"
 #include "walrus/node/storage.h"
@@ -101,7 +103,7 @@ public:
     Status open();
     Status check();
     const OpenPorts& ports() const override { return ports_; }
-    void show_config(const ResolvedConfig& config) override { admin_source_.config = config; }
+    void show_config(const ResolvedConfig& config) override;
     Status renew_certificates() override { return storage_->renew_certificates(); }
     Status secure_clients(const Config& config) override;
     void shut_down(std::function<void(Status)> done) override;
@@ -114,6 +116,8 @@ private:
     Result<OpenPort> open_door(net::ServerOptions options, net::HandlerFactory make_handler);
     void admit(const kafka::Admission& admission);
     void set_rules(std::shared_ptr<const Rules> rules);
+    // Returns the security warnings that apply now, and logs those that are new.
+    const SecurityWarnings& update_warnings();
     Status open_admin();
     Status open_storage();
     void serve();
@@ -147,6 +151,8 @@ private:
     std::unique_ptr<kafka::KafkaService> kafka_;
     net::ServerTls client_tls_;
     kafka::Admission admission_;
+    SecurityWarnings config_warnings_;  // These change only with a reload.
+    SecurityWarnings warnings_;
     std::vector<std::unique_ptr<net::FrameServer>> doors_;
     std::unique_ptr<AdminServer> admin_;
     net::TimerId ready_timer_ = 0;
@@ -189,7 +195,11 @@ Status NodeServer::open_doors() {
     auto admission = load_admission(config_, random_);
     if (!admission) return admission.error();
     admission_ = *std::move(admission);
-    auto rules = load_rules(config_);
+    auto mapper = PrincipalMapper::parse(config_.ssl_principal_mapping_rules);
+    if (!mapper) return mapper.error();
+    guard_.set_mapper(*std::move(mapper));
+    auto rules =
+        load_rules(config_, only_checks_ ? IneffectiveAcls::kReject : IneffectiveAcls::kLog);
     if (!rules) return rules.error();
     set_rules(*std::move(rules));
     if (config_.client_port) {
@@ -279,11 +289,19 @@ Status NodeServer::secure_clients(const Config& config) {
     if (!admission) return admission.error();
     const auto access = load_admin_access(config, *tls);
     if (!access) return access.error();
-    auto rules = load_rules(config);
+    auto mapper = PrincipalMapper::parse(config.ssl_principal_mapping_rules);
+    if (!mapper) return mapper.error();
+    auto rules = load_rules(config, IneffectiveAcls::kReject);
     if (!rules) return rules.error();
     if (tls->context == nullptr && std::ranges::any_of(listeners_, &kafka::Listener::has_tls))
         return Error{Errc::kInvalidArgument,
-                     "client_tls: kafka_listeners needs it until the next start"};
+                     "client_tls cannot be turned off while a listener of kafka_listeners uses "
+                     "TLS; remove that listener and restart"};
+    if (admission->users == nullptr &&
+        std::ranges::any_of(listeners_, &kafka::Listener::needs_login))
+        return Error{Errc::kInvalidArgument,
+                     "client_login cannot be turned off while a listener of kafka_listeners uses "
+                     "SASL; remove that listener and restart"};
     for (std::size_t door = 0; door < doors_.size(); ++door) {
         const Status taken = doors_[door]->set_tls(tls_of(door, *tls));
         if (taken) continue;
@@ -293,6 +311,7 @@ Status NodeServer::secure_clients(const Config& config) {
     }
     client_tls_ = *std::move(tls);
     admit(*admission);
+    guard_.set_mapper(*std::move(mapper));
     set_rules(*std::move(rules));
     if (admin_ != nullptr) admin_->set_access(*access);
     return {};
@@ -302,16 +321,41 @@ void NodeServer::admit(const kafka::Admission& admission) {
     kafka_->admit(admission);
     guard_.set_has_logins(admission.users != nullptr);
     text_->admit_certified_only(admission.is_required);
-    if (admission.users != nullptr)
-        log(LogLevel::kInfo,
-            fmt::format("clients: {} secrets of users are known", admission.users->count()));
+    std::set<std::string> file_users;
+    if (admission.users != nullptr) {
+        for (const auto& [key, secret] : admission.users->all()) file_users.insert(key.first);
+        log(LogLevel::kInfo, fmt::format("loaded {} SCRAM credentials from the credentials file",
+                                         admission.users->count()));
+    }
+    guard_.set_file_users(std::move(file_users));
 }
 
 void NodeServer::set_rules(std::shared_ptr<const Rules> rules) {
     if (rules != nullptr)
-        log(LogLevel::kInfo,
-            fmt::format("clients: {} rules say what they may do", rules->all().size()));
+        log(LogLevel::kInfo, fmt::format("loaded {} ACLs from the ACL file",
+                                         std::ranges::count_if(rules->all(), &Rule::is_listed)));
+    else if (guard_.file_rules() != nullptr)
+        log(LogLevel::kWarn,
+            "authorization is now off, because acl_file (client_rules) was removed");
     guard_.set_rules(std::move(rules));
+}
+
+void NodeServer::show_config(const ResolvedConfig& config) {
+    admin_source_.config = config;
+    config_warnings_ = listener_warnings(config.config, ports_, guard_.file_rules().get());
+    for (SecurityWarning& warning : config_warnings(config.config))
+        config_warnings_.push_back(std::move(warning));
+    update_warnings();
+}
+
+const SecurityWarnings& NodeServer::update_warnings() {
+    guard_.catch_up();
+    SecurityWarnings current = access_warnings(guard_);
+    current.insert(current.begin(), config_warnings_.begin(), config_warnings_.end());
+    for (const SecurityWarning& warning : current)
+        if (std::ranges::find(warnings_, warning) == warnings_.end())
+            log(LogLevel::kWarn, warning.message);
+    return warnings_ = std::move(current);
 }
 
 Status NodeServer::open_admin() {
@@ -374,7 +418,8 @@ void NodeServer::serve() {
     admin_source_.syncs = &sync_times_;
     admin_source_.client_tls = &client_tls_;
     admin_source_.guard = &guard_;
-    admin_source_.config = resolved_;
+    admin_source_.warnings = [this]() -> const SecurityWarnings& { return update_warnings(); };
+    show_config(resolved_);
     if (admin_ != nullptr) admin_->serve(admin_source_);
     watch();
     tell_ready();
@@ -387,6 +432,7 @@ const DiskWatch& NodeServer::look_at_disk() {
 
 void NodeServer::watch() {
     advertise();
+    update_warnings();
     look_at_disk();
     if (!admin_source_.is_draining) ready_watch_.look(storage_->not_ready());
     tell_trouble();
@@ -415,6 +461,7 @@ void NodeServer::tell_ready() {
         return;
     }
     advertise();
+    update_warnings();
     events_.ready();
 }
 

@@ -1,7 +1,9 @@
 walrus_room(node_access
-  HEADERS book.h caller.h pace.h rules.h
-  SOURCES book.cc caller.cc pace.cc rules.cc
+  HEADERS address_range.h book.h caller.h pace.h principal_mapper.h rules.h
+  SOURCES acl_file.cc acl_tokens.cc address_range.cc book.cc caller.cc pace.cc principal_mapper.cc
+          rules.cc
   DEPS    walrus::base walrus::broker walrus::net walrus::protocol
-  TESTS   caller_test.cc pace_test.cc rules_test.cc
+  PRIVATE_DEPS fmt::fmt PkgConfig::re2
+  TESTS   acl_file_test.cc caller_test.cc pace_test.cc principal_mapper_test.cc rules_test.cc
   TEST_DEPS walrus::testing
 )

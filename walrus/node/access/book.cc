@@ -32,13 +32,13 @@ void fields(Io& io, wire::Like<Io, AccessBook>& v) {
 
 Rule Acl::rule() const {
     Rule made{.allows = allows,
-              .who = who,
               .operations = operation == kAllOperations ? ~0U : 1U << operation % 32,
               .on = static_cast<Resource>(resource)};
     const bool is_any = made.on == Resource::kCluster || (name == "*" && !is_prefix);
     made.name = is_any ? "" : name;
     made.is_prefix = is_any || is_prefix;
-    if (host != "*") made.host = host;
+    made.set_principal(who);
+    made.set_host(host);
     made.add_implied();
     return made;
 }
@@ -72,7 +72,7 @@ std::string AccessBook::encode() const {
 
 Result<AccessBook> AccessBook::decode(std::string_view bytes) {
     if (bytes.empty()) return AccessBook();
-    return wire::decode<AccessBook>(kBookVersion, as_bytes(bytes), "users, rules and limits");
+    return wire::decode<AccessBook>(kBookVersion, as_bytes(bytes), "stored users, ACLs and quotas");
 }
 
 }  // namespace walrus::node

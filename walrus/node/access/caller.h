@@ -4,6 +4,8 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,6 +14,7 @@
 #include "walrus/net/loop.h"
 #include "walrus/net/seldom.h"
 #include "walrus/node/access/book.h"
+#include "walrus/node/access/principal_mapper.h"
 #include "walrus/node/access/rules.h"
 
 namespace walrus::node {
@@ -27,10 +30,24 @@ public:
     // Those and the book's.
     const std::shared_ptr<const Rules>& rules() const { return rules_; }
 
-    // Counts it, and says it in the log, though not each time.
-    void refused(const std::string& who, const std::string& what,
-                 std::string_view setting = "client_rules");
+    // Returns why each stored ACL that can never match is ineffective.
+    const std::vector<std::string>& stored_acl_problems() const { return stored_acl_problems_; }
+
+    // Applies to open connections, too.  Null keeps certificate subjects as they are.
+    void set_mapper(std::shared_ptr<const PrincipalMapper> mapper) { mapper_ = std::move(mapper); }
+    const std::shared_ptr<const PrincipalMapper>& mapper() const { return mapper_; }
+
+    // The users of the credentials file, whose passwords cannot be changed through the Kafka API.
+    void set_file_users(std::set<std::string> users);
+    const std::set<std::string>& file_users() const { return file_users_; }
+    // Returns the users of the credentials file that also have a password stored in the cluster.
+    const std::vector<std::string>& shadowed_users() const { return shadowed_users_; }
+
+    // Counts a denied request and logs `message`, at most once a minute.
+    void refused(const std::string& message);
     std::uint64_t refusals() const { return refusals_; }
+    void count_throttled_response() { ++throttled_responses_; }
+    std::uint64_t throttled_responses() const { return throttled_responses_; }
 
     // Where the book is.  It outlives the callers.
     void follow(const broker::Notebook* notebook) { notebook_ = notebook; }
@@ -49,9 +66,15 @@ public:
         std::uint64_t connections = 0;
     };
     Usage& usage(const std::string& user) { return usage_[user]; }
+    // Returns the name under which the quotas of `principal` are stored.  The two differ if they
+    // are different spellings of one certificate subject.
+    std::string quota_name(const std::string& principal) const;
     net::Loop& loop() const { return loop_; }
 
 private:
+    // Rebuilds everything that is derived from the stored users, ACLs and quotas.
+    void index_book();
+
     net::Loop& loop_;
     const broker::Notebook* notebook_ = nullptr;
     std::uint64_t edition_ = 0;
@@ -61,8 +84,15 @@ private:
     std::map<std::string, Usage> usage_;  // Of names that were proven, so strangers add none.
     std::shared_ptr<const Rules> file_rules_;
     std::shared_ptr<const Rules> rules_;
+    std::vector<Rule> stored_rules_;
+    std::vector<std::string> stored_acl_problems_;
+    std::map<std::string, std::string> quota_names_;  // By distinguished_name_key().
+    std::shared_ptr<const PrincipalMapper> mapper_;
+    std::set<std::string> file_users_;
+    std::vector<std::string> shadowed_users_;
     net::Seldom told_;
     std::uint64_t refusals_ = 0;
+    std::uint64_t throttled_responses_ = 0;
 };
 
 class Caller {
@@ -70,8 +100,15 @@ public:
     // `peer`: "address:port".
     Caller(Guard& guard, std::string_view peer);
 
-    // He has logged in, or shown a certificate.
+    // Sets the principal, after SASL authentication.
     void set_name(std::string name);
+    // Sets the principal from the subject of the client certificate.  Returns false and logs the
+    // subject if no mapping rule matches; the connection must then be closed.  Call this before
+    // each request, because a reload can change the mapping.  `subject` is called only if needed.
+    template <class Subject>
+    bool identify_by_certificate(const Subject& subject) {
+        return (is_mapped_ && mapped_by_ == guard_.mapper()) || map_subject(subject());
+    }
     const std::string& name() const { return name_; }
 
     const std::shared_ptr<const Rules>& rules() const { return guard_.rules(); }
@@ -79,15 +116,22 @@ public:
     bool may(Operation operation, Resource resource, std::string_view name = {}) const;
     // For what he asks for: a refusal is counted and told.
     bool asks(Operation operation, Resource resource, std::string_view name = {}) const;
+    // Returns true if an ACL on the cluster allows the operation for all topics, and no ACL denies
+    // it for this topic.  Creating and deleting topics can be allowed in this way.
+    bool may_through_cluster(Operation operation, std::string_view topic) const;
     // Is there one resource of the kind, at least, where he may do it?
     bool may_somewhere(Operation operation, Resource resource) const;
 
 private:
     const std::vector<const Rule*>& concerning() const;
+    bool map_subject(const std::string& subject);
 
     Guard& guard_;
     const std::string host_;
+    const std::optional<IpAddress> address_;
     std::string name_{kAnonymous};
+    bool is_mapped_ = false;
+    std::shared_ptr<const PrincipalMapper> mapped_by_;
     // Of the rules that were looked at last, those about him.
     mutable std::shared_ptr<const Rules> seen_;
     mutable std::vector<const Rule*> mine_;

@@ -1,5 +1,7 @@
 #include "walrus/node/access/pace.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 namespace walrus::node {
@@ -24,30 +26,54 @@ void Pace::leave() {
 bool Pace::may_take(Kind kind) {
     std::uint64_t wait = guard_.catch_up() ? 0 : kLookAgainMs;
     if (usage_ != nullptr && !guard_.book()->limits.empty()) {
-        wait = std::max(wait, wait_ms(Limit::kRequests));
-        if (kind != Kind::kOther)
-            wait = std::max(wait,
-                            wait_ms(kind == Kind::kWrites ? Limit::kProduced : Limit::kConsumed));
+        wait = std::max(wait, wait_ms(usage_->debts, Limit::kRequests));
+        const Limit bytes = kind == Kind::kWrites ? Limit::kProduced : Limit::kConsumed;
+        if (kind != Kind::kOther) wait = std::max(wait, wait_ms(usage_->debts, bytes));
     }
-    if (wait == 0) return true;
+    return !hold_for(wait);
+}
+
+bool Pace::is_muted() {
+    return hold_for(guard_.catch_up() ? throttle_ms() : kLookAgainMs);
+}
+
+bool Pace::hold_for(std::uint64_t delay_ms) {
+    if (delay_ms == 0) return false;
     // Not for long at once: the limit may be lifted meanwhile.
     if (timer_ == 0)
-        timer_ = guard_.loop().after_ms(std::min(wait, kSecondMs), [this] {
+        timer_ = guard_.loop().after_ms(std::min(delay_ms, kSecondMs), [this] {
             timer_ = 0;
             ask_again_();
         });
-    return false;
+    return true;
+}
+
+std::uint64_t Pace::throttle_ms() const {
+    if (guard_.book()->limits.empty()) return 0;
+    return std::max({wait_ms(charged_, Limit::kProduced), wait_ms(charged_, Limit::kConsumed),
+                     wait_ms(charged_, Limit::kRequests)});
+}
+
+bool Pace::is_in_debt(Limit which) const {
+    return usage_ != nullptr && wait_ms(usage_->debts, which) > 0;
 }
 
 bool Pace::take(const std::string& user, Kind kind, std::uint64_t bytes) {
-    if (usage_ == nullptr || user != user_) {
+    const bool is_new_user = usage_ == nullptr || user != user_;
+    if (is_new_user || named_in_ != guard_.book()) {
+        named_in_ = guard_.book();
+        quota_name_ = guard_.quota_name(user);
+    }
+    if (is_new_user) {
         leave();
         user_ = user;
         Guard::Usage& usage = guard_.usage(user);
-        const std::uint64_t most = guard_.book()->limit(user, Limit::kConnections);
+        const std::uint64_t most = quota(Limit::kConnections);
         if (most != 0 && usage.connections >= most) {
-            guard_.refused(user, "have more than " + std::to_string(most) + " connections",
-                           "walrus-cli users limit");
+            guard_.refused(
+                fmt::format("closed a connection of principal '{}': its quota of {} connections is "
+                            "reached; raise it with `walrus-cli quotas set`",
+                            user, most));
             return false;
         }
         usage_ = &usage;
@@ -61,17 +87,18 @@ bool Pace::take(const std::string& user, Kind kind, std::uint64_t bytes) {
 
 void Pace::charge(Limit which, std::uint64_t amount) {
     if (usage_ == nullptr || guard_.book()->limits.empty()) return;
-    const std::uint64_t rate = guard_.book()->limit(user_, which);
+    const std::uint64_t rate = quota(which);
     if (rate == 0) return;
     Guard::Debt& debt = usage_->debts[static_cast<std::size_t>(which)];
     if (debt.rate != rate) debt = {.rate = rate};
     debt.paid_at_ms = std::max(debt.paid_at_ms, static_cast<double>(guard_.loop().now_ms())) +
                       static_cast<double>(amount * kSecondMs) / static_cast<double>(rate);
+    charged_[static_cast<std::size_t>(which)] = debt;
 }
 
-std::uint64_t Pace::wait_ms(Limit which) const {
-    const Guard::Debt& debt = usage_->debts[static_cast<std::size_t>(which)];
-    if (debt.rate != guard_.book()->limit(user_, which)) return 0;
+std::uint64_t Pace::wait_ms(const Debts& debts, Limit which) const {
+    const Guard::Debt& debt = debts[static_cast<std::size_t>(which)];
+    if (debt.rate == 0 || debt.rate != quota(which)) return 0;
     const auto paid_at_ms = static_cast<std::uint64_t>(debt.paid_at_ms);
     return paid_at_ms - std::min(paid_at_ms, guard_.loop().now_ms() + kSecondMs);
 }

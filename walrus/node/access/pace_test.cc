@@ -45,6 +45,11 @@ TEST_F(PaceTest, AUsersConnectionsShareHisRatesAndOthersHaveTheDefault) {
     EXPECT_EQ(served("a", Pace::Kind::kWrites), 220);
 }
 
+TEST_F(PaceTest, AQuotaAppliesToEverySpellingOfACertificateSubject) {
+    keep({.limits = {{"serialNumber=42,CN=app", {{"producer_byte_rate", 1000}}}}});
+    EXPECT_EQ(served("2.5.4.5=#13023432,CN=app", Pace::Kind::kWrites), 110);
+}
+
 TEST_F(PaceTest, AConnectionTooManyIsRefusedUntilAnotherEnds) {
     keep({.limits = {{"a", {{"connections", 1}}}}});
     EXPECT_EQ(served("a", Pace::Kind::kOther), 1000);

@@ -8,7 +8,9 @@
 //   allow admin           all            everything
 //   super root                                              everything, whatever denies it
 //
-// What nobody allows is denied.  Operations and what they stand for are Kafka's.
+// What nobody allows is denied.  Operations and what they stand for are Kafka's.  Principals,
+// operations, resources and hosts can be comma-separated lists.  address_range.h has the forms of a
+// host.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +21,7 @@
 #include <vector>
 
 #include "walrus/base/result.h"
+#include "walrus/node/access/address_range.h"
 
 namespace walrus::node {
 
@@ -36,6 +39,9 @@ enum class Operation : std::uint8_t {
     kIdempotentWrite = 12,
 };
 std::string_view operation_name(Operation operation);  // "describe-configs"
+// Returns the bits of Rule::operations for the name of an operation, or for "all".  Fails with
+// kInvalidArgument if the name is unknown.
+Result<std::uint32_t> parse_operation(std::string_view name);
 
 enum class Resource : std::uint8_t { kTopic = 2, kGroup = 3, kCluster = 4, kTransaction = 5 };
 // "topic orders", "the cluster"
@@ -43,6 +49,9 @@ std::string resource_text(Resource resource, std::string_view name);
 
 // Who has neither logged in nor shown a certificate.
 inline constexpr std::string_view kAnonymous = "ANONYMOUS";
+
+// Returns true if a principal begins like a certificate subject, such as "CN=".
+bool is_subject(std::string_view principal);
 
 struct Rule {
     bool allows = false;
@@ -53,7 +62,15 @@ struct Rule {
     bool is_prefix = false;           // Of its name.
     std::string host = {};            // "": any.
     bool is_super = false;  // As Kafka's super.users: above the rules, and not listed among them.
+    bool is_listed = true;  // False for the literal reading of a line (see acl_file.cc).
+    std::optional<std::string> subject_key = {};  // Set if `who` is a distinguished name.
+    std::vector<AddressRange> addresses = {};     // What `host` stands for.
 
+    // Set `who` and `host` together with the fields that are derived from them.
+    void set_principal(std::string principal);
+    void set_host(std::string_view text);
+    // Returns why no request can match this rule, or "" if one can.
+    std::string why_ineffective() const;
     bool has_all_operations() const;
     // Who may change a thing may look at it.
     void add_implied();
@@ -63,19 +80,22 @@ struct Rule {
 // Does not change: another file makes another one.
 class Rules {
 public:
-    // kInvalidArgument: the file cannot be read, or has lines that are none; the message names
-    // each.
+    // Fails with kInvalidArgument if the file cannot be read or has malformed lines.  The message
+    // names each line.  A well-formed ACL that can never match is reported by problems() instead.
     static Result<std::shared_ptr<const Rules>> load(const std::string& path);
     // The same of its text; `path` stands in the message.
     static Result<std::shared_ptr<const Rules>> parse(const std::string& path,
                                                       std::string_view text);
 
     const std::vector<Rule>& all() const { return rules_; }
+    // Returns a message with file and line for each ACL that can never match as intended.
+    const std::vector<std::string>& problems() const { return problems_; }
     // These and more.
     std::shared_ptr<const Rules> with(const std::vector<Rule>& more) const;
 
 private:
     std::vector<Rule> rules_;
+    std::vector<std::string> problems_;
 };
 
 }  // namespace walrus::node

@@ -87,14 +87,14 @@ TEST(RulesTest, EachLineThatIsNoneIsNamed) {
         "allow alice read topic:a at home\n");
     for (int line = 2; line <= 10; ++line)
         EXPECT_THAT(told, HasSubstr("rules.txt:" + std::to_string(line) + ": "));
-    EXPECT_THAT(told, HasSubstr("'fly' is no operation; there are all, read, write"));
+    EXPECT_THAT(told, HasSubstr("unknown operation 'fly'; expected all, read, write"));
     EXPECT_THAT(told, ::testing::Not(HasSubstr("rules.txt:1:")));
 }
 
 TEST(RulesTest, AFileThatIsNotThereIsAnError) {
     const auto rules = Rules::load("no such file");
     ASSERT_FALSE(rules);
-    EXPECT_THAT(rules.error().message, HasSubstr("cannot be read"));
+    EXPECT_THAT(rules.error().message, HasSubstr("cannot read the ACL file"));
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
 #include "walrus/node/admin/admin_access.h"
 
+#include <fmt/format.h>
+
 namespace walrus::node {
 namespace {
 
@@ -33,7 +35,7 @@ AdminEntry admin_entry(const AdminAccess& access, const AdminVisit& visit) {
     const bool is_secret = visit.path == kAccessPath;
     if (access.is_tls_only && !visit.has_tls && !is_here) return kNeedsTls;
     if (visit.has_token) return kFree;
-    if (!visit.certified.empty()) {
+    if (!visit.certified.empty() && (!access.mapper || access.mapper->map(visit.certified))) {
         if (access.has_rules) return kByRules;
         // Without rules that tell them apart, certificates of clients do not stand in for a token.
         if (access.token.empty() && !is_secret) return kFree;
@@ -48,15 +50,20 @@ Status check_admin_rules(Guard& guard, const AdminVisit& visit) {
     if (!guard.catch_up())
         return Error{
             Errc::kClosed,
-            "this node does not know the cluster's rules yet; try again, or use the token"};
+            "this broker has not loaded the cluster's ACLs yet; try again, or use the admin token"};
     Caller caller(guard, visit.host + ":0");
-    if (!visit.certified.empty()) caller.set_name(visit.certified);
+    if (!visit.certified.empty() &&
+        !caller.identify_by_certificate([&] { return visit.certified; }))
+        return Error{
+            Errc::kFenced,
+            fmt::format("no rule of ssl_principal_mapping_rules matches the certificate '{}'",
+                        visit.certified)};
     const Need need = need_of(visit);
     if (caller.asks(need.operation, need.resource, need.name)) return {};
-    return Error{Errc::kFenced, "no rule lets " + caller.name() + " " +
-                                    std::string(operation_name(need.operation)) + " " +
-                                    resource_text(need.resource, need.name) +
-                                    " (walrus-cli acls add)"};
+    return Error{Errc::kFenced, fmt::format("not authorized: principal '{}' needs an ACL that "
+                                            "allows {} on {} (walrus-cli acls add)",
+                                            caller.name(), operation_name(need.operation),
+                                            resource_text(need.resource, need.name))};
 }
 
 }  // namespace walrus::node

@@ -1,4 +1,4 @@
-// Who may ask the admin port for what.  The table: walrus/spec/operations.md, "The admin port".
+// Who may ask the admin port for what.  The table: walrus/docs/security/admin-api.md.
 #pragma once
 
 #include <memory>
@@ -15,6 +15,8 @@ struct AdminAccess {
     bool is_tls_only = false;                         // For other machines.
     bool knows_clients = false;                       // By passwords or certificates.
     bool has_rules = false;
+    // A certificate that maps to no principal proves nothing.  Null maps every certificate.
+    std::shared_ptr<const PrincipalMapper> mapper = {};
 };
 
 struct AdminVisit {

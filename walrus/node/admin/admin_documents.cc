@@ -201,6 +201,9 @@ std::string node_json(const AdminSource& source) {
                          {"requests", door.server->stats().requests}});
     const Config& config = source.config.config;
     const DiskWatch& disk = source.disk();
+    Json warnings = Json::array();
+    for (const SecurityWarning& warning : source.warnings())
+        warnings.push_back({{"id", warning.id}, {"message", warning.message}});
     return json_document(
         {{"node_id", cluster.self},
          {"cluster_id", cluster.cluster_id},
@@ -210,6 +213,7 @@ std::string node_json(const AdminSource& source) {
          {"data_dir", config.node_dir()},
          {"durability", wal::durability_class_name(config.durability)},
          {"is_draining", source.is_draining},
+         {"warnings", std::move(warnings)},
          {"doors", std::move(doors)},
          {"process",
           {{"resident_bytes", process.resident_bytes},

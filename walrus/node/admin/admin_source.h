@@ -12,6 +12,7 @@
 #include "walrus/net/loop.h"
 #include "walrus/node/admin/cluster_admin.h"
 #include "walrus/node/config/config.h"
+#include "walrus/node/config/security_warnings.h"
 #include "walrus/node/disk_watch.h"
 #include "walrus/node/text/text_handler.h"
 
@@ -36,6 +37,7 @@ struct AdminSource {
     const broker::SyncTimes* syncs = nullptr;
     const net::ServerTls* client_tls = nullptr;
     Guard* guard = nullptr;
+    std::function<const SecurityWarnings&()> warnings = {};  // As they are now.
     std::vector<Door> doors;
     ResolvedConfig config;
     std::uint64_t started_ms = 0;  // By the loop's monotonic clock.

@@ -1,7 +1,11 @@
 #include "walrus/node/config/door_settings.h"
 
+#include <fmt/format.h>
+
 #include <fstream>
 #include <utility>
+
+#include "walrus/base/log.h"
 
 namespace walrus::node {
 
@@ -22,9 +26,15 @@ Result<kafka::Admission> load_admission(const Config& config, Random& random) {
                             .is_required = config.client_login == ClientUse::kRequired};
 }
 
-Result<std::shared_ptr<const Rules>> load_rules(const Config& config) {
+Result<std::shared_ptr<const Rules>> load_rules(const Config& config, IneffectiveAcls policy) {
     if (config.client_rules.empty()) return std::shared_ptr<const Rules>();
-    return Rules::load(config.client_rules);
+    auto rules = Rules::load(config.client_rules);
+    if (!rules || (*rules)->problems().empty()) return rules;
+    const std::vector<std::string>& problems = (*rules)->problems();
+    if (policy == IneffectiveAcls::kReject)
+        return Error{Errc::kInvalidArgument, fmt::format("{}", fmt::join(problems, "\n"))};
+    for (const std::string& problem : problems) log(LogLevel::kError, problem);
+    return rules;
 }
 
 bool knows_clients(const Config& config) {
@@ -38,6 +48,9 @@ Result<AdminAccess> load_admin_access(const Config& config, const net::ServerTls
                        .is_tls_only = config.admin_tls_only,
                        .knows_clients = knows_clients(config),
                        .has_rules = !config.client_rules.empty()};
+    auto mapper = PrincipalMapper::parse(config.ssl_principal_mapping_rules);
+    if (!mapper) return mapper.error();
+    access.mapper = *std::move(mapper);
     const std::string& path = config.admin_token_file;
     if (path.empty()) return access;
     std::ifstream file(path);
@@ -46,8 +59,9 @@ Result<AdminAccess> load_admin_access(const Config& config, const net::ServerTls
     while (!token.empty() && (token.back() == '\r' || token.back() == ' ')) token.pop_back();
     if (!token.empty()) return access;
     return Error{Errc::kInvalidArgument,
-                 "admin_token_file: " + path +
-                     (file.is_open() ? ": its first line is empty" : ": cannot be read")};
+                 fmt::format("admin_token_file: {}: {}", path,
+                             file.is_open() ? "the first line must be the token, but it is empty"
+                                            : "cannot be read")};
 }
 
 void keep_door_settings(const Config& from, Config& to) {
@@ -57,6 +71,7 @@ void keep_door_settings(const Config& from, Config& to) {
     to.client_login = from.client_login;
     to.client_users = from.client_users;
     to.client_rules = from.client_rules;
+    to.ssl_principal_mapping_rules = from.ssl_principal_mapping_rules;
     to.admin_token_file = from.admin_token_file;
     to.admin_tls_only = from.admin_tls_only;
 }

@@ -4,6 +4,7 @@
 
 #include "walrus/base/result.h"
 #include "walrus/net/frame_server.h"
+#include "walrus/node/access/principal_mapper.h"
 #include "walrus/node/access/rules.h"
 #include "walrus/node/admin/admin_access.h"
 #include "walrus/node/config/config.h"
@@ -17,8 +18,13 @@ Result<net::ServerTls> load_client_tls(const Config& config);
 // What client_login and client_users say.  kInvalidArgument: as Users::load().
 Result<kafka::Admission> load_admission(const Config& config, Random& random);
 
-// Null without client_rules: everybody may do everything.  kInvalidArgument: as Rules::load().
-Result<std::shared_ptr<const Rules>> load_rules(const Config& config);
+// What to do about an ACL that can never match.  A start only logs it, because earlier releases
+// accepted such files and an upgrade must not stop a broker.
+enum class IneffectiveAcls : std::uint8_t { kReject, kLog };
+
+// Loads the ACL file.  Returns null if none is configured, which allows every request.  Fails with
+// kInvalidArgument as Rules::load() does, or because of `policy`.
+Result<std::shared_ptr<const Rules>> load_rules(const Config& config, IneffectiveAcls policy);
 
 // Clients can prove who they are.
 bool knows_clients(const Config& config);

@@ -1,5 +1,7 @@
 // DescribeAcls, CreateAcls, DeleteAcls: all rules as Kafka's tools show them.  Those of the file
 // are changed there; the others are the cluster's (access/book.h).
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <set>
@@ -15,9 +17,11 @@ using namespace protocol::kafka;
 namespace {
 
 constexpr const char* kWhereRulesAre =
-    "this is a line of the file that client_rules names; change it on each node and reload";
+    "the ACL is defined in the ACL file (client_rules); change that file on every broker and "
+    "reload";
 constexpr const char* kNoRules =
-    "there are no rules: client_rules names no file; begin one with 'allow ADMIN all everything'";
+    "authorization is off, so this broker enforces no ACLs, including those stored in the cluster; "
+    "set acl_file (client_rules) to a file with a line such as 'super ADMIN'";
 
 constexpr std::array kResources = {Resource::kTopic, Resource::kGroup, Resource::kCluster,
                                    Resource::kTransaction};
@@ -72,7 +76,7 @@ bool passes(const AclFilter& filter, const AclEntry& entry) {
 }
 
 void add(const Rule& rule, const AclFilter& filter, std::vector<AclResource>& all) {
-    if (rule.is_super) return;
+    if (rule.is_super || !rule.is_listed) return;
     std::vector<AclEntry> entries = entries_of(rule);
     std::erase_if(entries, [&](const AclEntry& entry) { return !passes(filter, entry); });
     if (entries.empty()) return;
@@ -108,21 +112,41 @@ const char* fault_of(const AclCreation& acl) {
     const AclEntry& entry = acl.entry;
     const auto resource = static_cast<Resource>(acl.resource_type);
     if (std::ranges::find(kResources, resource) == kResources.end())
-        return "rules are about topics, groups, transactional ids and the cluster";
+        return "the resource type must be topic, group, transactional id or cluster";
     if (resource == Resource::kCluster && acl.resource_name != "kafka-cluster")
-        return "the cluster is named kafka-cluster";
+        return "the name of the cluster resource must be kafka-cluster";
     if (acl.pattern_type != PatternType::kLiteral && acl.pattern_type != PatternType::kPrefixed)
-        return "a name is literal or a prefix";
+        return "the pattern type must be literal or prefixed";
     if (entry.permission != Permission::kAllow && entry.permission != Permission::kDeny)
-        return "a rule allows or denies";
+        return "the permission type must be allow or deny";
     if (entry.operation != kAllOperations &&
         operation_name(static_cast<Operation>(entry.operation)).empty())
-        return "there is no such operation";
-    if (!entry.principal.starts_with("User:")) return "a principal is User:NAME";
+        return "the operation is unknown or not supported";
+    if (!entry.principal.starts_with("User:")) return "the principal must have the form User:NAME";
     for (const std::size_t size :
          {acl.resource_name.size(), entry.principal.size() - 5, entry.host.size()})
-        if (size == 0 || size > kLongest) return "names and hosts have 1 to 1,024 bytes";
+        if (size == 0 || size > kLongest)
+            return "the resource name, principal and host must each have 1 to 1,024 bytes";
     return nullptr;
+}
+
+// Returns the ACL to store, or why it is rejected.  Kafka accepts an ACL that can never match.  We
+// reject it if it would leave access open, or if its host is no address.
+Result<Acl> to_stored_acl(const AclCreation& creation) {
+    if (const char* const fault = fault_of(creation)) return Error{Errc::kInvalidArgument, fault};
+    const AclEntry& entry = creation.entry;
+    Acl acl{entry.permission == Permission::kAllow,
+            entry.principal.substr(5),
+            entry.host,
+            static_cast<std::uint8_t>(entry.operation),
+            static_cast<std::uint8_t>(creation.resource_type),
+            creation.resource_name,
+            creation.pattern_type == PatternType::kPrefixed};
+    const Rule rule = acl.rule();
+    if (acl.allows && (rule.host.empty() || !rule.addresses.empty())) return acl;
+    const std::string problem = rule.why_ineffective();
+    if (problem.empty()) return acl;
+    return Error{Errc::kInvalidArgument, problem.substr(0, kMaxMessage)};
 }
 
 std::shared_ptr<const Rules> file_rules(const Context& context) {
@@ -184,17 +208,12 @@ void handle(const Context& context, CreateAclsRequest request, Call call) {
               [request = std::move(request)](AccessBook& book) {
                   CreateAclsResponse response;
                   std::set<Acl> all(book.acls.begin(), book.acls.end());
-                  for (const AclCreation& acl : request.creations) {
-                      const char* const fault = fault_of(acl);
+                  for (const AclCreation& creation : request.creations) {
+                      const Result<Acl> acl = to_stored_acl(creation);
                       response.results.push_back(
-                          fault == nullptr ? AclCreationResult()
-                                           : AclCreationResult{ErrorCode::kInvalidRequest, fault});
-                      if (fault != nullptr) continue;
-                      all.insert({acl.entry.permission == Permission::kAllow,
-                                  acl.entry.principal.substr(5), acl.entry.host,
-                                  static_cast<std::uint8_t>(acl.entry.operation),
-                                  static_cast<std::uint8_t>(acl.resource_type), acl.resource_name,
-                                  acl.pattern_type == PatternType::kPrefixed});
+                          acl ? AclCreationResult()
+                              : AclCreationResult{ErrorCode::kInvalidRequest, acl.error().message});
+                      if (acl) all.insert(*acl);
                   }
                   book.acls.assign(all.begin(), all.end());
                   return response;
@@ -212,7 +231,9 @@ void handle(const Context& context, DeleteAclsRequest request, Call call) {
         return refuse({ErrorCode::kSecurityDisabled, kNoRules});
     if (file == nullptr) file = std::make_shared<Rules>();
     if (request.filters.size() > kMostFilters)
-        return refuse({ErrorCode::kInvalidRequest, "1,000 filters at most"});
+        return refuse(
+            {ErrorCode::kInvalidRequest, fmt::format("the request has {} filters, the limit is {}",
+                                                     request.filters.size(), kMostFilters)});
     edit_book(context, std::move(call), Operation::kAlter,
               [file, request = std::move(request)](AccessBook& book) {
                   DeleteAclsResponse response;

@@ -1,6 +1,8 @@
 // How a request changes the users, rules and limits that the cluster keeps.
 #pragma once
 
+#include <fmt/format.h>
+
 #include "walrus/broker/notes.h"
 #include "walrus/node/kafka/requests.h"
 
@@ -25,11 +27,14 @@ void edit_book(const Context& context, Call call, Operation needed, Edit edit) {
     };
     if (!call.asker.may(needed, Resource::kCluster))
         return refuse(call, ErrorCode::kClusterAuthorizationFailed,
-                      "no rule lets you alter the cluster");
+                      fmt::format("not authorized to change users, ACLs or quotas: principal '{}' "
+                                  "needs an ACL that allows {} on the cluster",
+                                  call.asker.principal(), operation_name(needed)));
     broker::Notebook* const notebook = context.broker.notebook();
     if (notebook == nullptr)
         return refuse(call, ErrorCode::kPolicyViolation,
-                      "only client_users and client_rules count here");
+                      "this broker cannot store users, ACLs or quotas; use the files of "
+                      "client_users and client_rules");
 
     const auto response = std::make_shared<std::invoke_result_t<Edit, AccessBook&>>();
     auto next = [edit, response](std::string_view bytes) -> Result<std::string> {

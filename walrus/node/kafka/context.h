@@ -42,8 +42,17 @@ public:
     bool may_write_somewhere() const {
         return caller_ == nullptr || caller_->may_somewhere(Operation::kWrite, Resource::kTopic);
     }
-    bool may_create_any_topic() const {
-        return caller_ == nullptr || caller_->may(Operation::kCreate, Resource::kCluster);
+    // Like may(), for creating or deleting a topic, which an ACL on the cluster can allow, too.
+    bool may_manage_topic(Operation operation, std::string_view topic) const {
+        return caller_ == nullptr || caller_->may_through_cluster(operation, topic) ||
+               caller_->asks(operation, Resource::kTopic, topic);
+    }
+    bool sees_configs(std::string_view topic) const {
+        return caller_ == nullptr ||
+               caller_->may(Operation::kDescribeConfigs, Resource::kTopic, topic);
+    }
+    std::string principal() const {
+        return caller_ == nullptr ? std::string(kAnonymous) : caller_->name();
     }
 
     // Kafka's "authorized operations": a bit for each of the resource's that he may do.
@@ -53,17 +62,36 @@ private:
     std::shared_ptr<const Caller> caller_;
 };
 
+class QuotaThrottle;
+
 // A request that waits for its answer.  To be sent once.
 struct Call {
     net::ReplySlot slot = {};
     std::int16_t version = 0;
     std::int32_t correlation_id = 0;
     Asker asker = {};
+    std::weak_ptr<QuotaThrottle> throttle = {};  // Empty if the cluster has no quotas.
 
+    // Sends the response, with the connection's throttle time if the response has that field.
     template <class Response>
     void answer(const Response& response) {
+        if constexpr (requires { response.throttle_time_ms; }) {
+            if (const std::int32_t time_ms = report_throttle_ms(); time_ms > 0) {
+                Response throttled = response;
+                throttled.throttle_time_ms = time_ms;
+                return send(Response::kKey, {.head = protocol::kafka::encode_response(
+                                                 version, correlation_id, throttled)});
+            }
+        }
         slot.send(protocol::kafka::encode_response(version, correlation_id, response));
     }
+
+    // These forward to the QuotaThrottle (see quota_throttle.h), if there is one.
+    std::int32_t report_throttle_ms() const;
+    std::uint64_t fetch_allowance_bytes() const;
+    void charge_fetch(std::uint64_t size_bytes) const;
+    // Sends an encoded response.  An old request version gets it after the throttle time.
+    void send(protocol::kafka::ApiKey key, net::Reply reply);
 };
 
 // For callbacks, which must be copyable.

@@ -19,7 +19,8 @@ void FetchReply::begin(std::int16_t version, std::int32_t correlation_id, ErrorC
     records_.clear();
     record_bytes_ = 0;
     Writer out = writer();
-    const FetchResponse head{.error = error, .session_id = session_id};
+    const FetchResponse head{
+        .throttle_time_ms = throttle_time_ms_, .error = error, .session_id = session_id};
     FetchResponse::fields_before_topics(out, head);
     out.length(topics);
 }

@@ -34,6 +34,8 @@ class FetchReply {
 public:
     void begin(std::int16_t version, std::int32_t correlation_id, protocol::kafka::ErrorCode error,
                std::size_t topics, std::int32_t session_id = 0);
+    // Sets the throttle_time_ms of the next response.  Call this before begin().
+    void set_throttle_time_ms(std::int32_t time_ms) { throttle_time_ms_ = time_ms; }
     // As it was asked for, with that many partitions.
     void add_topic(const protocol::kafka::FetchTopic& asked);
     // The topic's next partition; what the part holds is taken.
@@ -54,6 +56,7 @@ private:
     void end_topic();
 
     std::int16_t version_ = 0;
+    std::int32_t throttle_time_ms_ = 0;
     bool is_flexible_ = false;
     bool has_topic_ = false;
     std::string bytes_;

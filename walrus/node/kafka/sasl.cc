@@ -61,7 +61,7 @@ Sasl::Step Sasl::check_password(std::string_view message) {
     constexpr std::uint32_t kMostPlainRounds = 16'384;  // They are the loop's to do.
     const Admission admission = *std::exchange(plain_, {});
     const Step refusal{ErrorCode::kSaslAuthenticationFailed,
-                       "Authentication failed: wrong name or password"};
+                       "Authentication failed: invalid user name or password"};
     const std::size_t first = message.find('\0');
     const std::size_t second = message.find('\0', first + 1);
     if (second == message.npos) return refusal;
@@ -81,7 +81,8 @@ Sasl::Step Sasl::check_password(std::string_view message) {
 Sasl::Step Sasl::step(Bytes message) {
     if (plain_) return check_password(as_text(message));
     if (!login_)
-        return {ErrorCode::kIllegalSaslState, "there was no SaslHandshake that chose a mechanism"};
+        return {ErrorCode::kIllegalSaslState,
+                "SaslAuthenticate requires a successful SaslHandshake first"};
     const bool is_last = std::exchange(has_begun_, true);
     Result<std::string> answer =
         is_last ? login_->finish(as_text(message)) : login_->begin(as_text(message));

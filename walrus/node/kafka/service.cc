@@ -1,5 +1,7 @@
 #include "walrus/node/kafka/service.h"
 
+#include <fmt/format.h>
+
 #include <memory>
 #include <string>
 #include <type_traits>
@@ -8,10 +10,10 @@
 
 #include "walrus/base/big_endian.h"
 #include "walrus/base/log.h"
-#include "walrus/node/access/pace.h"
 #include "walrus/node/kafka/caught_up.h"
 #include "walrus/node/kafka/fetch.h"
 #include "walrus/node/kafka/produce.h"
+#include "walrus/node/kafka/quota_throttle.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/sasl.h"
 
@@ -38,12 +40,10 @@ constexpr std::uint64_t kRefusedLoginMs = 100;
 // Bytes of a request of his.
 constexpr std::uint32_t kMostOfStrangers = 64 << 10;
 
-// By the api key, which a frame begins with.
-Pace::Kind kind_of_frame(Bytes frame) {
-    if (frame.size() < 2) return Pace::Kind::kOther;
-    const auto key = static_cast<ApiKey>(load_be<std::int16_t>(frame.data()));
-    if (key == ApiKey::kProduce) return Pace::Kind::kWrites;
-    return key == ApiKey::kFetch ? Pace::Kind::kReads : Pace::Kind::kOther;
+// A frame begins with its API key.
+bool is_produce(Bytes frame) {
+    return frame.size() >= 2 &&
+           static_cast<ApiKey>(load_be<std::int16_t>(frame.data())) == ApiKey::kProduce;
 }
 
 }  // namespace
@@ -55,7 +55,7 @@ public:
         : service_(service), context_(service.context(listener)), peer_(peer) {
         if (context_.guard == nullptr) return;
         caller_ = std::make_shared<Caller>(*context_.guard, peer);
-        pace_.emplace(*context_.guard, [this] { ask_again(); });
+        throttle_ = std::make_shared<QuotaThrottle>(*context_.guard, [this] { ask_again(); });
     }
     ~Handler() override {
         service_.fetches_->forget(&fetch_session_);
@@ -69,12 +69,15 @@ public:
         return is_stranger() ? kMostOfStrangers : UINT32_MAX;
     }
     net::Reply on_bad_length(std::uint64_t length) override {
-        refuse("a length of " + std::to_string(length) + " bytes" +
-               (is_stranger() ? " before it has logged in" : ""));
+        refuse(is_stranger()
+                   ? fmt::format("a request of {} bytes exceeds the limit of {} before "
+                                 "authentication",
+                                 length, kMostOfStrangers)
+                   : fmt::format("a request of {} bytes exceeds max_request_bytes", length));
         return {};
     }
     void on_reply(std::uint64_t bytes) override {
-        if (pace_) pace_->replied(bytes);
+        if (throttle_ != nullptr && is_fetching_) throttle_->charge_fetch(bytes);
     }
     // A node that stops refuses numbered batches, which makes their producers look for the leader.
     // It passes others on, since some clients would not send them again.
@@ -89,7 +92,6 @@ public:
     }
 
 private:
-    enum class NamedBy : std::uint8_t { kNobody, kCertificate, kPassword };
     // What waits, or waited, for other members of a group: one of the two.
     struct Waiting {
         std::weak_ptr<Call> join;
@@ -101,6 +103,7 @@ private:
     void hurry() {
         service_.fetches_->answer_now(&fetch_session_);
         answer_members_now();
+        if (throttle_ != nullptr) throttle_->stop_delaying();
     }
 
     template <class Request>
@@ -113,7 +116,8 @@ private:
         return is_required && !sasl_.has_logged_in() && !is_certified();
     }
     bool may_ask(ApiKey key) const;
-    Asker asker();
+    // Sets the connection's principal.  Returns false if its certificate maps to no principal.
+    bool identify();
     Status begin_login(const RequestFrame& frame, Call& call);
     Status go_on_with_login(const RequestFrame& frame, Call& call);
     void take_bare_frame(Bytes frame, net::ReplySlot slot);
@@ -130,10 +134,11 @@ private:
     Resends resends_;
     FetchSession fetch_session_;
     Sasl sasl_;
-    std::shared_ptr<Caller> caller_;  // Null: nobody asks what he may do.
-    std::optional<Pace> pace_;
-    NamedBy named_by_ = NamedBy::kNobody;
+    std::shared_ptr<Caller> caller_;           // Null: nobody asks what he may do.
+    std::shared_ptr<QuotaThrottle> throttle_;  // Null exactly if `caller_` is.
+    bool is_named_by_sasl_ = false;
     bool appends_ = false;  // The last request is a Produce.
+    bool is_fetching_ = false;
     bool ended_ = false;
     bool gone_ = false;
 };
@@ -161,10 +166,9 @@ std::unique_ptr<net::ConnectionHandler> KafkaService::make_handler(std::string_v
 // Kafka's clients rely on it that a request finds done what those before it asked for.  A Produce
 // need not wait for another one: their appends are begun, and so done, in their order.
 bool KafkaService::Handler::may_take(Bytes frame, std::size_t unanswered) {
-    const Pace::Kind kind = kind_of_frame(frame);
-    const bool appends = kind == Pace::Kind::kWrites;
+    const bool appends = is_produce(frame);
     if (unanswered > 0 && !(appends && appends_)) return false;
-    if (pace_ && !pace_->may_take(kind)) {
+    if (throttle_ != nullptr && throttle_->is_muted()) {
         context_.broker.room().forget(*this);  // Others go first.
         return false;
     }
@@ -185,13 +189,18 @@ void KafkaService::Handler::on_frame(Bytes frame, net::ReplySlot slot) {
     call.correlation_id = request->correlation_id;
     if (request->support != Support::kSupported) return on_unsupported(*request, std::move(call));
     if (!may_ask(request->key())) {
-        service_.tell_refused(peer_, "it asks before it has logged in (client_login)");
+        service_.tell_refused(peer_,
+                              "the client sent a request before it authenticated (client_login)");
         return call.slot.close();
     }
-    call.asker = asker();
-    if (pace_ && !Sasl::is_open_to_strangers(request->key()) &&
-        !pace_->take(caller_->name(), kind_of_frame(frame), frame.size()))
-        return call.slot.close();
+    if (caller_ != nullptr && !Sasl::is_open_to_strangers(request->key())) {
+        if (!identify() ||
+            !throttle_->charge_request(caller_->name(), request->key(), frame.size()))
+            return call.slot.close();
+        if (!context_.guard->book()->limits.empty()) call.throttle = throttle_;
+    }
+    call.asker = Asker(caller_);
+    is_fetching_ = request->key() == ApiKey::kFetch;
     ++service_.counters_.requests[static_cast<std::size_t>(request->api_key)];
     if (gone_ && only_reads(request->key())) return call.slot.skip();
     if (request->key() == ApiKey::kMetadata) resends_.asks_for_leaders(context_.loop.now_ms());
@@ -224,24 +233,22 @@ void KafkaService::tell_refused(const std::string& peer, const std::string& why)
     ++counters_.refused_logins;
     const std::string host = peer.substr(0, peer.rfind(':'));
     if (told_.is_due(host + why, parts_.loop.now_ms()))
-        log(LogLevel::kWarn, "kafka: refuses " + host + ": " + why);
+        log(LogLevel::kWarn, fmt::format("kafka: rejected a connection from {}: {}", host, why));
 }
 
 bool KafkaService::Handler::may_ask(ApiKey key) const {
     return !is_stranger() || Sasl::is_open_to_strangers(key);
 }
 
-// A password says more than a certificate, which may be that of the machine.
-Asker KafkaService::Handler::asker() {
-    if (caller_ == nullptr) return {};
-    if (named_by_ != NamedBy::kPassword && sasl_.has_logged_in()) {
-        named_by_ = NamedBy::kPassword;
-        caller_->set_name(sasl_.user());
-    } else if (named_by_ == NamedBy::kNobody && is_certified()) {
-        named_by_ = NamedBy::kCertificate;
-        caller_->set_name(certified_name());
-    }
-    return Asker(caller_);
+// SASL takes precedence over a certificate, which may identify only the host.
+bool KafkaService::Handler::identify() {
+    if (caller_ == nullptr || is_named_by_sasl_) return true;
+    if (!sasl_.has_logged_in())
+        return !is_certified() ||
+               caller_->identify_by_certificate([this] { return certified_name(); });
+    is_named_by_sasl_ = true;
+    caller_->set_name(sasl_.user());
+    return true;
 }
 
 Status KafkaService::Handler::begin_login(const RequestFrame& frame, Call& call) {
@@ -299,15 +306,17 @@ void KafkaService::Handler::on_unsupported(const RequestFrame& frame, Call call)
     ++service_.counters_.unsupported;
     if (frame.support == Support::kUnsupportedVersion && frame.key() == ApiKey::kApiVersions)
         return answer_unsupported_api_versions(std::move(call));
-    log(LogLevel::kWarn, "kafka: client " + peer_ + ": no api " + std::to_string(frame.api_key) +
-                             " version " + std::to_string(frame.version) +
-                             " here; its connection is closed");
+    log(LogLevel::kWarn,
+        fmt::format("kafka: closed the connection from {}: API key {} version {} is not supported",
+                    peer_, frame.api_key, frame.version));
     call.slot.close();
 }
 
 void KafkaService::Handler::refuse(const std::string& what) {
     ++service_.counters_.malformed;
-    log(LogLevel::kWarn, "kafka: client " + peer_ + " sent " + what + "; its connection is closed");
+    log(LogLevel::kWarn,
+        fmt::format("kafka: closed the connection from {} after an invalid request: {}", peer_,
+                    what));
 }
 
 template <class Request>

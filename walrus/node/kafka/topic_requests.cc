@@ -1,4 +1,6 @@
 // CreateTopics, DeleteTopics, CreatePartitions.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 
@@ -24,12 +26,13 @@ Refusal check_nodes(const broker::ClusterDescription& cluster,
         if (std::ranges::find(cluster.brokers, node, &broker::BrokerAddress::id) ==
             cluster.brokers.end())
             return {ErrorCode::kInvalidReplicaAssignment,
-                    "no broker " + std::to_string(node) + " is there"};
+                    fmt::format("the replica assignment names broker {}, which is not available",
+                                node)};
     if (!nodes.empty() && nodes.size() == copies &&
         std::set(nodes.begin(), nodes.end()).size() == copies)
         return {};
     return {ErrorCode::kInvalidReplicaAssignment,
-            "all partitions need as many brokers, each of them once"};
+            "every partition must have the same number of replicas, each on a different broker"};
 }
 
 Refusal check_assignments(const broker::ClusterDescription& cluster, const CreatableTopic& topic) {
@@ -43,9 +46,12 @@ Refusal check_assignments(const broker::ClusterDescription& cluster, const Creat
     const auto count = static_cast<std::int32_t>(topic.assignments.size());
     if (seen.size() != topic.assignments.size() || *seen.begin() != 0 ||
         *seen.rbegin() != count - 1)
-        return {ErrorCode::kInvalidReplicaAssignment, "partitions must be numbered from 0"};
+        return {ErrorCode::kInvalidReplicaAssignment,
+                "the replica assignment must number its partitions consecutively from 0"};
     if (topic.num_partitions != -1 || topic.replication_factor != -1)
-        return {ErrorCode::kInvalidRequest, "give assignments, or numbers, and not both"};
+        return {
+            ErrorCode::kInvalidRequest,
+            "a replica assignment cannot be combined with a partition count or replication factor"};
     return {};
 }
 
@@ -54,9 +60,10 @@ Refusal make_spec(const Context& context, const broker::ClusterDescription& clus
     spec.name = topic.name;
     if (!is_topic_name(topic.name))
         return {ErrorCode::kInvalidTopicException,
-                "a name has 1 to 249 of a-z, A-Z, 0-9, '.', '_' and '-'"};
+                "a topic name must have 1 to 249 characters from a-z, A-Z, 0-9, '.', '_' and '-'"};
     if (context.broker.find(topic.name, 0) != nullptr)
-        return {ErrorCode::kTopicAlreadyExists, "the topic exists"};
+        return {ErrorCode::kTopicAlreadyExists,
+                fmt::format("topic '{}' already exists", topic.name)};
     for (const CreateTopicConfig& config : topic.configs)
         if (config.value) spec.configs.push_back({config.name, *config.value});
     if (!topic.assignments.empty()) {
@@ -70,7 +77,7 @@ Refusal make_spec(const Context& context, const broker::ClusterDescription& clus
         return {};
     }
     if (topic.num_partitions == 0 || topic.num_partitions < -1)
-        return {ErrorCode::kInvalidPartitions, "there must be a partition"};
+        return {ErrorCode::kInvalidPartitions, "the number of partitions must be at least 1"};
     spec.partitions = topic.num_partitions == -1 ? context.options.default_partitions
                                                  : static_cast<std::uint32_t>(topic.num_partitions);
     const std::size_t brokers = cluster.brokers.size();
@@ -85,13 +92,18 @@ Refusal make_spec(const Context& context, const broker::ClusterDescription& clus
 }
 
 // What clients of version 5 on are told of what was made.
-void describe_created(const Context& context, CreateTopicResult& result) {
+void describe_created(const Context& context, const Asker& asker, bool exists,
+                      CreateTopicResult& result) {
+    if (exists) result.id = context.broker.topic_uuid(result.name);
+    result.configs.emplace();
+    if (!asker.sees_configs(result.name)) {
+        result.config_error = ErrorCode::kTopicAuthorizationFailed;
+        return;
+    }
     const Result<broker::TopicDescription> made = context.broker.describe(result.name);
     if (!made) return;  // Deleted already.
-    result.id = context.broker.topic_uuid(result.name);
     result.num_partitions = static_cast<std::int32_t>(made->spec.partitions);
     result.replication_factor = static_cast<std::int16_t>(made->spec.replication_factor);
-    result.configs.emplace();
     for (const broker::ConfigEntry& config : made->spec.configs)
         result.configs->push_back({.name = config.name,
                                    .value = config.value,
@@ -117,7 +129,7 @@ bool is_topic_name(std::string_view name) {
 }
 
 bool may_create_topic(const Asker& asker, std::string_view name) {
-    return asker.may_create_any_topic() || asker.may(Operation::kCreate, Resource::kTopic, name);
+    return asker.may_manage_topic(Operation::kCreate, name);
 }
 
 std::optional<std::string> warn(const std::string& what, const std::string& warning) {
@@ -137,9 +149,13 @@ void handle(const Context& context, CreateTopicsRequest request, Call call) {
         broker::TopicSpec spec;
         Refusal refusal = make_spec(context, cluster, request.topics[i], spec);
         if (twice.contains(result.name))
-            refusal = {ErrorCode::kInvalidRequest, "the topic is named twice in one request"};
+            refusal = {ErrorCode::kInvalidRequest, "the request names the topic twice"};
         if (!may_create_topic(answer->asker(), result.name))
-            refusal = {ErrorCode::kTopicAuthorizationFailed, "no rule lets you make this topic"};
+            refusal = {
+                ErrorCode::kTopicAuthorizationFailed,
+                fmt::format("not authorized to create topic '{}': principal '{}' needs a CREATE "
+                            "ACL on the topic or the cluster",
+                            result.name.substr(0, kMaxMessage), answer->asker().principal())};
         if (refusal.error != ErrorCode::kNone) {
             result.error = refusal.error;
             result.error_message = std::move(refusal.message);
@@ -147,53 +163,49 @@ void handle(const Context& context, CreateTopicsRequest request, Call call) {
         }
         result.error = ErrorCode::kRequestTimedOut;  // Should nobody ever say.
         std::string warning = context.broker.config_warning(spec.configs);
-        context.broker.create_topic(std::move(spec), request.validate_only,
-                                    [context, answer, i, exists = !request.validate_only,
-                                     warning = std::move(warning)](const Status& status) {
-                                        CreateTopicResult& done = answer->response.topics[i];
-                                        done.error = admin_error(status);
-                                        done.error_message =
-                                            status ? warn("topic " + done.name, warning)
-                                                   : status.error().message.substr(0, kMaxMessage);
-                                        if (status && exists) describe_created(context, done);
-                                    });
+        context.broker.create_topic(
+            std::move(spec), request.validate_only,
+            [context, answer, i, exists = !request.validate_only,
+             warning = std::move(warning)](const Status& status) {
+                CreateTopicResult& done = answer->response.topics[i];
+                done.error = admin_error(status);
+                done.error_message = status ? warn("topic " + done.name, warning)
+                                            : status.error().message.substr(0, kMaxMessage);
+                if (status) describe_created(context, answer->asker(), exists, done);
+            });
     }
 }
 
 namespace {
 
-// By their names, whichever way they were named; "": the id is of none.
-std::vector<DeletableTopic> topics_to_delete(const Context& context, const Asker& asker,
-                                             DeleteTopicsRequest request) {
-    for (std::string& name : request.topic_names) request.topics.push_back({std::move(name)});
-    for (DeletableTopic& topic : request.topics) {
-        if (!topic.name.empty() || topic.id == Uuid{}) continue;
-        const std::string* const name = context.broker.topic_name(topic.id);
-        if (name != nullptr && asker.sees(Resource::kTopic, *name)) topic.name = *name;
-    }
-    return std::move(request.topics);
+// Resolves a topic by name or id, and authorizes its deletion.  A denial reveals no id, and it
+// reveals the name for an id only if the client may describe the topic.
+DeleteTopicResult authorize_deletion(const Context& context, const Asker& asker,
+                                     const DeletableTopic& topic) {
+    const bool is_by_id = topic.name.empty() && topic.id != Uuid{};
+    const std::string* const name = is_by_id ? context.broker.topic_name(topic.id) : &topic.name;
+    if (name == nullptr) return {.error = ErrorCode::kUnknownTopicId, .id = topic.id};
+    if (asker.may_manage_topic(Operation::kDelete, *name))
+        return {.name = *name, .id = context.broker.topic_uuid(*name)};
+    return {.name = asker.sees(Resource::kTopic, *name) ? *name : topic.name,
+            .error = ErrorCode::kTopicAuthorizationFailed,
+            .error_message = fmt::format("not authorized to delete the topic: principal '{}' needs "
+                                         "a DELETE ACL on the topic or the cluster",
+                                         asker.principal()),
+            .id = topic.id};
 }
 
 }  // namespace
 
 void handle(const Context& context, DeleteTopicsRequest request, Call call) {
-    const std::vector<DeletableTopic> topics =
-        topics_to_delete(context, call.asker, std::move(request));
+    for (std::string& name : request.topic_names) request.topics.push_back({std::move(name)});
     auto answer = make_waiting_answer<DeleteTopicsResponse>(std::move(call));
-    answer->response.topics.resize(topics.size());
-    for (std::size_t i = 0; i < topics.size(); ++i) {
-        const std::string& name = topics[i].name;
+    for (const DeletableTopic& topic : request.topics)
+        answer->response.topics.push_back(authorize_deletion(context, answer->asker(), topic));
+    for (std::size_t i = 0; i < request.topics.size(); ++i) {
         DeleteTopicResult& result = answer->response.topics[i];
-        result.name = name;
-        result.id = topics[i].id == Uuid{} ? context.broker.topic_uuid(name) : topics[i].id;
-        if (name.empty() && topics[i].id != Uuid{}) {
-            result.error = ErrorCode::kUnknownTopicId;
-            continue;
-        }
-        if (!answer->asker().may(Operation::kDelete, Resource::kTopic, name)) {
-            result.error = ErrorCode::kTopicAuthorizationFailed;
-            continue;
-        }
+        if (result.error != ErrorCode::kNone) continue;
+        const std::string name = result.name;
         result.error = ErrorCode::kRequestTimedOut;  // Should nobody ever say.
         context.broker.delete_topic(name, [answer, i](const Status& status) {
             DeleteTopicResult& done = answer->response.topics[i];
@@ -207,11 +219,12 @@ namespace {
 
 Refusal check_growth(const Context& context, const CreatePartitionsTopic& topic) {
     const Result<broker::TopicDescription> known = context.broker.describe(topic.name);
-    if (!known) return {ErrorCode::kUnknownTopicOrPartition, "no such topic"};
+    if (!known) return {ErrorCode::kUnknownTopicOrPartition, "the topic does not exist"};
     const auto present = static_cast<std::int32_t>(known->partitions.size());
     if (topic.count <= present)
         return {ErrorCode::kInvalidPartitions,
-                "the topic has " + std::to_string(present) + " partitions, and never fewer"};
+                fmt::format("the topic already has {} partitions, and the number can only grow",
+                            present)};
     if (!topic.assignments) return {};
     const broker::ClusterDescription cluster = context.broker.cluster();
     for (const CreatePartitionsAssignment& assignment : *topic.assignments) {
@@ -220,7 +233,8 @@ Refusal check_growth(const Context& context, const CreatePartitionsTopic& topic)
         if (refusal.error != ErrorCode::kNone) return refusal;
     }
     if (topic.assignments->size() == static_cast<std::size_t>(topic.count - present)) return {};
-    return {ErrorCode::kInvalidReplicaAssignment, "give brokers for every new partition"};
+    return {ErrorCode::kInvalidReplicaAssignment,
+            "the replica assignment must list brokers for every new partition"};
 }
 
 }  // namespace
@@ -236,9 +250,12 @@ void handle(const Context& context, CreatePartitionsRequest request, Call call) 
         result.name = topic.name;
         Refusal refusal = check_growth(context, topic);
         if (names.count(topic.name) > 1)
-            refusal = {ErrorCode::kInvalidRequest, "the topic is named twice in one request"};
+            refusal = {ErrorCode::kInvalidRequest, "the request names the topic twice"};
         if (!answer->asker().may(Operation::kAlter, Resource::kTopic, topic.name))
-            refusal = {ErrorCode::kTopicAuthorizationFailed, "no rule lets you alter this topic"};
+            refusal = {ErrorCode::kTopicAuthorizationFailed,
+                       fmt::format("not authorized to add partitions to topic '{}': principal '{}' "
+                                   "needs an ALTER ACL on the topic",
+                                   topic.name.substr(0, kMaxMessage), answer->asker().principal())};
         if (refusal.error != ErrorCode::kNone) {
             result.error = refusal.error;
             result.error_message = std::move(refusal.message);

@@ -1,4 +1,6 @@
 // The users that the cluster keeps: their secrets and their limits.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cmath>
 
@@ -20,6 +22,7 @@ constexpr std::size_t kLongestUser = 1024;
 struct UserChange {
     AlteredUser result;
     std::map<std::string, std::string> secrets;  // By mechanism; "": it goes.
+    bool is_in_file = false;                     // The credentials file defines the user.
 
     void refuse(ErrorCode error, const std::string& why) {
         result = {.error = error, .error_message = why};
@@ -31,10 +34,10 @@ void UserChange::add(const std::string& user, std::int8_t mechanism, const NewSe
     const auto is_visible = [](unsigned char c) { return c >= ' ' && c != 0x7F; };
     if (user.empty() || user.size() > kLongestUser || !std::ranges::all_of(user, is_visible))
         return refuse(ErrorCode::kUnacceptableCredential,
-                      "a name has 1 to 1,024 bytes that can be printed");
+                      "a user name must have 1 to 1,024 bytes and no control characters");
     if (mechanism != 1 && mechanism != 2)
         return refuse(ErrorCode::kUnsupportedSaslMechanism,
-                      "there are SCRAM-SHA-256 and SCRAM-SHA-512");
+                      "the mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512");
     const ScramHash hash = kNumberedHashes[static_cast<std::size_t>(mechanism - 1)];
     std::string text;
     if (given != nullptr) {
@@ -46,19 +49,39 @@ void UserChange::add(const std::string& user, std::int8_t mechanism, const NewSe
                           checked.error().message.substr(0, kMaxMessage));
     }
     if (!secrets.emplace(protocol::mechanism_name(hash), std::move(text)).second)
-        refuse(ErrorCode::kDuplicateResource, "the same secret is changed twice in one request");
+        refuse(ErrorCode::kDuplicateResource,
+               "the request changes the same SCRAM credential twice");
+}
+
+std::string defined_in_file(const std::string& user) {
+    return fmt::format(
+        "user '{}' is defined in the credentials file (client_users), which takes precedence; "
+        "change that file on every broker and reload",
+        user);
+}
+
+// Fails in every case, because the password of the file stays valid.  A deletion still removes a
+// stored password, which would start to work once the user is removed from the file.
+AlteredUser change_file_user(AccessBook& book, const std::string& user, const UserChange& change) {
+    const bool only_deletes =
+        std::ranges::all_of(change.secrets, [](const auto& each) { return each.second.empty(); });
+    const bool was_removed = only_deletes && book.secrets.erase(user) > 0;
+    return {user, ErrorCode::kPolicyViolation,
+            defined_in_file(user) +
+                (was_removed ? " (the unused password stored in the cluster was removed)" : "")};
 }
 
 AlteredUser change_user(AccessBook& book, const std::string& user, const UserChange& change) {
     if (change.result.error != ErrorCode::kNone)
         return {user, change.result.error, change.result.error_message};
+    if (change.is_in_file) return change_file_user(book, user, change);
     auto secrets = book.secrets.contains(user) ? book.secrets[user] : decltype(change.secrets)();
     for (const auto& [mechanism, text] : change.secrets) {
         if (!text.empty())
             secrets[mechanism] = text;
         else if (secrets.erase(mechanism) == 0)
             return {user, ErrorCode::kResourceNotFound,
-                    "the cluster keeps no such secret; those of client_users go from that file"};
+                    fmt::format("user '{}' has no {} credential", user, mechanism)};
     }
     book.secrets.erase(user);
     if (!secrets.empty()) book.secrets[user] = std::move(secrets);
@@ -68,16 +91,17 @@ AlteredUser change_user(AccessBook& book, const std::string& user, const UserCha
 // Why it cannot be, or null.
 const char* fault_of(const AlterableQuota& quota) {
     if (quota.entity.size() != 1 || quota.entity[0].type != "user")
-        return "limits are of users: a client id is whatever its client says";
+        return "quotas can be set only for users, and not for client ids or addresses";
     const std::optional<std::string>& name = quota.entity[0].name;
     if (name && (name->empty() || name->size() > kLongestUser))
-        return "a name has 1 to 1,024 bytes";
+        return "a user name must have 1 to 1,024 bytes";
     for (const QuotaChange& change : quota.changes) {
         if (std::ranges::find(kLimitNames, change.key) == kLimitNames.end())
-            return "there are producer_byte_rate, consumer_byte_rate, request_rate and connections";
+            return "unknown quota; expected producer_byte_rate, consumer_byte_rate, request_rate "
+                   "or connections";
         const bool is_count =
             change.value >= 1 && change.value <= 0x1p63 && std::floor(change.value) == change.value;
-        if (!change.removes && !is_count) return "a limit is a whole number from 1 on";
+        if (!change.removes && !is_count) return "a quota must be a whole number of at least 1";
     }
     return nullptr;
 }
@@ -100,8 +124,12 @@ void handle(const Context& context, DescribeUserScramCredentialsRequest request,
             if (const auto secret = book->secret(name, kNumberedHashes[i]))
                 user.secrets.push_back(
                     {static_cast<std::int8_t>(i + 1), static_cast<std::int32_t>(secret->rounds)});
+        const bool is_in_file =
+            context.guard != nullptr && context.guard->file_users().contains(name);
         if (user.secrets.empty())
-            user = {name, ErrorCode::kResourceNotFound, "the cluster keeps no secret of this user"};
+            user = {name, ErrorCode::kResourceNotFound,
+                    is_in_file ? defined_in_file(name)
+                               : fmt::format("user '{}' has no SCRAM credentials", name)};
         response.users.push_back(std::move(user));
     }
     call.answer(response);
@@ -117,8 +145,10 @@ void handle(const Context& context, AlterUserScramCredentialsRequest request, Ca
     if (context.guard == nullptr || context.guard->file_rules() == nullptr)
         for (auto& [user, change] : changes)
             change.refuse(ErrorCode::kSecurityDisabled,
-                          "client_rules has to say who may change users, such as 'allow ADMIN all "
-                          "everything'");
+                          "users cannot be changed while authorization is off; set acl_file "
+                          "(client_rules) to a file with a line such as 'super ADMIN'");
+    for (auto& [user, change] : changes)
+        change.is_in_file = context.guard != nullptr && context.guard->file_users().contains(user);
     edit_book(context, std::move(call), Operation::kAlter,
               [changes = std::move(changes)](AccessBook& book) {
                   AlterUserScramCredentialsResponse response;

@@ -1,5 +1,7 @@
 #include "walrus/node/kafka/users.h"
 
+#include <fmt/format.h>
+
 #include <fstream>
 #include <sstream>
 #include <vector>
@@ -31,7 +33,10 @@ Result<std::shared_ptr<const Users>> Users::load(const std::string& path, Random
     // An empty file has nobody in it, and no characters to copy either.
     if (file && file.peek() != std::ifstream::traits_type::eof()) text << file.rdbuf();
     if (!file.is_open() || file.bad() || text.bad())
-        return Error{Errc::kInvalidArgument, "client_users: " + path + ": cannot be read"};
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("cannot read the credentials file {}; check client_users and the "
+                                 "file's permissions",
+                                 path)};
     return parse(path, text.str(), random);
 }
 
@@ -47,12 +52,13 @@ Result<std::shared_ptr<const Users>> Users::parse(const std::string& path, std::
         const std::vector<std::string> words = split_words(line);
         if (words.empty() || words[0].starts_with('#')) continue;
         const auto refuse = [&](const std::string& why) {
-            problems += (problems.empty() ? "" : "\n") + std::string("client_users: ") + path +
-                        ":" + std::to_string(number) + ": " + why;
+            problems += fmt::format("{}client_users: {}:{}: {}", problems.empty() ? "" : "\n", path,
+                                    number, why);
         };
         if (words.size() != 3) {
             refuse(
-                "must be a name, a mechanism and a secret; `walrus-cli users line NAME` makes it");
+                "expected a user name, a mechanism and a SCRAM credential; `walrus-cli users line "
+                "NAME` prints such a line");
             continue;
         }
         const auto hash = protocol::parse_mechanism(words[1]);
@@ -64,7 +70,7 @@ Result<std::shared_ptr<const Users>> Users::parse(const std::string& path, std::
         if (!secret)
             refuse(secret.error().message);
         else if (!users->secrets_.emplace(std::pair(words[0], *hash), *secret).second)
-            refuse("user " + words[0] + " has a secret for " + words[1] + " already");
+            refuse(fmt::format("user '{}' already has a {} credential", words[0], words[1]));
     }
     if (!problems.empty()) return Error{Errc::kInvalidArgument, problems};
     return std::shared_ptr<const Users>(users);

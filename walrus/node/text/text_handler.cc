@@ -43,8 +43,10 @@ public:
             return slot.close({.head = protocol::encode_text_error(
                                    "this port serves clients with a certificate only")});
         }
-        if (caller_ && !std::exchange(is_named_, true) && is_certified())
-            caller_->set_name(certified_name());
+        if (caller_ && is_certified() &&
+            !caller_->identify_by_certificate([this] { return certified_name(); }))
+            return slot.close({.head = protocol::encode_text_error(
+                                   "no principal mapping rule matches the client certificate")});
         if (pace_ && !pace_->take(caller_->name(), kind_of(puts_, gets_), frame.size()))
             return slot.close(
                 {.head = protocol::encode_text_error("too many connections, try again later")});
@@ -79,7 +81,6 @@ private:
     TextService& service_;
     std::optional<Caller> caller_;  // Nothing: nobody asks what he may do.
     std::optional<Pace> pace_;
-    bool is_named_ = false;
     bool puts_ = false;  // The last command is a PUT,
     bool gets_ = false;  // or a GET.
     bool gone_ = false;
@@ -98,7 +99,7 @@ bool TextService::may(const Caller& caller, const protocol::TextRequest& request
     switch (request.command) {
         case TextCommand::kRegister:
             // Of a topic that is there it changes nothing.
-            return caller.may(Operation::kCreate, Resource::kCluster) ||
+            return caller.may_through_cluster(Operation::kCreate, request.topic) ||
                    (broker_.find(request.topic, 0) != nullptr &&
                     caller.may(Operation::kDescribe, Resource::kTopic, request.topic)) ||
                    on_topic(Operation::kCreate);

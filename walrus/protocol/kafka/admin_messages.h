@@ -65,6 +65,12 @@ struct CreateTopicResult {
     std::int32_t num_partitions = -1;  // These three: of what was made.
     std::int16_t replication_factor = -1;
     std::optional<std::vector<CreatedTopicConfig>> configs = {};
+    ErrorCode config_error = ErrorCode::kNone;  // Why those three are missing.  A tagged field.
+
+    void write_tags(auto& writer) const {
+        writer.uvarint(config_error == ErrorCode::kNone ? 0 : 1);
+        if (config_error != ErrorCode::kNone) writer.tagged(0, config_error);
+    }
 
     static void fields(auto& io, auto& m) {
         io(m.name);

@@ -65,15 +65,20 @@ class Access(Served):
                        lambda: self.kcat("-P -t orders-1", *alice, mechanism).returncode == 0)
         self.assertIn("authorization failed", self.kcat("-P -t other", *alice).stderr)
         self.assertIn("Authentication failed", self.kcat("-L", "alice", "wrong").stderr)
-        self.assertIn("no rule", self.cli("acls add allow alice all cluster", who=alice).stderr)
+        denied = self.cli("acls add allow alice all cluster", who=alice)
+        self.assertIn("not authorized", denied.stderr)
         self.do("acls remove allow alice write topic:orders-*")
         self.until("a refusal", lambda: "authoriz" in self.kcat("-P -t orders-1", *alice).stderr)
         self.do("users delete alice")
         self.until("a refusal", lambda: "Authentication failed" in self.kcat("-L", *alice).stderr)
 
     def test_the_files_cannot_be_overruled(self):
-        self.do("users set root", "taken over")
-        self.assertIn("cannot log in", self.cli("acls list", who=("root", "taken over")).stderr)
+        for words in ("users set root", "users delete root"):
+            refused = self.cli(words, "taken over")
+            self.assertNotEqual(refused.returncode, 0, words)
+            self.assertIn("client_users", refused.stderr)
+        rejected = self.cli("acls list", who=("root", "taken over"))
+        self.assertIn("cannot authenticate as", rejected.stderr)
         self.assertNotEqual(self.kcat("-L", "root", "taken over", "SCRAM-SHA-512").returncode, 0)
         self.assertIn("client_rules", self.cli("acls remove allow root all cluster").stderr)
 

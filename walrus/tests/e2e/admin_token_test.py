@@ -78,7 +78,7 @@ class AdminToken(Served):
 
     def renew(self, token: str) -> None:
         self.token.write_text(token + "\n")
-        self.reload("SIGHUP: users and token are read again")
+        self.reload("reloaded the client security settings")
 
 
 class OpenDoors(Served):
@@ -86,8 +86,8 @@ class OpenDoors(Served):
 
     def test_the_log_says_what_is_open_to_everybody(self) -> None:
         log = self.servers[0].log()
-        self.assertIn("who reaches admin 0.0.0.0:", log)
-        self.assertNotIn("kafka 127", log.partition("who reaches")[2])
+        self.assertIn("listeners admin 0.0.0.0:", log)
+        self.assertNotIn("kafka 127", log.partition("listeners admin")[2])
 
 
 if __name__ == "__main__":

@@ -91,7 +91,7 @@ class ClientLogin:
         self.assertIn(told, self.assert_refused(user=("bob", "b")), "another mechanism's secret")
         self.assert_refused(user=("bob", "b"), mechanism="PLAIN")
         log = "".join(server.log() for server in self.servers)
-        self.assertIn("it asks before it has logged in", log)
+        self.assertIn("sent a request before it authenticated", log)
         self.assertNotIn("wonder", log)
 
     def test_a_certificate_is_as_good_as_a_password(self) -> None:
@@ -126,7 +126,7 @@ class ClientLogin:
                               "allow bob       read group:bobs\n"
                               "allow CN=reader read topic:shared\n")
         self.write_settings("allowed", str(self.rules))
-        self.reload("4 rules say what they may do")
+        self.reload("loaded 4 ACLs")
         try:
             done = self.kcat("-P", "-t", "shared", text="one\n", user=alice)
             self.assertEqual(done.returncode, 0, done.stderr)
@@ -144,26 +144,26 @@ class ClientLogin:
                           self.text("put", "shared", "three", shows="reader"))
             self.assertIn("one", self.text("get", "shared", shows="reader"))
             self.rules.write_text("allow bob write topic:shared\nallow nobody\n")
-            self.reload("who is served stays as it was")
+            self.reload("keeping the previous client security")
             self.rules.write_text("allow * all everything\n")
-            self.reload("1 rules say what they may do")
+            self.reload("loaded 1 ACLs")
             self.assertIn("one", self.kcat("-C", "-t", "shared", "-e", "-q").stdout)
         finally:
             self.write_settings("required")
-            self.reload("taken over: ")
+            self.reload("applied: ")
 
     def test_it_is_turned_on_without_a_stop(self) -> None:
         self.write_settings("allowed")
-        self.reload("taken over: client_login")
+        self.reload("applied: client_login")
         self.assert_served()
         self.assert_served(user=("alice", "wonder land"))
         kept = self.users.read_text()
         self.users.write_text(kept + line("carol", "c") + "no line\n")
-        self.reload("who is served stays as it was")
+        self.reload("keeping the previous client security")
         self.assert_refused(user=("carol", "c"))
         self.users.write_text(kept + line("carol", "c"))
         self.write_settings("required")
-        self.reload("taken over: client_login")
+        self.reload("applied: client_login")
         self.assert_served(user=("carol", "c"))
         self.assert_refused()
 

@@ -47,7 +47,7 @@ class ClientTls:
 
     def reset(self) -> None:
         self.write_settings("allowed")
-        self.reload("TLS for clients is set up anew")
+        self.reload("reloaded the client security settings")
 
     def kcat(self, *arguments: str, trusts: Authority | None = None,
              shows: tuple[Path, Path] | None = None, text: str = "") -> subprocess.CompletedProcess:
@@ -123,7 +123,7 @@ class ClientTls:
         with socket.create_connection((host, int(port)), PATIENCE_S) as early:
             self.assertIn("leader_node", self.ask(early, f"STATE {topic}"))
             self.write_settings("required", auth="required")
-            self.reload("taken over: client_tls")
+            self.reload("applied: client_tls")
             self.assertIn("leader_node", self.ask(early, f"STATE {topic}"), "it goes on as it was")
         with socket.create_connection((host, int(port)), PATIENCE_S) as late:
             self.assertIn("TLS only", self.ask(late, f"STATE {topic}"))
@@ -142,10 +142,10 @@ class ClientTls:
         self.addCleanup(self.certificate.write_bytes, old[0])
         with self.secure_text(self.servers[0]) as early:
             self.certificate.write_bytes(newer[0])
-            self.reload("who is served stays as it was")  # The key is another's.
+            self.reload("keeping the previous client security")  # The key is another's.
             self.assertEqual(self.shown(), "server")
             self.key.write_bytes(newer[1])
-            self.reload("TLS for clients is set up anew")
+            self.reload("reloaded the client security settings")
             self.assertEqual(self.shown(), "newer")
             self.assertIn("ERR", self.ask(early, "STATE nothing"))
 

@@ -108,12 +108,12 @@ class Doors(Served):
         self.assertEqual(self.readable(self.http, token="wrong"), ())
 
     def test_looking_at_the_cluster_is_not_changing_it(self):
-        self.assertIn("no rule", self.cli("cluster nodes", self.carol).stderr)
+        self.assertIn("not authorized", self.cli("cluster nodes", self.carol).stderr)
         self.cli("acls add allow CN=carol describe cluster", self.root).check_returncode()
         self.assertIn("walrus_topics", self.curl("/metrics", shown=self.carol).stdout)
         for asked in (("/v1/repair", "-d", ""), ("/v1/access",), ("/v1/topics/secret",),
                       ("/v1/%61ccess",), ("/v1/topics/secret%2Fmessages",), ("/v1/config",)):
-            self.assertIn("no rule", self.curl(*asked, shown=self.carol).stdout, asked)
+            self.assertIn("not authorized", self.curl(*asked, shown=self.carol).stdout, asked)
 
     def test_plain_http_tells_of_health_alone(self):
         self.assertEqual(self.curl("/readyz", scheme="http").stdout, "ok\n")

@@ -33,19 +33,19 @@ class Signals(ServerCase):
             new = until("a new log file", lambda: log.exists() and log.read_text())
             self.assertIn("ready", moved.read_text())
             first = json.loads(new.splitlines()[0])["msg"]
-            self.assertIn('the log is opened anew; taken over: log_format = "json"', first)
+            self.assertIn('reopened the server log; applied: log_format = "json"', first)
             until("what takes a restart",
-                  lambda: "takes a restart: workers" in log.read_text())
+                  lambda: "require a restart: workers" in log.read_text())
             self.assertIn('"json"', json.loads(server.get("/v1/config"))["log_format"]["value"])
 
             self.write("walrus.toml", "no toml")
             server.send_signal(signal.SIGHUP)
             until("the refusal",
-                  lambda: "the configuration stays as it was" in log.read_text())
+                  lambda: "keeping the previous configuration" in log.read_text())
             self.assertIn("walrus.toml:1", log.read_text())
             self.write("walrus.toml", 'log_file = "/no/such/directory/log"\n')
             server.send_signal(signal.SIGHUP)
-            until("the refusal", lambda: "the log goes on as before" in log.read_text())
+            until("the refusal", lambda: "keeping the previous server log" in log.read_text())
             self.assertEqual(client.ask("PUT logs still here"), "OK")
         self.assertEqual(server.end(), 0)
         self.assertIn("stopped with exit code 0", log.read_text())
@@ -111,13 +111,13 @@ class Signals(ServerCase):
         used = len(os.listdir(f"/proc/{server.process.pid}/fd"))
         resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, (used + 5, used + 5))
         clients = [server.text_client() for _ in range(10)]
-        server.wait_for_log("new connections wait")
+        server.wait_for_log("cannot accept new connections")
         with clients.pop() as last:
             for client in clients:
                 client.close()
             self.assertEqual(last.ask("REGISTER logs"), "OK")
         self.assertEqual(server.end(), 0)
-        self.assertEqual(server.log().count("new connections wait"), 1)
+        self.assertEqual(server.log().count("cannot accept new connections"), 1)
 
 
 class Configuring(ServerCase):

@@ -1,0 +1,133 @@
+#include "walrus/node/config/security_warnings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "walrus/node/config/door_settings.h"
+#include "walrus/node/kafka/listener.h"
+
+namespace walrus::node {
+namespace {
+
+bool is_loopback_host(const std::string& host) {
+    static const std::vector<AddressRange> kLoopback = parse_hosts("localhost").value();
+    const auto address = parse_ip_address(host);
+    if (!address) return host == "localhost";
+    return std::ranges::any_of(kLoopback,
+                               [&](const AddressRange& range) { return range.contains(*address); });
+}
+
+bool allows_everything_to_anonymous(const Rules* acls) {
+    return acls == nullptr || std::ranges::any_of(acls->all(), [](const Rule& rule) {
+               return rule.allows && !rule.on && rule.host.empty() && rule.has_all_operations() &&
+                      (rule.who == "*" || rule.who == kAnonymous);
+           });
+}
+
+// Returns a sentence for each security setting that another setting switches off.
+std::vector<std::string> ineffective_settings(const Config& config) {
+    const bool has_tls = config.client_tls != ClientUse::kOff;
+    const bool asks_for_certificates = config.client_tls_auth != net::ClientProof::kNone;
+    const std::string& mapping = config.ssl_principal_mapping_rules;
+    std::vector<std::string> found;
+    if (asks_for_certificates && !has_tls)
+        found.emplace_back(
+            "client_tls_ca and client_tls_auth have no effect while client_tls is off");
+    if (!config.client_users.empty() && config.client_login == ClientUse::kOff)
+        found.emplace_back("client_users has no effect while client_login is off");
+    if (!mapping.empty() && mapping != "DEFAULT" && !(has_tls && asks_for_certificates))
+        found.emplace_back(
+            "ssl_principal_mapping_rules has no effect without client certificates (client_tls, "
+            "client_tls_ca)");
+    return found;
+}
+
+}  // namespace
+
+SecurityWarnings config_warnings(const Config& config) {
+    SecurityWarnings warnings;
+    if (config.peer_tls_cert.empty() && !is_loopback_host(config.raft_host))
+        warnings.push_back(
+            {"peer_listener_without_tls",
+             fmt::format("the peer listener on {} (raft_host) has no TLS, so any host that can "
+                         "connect can join the cluster and read all records and credentials, "
+                         "regardless of client authentication and ACLs; set peer_tls_cert, "
+                         "peer_tls_key and peer_tls_ca, or restrict raft_port with a firewall",
+                         config.raft_host)});
+    const std::string& client_ca = config.client_tls_files.authority;
+    if (const std::string shared = net::shared_authority(config.peer_tls_ca, client_ca);
+        !shared.empty())
+        warnings.push_back(
+            {"shared_certificate_authority",
+             fmt::format("peer_tls_ca ({}) also trusts the certificate authority '{}' of "
+                         "client_tls_ca ({}), so any client certificate can join the cluster as a "
+                         "broker and bypass ACLs; use a separate CA for peers",
+                         config.peer_tls_ca, shared, client_ca)});
+    if (const auto settings = ineffective_settings(config); !settings.empty())
+        warnings.push_back({"ineffective_settings", fmt::format("{}", fmt::join(settings, "; "))});
+    return warnings;
+}
+
+SecurityWarnings listener_warnings(const Config& config, const OpenPorts& ports,
+                                   const Rules* acls) {
+    if (!allows_everything_to_anonymous(acls)) return {};
+    std::vector<std::string> open;
+    const auto add = [&open](std::string_view name, const OpenPort& listener) {
+        if (listener.port != 0 && !is_loopback_host(listener.host))
+            open.push_back(fmt::format("{} {}", name, listener.text()));
+    };
+    const bool tls_authenticates = config.client_tls_auth == net::ClientProof::kRequired;
+    if (config.client_login != ClientUse::kRequired &&
+        !(config.client_tls == ClientUse::kRequired && tls_authenticates)) {
+        add("kafka", ports.kafka);
+        add("client", ports.client);
+    }
+    for (const kafka::Listener& each :
+         kafka::parse_listeners(config.kafka_listeners).value_or(std::vector<kafka::Listener>()))
+        if (!each.needs_login && !(each.has_tls && tls_authenticates))
+            add("kafka-" + each.name, {each.host, each.port});
+    if (config.admin_token_file.empty() && !knows_clients(config)) add("admin", ports.admin);
+    if (open.empty()) return {};
+    return {{"unauthenticated_listeners",
+             fmt::format("listeners {} accept unauthenticated clients with full access; set "
+                         "client_login, client_tls_auth, acl_file or admin_token_file, or restrict "
+                         "them with a firewall",
+                         fmt::join(open, ", "))}};
+}
+
+SecurityWarnings access_warnings(const Guard& guard) {
+    SecurityWarnings warnings;
+    const AccessBook& stored = *guard.book();
+    if (guard.file_rules() == nullptr && !stored.acls.empty())
+        warnings.push_back(
+            {"stored_acls_not_enforced",
+             fmt::format("the cluster stores {} ACLs, but this broker enforces none of them and "
+                         "allows every request; set acl_file (client_rules) to a file with a line "
+                         "such as 'super ADMIN' and reload, or remove the ACLs",
+                         stored.acls.size())});
+    if (guard.file_rules() != nullptr && !guard.file_rules()->problems().empty())
+        warnings.push_back(
+            {"ineffective_acls",
+             fmt::format(
+                 "{} entries of the ACL file can never match, and a reload fails until they "
+                 "are corrected; the first is: {}",
+                 guard.file_rules()->problems().size(), guard.file_rules()->problems().front())});
+    if (!guard.stored_acl_problems().empty())
+        warnings.push_back(
+            {"ineffective_acls",
+             fmt::format("{} ACLs that the cluster stores can never match; replace them with "
+                         "`walrus-cli acls`; the first is: {}",
+                         guard.stored_acl_problems().size(), guard.stored_acl_problems().front())});
+    if (!guard.shadowed_users().empty())
+        warnings.push_back(
+            {"shadowed_credentials",
+             fmt::format("{} users of the credentials file (client_users) also have a password "
+                         "stored in the cluster, which would start to work if they were removed "
+                         "from the file; remove it with `walrus-cli users delete {}`",
+                         guard.shadowed_users().size(), guard.shadowed_users().front())});
+    return warnings;
+}
+
+}  // namespace walrus::node

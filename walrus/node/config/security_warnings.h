@@ -1,0 +1,33 @@
+// Warnings about security settings that are valid but leave access open or have no effect.
+//
+// They appear in the server log, in `--check-config`, and in GET /v1/node for `walrus-cli doctor`.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "walrus/node/access/caller.h"
+#include "walrus/node/config/config.h"
+#include "walrus/node/server.h"
+
+namespace walrus::node {
+
+struct SecurityWarning {
+    std::string id;       // Stable, for programs, such as "peer_listener_without_tls".
+    std::string message;  // The cause and the next step.
+
+    bool operator==(const SecurityWarning&) const = default;
+};
+using SecurityWarnings = std::vector<SecurityWarning>;
+
+// Returns the warnings that follow from the settings and the CA files.  Reads those files.
+SecurityWarnings config_warnings(const Config& config);
+
+// Returns a warning if unauthenticated clients on other hosts have full access at a listener.
+// `acls` are those of the ACL file, or null if there is none.
+SecurityWarnings listener_warnings(const Config& config, const OpenPorts& ports, const Rules* acls);
+
+// Returns the warnings about the ACLs and credentials that the broker has now.
+SecurityWarnings access_warnings(const Guard& guard);
+
+}  // namespace walrus::node

@@ -1,0 +1,151 @@
+"""An ACL or a password change either takes effect or is reported, on one broker and on three."""
+
+import json
+import os
+import struct
+import tempfile
+import unittest
+from pathlib import Path
+
+from lib.kafka_wire import Answer, Wire, batch, text
+from lib.one_and_three import SMALL, on_one_and_three, run_tests
+from lib.text_client import ask_text
+from lib.walrusd_process import ANY_PORTS, Walrusd, run_walrusd
+
+CREATE_ACLS, DELETE_ACLS = 30, 31
+TOPIC, WRITE, DENY = 2, 4, 2
+TOPIC_AUTHORIZATION_FAILED, INVALID_REQUEST = 29, 42
+ALLOW_ALL = "allow * all everything\n"
+RELOADED = "reopened the server log"
+
+
+def warning_ids(server: Walrusd) -> list[str]:
+    return [each["id"] for each in json.loads(server.get("/v1/node"))["warnings"]]
+
+
+def deny_writes(server: Walrusd, topic: str, host: str = "*", api: int = CREATE_ACLS) -> int:
+    """Creates or deletes a stored ACL that denies writing, and returns the error code."""
+    body = (struct.pack(">ib", 1, TOPIC) + text(topic) + text("User:*") + text(host) +
+            struct.pack(">bb", WRITE, DENY))
+    with Wire(server.kafka) as client:
+        answer = Answer(client.ask(api, 0, body))
+    answer.take("i"), answer.take("i")
+    return answer.take("h")
+
+
+@on_one_and_three
+class Enforcement:
+    """The brokers have no TLS, authentication or token.  Each test starts without an ACL file."""
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        directory = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.settings, cls.acls = directory / "walrus.toml", directory / "acls.txt"
+        cls.settings.write_text("")
+        cls.flags = (f"--config={cls.settings}",)
+        super().setUpClass()
+
+    def setUp(self) -> None:
+        self.use_acls(None)
+        self.name = self.topic()
+
+    def use_acls(self, content: str | None, expected: str = RELOADED) -> None:
+        self.acls.write_text(content or "", encoding="utf-8")
+        self.settings.write_text("" if content is None else f'client_rules = "{self.acls}"\n')
+        self.reload(expected)
+
+    def is_denied(self) -> bool:
+        """Returns whether all listeners of all brokers deny a write.  Fails if they disagree."""
+        denied = set()
+        for server in self.servers:
+            denied.add("not allowed" in ask_text(server.client, f"PUT {self.name} x"))
+            with Wire(server.kafka) as client:
+                denied.add(client.produce(self.name, batch(b"x"))[0] == TOPIC_AUTHORIZATION_FAILED)
+        self.assertEqual(len(denied), 1)
+        return denied.pop()
+
+    def until_all_deny(self) -> None:
+        for server in self.servers:
+            self.until("the denial", lambda: "not allowed" in ask_text(
+                server.client, f"PUT {self.name} x"))
+
+    def test_a_reload_adds_changes_and_removes_the_acl_file(self) -> None:
+        with self.servers[0].text_client() as connected:
+            self.assertEqual(connected.ask(f"PUT {self.name} x"), "OK")
+            self.use_acls("allow * describe everything\n")
+            self.assertIn("not allowed", connected.ask(f"PUT {self.name} x"))
+        self.assertTrue(self.is_denied())
+        self.use_acls(ALLOW_ALL)
+        self.assertFalse(self.is_denied())
+        self.use_acls("")
+        self.assertTrue(self.is_denied())
+        self.use_acls(None)
+        self.assertFalse(self.is_denied())
+
+    def test_a_pasted_denial_takes_effect(self) -> None:
+        self.use_acls(f"{ALLOW_ALL}deny bob, \u201cANONYMOUS\u201d write topic:other,{self.name}"
+                      "\u00a0from 127.0.0.0/8\r\n")
+        self.assertTrue(self.is_denied())
+
+    def test_a_reload_rejects_a_denial_that_can_never_match(self) -> None:
+        self.use_acls("allow * describe everything\n")
+        self.use_acls(f"{ALLOW_ALL}deny * write topic:*roll\n", "acls.txt:2: '*roll' can match no")
+        self.assertTrue(self.is_denied())
+
+    def test_the_host_of_a_stored_acl_matches_or_is_rejected(self) -> None:
+        self.use_acls(ALLOW_ALL)
+        self.assertEqual(deny_writes(self.servers[0], self.name, "db.example.org"), INVALID_REQUEST)
+        self.assertEqual(deny_writes(self.servers[0], "*roll"), INVALID_REQUEST)
+        self.assertEqual(deny_writes(self.servers[0], self.name, "127.0.0.0/8"), 0)
+        self.addCleanup(deny_writes, self.servers[0], self.name, "127.0.0.0/8", DELETE_ACLS)
+        self.until_all_deny()
+        self.assertTrue(self.is_denied())
+
+    def test_stored_acls_that_are_not_enforced_cause_a_warning(self) -> None:
+        self.use_acls(ALLOW_ALL)
+        self.assertEqual(deny_writes(self.servers[0], self.name), 0)
+        self.until_all_deny()
+        self.assertEqual(warning_ids(self.servers[0]), [])
+        self.use_acls(None, "but this broker enforces none of them")
+        for server in self.servers:
+            self.assertEqual(warning_ids(server), ["stored_acls_not_enforced"])
+        self.assertEqual(deny_writes(self.servers[0], self.name, api=DELETE_ACLS), 0)
+        self.until("no warning", lambda: not warning_ids(self.servers[0]))
+
+
+class Startup(unittest.TestCase):
+    def setUp(self) -> None:
+        self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def check_config(self, *flags: str):
+        return run_walrusd("--check-config", f"--data-dir={self.directory}", *ANY_PORTS, *flags)
+
+    def start(self, *flags: str) -> Walrusd:
+        server = Walrusd(os.environ["WALRUSD"], *SMALL, *flags)
+        self.addCleanup(server.close)
+        return server
+
+    def test_a_denial_that_can_never_match_fails_the_check_but_not_the_start(self) -> None:
+        acls = self.directory / "acls.txt"
+        acls.write_text(f"{ALLOW_ALL}deny * write topic:*roll\n")
+        checked = self.check_config(f"--client-rules={acls}")
+        self.assertEqual(checked.returncode, 78)
+        self.assertIn("acls.txt:2: ", checked.stderr)
+        server = self.start(f"--client-rules={acls}")
+        server.wait_for_log("level=error", "acls.txt:2: ")
+        self.assertEqual(warning_ids(server), ["ineffective_acls"])
+
+    def test_a_reachable_peer_listener_without_tls_causes_a_warning(self) -> None:
+        flags = ("--raft-host=0.0.0.0", "--raft-advertise-host=127.0.0.1", "--raft-port=0",
+                 "--first-start-wait-ms=0")
+        checked = self.check_config(*flags)
+        self.assertEqual(checked.returncode, 0, checked.stderr)
+        self.assertIn("warning: the peer listener on 0.0.0.0", checked.stderr)
+        self.assertEqual(self.check_config().stderr, "")
+        server = self.start(*flags)
+        server.wait_for_log("level=warn", "the peer listener on 0.0.0.0")
+        self.assertEqual(warning_ids(server), ["peer_listener_without_tls"])
+
+
+if __name__ == "__main__":
+    run_tests()
