@@ -94,6 +94,10 @@ void ClusterMember::confirm_read(cluster::TopicId topic, ConfirmCallback done) {
     (*impl_->wake_)();
 }
 
+bool ClusterMember::is_unreachable(cluster::NodeId node) const {
+    return impl_->segments_->node().controller().is_unreachable(node);
+}
+
 void ClusterMember::roll_over(cluster::TopicId topic) {
     impl_->segments_->transfer(topic, self().node);
     (*impl_->wake_)();

@@ -168,6 +168,9 @@ public:
     cluster::LeaderId self() const;              // Node and boot id.
     const cluster::ClusterState& state() const;  // As far as applied here.
     cluster::NodeId controller() const;          // kNobody: none is known.
+    // Returns true if the broker's process has ended or its heartbeats have been missing for about
+    // two seconds.  Unlike the broker's state in the metadata, this needs no Raft quorum.
+    bool is_unreachable(cluster::NodeId node) const;
     // Another node that was in the cluster when this run began.
     bool knew_at_start(cluster::NodeId node) const;
     bool was_alone_at_start() const;

@@ -5,7 +5,7 @@ set(cluster_segments_sources
 
 walrus_room(cluster_segments
   HEADERS controller.h copy_proof.h read_rounds.h lost_ends.h message.h message_codec.h output.h
-          replica.h seal_coordinator.h segment_leader.h segment_node.h tail_copier.h
+          replica.h rollover.h seal_coordinator.h segment_leader.h segment_node.h tail_copier.h
   SOURCES ${cluster_segments_sources}
   DEPS    walrus::base walrus::cluster_metadata walrus::records
   TESTS   balance_test.cc read_rounds_test.cc lost_ends_test.cc message_codec_test.cc

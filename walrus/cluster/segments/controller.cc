@@ -65,6 +65,15 @@ bool Controller::silent(NodeId node) const {
            ticks_ - found->second.tick >= options_.suspect_ticks;
 }
 
+// Writes are rejected on this evidence, so a short pause must not count.
+bool Controller::is_unreachable(NodeId node) const {
+    constexpr std::uint64_t kSuspectPeriods = 4;
+    if (node == self_) return false;
+    const auto found = heard_.find(node);
+    const Heard last = found == heard_.end() ? Heard() : found->second;
+    return last.lost || ticks_ - last.tick >= kSuspectPeriods * options_.suspect_ticks;
+}
+
 bool Controller::nodes_changed() {
     std::map<NodeId, Seen> now;
     for (const auto& [id, node] : state_.data().nodes) {

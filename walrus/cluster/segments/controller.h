@@ -44,6 +44,9 @@ public:
     void heard(NodeId node, const NodeHeartbeat& heartbeat);
     // The node's process has ended, says the network.  Believed until the node is heard again.
     void lost(NodeId node, Output& out);
+    // Returns true if the broker's process has ended or its heartbeats have been missing for
+    // several times suspect_ticks.  Every broker can tell, also when no controller is elected.
+    bool is_unreachable(NodeId node) const;
     // A node registered, or its state changed.
     void update_nodes(Output& out);
     // The topic changed.

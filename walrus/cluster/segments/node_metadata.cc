@@ -125,7 +125,13 @@ void SegmentNode::update_reign(const Topic& topic) {
         may_lead(topic.last(), {options_.id, options_.boot}) && is_member(topic.last());
     const auto found = reigns_.find(topic.id);
     const bool other = found != reigns_.end() && (found->second.key != key || !leads);
+    std::optional<std::uint32_t> settle_ticks;
     if (other) {
+        // After a graceful rollover without a leader change, no batch is with another leader.
+        const Reign& previous = found->second;
+        if (previous.key.segment + 1 == key.segment && previous.leader &&
+            previous.leader->drained())
+            settle_ticks = previous.leader->settle_ticks_left();
         if (found->second.leader) found->second.leader->abandon(out_);
         reigns_.erase(found);
     }
@@ -133,6 +139,7 @@ void SegmentNode::update_reign(const Topic& topic) {
     Reign& reign = reigns_[topic.id];
     reign.key = key;
     reign.seen_at = ticks_;
+    reign.settle_ticks = settle_ticks;
     wake(reign);
     load_producers(reign, topic);
 }
@@ -164,6 +171,7 @@ void SegmentNode::begin_reign(Reign& reign, ProducerTable producers) {
     const Segment* segment = state_.segment(reign.key);
     if (segment == nullptr || !may_lead(*segment, {options_.id, options_.boot})) return;
     LeaderOptions options = options_.leader;
+    options.settle_ticks = reign.settle_ticks.value_or(options.settle_ticks);
     // What an unclean seal gave up is with nobody who could send it again.
     const Segment* before = state_.segment({reign.key.topic, reign.key.segment - 1});
     if (before != nullptr && before->lost_records > 0) options.settle_ticks = 0;

@@ -101,6 +101,7 @@ void SegmentNode::roll_over_if_due(Reign& reign, const Topic& topic) {
     };
     SegmentLimits limits = topic.config.limits;
     limits.max_records = last.max_records;
+    limits.max_age_ms = segment_max_age_ms(topic.config);
     const auto reason = why_roll_over(limits, usage, wall_ms_);
     if (!reason) return;
     // Whoever sets Kafka's segment.ms or segment.bytes does not expect leaders to move by it.  And

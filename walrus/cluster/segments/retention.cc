@@ -18,6 +18,12 @@ std::optional<Offset> slowest_cursor(const Topic& topic) {
     return slowest;
 }
 
+// Returns true if the topic's cleanup.policy lacks "delete".  Such a topic keeps every key.
+bool is_compact_only(const TopicConfig& config) {
+    const auto policy = config.settings.find("cleanup.policy");
+    return policy != config.settings.end() && policy->second.find("delete") == std::string::npos;
+}
+
 }  // namespace
 
 SegmentNumber first_kept_segment(const Topic& topic, std::uint64_t now_ms) {
@@ -29,7 +35,7 @@ SegmentNumber first_kept_segment(const Topic& topic, std::uint64_t now_ms) {
         records += segment.length;
     }
     const std::optional<Offset> read_up_to =
-        keep.reclaim_read ? slowest_cursor(topic) : std::nullopt;
+        keep.reclaim_read && !is_compact_only(topic.config) ? slowest_cursor(topic) : std::nullopt;
     for (const auto& [number, segment] : topic.segments) {
         const bool last = number == topic.last().number;
         if (last || segment.state != SegmentState::kSealed) return number;

@@ -2,6 +2,11 @@
 
 namespace walrus::cluster {
 
+std::uint64_t segment_max_age_ms(const TopicConfig& config) {
+    const bool is_set = config.limits.max_age_ms != 0 || config.settings.contains("segment.ms");
+    return is_set ? config.limits.max_age_ms : kDefaultSegmentMs;
+}
+
 std::optional<RolloverReason> why_roll_over(const SegmentLimits& limits, const SegmentUsage& usage,
                                             std::uint64_t now_ms) {
     if (usage.draining) return RolloverReason::kDrain;

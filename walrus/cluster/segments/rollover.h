@@ -8,6 +8,14 @@
 
 namespace walrus::cluster {
 
+// Kafka's default for segment.ms, seven days.
+inline constexpr std::uint64_t kDefaultSegmentMs = 604'800'000;
+
+// Returns the age at which the partition's segments are rolled over, or 0 for no limit.  A stored
+// limit of 0 means "no limit" only if the topic set segment.ms itself.  Otherwise the default
+// applies, which covers the topics of releases that had no default.
+std::uint64_t segment_max_age_ms(const TopicConfig& config);
+
 enum class RolloverReason : std::uint8_t {
     kRecords,
     kBytes,

@@ -80,6 +80,10 @@ public:
     // The reign is over: what is not acknowledged has an unknown outcome.
     void abandon(Output& out);
     bool fenced() const { return fenced_; }
+    // Returns how much of LeaderOptions::settle_ticks is left.
+    std::uint32_t settle_ticks_left() const {
+        return just_took_over() ? options_.settle_ticks - age_ticks_ : 0;
+    }
 
     SegmentKey key() const { return key_; }
     Epoch epoch() const { return segment_.epoch; }

@@ -115,6 +115,8 @@ private:
         std::uint64_t seen_at = 0;            // Tick of the last look.
         bool is_awake = false;                // It is among awake_.
         bool is_unsent = false;               // It is among unsent_.
+        // Replaces LeaderOptions::settle_ticks if this broker led the previous segment to its end.
+        std::optional<std::uint32_t> settle_ticks;
     };
 
     // What a message does, by its type.
