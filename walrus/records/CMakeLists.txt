@@ -8,7 +8,7 @@ walrus_room(records
           sparse_writer.cc transaction_ledger.cc
   DEPS    walrus::base
   PRIVATE_DEPS PkgConfig::liblz4 PkgConfig::libzstd PkgConfig::snappy PkgConfig::xxhash
-               PkgConfig::zlib
+               PkgConfig::zlib fmt::fmt
   TESTS   batch_check_test.cc batch_copy_test.cc compression_test.cc producer_table_test.cc
           record_batch_test.cc record_reader_test.cc record_scan_test.cc
   TEST_DEPS walrus::testing PkgConfig::liblz4 PkgConfig::libzstd PkgConfig::snappy

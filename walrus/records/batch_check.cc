@@ -1,5 +1,7 @@
 #include "walrus/records/batch_check.h"
 
+#include <fmt/format.h>
+
 #include <string>
 
 #include "walrus/records/record_reader.h"
@@ -39,17 +41,21 @@ Result<CheckedBatch> check_batch(Bytes batch, std::uint64_t max_message_bytes, G
     const auto view = RecordBatchView::parse_only(batch);
     if (!view) return view.error();
     if (batch.size() > max_message_bytes)
-        return Error{Errc::kTooLarge, "batch: " + std::to_string(batch.size()) +
-                                          " bytes, max.message.bytes is " +
-                                          std::to_string(max_message_bytes)};
+        return Error{Errc::kTooLarge,
+                     fmt::format("the record batch is {} bytes, but max.message.bytes is {}",
+                                 batch.size(), max_message_bytes)};
     WALRUS_RETURN_IF_ERROR(view->verify(gaps));
     if (view->is_control())
-        return Error{Errc::kInvalidArgument, "batch: control batches are the server's to write"};
+        return Error{Errc::kInvalidArgument, "clients may not write control batches"};
     if (view->is_transactional() && view->producer_id() < 0)
-        return Error{Errc::kInvalidArgument, "batch: a transaction needs a producer id"};
+        return Error{Errc::kInvalidArgument, "a transactional record batch requires a producer id"};
     if (view->producer_id() == 0 || view->producer_id() < -1 ||
         (view->producer_id() > 0 && (view->producer_epoch() < 0 || view->base_sequence() < 0)))
-        return Error{Errc::kInvalidArgument, "batch: producer id, epoch or sequence cannot be"};
+        return Error{
+            Errc::kInvalidArgument,
+            fmt::format(
+                "the record batch has an invalid producer id ({}), epoch ({}) or sequence ({})",
+                view->producer_id(), view->producer_epoch(), view->base_sequence())};
     const Result<std::int64_t> latest = scan_records(*view);
     if (!latest) return scan_error(latest.error());
     return CheckedBatch{batch, static_cast<std::uint32_t>(view->offset_count()), stamp_of(*view),

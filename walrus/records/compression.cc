@@ -32,11 +32,11 @@ private:
 
 Error corrupt(const char* codec) {
     return {Errc::kCorruption,
-            std::string("decompress: ") + codec + ": damaged or incomplete data"};
+            std::string("decompress: ") + codec + ": the data is corrupt or truncated"};
 }
 
 Error too_large() {
-    return {Errc::kTooLarge, "decompress: more comes out than the limit allows"};
+    return {Errc::kTooLarge, "decompress: the uncompressed records exceed the size limit"};
 }
 
 class Plain final : public Decompressor {

@@ -1,5 +1,7 @@
 #include "walrus/records/record_batch.h"
 
+#include <fmt/format.h>
+
 #include "walrus/base/assert.h"
 #include "walrus/base/big_endian.h"
 #include "walrus/base/crc32c.h"
@@ -33,16 +35,20 @@ void set_time(MutableBytes batch, std::uint16_t time_bit, std::int64_t max_times
 
 Result<RecordBatchView> RecordBatchView::parse(Bytes bytes) {
     // The magic stands at the same place in every version, so that old ones are recognised.
-    if (bytes.size() <= kMagic) return fault(Errc::kCorruption, "shorter than a header");
+    if (bytes.size() <= kMagic)
+        return fault(Errc::kCorruption, "the data is shorter than a batch header");
     const auto magic = field<std::int8_t>(bytes, kMagic);
     if (magic != kBatchMagic)
-        return fault(Errc::kUnsupported, "magic " + std::to_string(magic) + ", only 2 is known");
-    if (bytes.size() < kBatchHeaderBytes) return fault(Errc::kCorruption, "shorter than a header");
+        return fault(Errc::kUnsupported,
+                     fmt::format("message format v{} is not supported, only v2 is", int{magic}));
+    if (bytes.size() < kBatchHeaderBytes)
+        return fault(Errc::kCorruption, "the data is shorter than a batch header");
     const auto length = field<std::int32_t>(bytes, kLength);
     const auto min_length = static_cast<std::int32_t>(kBatchHeaderBytes - kLengthCountsFrom);
     if (length < min_length || static_cast<std::size_t>(length) > bytes.size() - kLengthCountsFrom)
-        return fault(Errc::kCorruption, "length " + std::to_string(length) + " with " +
-                                            std::to_string(bytes.size()) + " bytes at hand");
+        return fault(
+            Errc::kCorruption,
+            fmt::format("invalid batch length {} with {} bytes available", length, bytes.size()));
     const RecordBatchView view(bytes.first(kLengthCountsFrom + static_cast<std::size_t>(length)));
     if (view.compression() > Compression::kZstd)
         return fault(Errc::kUnsupported, "unknown compression codec");
@@ -52,19 +58,20 @@ Result<RecordBatchView> RecordBatchView::parse(Bytes bytes) {
 Result<RecordBatchView> RecordBatchView::parse_only(Bytes bytes) {
     Result<RecordBatchView> view = parse(bytes);
     if (view && view->size_bytes() != bytes.size())
-        return fault(Errc::kInvalidArgument, "more than one where one is allowed");
+        return fault(Errc::kInvalidArgument,
+                     "exactly one batch is allowed, but more data follows it");
     return view;
 }
 
 Status RecordBatchView::verify(Gaps gaps) const {
     if (crc() != crc32c(bytes_.subspan(kCrcCoversFrom)))
-        return fault(Errc::kCorruption, "CRC differs");
+        return fault(Errc::kCorruption, "CRC mismatch");
     if (gaps == Gaps::kTaken && has_gaps()) return {};
-    if (record_count() < 1) return fault(Errc::kInvalidArgument, "no record in it");
+    if (record_count() < 1) return fault(Errc::kInvalidArgument, "the batch contains no records");
     if (record_count() - 1 != last_offset_delta())
-        return fault(Errc::kInvalidArgument, "count " + std::to_string(record_count()) +
-                                                 " but last offset delta " +
-                                                 std::to_string(last_offset_delta()));
+        return fault(Errc::kInvalidArgument,
+                     fmt::format("record count {} does not match last offset delta {}",
+                                 record_count(), last_offset_delta()));
     return {};
 }
 
