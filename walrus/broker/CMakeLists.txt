@@ -11,6 +11,7 @@ walrus_room(broker
           topics/topic_config_table.h topics/topic_names.h topics/topic_uuids.h
           transactions/transaction.h transactions/transaction_coordinator.h
           transactions/transactions.h upgrade/group_offsets.h upgrade/offset_record.h
+          partition/fetch_gaps.h partition/record_validation.h
   SOURCES partition/abort_search.cc groups/assignments.cc groups/assignors.cc
           partition/batch_cursor.cc call_codec.cc cluster_broker.cc topics/cluster_configs.cc
           compaction/compaction.cc compaction/compaction_plan.cc compaction/compactor.cc
@@ -25,6 +26,7 @@ walrus_room(broker
           topics/topic_uuids.cc topics/topics.cc transactions/transaction.cc
           transactions/transaction_coordinator.cc transactions/transaction_views.cc types.cc
           partition/waiting_room.cc worker_pool.cc groups/offsets_feed.cc partition/tail_cache.cc
+          partition/fetch_gaps.cc partition/record_validation.cc partition/replica_status.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
           walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt

@@ -118,13 +118,14 @@ inline cluster::CommitNote note_of(const CommittedOffset& committed) {
 }
 
 inline Error broker_closed() {
-    return {Errc::kClosed, "cluster: this node is starting or shutting down"};
+    return {Errc::kClosed, "this broker is starting or shutting down"};
 }
 inline Error not_leader(std::string_view topic) {
-    return {Errc::kNotLeader, "topic " + std::string(topic) + ": another node leads it"};
+    return {Errc::kNotLeader,
+            "topic " + std::string(topic) + ": this broker is not the partition's leader"};
 }
 inline Error no_topic(std::string_view topic) {
-    return {Errc::kNotFound, "topic " + std::string(topic) + ": there is none"};
+    return {Errc::kNotFound, "topic " + std::string(topic) + ": the topic does not exist"};
 }
 
 }  // namespace walrus::broker

@@ -45,24 +45,26 @@ AppendResult append_result(const cluster::AppendDone& done) {
             return {.outcome = AppendOutcome::kDuplicate, .base_offset = *done.offset};
         case cluster::AppendOutcome::kOutcomeUnknown:
             return failed(Errc::kTimeout,
-                          "append: its leader lost the topic meanwhile; the batch "
-                          "may or may not be there");
+                          "the partition's leader changed during the append; the records may or "
+                          "may not be there");
         case cluster::AppendOutcome::kNotLeader:
-            return failed(Errc::kNotLeader, "append: another node leads the topic");
+            return failed(Errc::kNotLeader,
+                          "cannot append: this broker is not the partition's leader");
         case cluster::AppendOutcome::kBusy:
             return failed(Errc::kResourceExhausted,
-                          "append: the topic is changing segments or has too much in flight; "
-                          "nothing was appended, try again");
+                          "the partition is rolling a segment or has too much unacknowledged data; "
+                          "nothing was appended, retry later");
         case cluster::AppendOutcome::kTooLarge:
-            return failed(Errc::kTooLarge,
-                          "append: the batch fits into no segment of the topic, or not into the "
-                          "log; raise walrus.segment.records, or the nodes' ring_size_bytes");
+            return failed(
+                Errc::kTooLarge,
+                "the record batch is too large for a segment or for the WAL buffer; raise the "
+                "topic's walrus.segment.records or the brokers' ring_size_bytes");
         case cluster::AppendOutcome::kOutOfOrder:
             return {.outcome = AppendOutcome::kOutOfOrderSequence};
         case cluster::AppendOutcome::kProducerFenced:
             return {.outcome = AppendOutcome::kProducerFenced};
     }
-    return failed(Errc::kTimeout, "append: unknown outcome");
+    return failed(Errc::kTimeout, "the outcome of the append is unknown");
 }
 
 AppendResult append_answer(const Result<std::string>& bytes) {
@@ -81,7 +83,7 @@ AppendResult append_answer(const Result<std::string>& bytes) {
 Error command_error(std::string_view what, cluster::Outcome outcome) {
     std::string message = std::string(what) + ": " + cluster::outcome_name(outcome);
     if (outcome == cluster::Outcome::kNotEnoughReplicas)
-        message += ": too few nodes are live for the topic's min.insync.replicas";
+        message += ": fewer brokers are available than the topic's min.insync.replicas";
     return {errc_of(outcome), std::move(message)};
 }
 

@@ -12,6 +12,7 @@ std::string_view append_outcome_name(AppendOutcome outcome) {
         case AppendOutcome::kProducerFenced: return "producer-fenced";
         case AppendOutcome::kFailed: return "failed";
         case AppendOutcome::kNotInTransaction: return "not-in-transaction";
+        case AppendOutcome::kInvalidTimestamp: return "invalid-timestamp";
     }
     return "unknown";
 }

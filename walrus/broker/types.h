@@ -74,8 +74,10 @@ struct PartitionInfo {
     // same as long as that stays.  -1: not known, and then they compare none.  Nothing is lost with
     // it, where no offset is ever given to another record.
     std::int32_t client_epoch = kNoClientEpoch;
+    // These three lists are defined in partition/replica_status.h.
     std::vector<BrokerId> replicas = {};
     std::vector<BrokerId> in_sync = {};
+    std::vector<BrokerId> offline = {};
     Offset log_start_offset = {};
     Offset high_watermark = {};  // One past the last readable.
     Offset log_end_offset = {};  // One past the last appended.
@@ -126,6 +128,8 @@ enum class AppendOutcome : std::uint8_t {
     kProducerFenced,      // A newer incarnation of the producer has written.
     kFailed,              // See `status`.
     kNotInTransaction,    // Its producer has no open transaction with this partition.
+    // A record's timestamp is outside the topic's limits.  It is never sent between brokers.
+    kInvalidTimestamp,
 };
 
 // Stable lower-case name, e.g. "duplicate"; used in metrics and messages.
@@ -163,6 +167,7 @@ struct FetchedBatches {
     // Of fetch_committed(): what a reader has to leave out of these batches.
     std::vector<records::AbortedRange> aborted = {};
     bool is_compacted = false;  // Markers are gone, too.
+    bool has_gaps = false;      // Some batch covers offsets for which it has no record.
 };
 using FetchCallback = std::function<void(FetchedBatches)>;
 using StatusCallback = std::function<void(Status)>;

@@ -1,5 +1,7 @@
 #include "walrus/broker/compaction/compaction.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 #include "walrus/broker/outcomes.h"
@@ -40,7 +42,20 @@ Compaction::Compaction(Core& core, const cluster::Topic& topic, const Compaction
       done_(std::move(done)),
       at_(plan.dirty) {}
 
+// Only whole batches are deleted.  If the first one exceeds the surplus, a rewrite gains nothing.
 void Compaction::start() {
+    const std::optional<Offset> shrink_from = sieve_.plan().shrink_from;
+    if (!shrink_from) return create_output();
+    read_batches(core_, {topic_, *shrink_from, 1, weak_from_this()},
+                 while_running([this](const Result<Batches>& batches) {
+                     if (!batches) return end(batches.error());
+                     if (batches->front().data.size() > sieve_.plan().surplus_bytes) return end({});
+                     create_output();
+                 }));
+}
+
+void Compaction::create_output() {
+    if (core_.topic(topic_) == nullptr) return end(Error{Errc::kNotFound, "the topic was deleted"});
     const cluster::Topic& topic = *core_.topic(topic_);
     const cluster::TopicConfig config = companion_config(topic.config);
     const auto next =
@@ -49,7 +64,7 @@ void Compaction::start() {
                                                       .leader = core_.self(),
                                                       .wall_ms = core_.loop.wall_ms()});
     if (!next || next->leader != core_.member->self())
-        return end(Error{Errc::kBusy, "too few nodes are live"});
+        return end(Error{Errc::kBusy, "too few brokers are available for the compaction output"});
     const std::string name = companions_of(topic) + std::to_string(core_.state().applied_index());
     propose(cluster::CreateTopic{name, config, *next}, [this](cluster::TopicId made) {
         companion_ = made;
@@ -63,7 +78,7 @@ void Compaction::propose(cluster::CommandBody command, std::function<void(cluste
         while_running([this, then = std::move(then)](const Result<cluster::CommandResult>& result) {
             if (!result) return end(result.error());
             result->applied() ? then(result->topic)
-                              : end(command_error("metadata", result->outcome));
+                              : end(command_error("metadata update", result->outcome));
         }));
 }
 
@@ -73,7 +88,7 @@ void Compaction::read_on() {
             core_.member->roll_over(companion_);
             return publish();
         }
-        at_ = sieve_.plan().start;
+        at_ = sieve_.plan().shrink_from.value_or(sieve_.plan().start);
     }
     read_batches(core_, {topic_, at_, kSliceBytes, weak_from_this()},
                  while_running([this](const Result<Batches>& batches) {
@@ -125,7 +140,8 @@ void Compaction::write_on() {
 void Compaction::publish() {
     const CompactionPlan& plan = sieve_.plan();
     const cluster::Topic* const companion = core_.topic(companion_);
-    if (companion == nullptr) return end(no_topic("of what was compacted"));
+    if (companion == nullptr)
+        return end(Error{Errc::kNotFound, "the compaction output was deleted"});
     if (companion->last().base.value < plan.end - plan.start) return wait_for(&Compaction::publish);
     cluster::Compacted next{companion_, plan.start, plan.end,
                             tombstones_after(before_.tombstones, plan, sieve_.has_new_tombstones(),
@@ -137,7 +153,10 @@ void Compaction::publish() {
 void Compaction::wait_for(void (Compaction::*step)()) {
     waited_ms_ += kCompactionWaitMs;
     if (waited_ms_ > core_.options.patience_ms)
-        return end(Error{Errc::kTimeout, "the copies do not follow"});
+        return end(
+            Error{Errc::kTimeout,
+                  fmt::format("the replicas of the compaction output made no progress for {} ms",
+                              core_.options.patience_ms)});
     core_.later(while_running([this, step] { (this->*step)(); }), kCompactionWaitMs);
 }
 

@@ -35,6 +35,7 @@ private:
         };
     }
     void propose(cluster::CommandBody command, std::function<void(cluster::TopicId)> then);
+    void create_output();
     void read_on();
     void on_read(Batches batches);
     void take(const Batches& batches, const AbortSearch::Aborted& aborted);

@@ -3,6 +3,23 @@
 #include <algorithm>
 
 namespace walrus::broker {
+namespace {
+
+std::uint64_t compacted_bytes(const cluster::ClusterState& state, const cluster::Topic& topic) {
+    std::uint64_t bytes = 0;
+    if (const cluster::Topic* output = state.topic(topic.compacted.companion))
+        for (const auto& [number, segment] : output->segments) bytes += segment.bytes;
+    return bytes;
+}
+
+}  // namespace
+
+// Lags that are nearly equal would roll a segment at every check, hence the lower bound.
+std::uint64_t rollover_age_ms(const CompactionRules& rules) {
+    constexpr std::uint64_t kMaxSegmentsPerLag = 8;
+    return std::max(rules.max_lag_ms - std::min(rules.min_lag_ms, rules.max_lag_ms),
+                    rules.max_lag_ms / kMaxSegmentsPerLag);
+}
 
 std::optional<CompactionPlan> plan_compaction(const cluster::ClusterState& state,
                                               const cluster::Topic& topic,
@@ -31,10 +48,7 @@ std::optional<CompactionPlan> plan_compaction(const cluster::ClusterState& state
         is_overdue = true;
     }
 
-    std::uint64_t clean_bytes = 0;
-    if (const cluster::Topic* companion = state.topic(topic.compacted.companion);
-        companion != nullptr && start < dirty)
-        for (const auto& [number, segment] : companion->segments) clean_bytes += segment.bytes;
+    const std::uint64_t clean_bytes = start < dirty ? compacted_bytes(state, topic) : 0;
     if (const std::uint64_t most = topic.config.retention.max_bytes;
         most != 0 && start == topic.compacted.base)
         plan.surplus_bytes = clean_bytes - std::min(clean_bytes, most);
@@ -44,6 +58,27 @@ std::optional<CompactionPlan> plan_compaction(const cluster::ClusterState& state
         dirty_bytes >= rules.dirty_ratio * (dirty_bytes + static_cast<double>(clean_bytes));
     if (plan.end == start || (!is_dirty && !is_overdue)) return std::nullopt;
     return plan;
+}
+
+// Deleting compacted records means rewriting the rest, so a small surplus is tolerated.
+std::optional<CompactionPlan> plan_size_retention(const cluster::ClusterState& state,
+                                                  const cluster::Topic& topic) {
+    constexpr std::uint64_t kMaxWriteAmplification = 8;
+    const cluster::Compacted& compacted = topic.compacted;
+    const std::uint64_t limit = topic.config.retention.max_bytes;
+    if (limit == 0 || compacted.companion == 0 || compacted.base + 1 >= compacted.end)
+        return std::nullopt;
+    const std::uint64_t clean_bytes = compacted_bytes(state, topic);
+    std::uint64_t bytes = clean_bytes;
+    for (const auto& [number, segment] : topic.segments)
+        if (segment.base >= compacted.end) bytes += segment.bytes;
+    if (bytes <= limit + clean_bytes / kMaxWriteAmplification) return std::nullopt;
+    return CompactionPlan{
+        .start = std::min(topic.log_start_offset(), Offset{compacted.end.value - 1}),
+        .dirty = compacted.end,
+        .end = compacted.end,
+        .surplus_bytes = bytes - limit,
+        .shrink_from = compacted.base};
 }
 
 // When there are too many, the youngest wait with the new ones: none goes before its time.

@@ -21,13 +21,25 @@ struct CompactionPlan {
     Offset end;
     Offset tombstones_from = {};      // Those before it have had their time.
     std::uint64_t surplus_bytes = 0;  // At the start, beyond retention.bytes.
+    // Set if the plan only enforces retention.bytes.  The surplus is counted from this offset, the
+    // start of the current compaction output, which may lie below the log start offset.
+    std::optional<Offset> shrink_from = {};
 };
+
+// Returns the age at which the open segment is rolled over, so that its records can be compacted
+// within max.compaction.lag.ms although they wait min.compaction.lag.ms after the rollover.
+std::uint64_t rollover_age_ms(const CompactionRules& rules);
 
 // Nothing: it is not due.  `stable` is the last stable offset.
 std::optional<CompactionPlan> plan_compaction(const cluster::ClusterState& state,
                                               const cluster::Topic& topic,
                                               const CompactionRules& rules, Offset stable,
                                               std::uint64_t wall_ms);
+
+// Returns a plan that deletes the oldest compacted records if the partition exceeds
+// retention.bytes.  The plan compacts no further records, so it suits cleanup.policy=delete too.
+std::optional<CompactionPlan> plan_size_retention(const cluster::ClusterState& state,
+                                                  const cluster::Topic& topic);
 
 // What is to be remembered of the tombstones that are left when the plan is done.
 std::vector<cluster::TombstoneAge> tombstones_after(std::vector<cluster::TombstoneAge> before,

@@ -1,5 +1,7 @@
 #include "walrus/broker/compaction/compactor.h"
 
+#include <fmt/format.h>
+
 #include <set>
 #include <utility>
 
@@ -16,8 +18,8 @@ CompactionRules compaction_rules(const ClusterConfigs& configs,
     };
     return {.dirty_ratio =
                 std::strtod(configs.setting(config, "min.cleanable.dirty.ratio").c_str(), nullptr),
-            .min_lag_ms = number("min.compaction.lag.ms"),
-            .max_lag_ms = number("max.compaction.lag.ms"),
+            .min_lag_ms = number(kMinCompactionLagConfig),
+            .max_lag_ms = number(kMaxCompactionLagConfig),
             .tombstone_ms = number("delete.retention.ms")};
 }
 
@@ -63,28 +65,37 @@ bool Compactor::is_under_way(const cluster::Topic& topic) const {
     return false;
 }
 
-bool Compactor::begin(const cluster::Topic& topic) {
-    if (!core_.configs.is_compacted(topic.config)) return false;
-    const cluster::ProducerTable* const producers = core_.member->producers(topic.id);
-    if (producers == nullptr || is_under_way(topic)) return false;
+std::optional<CompactionPlan> Compactor::plan_due_compaction(const cluster::Topic& topic,
+                                                             Offset stable) {
     const CompactionRules rules = compaction_rules(core_.configs, topic.config);
     const std::uint64_t wall_ms = core_.loop.wall_ms();
     const cluster::Segment& open = topic.last();
-    const auto plan = plan_compaction(core_.state(), topic, rules,
-                                      producers->transactions().stable_end(open.base), wall_ms);
-    if (wall_ms >= open.opened_ms + rules.max_lag_ms &&
+    const auto plan = plan_compaction(core_.state(), topic, rules, stable, wall_ms);
+    if (wall_ms >= open.opened_ms + rollover_age_ms(rules) &&
         core_.member->readable_end(topic.id) > open.base)
         core_.member->roll_over(topic.id);
+    return plan;
+}
+
+bool Compactor::begin(const cluster::Topic& topic) {
+    const bool is_compacted = core_.configs.is_compacted(topic.config);
+    if (!is_compacted && topic.compacted.companion == 0) return false;
+    const cluster::ProducerTable* const producers = core_.member->producers(topic.id);
+    if (producers == nullptr || is_under_way(topic)) return false;
+    std::optional<CompactionPlan> plan;
+    if (is_compacted)
+        plan = plan_due_compaction(topic, producers->transactions().stable_end(topic.last().base));
+    if (!plan) plan = plan_size_retention(core_.state(), topic);
     if (!plan) return false;
 
     running_ = std::make_shared<Compaction>(
         core_, topic, *plan, [this, name = topic.name](const Status& status) {
             if (status)
-                log(LogLevel::kDebug, "topic " + name + ": compacted");
+                log(LogLevel::kDebug, fmt::format("compaction of partition {} finished", name));
             else
-                log(LogLevel::kWarn, "topic " + name +
-                                         ": stays as it is until the next compaction: " +
-                                         status.error().to_string());
+                log(LogLevel::kWarn,
+                    fmt::format("compaction of partition {} failed and will be retried: {}", name,
+                                status.error().to_string()));
             timer_ = core_.loop.after_ms(1, [this] { go_on(); });
         });
     running_->start();

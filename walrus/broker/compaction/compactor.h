@@ -24,6 +24,9 @@ private:
     void go_on();
     // False: there is nothing to do for it.
     bool begin(const cluster::Topic& topic);
+    // Returns the compaction that is due, if any, and rolls the open segment over when
+    // max.compaction.lag.ms requires it.
+    std::optional<CompactionPlan> plan_due_compaction(const cluster::Topic& topic, Offset stable);
     bool is_under_way(const cluster::Topic& topic) const;
     void delete_unused();
 

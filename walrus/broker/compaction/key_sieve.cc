@@ -59,8 +59,10 @@ Status KeySieve::sift(Bytes batch, Offset offset) {
     if (!view) return view.error();
     if (!writer_ && batch.size() <= plan_.surplus_bytes) {
         plan_.surplus_bytes -= batch.size();
-        plan_.start = offset + static_cast<std::uint64_t>(view->offset_count());
-        return {};
+        const Offset next = offset + static_cast<std::uint64_t>(view->offset_count());
+        // The output must cover at least one offset, so the last one is never deleted here.
+        plan_.start = std::max(plan_.start, std::min(next, Offset{plan_.end.value - 1}));
+        if (next < plan_.end) return {};
     }
     records::SparseWriter& out = writer();
     return for_each_placed(*view, offset, plan_.start,

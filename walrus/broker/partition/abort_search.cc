@@ -65,7 +65,9 @@ void AbortSearch::read_ahead(const std::shared_ptr<Question>& question) {
     auto on_read = [self = shared_from_this(), question](const Result<Batches>& batches) {
         if (!batches) return question->done(Error{Errc::kBusy, batches.error().message});
         if (is_compacted(batches->front()))
-            return question->done(Error{Errc::kBusy, "read: it was compacted meanwhile"});
+            return question->done(Error{Errc::kBusy,
+                                        "the log was compacted during the search for aborted "
+                                        "transactions; retry the fetch"});
         question->scan.add(*batches, question->known_from);
         self->core_.later([self, question] { self->read_ahead(question); });
     };

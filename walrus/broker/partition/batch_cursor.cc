@@ -44,7 +44,9 @@ Result<std::optional<records::RecordBatchView>> BatchCursor::next() {
 
 Status BatchCursor::join(std::size_t count) {
     while (count > 0) {
-        if (is_at_end()) return Error{Errc::kCorruption, "fetch: its pieces end within a batch"};
+        if (is_at_end())
+            return Error{Errc::kCorruption,
+                         "the fetched data ends in the middle of a record batch"};
         const Bytes part = piece().first(std::min(count, piece().size()));
         joined_ += as_text(part);
         used_ += part.size();

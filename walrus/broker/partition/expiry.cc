@@ -1,5 +1,7 @@
 #include "walrus/broker/partition/expiry.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <charconv>
 #include <utility>
@@ -12,6 +14,11 @@ namespace walrus::broker {
 namespace {
 
 constexpr std::uint64_t kExpiryReadBytes = 1 << 20;
+// Kafka's default for message.timestamp.after.max.ms.
+constexpr std::int64_t kMaxPlausibleLeadMs = 3'600'000;
+// A pass reads past this many bytes of batches from the future.  A longer run of such batches is
+// deleted with its segment, retention.ms after the rollover.
+constexpr std::uint64_t kMaxFutureBytes = 16 << 20;
 
 // -1: for ever.
 std::int64_t retention_ms(const TopicDescription& topic) {
@@ -84,16 +91,16 @@ void Expiry::look_at_partition() {
     partitions_.pop_back();
     read_bytes_ = 1;  // One batch: mostly it is young.
     is_dated_ = false;
+    next_ = reading_.log_start;
+    future_bytes_ = 0;
     read_on();
 }
 
 void Expiry::read_on() {
     const std::uint64_t bytes = std::exchange(read_bytes_, kExpiryReadBytes);
-    reading_.partition->fetch(reading_.log_start, bytes,
-                              [self = std::weak_ptr(self_)](FetchedBatches batches) {
-                                  if (const auto alive = self.lock())
-                                      (*alive)->on_read(std::move(batches));
-                              });
+    reading_.partition->fetch(next_, bytes, [self = std::weak_ptr(self_)](FetchedBatches batches) {
+        if (const auto alive = self.lock()) (*alive)->on_read(std::move(batches));
+    });
 }
 
 // An error: another node leads the partition, or it cannot be read; what was found counts.
@@ -105,9 +112,17 @@ void Expiry::on_read(FetchedBatches batches) {
         if (!batch) return end_partition();
         if (!*batch) return later(&Expiry::read_on);
         const std::int64_t latest_ms = latest_of(**batch);
+        next_ = Offset{static_cast<std::uint64_t>((*batch)->last_offset()) + 1};
+        const bool follows_future = latest_ms < 0 && future_bytes_ > 0;
+        if (latest_ms > pass_began_ms_ + kMaxPlausibleLeadMs || follows_future) {
+            future_bytes_ += (*batch)->size_bytes();
+            if (future_bytes_ > kMaxFutureBytes) return end_partition();
+            continue;
+        }
         if (latest_ms >= expired_before_ms_) return end_partition();
         is_dated_ |= latest_ms >= 0;
-        reading_.log_start = Offset{static_cast<std::uint64_t>((*batch)->last_offset()) + 1};
+        future_bytes_ = 0;
+        reading_.log_start = next_;
     }
 }
 
@@ -119,12 +134,15 @@ void Expiry::end_partition() {
 void Expiry::cut_all() {
     for (const Cut& cut : std::exchange(cuts_, {}))
         cut.partition->delete_records(cut.log_start, [](const Status& status) {
-            // Another node leads it now, or the topic is gone.
-            if (status || status.error().code == Errc::kNotLeader ||
-                status.error().code == Errc::kNotFound)
+            if (status) return;
+            // The leader or cleanup.policy has changed, or the topic was deleted.
+            const Errc code = status.error().code;
+            if (code == Errc::kNotLeader || code == Errc::kUnsupported || code == Errc::kNotFound)
                 return;
-            log(LogLevel::kWarn, "retention: expired records stay until the next look: " +
-                                     status.error().to_string());
+            log(LogLevel::kWarn,
+                fmt::format(
+                    "cannot delete expired records, retrying at the next retention check: {}",
+                    status.error().to_string()));
         });
     wait();
 }

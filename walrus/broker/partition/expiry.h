@@ -4,6 +4,9 @@
 // came late stays as long as those around it.  Batches without a timestamp are as old as those
 // before them; at the beginning of a partition nothing is known of them, and they stay until an old
 // one follows.  What is gone for readers is given back to the disk when its file or segment may go.
+//
+// A batch dated more than an hour ahead of the broker's clock does not hold back the batches after
+// it.  It is deleted together with the first later batch that has expired.
 #pragma once
 
 #include <cstdint>
@@ -57,6 +60,8 @@ private:
     std::vector<Cut> cuts_;
     // Of the partition that is being read: everything before `log_start` has expired.
     Cut reading_;
+    Offset next_;  // Invariant: past reading_.log_start only across batches from the future.
+    std::uint64_t future_bytes_ = 0;  // The size of the batches between these two offsets.
     std::uint64_t read_bytes_ = 0;
     bool is_dated_ = false;  // A timestamp was seen.
     // Answers of the broker that come when this is gone find nobody.

@@ -9,9 +9,9 @@
 #include "walrus/base/defect.h"
 #include "walrus/broker/call_codec.h"
 #include "walrus/broker/outcomes.h"
+#include "walrus/broker/partition/replica_status.h"
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/records/batch_check.h"
-#include "walrus/records/batch_copy.h"
 
 namespace walrus::broker {
 
@@ -33,11 +33,6 @@ const char* state_name(cluster::SegmentState state) {
     return "open";
 }
 
-bool is_live_copy(const cluster::ClusterState& state, const cluster::ReplicaId& replica) {
-    const cluster::Node* node = state.node(replica.node);
-    return node != nullptr && node->serves() && node->disk == replica.disk;
-}
-
 SegmentInfo segment_info(const cluster::Segment& segment) {
     SegmentInfo info;
     info.number = segment.number;
@@ -52,18 +47,16 @@ SegmentInfo segment_info(const cluster::Segment& segment) {
     return info;
 }
 
-// Of a batch that was checked.  Compaction could never take them away.
-std::vector<std::int32_t> keyless_records(Bytes batch) {
-    constexpr std::size_t kMostNamed = 1'000;
-    const auto view = records::RecordBatchView::parse_only(batch);
-    std::vector<std::int32_t> found;
-    std::int32_t index = 0;
-    static_cast<void>(
-        records::for_each_record(*view, view->base_offset(), [&](const records::Record& record) {
-            if (!record.key && found.size() < kMostNamed) found.push_back(index);
-            ++index;
-        }));
-    return found;
+// Returns true for a non-transactional batch whose producer has an open transaction in the
+// partition.  A retry, an old epoch and a wrong sequence number keep their outcomes, as in Kafka.
+bool interrupts_transaction(const Core& core, cluster::TopicId partition,
+                            const cluster::ProducerStamp& stamp, std::uint32_t records) {
+    if (stamp.id == 0 || stamp.is_transactional()) return false;
+    const cluster::ProducerTable* const table = core.member->producers(partition);
+    if (table == nullptr || !table->transactions().open.contains(stamp.id)) return false;
+    using Verdict = cluster::ProducerTable::Verdict;
+    const Verdict verdict = table->check(stamp, records).verdict;
+    return verdict == Verdict::kNew || verdict == Verdict::kUnknownProducer;
 }
 
 auto telling(AppendCallback done) {
@@ -127,10 +120,7 @@ PartitionInfo ClusterPartition::info() const {
     info.leader = broker_id(core_.leader_of(*found));
     info.leader_epoch = static_cast<std::int32_t>(last.number);
     info.client_epoch = static_cast<std::int32_t>(last.leader_epoch);
-    for (const cluster::ReplicaId& replica : last.replicas) {
-        info.replicas.push_back(broker_id(replica.node));
-        if (is_live_copy(core_.state(), replica)) info.in_sync.push_back(broker_id(replica.node));
-    }
+    describe_replicas(core_, *found, info);
     info.log_start_offset = found->log_start_offset();
     info.compacted_end = found->compacted.end;
     info.high_watermark = info.log_end_offset = high_watermark(*found);
@@ -140,11 +130,6 @@ PartitionInfo ClusterPartition::info() const {
     for (const auto& [number, segment] : found->segments) info.size_bytes += segment.bytes;
     if (const cluster::Topic* companion = core_.topic(found->compacted.companion))
         for (const auto& [number, segment] : companion->segments) info.size_bytes += segment.bytes;
-    // Clients take the first for the one that should lead.
-    if (const auto& assigned = found->config.assigned; !assigned.empty())
-        std::ranges::stable_sort(info.replicas, {}, [&](BrokerId id) {
-            return std::ranges::find(assigned, static_cast<cluster::NodeId>(id));
-        });
     return info;
 }
 
@@ -181,47 +166,35 @@ void ClusterPartition::append_kept(Bytes batch, const KeepBytes& keep, Acks /*ac
         checked = records::check_batch(batch, core_.max_batch_bytes(found), records::Gaps::kTaken);
     if (!checked) return fail(checked.error());
     if (passes_on && sends_away(checked->producer.id)) return fail(status.error());
-    if (auto keyless = needs_keys_ ? keyless_records(batch) : std::vector<std::int32_t>();
-        !keyless.empty()) {
+    const auto now_ms = static_cast<std::int64_t>(core_.loop.wall_ms());
+    if (const auto rejection = validate_records(*checked, record_rules_, now_ms)) {
         ++core_.counters.refused;
-        return tell({.status = Error{Errc::kInvalidArgument,
-                                     "batch: records of a compacted topic need keys"},
-                     .refused_records = std::move(keyless)});
+        return tell(*rejection);
     }
     if (status && append_now(*found, *checked, done)) return;
-    std::optional<std::int64_t> append_time_ms;
-    if (found->config.append_time) append_time_ms = static_cast<std::int64_t>(core_.loop.wall_ms());
     cluster::Batch stored{.records = checked->records, .producer = checked->producer};
     if (defect_on(Defect::kDuplicateOnRetry)) stored.producer = {};
-    const bool is_changed = append_time_ms.has_value() || !checked->is_head_right;
+    const bool is_changed = !checked->is_head_right;
     if (const auto owner = is_changed ? nullptr : keep(batch); owner != nullptr) {
         stored.data = Payload(owner, as_text(batch), crc_of(*checked));
     } else {
         stored.data = Payload::copy_of(as_text(batch), [&](std::span<char> copy) {
-            if (is_changed)
-                records::restamp(std::as_writable_bytes(copy), *checked, append_time_ms);
+            if (is_changed) records::restamp(std::as_writable_bytes(copy), *checked, std::nullopt);
         });
     }
     // Whoever wants the leader alone gets the quorum: the leader knows of no weaker answer.
-    if (!append_time_ms)
-        return take(found, {.batch = std::move(stored), .done = tell, .may_forward = true});
-    take(found, {.batch = std::move(stored),
-                 .done =
-                     [tell, at = *append_time_ms](AppendResult result) {
-                         result.append_time_ms = at;
-                         tell(result);
-                     },
-                 .may_forward = true});
+    take(found, {.batch = std::move(stored), .done = tell, .may_forward = true});
 }
 
 // From where the request lies, and answered before it returns.
 bool ClusterPartition::append_now(const cluster::Topic& found, const records::CheckedBatch& checked,
                                   AppendCallback done) {
     const cluster::Segment& last = found.last();
-    const bool is_at_once =
-        last.replicas.size() == 1 && last.durability != cluster::Durability::kDisk && is_idle();
+    const bool is_at_once = last.replicas.size() == 1 && found.config.min_ack == 1 &&
+                            last.durability != cluster::Durability::kDisk && is_idle();
     const bool is_as_it_came = checked.is_head_right && !found.config.append_time;
     if (!is_at_once || !is_as_it_came || checked.producer.is_transactional()) return false;
+    if (interrupts_transaction(core_, found.id, checked.producer, checked.records)) return false;
     Append append{.batch = {.records = checked.records,
                             .producer = checked.producer,
                             .data = Payload(nullptr, as_text(checked.bytes), crc_of(checked))},
@@ -258,6 +231,8 @@ void ClusterPartition::pass_on(const cluster::Topic* found, Append&& append) {
     if (!elsewhere || !append.may_forward || !forwards())
         return answer(append, {.outcome = AppendOutcome::kFailed, .status = status.error()});
     const cluster::NodeId leader = core_.leader_of(*found);
+    const Status enough = leader == cluster::kNobody ? check_min_in_sync(core_, *found) : Status();
+    if (!enough) return answer(append, {.outcome = AppendOutcome::kFailed, .status = enough});
     // One alone, until the new leader has taken one: then it takes those behind it, too, and none
     // overtakes another.
     const bool wait = leader == cluster::kNobody || (forwarding_ > 0 && forward_works_ != leader);
@@ -275,7 +250,16 @@ void ClusterPartition::give_time(Append& append) const {
 }
 
 void ClusterPartition::submit(const cluster::Topic& found, Append&& append) {
+    if (const Status enough = check_min_in_sync(core_, found); !enough)
+        return answer(append, {.outcome = AppendOutcome::kFailed, .status = enough});
+    // A segment keeps its ack quorum, so a raised min.insync.replicas needs a new segment.
+    if (found.last().ack_quorum < found.config.min_ack) {
+        core_.member->roll_over(place_.topic);
+        return hold_back(std::move(append));
+    }
     if (append.batch.producer.is_transactional() && !admit_transactional(append)) return;
+    if (interrupts_transaction(core_, found.id, append.batch.producer, append.batch.records))
+        return answer(append, {.outcome = AppendOutcome::kNotInTransaction});
     if (found.config.append_time) give_time(append);
     if (const Status has_space = space(found); !has_space)
         return answer(append, {.outcome = AppendOutcome::kFailed, .status = has_space.error()});
@@ -294,7 +278,7 @@ Status ClusterPartition::space(const cluster::Topic& found) const {
     if (!core_.member->out_of_space() || !core_.leads(found)) return {};
     const cluster::Segment& segment = found.last();
     if (segment.replicas.size() > segment.ack_quorum) return {};
-    return Error{Errc::kNoSpace, "the disk of the topic's leader is full"};
+    return Error{Errc::kNoSpace, "the disk of the partition's leader is full"};
 }
 
 Status ClusterPartition::space() const {
@@ -314,7 +298,41 @@ void ClusterPartition::on_appended(std::uint64_t ticket, const cluster::AppendDo
         note_committed(now, append.batch, *done.offset);
         result.append_time_ms = append.append_time_ms;
     }
-    answer(append, result);
+    complete(std::move(append), result);
+}
+
+void ClusterPartition::complete(Append&& append, const AppendResult& result) {
+    constexpr int kReadAttempts = 40;
+    const bool is_stored =
+        result.outcome == AppendOutcome::kAppended || result.outcome == AppendOutcome::kDuplicate;
+    const bool lacks_time = is_stored && append.may_forward && result.append_time_ms < 0;
+    const cluster::Topic* const found = lacks_time ? topic() : nullptr;
+    if (found == nullptr || !found->config.append_time) return answer(append, result);
+    read_append_time(in_flight_.add(std::move(append)), result, kReadAttempts);
+}
+
+// A replica may need a moment before it serves a batch that was just committed.  If the batch
+// cannot be read, the response carries no time rather than a wrong one.
+void ClusterPartition::read_append_time(std::uint64_t ticket, const AppendResult& result,
+                                        int attempts_left) {
+    auto on_read = [this, self = kept(), ticket, result = result,
+                    attempts_left](const Result<Batches>& batches) mutable {
+        if (in_flight_.find(ticket) == nullptr) return;  // Answered by close().
+        if (!batches && attempts_left > 1)
+            return core_.later(
+                [self, ticket, result, attempts_left] {
+                    self->read_append_time(ticket, result, attempts_left - 1);
+                },
+                kClockMs);
+        if (batches && batches->front().offset == result.base_offset) {
+            const auto view =
+                records::RecordBatchView::parse(as_bytes(batches->front().data.text()));
+            if (view && view->has_append_time()) result.append_time_ms = view->max_timestamp();
+        }
+        answer(*in_flight_.take(ticket), result);
+    };
+    read_batches(core_, {place_.topic, result.base_offset, 1, weak_from_this()},
+                 std::move(on_read));
 }
 
 void ClusterPartition::answer(const Append& append, const AppendResult& result) {
@@ -356,6 +374,7 @@ void ClusterPartition::note_committed(const cluster::Topic* found, const cluster
     times_.add(offset, offset + batch.records, bytes.size(), view->max_timestamp());
     // Who reads a transaction has to be told what became of it.
     if (found == nullptr || offset < found->last().base || view->is_transactional()) return;
+    if (view->has_gaps()) return;  // The tail cache does not report gaps to the fetch handler.
     const auto epoch = static_cast<std::int32_t>(found->last().leader_epoch);
     core_.tails.add(tail_, {offset, epoch, bytes}, batch.records);
 }
@@ -368,7 +387,7 @@ void ClusterPartition::note_leader() {
     if (led_ && !leads) forward_until_ms_ = core_.loop.now_ms() + kClientsAskMs;
     if (led_ != leads) knows_copies_ = false;
     if (leads) sent_away_.clear();
-    needs_keys_ = found != nullptr && core_.configs.is_compacted(found->config);
+    if (found != nullptr) record_rules_ = record_rules(core_.configs, found->config);
     led_ = leads;
 }
 
@@ -414,8 +433,8 @@ void ClusterPartition::space_is_gone() {
         answer(*in_flight_.take(ticket),
                {.outcome = AppendOutcome::kFailed,
                 .status = Error{Errc::kTimeout,
-                                "append: the disk of the topic's leader is full; the batch is "
-                                "written when it has room"}});
+                                "the disk of the partition's leader is full; the batch will be "
+                                "written when space is available"}});
     }
 }
 
@@ -466,7 +485,7 @@ void ClusterPartition::on_forwarded(std::uint64_t ticket, AppendResult result) {
     const bool elsewhere = result.outcome == AppendOutcome::kFailed && !result.status &&
                            result.status.error().code == Errc::kNotLeader;
     if (elsewhere && core_.member != nullptr) return hold_back(std::move(append));
-    answer(append, result);
+    complete(std::move(append), result);
 }
 
 // --- what waits ---

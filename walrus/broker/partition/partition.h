@@ -1,8 +1,9 @@
-// ClusterPartition: a Partition that is a topic of the cluster.
+// ClusterPartition: one partition on one broker.  The metadata calls a partition cluster::Topic.
 //
-// Only the node that leads the topic appends and fetches; elsewhere every call says kNotLeader, and
-// clients go to the leader.  An append that finds the leader between two segments waits and goes on
-// in the next, or is told kNotLeader when that is another node's.
+// Only the leader appends and fetches.  Other brokers fail these calls with kNotLeader, with one
+// exception: for 330 seconds after losing the leadership, a broker forwards clients' appends to the
+// new leader.  An append that arrives between two segments waits for the next segment.  An append
+// that cannot reach min.insync.replicas is rejected before anything is stored.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +19,7 @@
 #include "walrus/broker/broker.h"
 #include "walrus/broker/core.h"
 #include "walrus/broker/partition/abort_search.h"
+#include "walrus/broker/partition/record_validation.h"
 #include "walrus/broker/partition/time_index.h"
 #include "walrus/records/batch_check.h"
 
@@ -115,6 +117,10 @@ private:
     void give_time(Append& append) const;
     Status space(const cluster::Topic& found) const;
     void on_appended(std::uint64_t ticket, const cluster::AppendDone& done);
+    // Answers an append whose outcome is known.  For a duplicate or a forwarded append to a
+    // LogAppendTime topic, it first reads the time from the stored batch.
+    void complete(Append&& append, const AppendResult& result);
+    void read_append_time(std::uint64_t ticket, const AppendResult& result, int attempts_left);
     void hold_back(Append&& append);
     void answer(const Append& append, const AppendResult& result);
     void trace(const Append& append, const AppendResult& result, std::uint64_t committed_ns);
@@ -132,6 +138,9 @@ private:
     void refuse_late();
     void watch_the_clock();
 
+    // Returns the high watermark once the ack quorum has confirmed that this broker still leads.
+    // It waits for a rollover until `deadline_ms`, and then fails with kNotLeader.
+    void confirm_end(std::uint64_t deadline_ms, OffsetCallback done);
     void fetch_past_end(std::weak_ptr<const void> reader, Offset from, FetchCallback done);
     void answer_fetch(Result<std::vector<member::ReadBatch>> batches, const FetchCallback& done,
                       AbortSearch::Aborted aborted = {});
@@ -159,8 +168,8 @@ private:
     TicketTable<Append> in_flight_;
     std::map<std::uint64_t, Append> held_;  // Found the leader busy.
     bool releasing_ = false;
-    bool needs_keys_ = false;  // It is compacted.
-    bool led_ = false;         // When last looked at.
+    RecordRules record_rules_;  // Follows the topic's configuration.
+    bool led_ = false;          // When last looked at.
     // Appends go to the new leader before this; 0: it was never another one than this node's.
     std::uint64_t forward_until_ms_ = 0;
     std::size_t forwarding_ = 0;

@@ -1,4 +1,6 @@
 // Fetching, watching and searching of a ClusterPartition.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -10,15 +12,23 @@
 #include "walrus/broker/partition/time_search.h"
 
 namespace walrus::broker {
+namespace {
+
+// How often, and for how long, a confirmation of the end offset is retried during a rollover.
+constexpr std::uint64_t kConfirmRetryMs = 5;
+constexpr std::uint64_t kConfirmTimeoutMs = 2'000;
+
+}  // namespace
+
 // --- fetching ---
 
 Status ClusterPartition::fetchable(Offset from, Offset end) const {
     const Offset start = topic()->log_start_offset();
     if (from >= start && from <= end) return {};
-    return Error{Errc::kOutOfRange, "topic " + place_.name + ": offset " +
-                                        std::to_string(from.value) + " is outside of [" +
-                                        std::to_string(start.value) + ", " +
-                                        std::to_string(end.value) + "]"};
+    return Error{Errc::kOutOfRange,
+                 fmt::format("offset {} is out of range for partition {}-{}: the log start offset "
+                             "is {} and the high watermark is {}",
+                             from.value, place_.name, place_.index, start.value, end.value)};
 }
 
 void ClusterPartition::answer_fetch(Result<Batches> batches, const FetchCallback& done,
@@ -96,37 +106,45 @@ void ClusterPartition::fetch_for(std::weak_ptr<const void> reader, Offset from,
 // the ack quorum has confirmed, or not at all.
 void ClusterPartition::fetch_past_end(std::weak_ptr<const void> reader, Offset from,
                                       FetchCallback done) {
-    core_.member->confirm_read(place_.topic,
-                               [this, self = kept(), reader = std::move(reader), from,
-                                done = std::move(done)](const cluster::ReadDone& read) {
-                                   if (reader.expired()) return;
-                                   if (const Status status = usable(); !status)
-                                       return answer_fetch(status.error(), done);
-                                   if (!read.confirmed)
-                                       return answer_fetch(not_leader(place_.name), done);
-                                   const Offset end = std::max(read.end, high_watermark(*topic()));
-                                   if (const Status status = fetchable(from, end); !status)
-                                       return answer_fetch(status.error(), done);
-                                   answer_fetch(Batches{}, done);
-                               });
+    confirm_end(core_.loop.now_ms() + kConfirmTimeoutMs,
+                [this, reader = std::move(reader), from,
+                 done = std::move(done)](const Result<Offset>& confirmed) {
+                    if (reader.expired()) return;
+                    if (!confirmed) return answer_fetch(confirmed.error(), done);
+                    const Offset end = std::max(*confirmed, high_watermark(*topic()));
+                    if (const Status status = fetchable(from, end); !status)
+                        return answer_fetch(status.error(), done);
+                    answer_fetch(Batches{}, done);
+                });
+}
+
+// A leader confirms nothing between two segments, although it usually leads the next one too.
+void ClusterPartition::confirm_end(std::uint64_t deadline_ms, OffsetCallback done) {
+    if (const Status status = usable(); !status) return done(status.error());
+    core_.member->confirm_read(
+        place_.topic,
+        [this, self = kept(), deadline_ms, done = std::move(done)](const cluster::ReadDone& read) {
+            if (const Status status = usable(); !status) return done(status.error());
+            if (read.confirmed && ledger() != nullptr) return done(read.end);
+            if (core_.loop.now_ms() >= deadline_ms) return done(not_leader(place_.name));
+            core_.later([self, deadline_ms, done] { self->confirm_end(deadline_ms, done); },
+                        kConfirmRetryMs);
+        });
 }
 
 // Records may be durable on the others before they are on this node's own disk; who is told an end
 // wants to read up to it, so that is waited for.
 void ClusterPartition::end_offset(OffsetCallback done) {
-    if (const Status status = usable(); !status) return done(status.error());
-    core_.member->confirm_read(
-        place_.topic, [this, self = kept(), done = std::move(done)](const cluster::ReadDone& read) {
-            const Status status = usable();
-            if (!status) return done(status.error());
-            if (!read.confirmed) return done(not_leader(place_.name));
-            if (defect_on(Defect::kStaleRead)) return done(high_watermark(*topic()));
-            if (high_watermark(*topic()) >= read.end) return done(read.end);
-            watch(Offset{read.end.value - 1}, [this, end = read.end, done] {
-                const Status now = usable();
-                now ? done(end) : done(now.error());
-            });
-        });
+    confirm_end(core_.loop.now_ms() + kConfirmTimeoutMs,
+                [this, done = std::move(done)](const Result<Offset>& confirmed) {
+                    if (!confirmed) return done(confirmed);
+                    if (defect_on(Defect::kStaleRead)) return done(high_watermark(*topic()));
+                    if (high_watermark(*topic()) >= *confirmed) return done(confirmed);
+                    watch(Offset{confirmed->value - 1}, [this, end = *confirmed, done] {
+                        const Status now = usable();
+                        now ? done(end) : done(now.error());
+                    });
+                });
 }
 
 void ClusterPartition::offset_at(std::int64_t timestamp_ms, TimeCallback done) {

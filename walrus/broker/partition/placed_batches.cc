@@ -1,5 +1,7 @@
 #include "walrus/broker/partition/placed_batches.h"
 
+#include <fmt/format.h>
+
 #include <cstring>
 #include <iterator>
 #include <utility>
@@ -31,8 +33,9 @@ Status place_batches(const std::vector<StoredBatch>& batches, std::shared_ptr<co
     std::size_t total = 0;
     for (const auto& batch : batches) {
         if (batch.data.size() < records::kBatchHeaderBytes)
-            return Error{Errc::kCorruption, "offset " + std::to_string(batch.offset.value) +
-                                                ": what is stored is not a record batch"};
+            return Error{Errc::kCorruption,
+                         fmt::format("the data stored at offset {} is not a record batch",
+                                     batch.offset.value)};
         total += copied_bytes(batch.data.size());
     }
     placed->copies.resize(total);
@@ -47,6 +50,8 @@ Status place_batches(const std::vector<StoredBatch>& batches, std::shared_ptr<co
         if (defect_on(Defect::kSilentFlip) && batch.offset.value % 50 == 49)
             at[copied - 20] ^= std::byte{0x10};
         at += copied;
+        const auto header = records::RecordBatchView::parse(batch.data);
+        to.has_gaps = to.has_gaps || (header && header->has_gaps());
         to.size_bytes += batch.data.size();
         if (copied == batch.data.size()) continue;
         is_all_copied = false;

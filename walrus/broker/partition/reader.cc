@@ -1,11 +1,16 @@
 #include "walrus/broker/partition/reader.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <iterator>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "walrus/broker/call_codec.h"
+#include "walrus/records/batch_copy.h"
+#include "walrus/records/sparse_writer.h"
 
 namespace walrus::broker {
 namespace {
@@ -28,7 +33,8 @@ struct Journey {
     Core& core;
     Reading reading;
     std::vector<cluster::NodeId> holders = {};  // Not tried yet; the next one is the last.
-    Error error = {Errc::kTimeout, "no node that has the records can be reached"};
+    Error error = {Errc::kTimeout,
+                   "cannot read records: no broker with a replica of the segment is reachable"};
     member::ReadCallback done = {};
 };
 using JourneyPtr = std::shared_ptr<Journey>;
@@ -89,8 +95,9 @@ void try_next(const JourneyPtr& journey) {
 void read_compacted(Core& core, const cluster::Compacted& compacted, Reading reading,
                     member::ReadCallback done) {
     if (reading.from < compacted.base)
-        return done(Error{Errc::kOutOfRange,
-                          "read: offset " + std::to_string(reading.from.value) + " is not kept"});
+        return done(
+            Error{Errc::kOutOfRange,
+                  fmt::format("cannot read offset {}: it has been deleted", reading.from.value)});
     reading.topic = compacted.companion;
     reading.from = Offset{reading.from - compacted.base};
     read_batches(core, std::move(reading),
@@ -110,17 +117,32 @@ void read_compacted(Core& core, const cluster::Compacted& compacted, Reading rea
                  });
 }
 
+// Returns an empty batch for offsets that an unclean seal gave up, from `from` towards `next`.
+Batches lost_offsets(Offset from, const cluster::Segment& next) {
+    const auto count = static_cast<std::int32_t>(
+        std::min<std::uint64_t>(next.base - from, records::SparseWriter::kMostOffsets));
+    return {{.offset = from,
+             .records = static_cast<std::uint32_t>(count),
+             .segment = next.number,
+             .data = Payload(records::gap_batch(0, count))}};
+}
+
 }  // namespace
 
 void read_batches(Core& core, Reading reading, member::ReadCallback done) {
     const cluster::Topic* topic = core.topic(reading.topic);
-    if (topic == nullptr) return done(Error{Errc::kNotFound, "read: the topic was deleted"});
+    if (topic == nullptr)
+        return done(Error{Errc::kNotFound, "cannot read records: the topic was deleted"});
     if (reading.from < topic->compacted.end)
         return read_compacted(core, topic->compacted, std::move(reading), std::move(done));
     const cluster::Segment* segment = segment_at(*topic, reading.from);
     if (segment == nullptr)
-        return done(Error{Errc::kOutOfRange,
-                          "read: no segment holds offset " + std::to_string(reading.from.value)});
+        return done(Error{
+            Errc::kOutOfRange,
+            fmt::format("cannot read offset {}: no segment contains it", reading.from.value)});
+    const bool is_gap_at_end = reading.from < segment->base && segment == &topic->last() &&
+                               core.member->readable_end(topic->id) <= segment->base;
+    if (is_gap_at_end) return done(lost_offsets(reading.from, *segment));
     reading.from = std::max(reading.from, segment->base);
     auto journey = std::make_shared<Journey>(Journey{core, std::move(reading)});
     journey->done = std::move(done);

@@ -5,6 +5,7 @@
 
 #include "walrus/broker/call_codec.h"
 #include "walrus/broker/outcomes.h"
+#include "walrus/broker/partition/replica_status.h"
 #include "walrus/records/record_batch_builder.h"
 
 namespace walrus::broker {
@@ -21,6 +22,12 @@ Error not_taken() {
     return {Errc::kResourceExhausted, "put: no leader took it in time; nothing was appended"};
 }
 
+// Text clients do not retry, so a PUT waits out a shortage of replicas that is about to end.
+Status check_replicas(const Core& core, const cluster::Topic& partition) {
+    const Status enough = check_min_in_sync(core, partition);
+    return enough || lacks_brokers(core, partition.config) ? enough : Status();
+}
+
 }  // namespace
 
 PutQueue::PutQueue(Core& core, ClusterPartition& partition, ProducerSource producers)
@@ -33,6 +40,8 @@ PutQueue::~PutQueue() {
 
 void PutQueue::put(Bytes value, StatusCallback done) {
     if (const Status has_space = partition_->space(); !has_space) return done(has_space);
+    if (const cluster::Topic* topic = core_.topic(partition_->place().topic))
+        if (const Status enough = check_replicas(core_, *topic); !enough) return done(enough);
     core_.room.add(value.size());
     waiting_.push_back({std::string(as_text(value)), std::move(done),
                         core_.loop.now_ms() + core_.options.patience_ms});
@@ -123,6 +132,8 @@ void PutQueue::send() {
     Flight& flight = *flight_;
     const cluster::Topic* topic = core_.topic(partition_->place().topic);
     if (topic == nullptr) return finish(no_topic(partition_->place().name));
+    if (const Status enough = check_replicas(core_, *topic); !enough && !flight.may_be_there)
+        return finish(enough);
     flight.sent_to = core_.leader_of(*topic);
     if (flight.sent_to == cluster::kNobody) return try_later();
     const std::uint64_t attempt = ++attempts_;

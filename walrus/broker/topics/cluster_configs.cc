@@ -1,9 +1,12 @@
 #include "walrus/broker/topics/cluster_configs.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <optional>
 
 #include "walrus/broker/topics/topic_config_table.h"
+#include "walrus/cluster/segments/rollover.h"
 
 namespace walrus::broker {
 
@@ -24,6 +27,10 @@ constexpr std::string_view kMinInSync = "min.insync.replicas";
 constexpr std::string_view kAckQuorum = "walrus.ack.quorum";
 constexpr std::string_view kDurability = "walrus.durability";
 constexpr std::string_view kTimestampType = "message.timestamp.type";
+// A key of TopicConfig::settings that is not a config.  Earlier releases preserve and ignore it.
+constexpr std::string_view kTimestampLimitMark = "/timestamp-limit";
+// The stored form of segment.ms=-1 in topic_defaults, because a stored 0 selects seven days.
+constexpr std::uint64_t kUnlimitedAgeMs = INT64_MAX;
 
 Status check(const ConfigEntry& entry) {
     const ConfigRule* rule = find_config_rule(entry.name);
@@ -76,7 +83,15 @@ std::uint64_t* limit_field(cluster::TopicConfig& config, std::string_view name) 
     return nullptr;
 }
 
+bool has_entry(const std::vector<ConfigEntry>& entries, std::string_view name) {
+    return std::ranges::find(entries, name, &ConfigEntry::name) != entries.end();
+}
+
 }  // namespace
+
+void enable_default_timestamp_limit(cluster::TopicConfig& config) {
+    config.settings[std::string(kTimestampLimitMark)] = "1";
+}
 
 Result<ClusterConfigs> ClusterConfigs::make(const Limits& limits,
                                             const std::vector<ConfigEntry>& changed) {
@@ -88,9 +103,9 @@ Result<ClusterConfigs> ClusterConfigs::make(const Limits& limits,
         }
         const std::int64_t value = config_number(entry.value).value_or(0);
         if (value < 1 || value > kReplicas)
-            return Error{Errc::kInvalidArgument, "config " + entry.name + ": '" + entry.value +
-                                                     "' must be a number from 1 to " +
-                                                     std::to_string(kReplicas)};
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("config {}: '{}' must be a number from 1 to {}", entry.name,
+                                     entry.value, kReplicas)};
         configs.replication_factor_ = static_cast<std::uint32_t>(value);
     }
     const auto tried = configs.defaults(static_cast<std::uint32_t>(kReplicas));
@@ -115,21 +130,66 @@ Status ClusterConfigs::set(Draft& draft, const ConfigEntry& entry) const {
     return {};
 }
 
-Result<cluster::TopicConfig> ClusterConfigs::finish(const Draft& draft) const {
+Result<cluster::TopicConfig> ClusterConfigs::with_quorums(const Draft& draft) {
     cluster::TopicConfig config = draft.config;
-    if (!is_deleted_by_age(setting(config, kCleanupConfig)))
-        config.retention = {.reclaim_read = config.retention.reclaim_read};
     const std::uint32_t majority = config.replication_factor / 2 + 1;
     config.ack_quorum =
         draft.ack_quorum.value_or(std::max(majority, draft.min_in_sync.value_or(0)));
     config.min_ack = draft.min_in_sync.value_or(std::min(majority, config.ack_quorum));
     if (const char* fault = cluster::fault_of(config))
-        return Error{Errc::kInvalidArgument,
-                     std::string("topic: ") + fault + "; it has replication factor " +
-                         std::to_string(config.replication_factor) + ", " +
-                         std::string(kAckQuorum) + " " + std::to_string(config.ack_quorum) + ", " +
-                         std::string(kMinInSync) + " " + std::to_string(config.min_ack)};
+        return Error{
+            Errc::kInvalidArgument,
+            fmt::format("invalid topic configuration: {} (replication factor {}, {} {}, {} {})",
+                        fault, config.replication_factor, kAckQuorum, config.ack_quorum, kMinInSync,
+                        config.min_ack)};
     return config;
+}
+
+// The compaction lags are compared only when one of them changes, because earlier releases stored
+// any pair.
+Result<cluster::TopicConfig> ClusterConfigs::finish(Draft draft,
+                                                    const std::vector<ConfigEntry>& changes) const {
+    cluster::TopicConfig& config = draft.config;
+    if (!allows_deletion(config))
+        config.retention = {.reclaim_read = config.retention.reclaim_read};
+    if (has_entry(changes, kMinCompactionLagConfig) ||
+        has_entry(changes, kMaxCompactionLagConfig)) {
+        const std::string min_lag = setting(config, kMinCompactionLagConfig);
+        const std::string max_lag = setting(config, kMaxCompactionLagConfig);
+        if (config_number(min_lag) > config_number(max_lag))
+            return Error{
+                Errc::kInvalidArgument,
+                fmt::format("config {}: {} must not be greater than {}, which is {}",
+                            kMinCompactionLagConfig, min_lag, kMaxCompactionLagConfig, max_lag)};
+    }
+    return with_quorums(draft);
+}
+
+bool ClusterConfigs::allows_deletion(const cluster::TopicConfig& config) const {
+    return is_deleted_by_age(setting(config, kCleanupConfig));
+}
+
+TimestampLimits ClusterConfigs::timestamp_limits(const cluster::TopicConfig& config) const {
+    const auto value = [&](std::string_view name) {
+        return config_number(setting(config, name)).value_or(INT64_MAX);
+    };
+    return {.before_ms = value(kTimestampBeforeConfig), .after_ms = value(kTimestampAfterConfig)};
+}
+
+const std::string* ClusterConfigs::broker_default(std::string_view name) const {
+    const auto found =
+        std::ranges::find(changed_.rbegin(), changed_.rend(), name, &ConfigEntry::name);
+    return found == changed_.rend() ? nullptr : &found->value;
+}
+
+std::string ClusterConfigs::default_timestamp_limit(const cluster::TopicConfig& config,
+                                                    std::string_view name) const {
+    const auto difference = config.settings.find(std::string(kTimestampDifferenceConfig));
+    if (difference != config.settings.end()) return difference->second;
+    if (const std::string* value = broker_default(name)) return *value;
+    if (const std::string* value = broker_default(kTimestampDifferenceConfig)) return *value;
+    const bool is_marked = config.settings.contains(std::string(kTimestampLimitMark));
+    return std::string(is_marked ? find_config_rule(name)->standard : kNever);
 }
 
 std::string ClusterConfigs::setting(const cluster::TopicConfig& config,
@@ -147,20 +207,23 @@ void ClusterConfigs::restore_retention(Draft& draft, const cluster::TopicConfig&
     }
 }
 
-// Defaults that ask for more copies than a topic has are cut to those.
+// Defaults that ask for more copies than a topic has are cut to those.  The retention limits are
+// filled in even if the default cleanup.policy does not use them.
 Result<cluster::TopicConfig> ClusterConfigs::defaults(std::uint32_t replication_factor) const {
     Draft draft;
     draft.config.replication_factor = replication_factor;
     draft.config.retention.max_age_ms = kWeekMs;
     for (const ConfigEntry& entry : changed_) {
         WALRUS_RETURN_IF_ERROR(set(draft, entry));
+        if (entry.name == "segment.ms" && draft.config.limits.max_age_ms == 0)
+            draft.config.limits.max_age_ms = kUnlimitedAgeMs;
         if (entry.name == kDurability) draft.config.durability = parse_durability(entry.value);
         if (entry.name.starts_with("flush.") && entry.value != kNever)
             draft.config.durability = cluster::Durability::kDisk;
     }
     if (draft.ack_quorum) draft.ack_quorum = std::min(*draft.ack_quorum, replication_factor);
     if (draft.min_in_sync) draft.min_in_sync = std::min(*draft.min_in_sync, replication_factor);
-    return finish(draft);
+    return with_quorums(draft);
 }
 
 Result<cluster::TopicConfig> ClusterConfigs::of_new_topic(
@@ -171,9 +234,10 @@ Result<cluster::TopicConfig> ClusterConfigs::of_new_topic(
         WALRUS_RETURN_IF_ERROR(check(entry));
         const auto asked = static_cast<std::uint32_t>(*config_number(entry.value));
         if (replication_factor != 0 && replication_factor != asked)
-            return Error{Errc::kInvalidArgument, "topic: replication factor " +
-                                                     std::to_string(replication_factor) + ", but " +
-                                                     entry.name + " is " + entry.value};
+            return Error{
+                Errc::kInvalidArgument,
+                fmt::format("the requested replication factor {} conflicts with config {}={}",
+                            replication_factor, entry.name, entry.value)};
         replication_factor = asked;
     }
     if (replication_factor == 0 && replication_factor_ != 0)
@@ -181,22 +245,19 @@ Result<cluster::TopicConfig> ClusterConfigs::of_new_topic(
     if (replication_factor == 0) replication_factor = std::min(kUsualReplicas, std::max(nodes, 1U));
     if (replication_factor > nodes)
         return Error{Errc::kInvalidArgument,
-                     "topic: replication factor " + std::to_string(replication_factor) +
-                         ", but the cluster has " + std::to_string(nodes) + " nodes"};
+                     fmt::format("cannot use replication factor {}: the cluster has {} brokers",
+                                 replication_factor, nodes)};
     Result<cluster::TopicConfig> config = defaults(replication_factor);
     if (!config) return config;
     Draft draft{.config = *config};
-    const auto names = [&](std::string_view name) {
-        return std::ranges::find(changed_, name, &ConfigEntry::name) != changed_.end();
-    };
-    if (names(kAckQuorum)) draft.ack_quorum = config->ack_quorum;
-    if (names(kMinInSync)) draft.min_in_sync = config->min_ack;
+    if (has_entry(changed_, kAckQuorum)) draft.ack_quorum = config->ack_quorum;
+    if (has_entry(changed_, kMinInSync)) draft.min_in_sync = config->min_ack;
     for (const ConfigEntry& entry : configs) {
         WALRUS_RETURN_IF_ERROR(set(draft, entry));
         if (!entry.is_default) draft.config.settings[entry.name] = entry.value;
     }
     draft.config.durability = durability_of(draft.config, config->durability);
-    return finish(draft);
+    return finish(std::move(draft), configs);
 }
 
 // What was not said of the quorums follows from the copies.
@@ -213,9 +274,7 @@ ClusterConfigs::Draft ClusterConfigs::with_copies(const cluster::TopicConfig& co
             const std::int64_t value = config_number(set->second).value_or(copies);
             return std::optional(static_cast<std::uint32_t>(std::min<std::int64_t>(value, copies)));
         }
-        const bool is_ours =
-            std::ranges::find(changed_, name, &ConfigEntry::name) != changed_.end();
-        return is_ours ? std::optional(usual) : std::nullopt;
+        return has_entry(changed_, name) ? std::optional(usual) : std::nullopt;
     };
     draft.ack_quorum = said(kAckQuorum, standard.ack_quorum);
     draft.min_in_sync = said(kMinInSync, standard.min_ack);
@@ -241,25 +300,30 @@ Result<cluster::TopicConfig> ClusterConfigs::changed(
             entry.is_default = false;
         }
         WALRUS_RETURN_IF_ERROR(set(draft, entry));
+        if (change.is_default && entry.name == "segment.ms")
+            draft.config.limits.max_age_ms = standard->limits.max_age_ms;
         const bool was_set = draft.config.settings.erase(entry.name) > 0;
         if (!change.is_default) draft.config.settings[entry.name] = entry.value;
         const bool says_durability = entry.name == kDurability || entry.name.starts_with("flush.");
         if (says_durability && (was_set || !change.is_default))
             draft.config.durability = durability_of(draft.config, standard->durability);
     }
-    const auto names = [&](std::string_view name) {
-        return std::ranges::find(changes, name, &ConfigEntry::name) != changes.end();
-    };
-    if (!is_deleted_by_age(setting(config, kCleanupConfig))) restore_retention(draft, *standard);
+    if (!allows_deletion(config)) restore_retention(draft, *standard);
     // Who asks for more copies that count means that so many make a batch durable, too.
-    if (names(kMinInSync) && !names(kAckQuorum) && draft.ack_quorum)
+    if (has_entry(changes, kMinInSync) && !has_entry(changes, kAckQuorum) && draft.ack_quorum)
         draft.ack_quorum = std::max(*draft.ack_quorum, *draft.min_in_sync);
-    return finish(draft);
+    return finish(std::move(draft), changes);
 }
 
 std::string ClusterConfigs::value_of(const cluster::TopicConfig& config,
                                      std::string_view name) const {
-    if (name == "segment.bytes" || name == "walrus.segment.records" || name == "segment.ms" ||
+    if (name == "segment.ms") {
+        const std::uint64_t age_ms = cluster::segment_max_age_ms(config);
+        return limit_text(age_ms == kUnlimitedAgeMs ? 0 : age_ms);
+    }
+    if (name == kTimestampAfterConfig || name == kTimestampBeforeConfig)
+        return default_timestamp_limit(config, name);
+    if (name == "segment.bytes" || name == "walrus.segment.records" ||
         name.starts_with("retention.") || name == "walrus.retention.records") {
         cluster::TopicConfig copy = config;
         return limit_text(*limit_field(copy, name));
@@ -273,8 +337,7 @@ std::string ClusterConfigs::value_of(const cluster::TopicConfig& config,
     if (name == kAckQuorum) return std::to_string(config.ack_quorum);
     if (name == kDurability) return durability_text(config.durability);
     if (name == "walrus.reclaim.read") return config.retention.reclaim_read ? "true" : "false";
-    for (auto changed = changed_.rbegin(); changed != changed_.rend(); ++changed)
-        if (changed->name == name) return changed->value;
+    if (const std::string* value = broker_default(name)) return *value;
     return std::string(find_config_rule(name)->standard);
 }
 
@@ -285,14 +348,18 @@ std::string ClusterConfigs::warning(const std::vector<ConfigEntry>& configs) con
 // Topics that were made before settings were kept only have what they came to.
 std::vector<ConfigEntry> ClusterConfigs::describe(const cluster::TopicConfig& config) const {
     const auto standard = defaults(config.replication_factor);
+    // A topic that does not delete stores no retention limits.  It reports those that would apply.
+    Draft shown{.config = config};
+    if (standard && !allows_deletion(config)) restore_retention(shown, *standard);
     std::vector<ConfigEntry> all;
     for (const ConfigRule& rule : config_rules()) {
         ConfigEntry& entry = all.emplace_back();
         entry.name = rule.name;
-        const auto set = config.settings.find(entry.name);
-        entry.value = set == config.settings.end() ? value_of(config, rule.name) : set->second;
-        entry.is_default = set == config.settings.end() && standard &&
-                           value_of(*standard, rule.name) == entry.value;
+        entry.value = setting(shown.config, rule.name);
+        const bool is_derived =
+            rule.name == kTimestampAfterConfig || rule.name == kTimestampBeforeConfig;
+        entry.is_default = !config.settings.contains(entry.name) && standard &&
+                           (is_derived || value_of(*standard, rule.name) == entry.value);
     }
     return all;
 }

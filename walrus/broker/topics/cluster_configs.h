@@ -28,6 +28,16 @@
 
 namespace walrus::broker {
 
+// How far a record's timestamp may lie before and after the broker's clock.  INT64_MAX: no limit.
+struct TimestampLimits {
+    std::int64_t before_ms = INT64_MAX;
+    std::int64_t after_ms = INT64_MAX;
+};
+
+// Marks a new topic, so that Kafka's default for message.timestamp.after.max.ms applies to it.
+// Topics of earlier releases lack the mark and keep accepting any timestamp until a limit is set.
+void enable_default_timestamp_limit(cluster::TopicConfig& config);
+
 class ClusterConfigs {
 public:
     struct Limits {
@@ -56,6 +66,10 @@ public:
     bool is_compacted(const cluster::TopicConfig& config) const {
         return setting(config, "cleanup.policy").find("compact") != std::string::npos;
     }
+    // Returns true if cleanup.policy includes "delete".  Only then may records be deleted by
+    // retention or DeleteRecords.
+    bool allows_deletion(const cluster::TopicConfig& config) const;
+    TimestampLimits timestamp_limits(const cluster::TopicConfig& config) const;
 
 private:
     // A config as it is being made: what follows from others is filled in at the end.
@@ -67,7 +81,15 @@ private:
     // `config` with so many copies as `standard`.
     Draft with_copies(const cluster::TopicConfig& config,
                       const cluster::TopicConfig& standard) const;
-    Result<cluster::TopicConfig> finish(const Draft& draft) const;
+    // Derives the quorums and validates the result.
+    static Result<cluster::TopicConfig> with_quorums(const Draft& draft);
+    // Completes a topic's config after `changes` were applied to the draft.
+    Result<cluster::TopicConfig> finish(Draft draft, const std::vector<ConfigEntry>& changes) const;
+    // Returns the value in the broker's topic_defaults, or null.
+    const std::string* broker_default(std::string_view name) const;
+    // Returns the value of a timestamp limit that the topic did not set itself.
+    std::string default_timestamp_limit(const cluster::TopicConfig& config,
+                                        std::string_view name) const;
 
     void restore_retention(Draft& draft, const cluster::TopicConfig& standard) const;
     Result<cluster::TopicConfig> defaults(std::uint32_t replication_factor) const;

@@ -1,5 +1,7 @@
 #include "walrus/broker/topics/topic_config_table.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <charconv>
 #include <cstdlib>
@@ -11,9 +13,9 @@ constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
 constexpr std::int64_t kMaxInt = std::numeric_limits<std::int32_t>::max();
 constexpr std::int64_t kMostReplicas = 16;  // cluster::kMaxReplicas
 
-constexpr std::string_view kStoredAsTheyCame = "batches are stored as they came";
-constexpr std::string_view kNoIndexOfThatKind = "the log has an index of another kind";
-constexpr std::string_view kNoRemoteStorage = "there is no remote storage";
+constexpr std::string_view kStoredAsTheyCame = "the broker never recompresses batches";
+constexpr std::string_view kNoIndexOfThatKind = "Walrus does not use Kafka's index files";
+constexpr std::string_view kNoRemoteStorage = "Walrus has no tiered storage";
 constexpr std::string_view kNoThrottle = "replication is not throttled";
 
 std::vector<ConfigRule> make_rules() {
@@ -31,7 +33,7 @@ std::vector<ConfigRule> make_rules() {
          {"producer", "uncompressed", "zstd", "lz4", "snappy", "gzip"}},
         {"compression.zstd.level", kInt, "3", kNowhere, kStoredAsTheyCame, {}, -131'072, 22},
         {"delete.retention.ms", kLong, "86400000"},
-        {"file.delete.delay.ms", kLong, "60000", kNowhere, "files are freed at once"},
+        {"file.delete.delay.ms", kLong, "60000", kNowhere, "files are deleted without a delay"},
         {"flush.messages", kLong, kNeverConfig, kEverywhere, {}, {}, 1},
         {"flush.ms", kLong, kNeverConfig},
         {"follower.replication.throttled.replicas", kList, "", kNowhere, kNoThrottle},
@@ -39,10 +41,11 @@ std::vector<ConfigRule> make_rules() {
         {"leader.replication.throttled.replicas", kList, "", kNowhere, kNoThrottle},
         {"local.retention.bytes", kLong, "-2", kNowhere, kNoRemoteStorage, {}, -2},
         {"local.retention.ms", kLong, "-2", kNowhere, kNoRemoteStorage, {}, -2},
-        {"max.compaction.lag.ms", kLong, kNeverConfig, kEverywhere, {}, {}, 1},
+        {kMaxCompactionLagConfig, kLong, kNeverConfig, kEverywhere, {}, {}, 1},
         {kMessageBytesConfig, kInt, "1048588"},
-        {"message.timestamp.after.max.ms", kLong, kNeverConfig, kNowhere, "any time is taken"},
-        {"message.timestamp.before.max.ms", kLong, kNeverConfig, kNowhere, "any time is taken"},
+        {kTimestampAfterConfig, kLong, "3600000"},
+        {kTimestampBeforeConfig, kLong, kNeverConfig},
+        {kTimestampDifferenceConfig, kLong, kNeverConfig},
         {"message.timestamp.type",
          kString,
          "CreateTime",
@@ -50,9 +53,9 @@ std::vector<ConfigRule> make_rules() {
          {},
          {"CreateTime", "LogAppendTime"}},
         {"min.cleanable.dirty.ratio", kDouble, "0.5", kEverywhere, {}, {}, 0, 1},
-        {"min.compaction.lag.ms", kLong, "0"},
+        {kMinCompactionLagConfig, kLong, "0"},
         {"min.insync.replicas", kInt, "1", kEverywhere, {}, {}, 1, kMaxInt},
-        {"preallocate", kBoolean, "false", kNowhere, "files are always made whole"},
+        {"preallocate", kBoolean, "false", kNowhere, "WAL files are always preallocated"},
         {"remote.log.copy.disable", kBoolean, "false", kNowhere, kNoRemoteStorage},
         {"remote.log.delete.on.disable", kBoolean, "false", kNowhere, kNoRemoteStorage},
         {"remote.storage.enable", kBoolean, "false", kEverywhere, kNoRemoteStorage, {"false"}},
@@ -60,10 +63,10 @@ std::vector<ConfigRule> make_rules() {
         {"retention.ms", kLong, "604800000", kEverywhere, {}, {}, -1},
         {"segment.bytes", kInt, "1073741824", kEverywhere, {}, {}, 1},
         {"segment.index.bytes", kInt, "10485760", kNowhere, kNoIndexOfThatKind, {}, 4, kMaxInt},
-        {"segment.jitter.ms", kLong, "0", kNowhere, "segments end when they are due"},
-        {"segment.ms", kLong, "-1", kEverywhere, {}, {}, -1},
+        {"segment.jitter.ms", kLong, "0", kNowhere, "segments are rolled without jitter"},
+        {"segment.ms", kLong, "604800000", kEverywhere, {}, {}, -1},
         {"unclean.leader.election.enable", kBoolean, "false", kNowhere,
-         "a copy that misses acknowledged records never leads"},
+         "a replica that lacks acknowledged records is never elected leader"},
         {kGapsConfig, kBoolean, "false"},
         {"walrus.ack.quorum", kInt, "1", kEverywhere, {}, {}, 1, kMostReplicas},
         {"walrus.durability", kString, "disk", kEverywhere, {}, {"disk", "os-interval", "process"}},
@@ -155,11 +158,10 @@ const ConfigRule* find_config_rule(std::string_view name) {
 Status check_config(const ConfigRule& rule, const ConfigEntry& entry) {
     if (entry.is_default) return {};
     const auto bad = [&](const std::string& what) {
+        const bool has_reason = !rule.hint.empty() && rule.reach != ConfigReach::kNowhere;
         return Error{Errc::kInvalidArgument,
-                     "config " + entry.name + ": '" + entry.value + "' must be " + what +
-                         (rule.hint.empty() || rule.reach == ConfigReach::kNowhere
-                              ? ""
-                              : " (" + std::string(rule.hint) + ")")};
+                     fmt::format("config {}: '{}' must be {}{}", entry.name, entry.value, what,
+                                 has_reason ? fmt::format(" ({})", rule.hint) : "")};
     };
     const std::vector<std::string_view>& words = words_of(rule);
     if (!words.empty()) {
@@ -169,7 +171,9 @@ Status check_config(const ConfigRule& rule, const ConfigEntry& entry) {
         if (rule.kind != ConfigKind::kList)
             return is_word(entry.value) ? Status{} : bad("one of " + joined(words));
         const std::vector<std::string_view> given = words_in(entry.value);
-        return std::ranges::all_of(given, is_word) ? Status{} : bad("of " + joined(words));
+        return std::ranges::all_of(given, is_word)
+                   ? Status{}
+                   : bad("a comma-separated list of " + joined(words));
     }
     if (rule.kind == ConfigKind::kList)
         return is_list_of_replicas(entry.value) ? Status{} : bad("PARTITION:BROKER,... or *");
@@ -184,7 +188,8 @@ Error unknown_config(std::string_view name) {
     std::vector<std::string_view> known;
     for (const ConfigRule& rule : config_rules()) known.push_back(rule.name);
     return {Errc::kInvalidArgument,
-            "config " + std::string(name) + ": not known; the known ones are " + joined(known)};
+            fmt::format("config {}: unknown topic config; the known configs are {}", name,
+                        joined(known))};
 }
 
 std::string config_warning(const std::vector<ConfigEntry>& configs, std::uint64_t max_batch_bytes) {
@@ -196,11 +201,12 @@ std::string config_warning(const std::vector<ConfigEntry>& configs, std::uint64_
         const ConfigRule* rule = find_config_rule(entry.name);
         if (rule == nullptr || entry.is_default || entry.value == rule->standard) continue;
         if (rule->reach == ConfigReach::kNowhere)
-            warn(entry, " is kept and has no effect: " + std::string(rule->hint));
+            warn(entry, fmt::format(" is kept and has no effect: {}", rule->hint));
         if (entry.name == kMessageBytesConfig &&
             static_cast<std::uint64_t>(*config_number(entry.value)) > max_batch_bytes)
-            warn(entry, ": batches of more than " + std::to_string(max_batch_bytes) +
-                            " bytes are refused all the same; raise ring_size_bytes");
+            warn(entry, fmt::format(": batches larger than {} bytes are still rejected; raise the "
+                                    "brokers' ring_size_bytes to accept them",
+                                    max_batch_bytes));
     }
     return all;
 }

@@ -42,6 +42,13 @@ struct ConfigRule {
 inline constexpr std::string_view kCleanupConfig = "cleanup.policy";
 inline constexpr std::string_view kGapsConfig = "walrus.accept.gaps";
 inline constexpr std::string_view kMessageBytesConfig = "max.message.bytes";
+inline constexpr std::string_view kMinCompactionLagConfig = "min.compaction.lag.ms";
+inline constexpr std::string_view kMaxCompactionLagConfig = "max.compaction.lag.ms";
+inline constexpr std::string_view kTimestampAfterConfig = "message.timestamp.after.max.ms";
+inline constexpr std::string_view kTimestampBeforeConfig = "message.timestamp.before.max.ms";
+// Kafka 3's single limit for both directions.  It applies where the two above are not set.
+inline constexpr std::string_view kTimestampDifferenceConfig =
+    "message.timestamp.difference.max.ms";
 inline constexpr std::string_view kReplicationConfig = "walrus.replication.factor";
 // The same as Kafka's brokers have it, for topics that are yet to be made.
 inline constexpr std::string_view kDefaultReplicationConfig = "default.replication.factor";
@@ -57,7 +64,7 @@ Status check_config(const ConfigRule& rule, const ConfigEntry& entry);
 Error unknown_config(std::string_view name);
 
 // What a user should know who set these: "" or e.g. "compression.type=zstd is kept and has no
-// effect: batches are stored as they came".  Of batches the log takes so many bytes.
+// effect: the broker never recompresses batches".  Of batches the log takes so many bytes.
 std::string config_warning(const std::vector<ConfigEntry>& configs, std::uint64_t max_batch_bytes);
 
 // Kafka's rule: 1 to 249 of [a-zA-Z0-9._-], not "." or "..".

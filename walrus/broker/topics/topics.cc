@@ -1,5 +1,7 @@
 // Topics are made, dropped and configured: one command per partition, in an order that shows a
 // topic only when it is whole (topic_names.h).
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -42,16 +44,20 @@ Result<cluster::TopicConfig> ClusterBroker::check_new(const TopicSpec& spec) con
     if (core_.member == nullptr) return broker_closed();
     WALRUS_RETURN_IF_ERROR(check_topic_name(spec.name));
     if (find(spec.name, 0) != nullptr)
-        return Error{Errc::kAlreadyExists, "topic " + spec.name + ": exists already"};
+        return Error{Errc::kAlreadyExists, fmt::format("topic '{}' already exists", spec.name)};
     if (spec.partitions == 0 || spec.partitions > core_.options.max_partitions)
-        return Error{Errc::kInvalidArgument, "topic " + spec.name + ": needs 1 to " +
-                                                 std::to_string(core_.options.max_partitions) +
-                                                 " partitions"};
+        return Error{
+            Errc::kInvalidArgument,
+            fmt::format("cannot create topic '{}' with {} partitions: the number must be 1 to {}",
+                        spec.name, spec.partitions, core_.options.max_partitions)};
     if (topics_.size() >= core_.options.max_topics)
-        return Error{Errc::kResourceExhausted, "topic " + spec.name + ": there are " +
-                                                   std::to_string(topics_.size()) +
-                                                   " topics already; raise max_topics"};
-    return core_.configs.of_new_topic(spec.replication_factor, node_count(), spec.configs);
+        return Error{Errc::kResourceExhausted,
+                     fmt::format("cannot create topic '{}': the cluster already has {} topics; "
+                                 "delete a topic or raise max_topics",
+                                 spec.name, topics_.size())};
+    auto config = core_.configs.of_new_topic(spec.replication_factor, node_count(), spec.configs);
+    if (config) enable_default_timestamp_limit(*config);
+    return config;
 }
 
 // --- making ---
@@ -99,8 +105,9 @@ Result<cluster::NextSegment> ClusterBroker::place(const Change& change,
                                       .loads = &loads_.at(core_.loop.now_ms() / kTickMs, data)}));
     if (!next)
         return Error{Errc::kResourceExhausted,
-                     "topic " + change.spec.name + ": fewer nodes are live than the " +
-                         std::to_string(change.config.min_ack) + " that it needs"};
+                     fmt::format("cannot create topic '{}': fewer brokers are available than its "
+                                 "min.insync.replicas of {}",
+                                 change.spec.name, change.config.min_ack)};
     return *std::move(next);
 }
 
@@ -192,18 +199,21 @@ Status ClusterBroker::check_change(const Partitions& partitions, const std::stri
     if (!config) return config.error();
     const std::uint32_t copies = config->replication_factor;
     if (copies > first->config.replication_factor && copies > node_count())
-        return Error{Errc::kInvalidArgument, "topic " + name + ": replication factor " +
-                                                 std::to_string(copies) + ", but the cluster has " +
-                                                 std::to_string(node_count()) + " nodes"};
+        return Error{
+            Errc::kInvalidArgument,
+            fmt::format(
+                "cannot change topic '{}' to replication factor {}: the cluster has {} brokers",
+                name, copies, node_count())};
     if (asked.partitions == 0) return {};
     if (asked.partitions <= partitions.count)
-        return Error{Errc::kInvalidArgument, "topic " + name + ": has " +
-                                                 std::to_string(partitions.count) +
-                                                 " partitions; there can only be more"};
+        return Error{
+            Errc::kInvalidArgument,
+            fmt::format("topic '{}' already has {} partitions; the number can only be increased",
+                        name, partitions.count)};
     if (asked.partitions > core_.options.max_partitions)
-        return Error{Errc::kInvalidArgument, "topic " + name + ": can have at most " +
-                                                 std::to_string(core_.options.max_partitions) +
-                                                 " partitions"};
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("topic '{}' can have at most {} partitions", name,
+                                 core_.options.max_partitions)};
     return {};
 }
 
@@ -248,7 +258,8 @@ void ClusterBroker::configure(const std::shared_ptr<Change>& change,
         proposer_.propose(
             [this, id, configs]() -> Result<cluster::CommandBody> {
                 const cluster::Topic* topic = core_.topic(id);
-                if (topic == nullptr) return Error{Errc::kNotFound, "topic: it was deleted"};
+                if (topic == nullptr)
+                    return Error{Errc::kNotFound, "the topic was deleted during the change"};
                 auto config = core_.configs.changed(topic->config, configs);
                 if (!config) return std::move(config).error();
                 return cluster::CommandBody(cluster::UpdateTopic{id, topic->version, *config});

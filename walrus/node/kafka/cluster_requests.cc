@@ -13,6 +13,9 @@ using namespace protocol::kafka;
 
 namespace {
 
+// Kafka 4.1 (4.1-IV1), whose protocol this broker offers.  Consoles derive the version from it.
+constexpr std::int16_t kMetadataVersionLevel = 27;
+
 std::vector<ApiVersionRange> all_versions() {
     std::vector<ApiVersionRange> ranges;
     for (const Api& api : kApis)
@@ -39,7 +42,8 @@ MetadataTopicResponse describe_topic(const Context& context, const std::string& 
              .leader_id = info.leader,
              .leader_epoch = info.client_epoch,
              .replica_nodes = std::move(info.replicas),
-             .isr_nodes = std::move(info.in_sync)});
+             .isr_nodes = std::move(info.in_sync),
+             .offline_replicas = std::move(info.offline)});
     }
     if (topic.partitions.empty())
         topic.error = is_topic_name(name) ? not_there(context, ErrorCode::kUnknownTopicOrPartition)
@@ -136,7 +140,7 @@ Coordinator find_coordinator(const broker::ClusterDescription& cluster, const As
     Coordinator found{.key = std::move(key)};
     if (key_type != 0 && key_type != kTransaction) {
         found.error = ErrorCode::kInvalidRequest;
-        found.error_message = "groups (0) and transactions (1) have coordinators";
+        found.error_message = "unsupported coordinator key type: use 0 (group) or 1 (transaction)";
         return found;
     }
     const bool is_group = key_type != kTransaction;
@@ -162,7 +166,8 @@ Coordinator find_coordinator(const broker::ClusterDescription& cluster, const As
 }  // namespace
 
 void handle(const Context&, ApiVersionsRequest, Call call) {
-    call.answer(ApiVersionsResponse{.api_keys = all_versions()});
+    call.answer(ApiVersionsResponse{.api_keys = all_versions(),
+                                    .features = {{"metadata.version", kMetadataVersionLevel}}});
 }
 
 void answer_unsupported_api_versions(Call call) {
@@ -224,7 +229,7 @@ void handle(const Context& context, DescribeClusterRequest request, Call call) {
     if (request.endpoint_type != kBrokers)
         return call.answer(DescribeClusterResponse{
             .error = ErrorCode::kMismatchedEndpointType,
-            .error_message = "this is a broker; ask for brokers (1), whose controller is told",
+            .error_message = "unsupported endpoint type: Walrus has only broker endpoints (type 1)",
             .endpoint_type = request.endpoint_type});
     MetadataResponse known;
     describe_cluster(context, known);

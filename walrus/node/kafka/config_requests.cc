@@ -1,4 +1,6 @@
 // DescribeConfigs, AlterConfigs, IncrementalAlterConfigs, ListConfigResources.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -20,7 +22,8 @@ constexpr std::int8_t kSetForBroker = 2;
 constexpr std::int8_t kSetForAllBrokers = 3;
 constexpr std::int8_t kSetForGroup = 8;
 
-constexpr const char* kWhoHasConfigs = "topics (2), brokers (4) and groups (32) have configs";
+constexpr const char* kWhoHasConfigs =
+    "unsupported resource type: only topics (2), brokers (4) and groups (32) have configs";
 
 // Of an incremental change.
 constexpr std::int8_t kSet = 0;
@@ -88,7 +91,7 @@ DescribedResource describe_resource(const Context& context, const Asker& asker,
         const Result<broker::TopicDescription> topic = context.broker.describe(asked.name);
         if (!topic) {
             resource.error = ErrorCode::kUnknownTopicOrPartition;
-            resource.error_message = "no such topic";
+            resource.error_message = "the topic does not exist";
             return resource;
         }
         for (const broker::ConfigEntry& entry : topic->spec.configs)
@@ -97,7 +100,8 @@ DescribedResource describe_resource(const Context& context, const Asker& asker,
         const std::string self = std::to_string(context.broker.cluster().self);
         if (!asked.name.empty() && asked.name != self) {
             resource.error = ErrorCode::kInvalidRequest;
-            resource.error_message = "this is broker " + self + "; ask the one that is meant";
+            resource.error_message = fmt::format(
+                "this is broker {}; send the request to the broker whose configs it names", self);
             return resource;
         }
         for (const broker::ConfigEntry& entry : configs_of_broker(context))
@@ -175,9 +179,11 @@ Alteration alter(const Context& context, const IncrementalAlterConfigsResource& 
             is_list && (config.operation == kAppend || config.operation == kSubtract);
         const bool sets = (config.operation == kSet || changes_list) && config.value.has_value();
         if (!sets && config.operation != kBackToDefault)
-            return {ErrorCode::kInvalidConfig,
-                    "config " + config.name + ": can be set to a value or deleted" +
-                        (is_list ? ", appended to and subtracted from" : "; it is no list")};
+            return {
+                ErrorCode::kInvalidConfig,
+                fmt::format("config {}: invalid operation; use {}", config.name,
+                            is_list ? "SET, APPEND or SUBTRACT with a value, or DELETE"
+                                    : "SET with a value, or DELETE (the config is not a list)")};
         std::string value = config.value.value_or("");
         if (changes_list)
             value = changed_list(value_of(context, asked.name, config.name), value,
@@ -194,19 +200,22 @@ Alteration checked(const Context& context, const std::vector<Resource>& all,
         asked.type != kGroupResource)
         return {ErrorCode::kInvalidRequest, kWhoHasConfigs};
     if (asked.type == kBrokerResource && !asked.name.empty() && !broker::config_number(asked.name))
-        return {ErrorCode::kInvalidRequest, "a broker is named by its number"};
+        return {ErrorCode::kInvalidRequest,
+                "the name of a broker resource must be a numeric broker id"};
     if (asked.type == kGroupResource &&
         (asked.name.empty() || asked.name.size() > context.options.groups.max_id_bytes))
-        return {ErrorCode::kInvalidRequest, "no group can have this name"};
+        return {ErrorCode::kInvalidRequest, fmt::format("a group id must be 1 to {} bytes long",
+                                                        context.options.groups.max_id_bytes)};
     const auto same = [&](const Resource& other) {
         return other.type == asked.type && other.name == asked.name;
     };
     if (std::ranges::count_if(all, same) > 1)
-        return {ErrorCode::kInvalidRequest, "it is named twice in one request"};
+        return {ErrorCode::kInvalidRequest, "the request contains this resource more than once"};
     std::set<std::string_view> names;
     for (const auto& config : asked.configs)
         if (!names.insert(config.name).second)
-            return {ErrorCode::kInvalidRequest, "config " + config.name + ": is named twice"};
+            return {ErrorCode::kInvalidRequest,
+                    fmt::format("config {}: the request contains it more than once", config.name)};
     return alter(context, asked);
 }
 
@@ -222,7 +231,10 @@ void alter_all(const Context& context, const Request& request, Call call) {
         Alteration alteration = checked(context, request.resources, asked);
         const ErrorCode denied =
             denial(answer->asker(), Operation::kAlterConfigs, asked.type, asked.name);
-        if (denied != ErrorCode::kNone) alteration = {denied, "no rule lets you alter this"};
+        if (denied != ErrorCode::kNone)
+            alteration = {denied,
+                          "not authorized to alter these configs: an ALTER_CONFIGS ACL on the "
+                          "resource is required"};
         if (alteration.error != ErrorCode::kNone) {
             result.error = alteration.error;
             result.error_message = alteration.message.substr(0, kMaxMessage);

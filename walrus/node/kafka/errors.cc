@@ -40,6 +40,7 @@ ErrorCode append_error(const broker::AppendResult& result) {
         case AppendOutcome::kUnknownProducer: return ErrorCode::kUnknownProducerId;
         case AppendOutcome::kProducerFenced: return ErrorCode::kInvalidProducerEpoch;
         case AppendOutcome::kNotInTransaction: return ErrorCode::kInvalidTxnState;
+        case AppendOutcome::kInvalidTimestamp: return ErrorCode::kInvalidTimestamp;
         case AppendOutcome::kFailed:
             return result.status ? ErrorCode::kUnknownServerError
                                  : write_error(result.status.error().code);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/broker/partition/fetch_gaps.h"
 #include "walrus/node/kafka/fetch_reply.h"
 
 namespace walrus::node::kafka {
@@ -26,6 +27,17 @@ constexpr std::uint64_t kMostAtOnce = 1 << 20;
 constexpr std::size_t kMostBuffers = 16;
 constexpr std::uint64_t kFillsBuffer = 128 << 10;
 
+// Kafka's replica id for debugging tools.  Such a fetch returns the batches as they are stored.
+constexpr std::int32_t kDebuggingReplicaId = -2;
+// One fetch skips at most this many bytes of empty batches in a partition, which is billions of
+// offsets.  A read counts as at least kMinGapReadCostBytes, so the number of reads is bounded too.
+constexpr std::uint64_t kMaxGapBytes = 16 << 20;
+constexpr std::uint64_t kMinGapReadCostBytes = 4 << 10;
+constexpr std::uint64_t kGapReadBytes = 64 << 10;
+// kafka-go rewinds to offset 1 if a response with only an empty batch arrives before its own
+// deadline.  So a fetch that has found a gap waits slightly longer than max_wait_ms.
+constexpr std::uint64_t kGapExtraWaitMs = 3;
+
 // Requests with more partitions give their memory back.
 constexpr std::size_t kKeptParts = 64;
 
@@ -45,9 +57,10 @@ struct Fetches::Part {
     std::uint32_t partition = 0;
     broker::Partition* source = nullptr;  // As long as this turn, or its watch, lasts.
     broker::WatchId watch = 0;
-    Offset next = {};      // Where to read on.
-    Offset seen = {};      // The high watermark has to pass that for more.
-    bool is_full = false;  // More lies ready, but goes into no answer to this.
+    Offset next = {};             // Where to read on.
+    Offset seen = {};             // The high watermark has to pass that for more.
+    bool is_full = false;         // More lies ready, but goes into no answer to this.
+    std::uint64_t gap_bytes = 0;  // The cost of the reads that found no record.
     FetchPart found = {};
 };
 
@@ -79,6 +92,8 @@ struct Fetches::Pending {
     std::uint64_t bytes_wanted = 0;  // That many are worth an answer.
     std::size_t buffers = 0;         // That parts keep.
     bool has_error = false;
+    bool has_gaps = false;  // Some partition's gap_bytes is not 0.
+    bool is_gap_limit_reached = false;
     bool is_working = false;  // go_on() runs further up; it goes on by itself.
     bool read_ended = false;  // The read of `next` was answered.
     bool stays = false;       // The same part is read once more.
@@ -154,7 +169,7 @@ void Fetches::start(Pending& pending) {
     pending.bytes_left = max_bytes;
     pending.bytes_found = pending.bytes_ready = 0;
     pending.buffers = 0;
-    pending.has_error = pending.hurry = false;
+    pending.has_error = pending.hurry = pending.has_gaps = pending.is_gap_limit_reached = false;
     pending.stage = Pending::Stage::kReading;
     pending.next = 0;
     pending.alive = std::make_shared<int>();
@@ -240,8 +255,11 @@ bool Fetches::read_one(Pending& pending, std::size_t& work) {
     const std::uint64_t found_before = pending.bytes_found;
     const auto fetch = pending.request.isolation_level == 0 ? &broker::Partition::fetch_for
                                                             : &broker::Partition::fetch_committed;
+    const bool is_in_gap = part.gap_bytes > 0 && part.found.size_bytes == 0;
+    if (is_in_gap) work += kWorkOfRead;
     (part.source->*fetch)(
-        pending.alive, part.next, std::min(room_for(pending, part), kMostAtOnce),
+        pending.alive, part.next,
+        is_in_gap ? kGapReadBytes : std::min(room_for(pending, part), kMostAtOnce),
         [this, &pending](broker::FetchedBatches batches) { on_read(pending, std::move(batches)); });
     if (pending.bytes_found > found_before)
         work += kWorkOfRead + (pending.bytes_found - found_before) / kBytesOfWork;
@@ -258,12 +276,23 @@ void Fetches::on_read(Pending& pending, broker::FetchedBatches batches) {
     WALRUS_ASSERT(!pending.read_ended);
     Part& part = pending.parts[pending.round[pending.next]];
     pending.read_ended = true;
+    const std::uint64_t read_bytes = batches.size_bytes;
+    const bool skips_gaps = (batches.has_gaps || part.gap_bytes > 0) &&
+                            pending.request.replica_id != kDebuggingReplicaId;
+    if (batches.status && skips_gaps) {
+        const Status filtered =
+            broker::drop_empty_batches(batches, part.next, room_for(pending, part));
+        batches.status = filtered;
+    }
     if (batches.status) {
         part.found.high_watermark = wire_offset(batches.high_watermark);
         part.found.log_start_offset = wire_offset(batches.log_start_offset);
         part.found.last_stable_offset =
             wire_offset(batches.last_stable_offset.value_or(batches.high_watermark));
-        take(pending, std::move(batches));
+        if (read_bytes > 0 && batches.size_bytes == 0)
+            skip_gap(pending, batches.end, read_bytes);
+        else
+            take(pending, std::move(batches));
         if (!pending.stays) ++pending.next;
     } else {
         // Java's consumer throws when a fetch has timed out; with this code all come again.
@@ -272,6 +301,31 @@ void Fetches::on_read(Pending& pending, broker::FetchedBatches batches) {
                error == ErrorCode::kRequestTimedOut ? ErrorCode::kNotLeaderOrFollower : error);
     }
     go_on(pending);
+}
+
+void Fetches::skip_gap(Pending& pending, Offset end, std::uint64_t read_bytes) {
+    Part& part = pending.parts[pending.round[pending.next]];
+    part.next = part.seen = end;
+    part.gap_bytes += std::max(read_bytes, kMinGapReadCostBytes);
+    if (!std::exchange(pending.has_gaps, true)) pending.deadline_ms += kGapExtraWaitMs;
+    if (part.gap_bytes >= kMaxGapBytes)
+        pending.is_gap_limit_reached = true;
+    else
+        pending.stays = wire_offset(end) < part.found.high_watermark;
+}
+
+void Fetches::report_gaps(Pending& pending) {
+    for (Part& part : pending.parts) {
+        FetchPart& found = part.found;
+        if (part.gap_bytes == 0 || found.size_bytes > 0 || found.error != ErrorCode::kNone)
+            continue;
+        const Offset from{not_negative(pending.asked(part).fetch_offset)};
+        const auto batch =
+            std::make_shared<const std::string>(broker::empty_batch(from, part.next));
+        found.pieces = {as_bytes(*batch)};
+        found.size_bytes = batch->size();
+        found.owner = batch;
+    }
 }
 
 // Adds to what was found in the partition earlier.
@@ -318,7 +372,8 @@ void Fetches::take(Pending& pending, broker::FetchedBatches batches) {
 
 bool Fetches::is_worth_an_answer(const Pending& pending) const {
     return pending.bytes_ready >= pending.bytes_wanted || pending.has_error || pending.hurry ||
-           pending.parts.empty() || context_.loop.now_ms() >= pending.deadline_ms;
+           pending.is_gap_limit_reached || pending.parts.empty() ||
+           context_.loop.now_ms() >= pending.deadline_ms;
 }
 
 void Fetches::end_reading(Pending& pending) {
@@ -326,6 +381,8 @@ void Fetches::end_reading(Pending& pending) {
     pending.next = pending.topics = 0;
     pending.stage = is_over ? Pending::Stage::kAnswering : Pending::Stage::kWatching;
     if (!is_over) return;
+    const bool is_cut_short = pending.hurry && context_.loop.now_ms() < pending.deadline_ms;
+    if (pending.has_gaps && !is_cut_short) report_gaps(pending);
     if (pending.source->id() != 0) keep_news(pending);
     pending.reply.begin(pending.call.version, pending.call.correlation_id, pending.session_error,
                         pending.request.topics.size(), pending.source->id());

@@ -10,6 +10,12 @@
 // to those it named first.  What comes too short waits for the log to grow, max_wait_ms at most.
 // Of thousands of partitions some are done in each turn of the loop (broker/turns.h), so that no
 // other client waits for them.
+//
+// Compaction leaves batches that have no record at or after the fetch offset.  Several clients
+// crash or stall on those, so the fetch skips them and reads on until it finds a record
+// (broker/partition/fetch_gaps.h).  If there is none, the fetch waits as if the partition had no
+// new data, and then returns one empty batch, which moves the consumer's position to the end of the
+// log.
 #pragma once
 
 #include <cstddef>
@@ -59,6 +65,10 @@ private:
     static std::uint64_t room_for(const Pending& pending, const Part& part);
     void on_read(Pending& pending, broker::FetchedBatches batches);
     static void take(Pending& pending, broker::FetchedBatches batches);
+    // Continues the current partition at `end`, after a read of `read_bytes` without a record.
+    static void skip_gap(Pending& pending, Offset end, std::uint64_t read_bytes);
+    // Adds an empty batch for each partition in which only a gap was found.
+    static void report_gaps(Pending& pending);
     void on_readable(Part& part);
     void answer_soon(Pending& pending);
     void stop_waiting(Pending& pending);

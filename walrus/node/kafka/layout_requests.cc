@@ -26,8 +26,8 @@ PagedTopic paged_topic(const broker::Broker& broker, const Asker& asker, const s
 
 PagedPartition paged_partition(const broker::PartitionInfo& info) {
     const std::vector<std::int32_t> none;  // Java's client takes no null.
-    return {ErrorCode::kNone, info.index,   info.leader, info.client_epoch,
-            info.replicas,    info.in_sync, none,        none};
+    return {ErrorCode::kNone, info.index, info.leader, info.client_epoch, info.replicas,
+            info.in_sync,     none,       none,        info.offline};
 }
 
 // How far the others are only the controller knows.

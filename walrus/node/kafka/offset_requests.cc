@@ -202,18 +202,19 @@ struct DeletedPlace {
 // Up to `keep`; -1: all that was acknowledged, which in a cluster others may know sooner than the
 // leader's own disk.
 void delete_before(broker::Partition& partition, std::int64_t keep, const DeletedPlace& place) {
-    partition.end_offset(
-        [kept = partition.shared_from_this(), keep, place](const Result<Offset>& end) {
-            if (!end) {
-                place.part().error = read_error(end.error());
-                return;
-            }
-            const Offset first = keep == -1 ? *end : Offset{static_cast<std::uint64_t>(keep)};
-            kept->delete_records(first, [kept, place](const Status& status) {
-                place.part().error = read_error(status);
-                if (status) place.part().low_watermark = number(kept->info().log_start_offset);
-            });
+    partition.end_offset([kept = partition.shared_from_this(), keep,
+                          place](const Result<Offset>& end) {
+        if (!end) {
+            place.part().error = read_error(end.error());
+            return;
+        }
+        const Offset first = keep == -1 ? *end : Offset{static_cast<std::uint64_t>(keep)};
+        kept->delete_records(first, [kept, place](const Status& status) {
+            const bool is_compacted = !status && status.error().code == Errc::kUnsupported;
+            place.part().error = is_compacted ? ErrorCode::kPolicyViolation : read_error(status);
+            if (status) place.part().low_watermark = number(kept->info().log_start_offset);
         });
+    });
 }
 
 }  // namespace

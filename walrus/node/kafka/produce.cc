@@ -16,6 +16,18 @@ constexpr std::int16_t kFirstProduceVersion = 3;  // Of record batches as we sto
 
 enum : std::int16_t { kAcksAll = -1, kAcksNone = 0, kAcksLeader = 1 };
 
+// Returns the error code for an append.  A leader that is cut off from the cluster cannot tell
+// whether it has been replaced, and NOT_ENOUGH_REPLICAS does not make clients refresh their
+// metadata.  So a client that keeps retrying there occasionally gets NOT_LEADER_OR_FOLLOWER.
+ErrorCode produce_error(const Context& context, Resends* resends,
+                        const broker::AppendResult& result) {
+    const ErrorCode error = append_error(result);
+    const bool should_refresh = error == ErrorCode::kNotEnoughReplicas && resends != nullptr &&
+                                resends->has_retried_for_long(context.loop.now_ms()) &&
+                                context.broker.cluster().controller < 0;
+    return should_refresh ? ErrorCode::kNotLeaderOrFollower : error;
+}
+
 }  // namespace
 
 struct Produces::Append {
@@ -180,7 +192,7 @@ void Produces::on_append(void* context, const broker::AppendResult& result) {
     Pending& pending = *append.pending;
     append.waits = false;
     if (pending.call.slot) {  // Else its time was over.
-        const ErrorCode error = append_error(result);
+        const ErrorCode error = produce_error(pending.owner->context_, pending.resends, result);
         ProducePartitionResponse& part = pending.part(append);
         if (result.outcome != broker::AppendOutcome::kFailed)
             part.log_start_offset = static_cast<std::int64_t>(result.log_start_offset.value);
@@ -189,8 +201,11 @@ void Produces::on_append(void* context, const broker::AppendResult& result) {
             part.log_append_time_ms = result.append_time_ms;
         } else {
             note_error(append, error);
+            const char* const reason = error == ErrorCode::kInvalidTimestamp
+                                           ? "the record's timestamp is out of range"
+                                           : "the record has no key";
             for (const std::int32_t index : result.refused_records)
-                part.record_errors.push_back({index, "it has no key"});
+                part.record_errors.push_back({index, reason});
             if (!result.status)
                 part.error_message = result.status.error().message.substr(0, kMaxMessage);
         }

@@ -55,6 +55,15 @@ void Resends::refused(const Place& place, const Stamp& stamp, ErrorCode error,
     found->refused_ms = found->last_ms = now_ms;
 }
 
+bool Resends::has_retried_for_long(std::uint64_t now_ms) {
+    constexpr std::uint64_t kSeriesMs = 5'000;
+    const std::uint64_t previous_ms = std::exchange(last_rejected_ms_, now_ms);
+    if (previous_ms == 0 || now_ms - previous_ms >= kSeriesMs) first_rejected_ms_ = now_ms;
+    if (now_ms - first_rejected_ms_ < kSeriesMs) return false;
+    first_rejected_ms_ = now_ms;
+    return true;
+}
+
 bool Resends::is_early(const Awaited& awaited, const Stamp& stamp, std::uint64_t now_ms) {
     const std::uint64_t since_ms = now_ms - awaited.refused_ms;
     if (stamp.producer >= 0) {

@@ -38,6 +38,10 @@ public:
     ErrorCode check(const Place& place, const Stamp& stamp, std::uint64_t now_ms);
     bool empty() const { return awaited_.empty(); }
 
+    // Notes a NOT_ENOUGH_REPLICAS response.  Returns true once for every few seconds in which the
+    // client has kept receiving that error.
+    bool has_retried_for_long(std::uint64_t now_ms);
+
     void note(const Stamp& stamp) { has_unnumbered_ = has_unnumbered_ || stamp.producer < 0; }
     // The client has sent a batch without a number.
     bool has_unnumbered() const { return has_unnumbered_; }
@@ -69,6 +73,9 @@ private:
     static constexpr std::uint64_t kMovingMs = 150;
     std::uint64_t moving_until_ms_ = 0;
     bool has_unnumbered_ = false;
+    // The first and the latest NOT_ENOUGH_REPLICAS response of the current series.
+    std::uint64_t first_rejected_ms_ = 0;
+    std::uint64_t last_rejected_ms_ = 0;
 };
 
 }  // namespace walrus::node::kafka

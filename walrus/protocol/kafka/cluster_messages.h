@@ -26,15 +26,32 @@ struct ApiVersionRange {
     static void fields(auto& io, auto& m) { io(m.key, m.min_version, m.max_version); }
 };
 
+// A feature (KIP-584) of which exactly one level is supported and finalized.
+struct FeatureLevel {
+    std::string name = {};
+    std::int16_t level = 0;
+
+    // The protocol has a range of levels here.
+    static void fields(auto& io, auto& m) { io(m.name, m.level, m.level); }
+};
+
 struct ApiVersionsResponse {
     static constexpr ApiKey kKey = ApiKey::kApiVersions;
     ErrorCode error = ErrorCode::kNone;
     std::vector<ApiVersionRange> api_keys = {};
     std::int32_t throttle_time_ms = 0;
+    std::vector<FeatureLevel> features = {};  // Written from version 3 on, and never read.
 
     static void fields(auto& io, auto& m) {
         io(m.error, m.api_keys);
         if (io.version() >= 1) io(m.throttle_time_ms);
+    }
+    void write_tags(Writer& out) const {
+        if (features.empty()) return out.tags();
+        out.uvarint(3);
+        out.tagged(0, features);         // SupportedFeatures
+        out.tagged(1, std::int64_t{0});  // FinalizedFeaturesEpoch
+        out.tagged(2, features);         // FinalizedFeatures
     }
 };
 

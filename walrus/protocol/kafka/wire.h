@@ -8,8 +8,8 @@
 //   }
 //
 // `io` is a Reader or a Writer; the order of the calls is the order on the wire.  In a flexible
-// version strings, bytes and arrays are compact and every struct ends with tagged fields, of which
-// we write none and skip all.
+// version strings, bytes and arrays are compact and every struct ends with tagged fields, all of
+// which the Reader skips.  The Writer writes none unless the struct has write_tags(Writer&).
 #pragma once
 
 #include <algorithm>
@@ -178,6 +178,15 @@ public:
 
     void uvarint(std::uint32_t value);
     void tags() { uvarint(0); }
+    // Writes one tagged field.  The caller has written the number of tagged fields.
+    template <class T>
+    void tagged(std::uint32_t tag, const T& value) {
+        std::string bytes;
+        Writer(bytes, version_, is_flexible_)(value);
+        uvarint(tag);
+        uvarint(static_cast<std::uint32_t>(bytes.size()));
+        out_ += bytes;
+    }
 
 private:
     template <class T>
@@ -188,6 +197,9 @@ private:
             integer(static_cast<std::int8_t>(value));
         } else if constexpr (std::is_integral_v<T>) {
             integer(value);
+        } else if constexpr (requires { value.write_tags(*this); }) {
+            T::fields(*this, value);
+            if (is_flexible_) value.write_tags(*this);
         } else {
             T::fields(*this, value);
             if (is_flexible_) tags();

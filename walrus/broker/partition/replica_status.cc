@@ -1,0 +1,130 @@
+#include "walrus/broker/partition/replica_status.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "walrus/cluster/metadata/placement.h"
+
+namespace walrus::broker {
+namespace {
+
+// The metadata cannot record a broker's death without a Raft quorum, so heartbeats count too.
+bool is_available(const Core& core, const cluster::ReplicaId& replica) {
+    return cluster::is_live_copy(core.state().data(), replica) &&
+           !core.member->is_unreachable(replica.node);
+}
+
+// While there is a controller, its verdict counts alone, so that all brokers report the same.
+bool is_reported_alive(const Core& core, cluster::NodeId id) {
+    const cluster::Node* const node = core.state().node(id);
+    if (node == nullptr || !node->serves()) return false;
+    return core.member->controller() != cluster::kNobody || !core.member->is_unreachable(id);
+}
+
+// Returns true if the broker lacks a segment that still waits for another replica.
+bool is_catching_up(const Core& core, const cluster::Topic& partition, cluster::NodeId id) {
+    const auto is_live = [&](const cluster::ReplicaId& replica) {
+        return cluster::is_live_copy(core.state().data(), replica);
+    };
+    return std::ranges::any_of(partition.segments, [&](const auto& entry) {
+        const cluster::Segment& segment = entry.second;
+        if (segment.length == 0) return false;
+        const cluster::ReplicaId* const own = segment.replica(id);
+        if (own != nullptr && is_live(*own)) return false;
+        return std::ranges::count_if(segment.replicas, is_live) <
+               partition.config.replication_factor;
+    });
+}
+
+bool is_in_sync(const Core& core, const cluster::Topic& partition, cluster::NodeId id) {
+    const cluster::ReplicaId* const replica = partition.last().replica(id);
+    if (replica == nullptr || !cluster::is_live_copy(core.state().data(), *replica)) return false;
+    const cluster::Topic* const output = core.topic(partition.compacted.companion);
+    return is_reported_alive(core, id) && !is_catching_up(core, partition, id) &&
+           (output == nullptr || !is_catching_up(core, *output, id));
+}
+
+std::vector<cluster::NodeId> replica_list(const Core& core, const cluster::Topic& partition) {
+    const std::size_t size = partition.config.replication_factor;
+    std::vector<cluster::NodeId> list;
+    const auto add = [&](cluster::NodeId id) {
+        const cluster::Node* const node = core.state().node(id);
+        const bool is_member = node != nullptr && node->state != cluster::NodeState::kRemoved;
+        if (is_member && list.size() < size && std::ranges::find(list, id) == list.end())
+            list.push_back(id);
+    };
+    const cluster::Segment& last = partition.last();
+    const std::vector<cluster::NodeId>& assigned = partition.config.assigned;
+    add(last.leader.node);
+    for (const cluster::ReplicaId& replica : last.replicas) add(replica.node);
+    for (const cluster::NodeId id : assigned) add(id);
+    if (list.size() < size) {
+        for (const auto& [id, node] : core.state().data().nodes)
+            if (!node.serves()) add(id);
+        for (const auto& [id, node] : core.state().data().nodes) add(id);
+    }
+    // Clients take the first replica for the preferred leader.
+    if (!assigned.empty())
+        std::ranges::stable_sort(
+            list, {}, [&](cluster::NodeId id) { return std::ranges::find(assigned, id); });
+    return list;
+}
+
+bool has_raft_quorum(const Core& core) {
+    const std::vector<cluster::NodeId> voters = core.member->metadata_facts().voters;
+    const auto reachable = std::ranges::count_if(
+        voters, [&](cluster::NodeId id) { return !core.member->is_unreachable(id); });
+    return 2 * reachable > std::ssize(voters);
+}
+
+// A new segment needs enough brokers for its replicas, and a Raft quorum to record it.
+bool can_open_segment(const Core& core, const cluster::TopicConfig& config) {
+    const auto is_candidate = [&](const auto& entry) {
+        return entry.second.state == cluster::NodeState::kLive &&
+               !core.member->is_unreachable(entry.first);
+    };
+    return std::ranges::count_if(core.state().data().nodes, is_candidate) >= config.min_ack &&
+           has_raft_quorum(core);
+}
+
+}  // namespace
+
+void describe_replicas(const Core& core, const cluster::Topic& partition, PartitionInfo& info) {
+    for (const cluster::NodeId node : replica_list(core, partition)) {
+        const auto id = static_cast<BrokerId>(node);
+        info.replicas.push_back(id);
+        if (id == info.leader || is_in_sync(core, partition, node))
+            info.in_sync.push_back(id);
+        else if (!is_reported_alive(core, node))
+            info.offline.push_back(id);
+    }
+}
+
+Status check_min_in_sync(const Core& core, const cluster::Topic& partition) {
+    const cluster::Segment& last = partition.last();
+    const auto available = std::ranges::count_if(
+        last.replicas,
+        [&](const cluster::ReplicaId& replica) { return is_available(core, replica); });
+    const std::uint32_t required = std::max(partition.config.min_ack, last.ack_quorum);
+    const bool is_durable_enough = last.ack_quorum >= partition.config.min_ack;
+    if ((available >= required && is_durable_enough) || can_open_segment(core, partition.config))
+        return {};
+    return Error{
+        Errc::kResourceExhausted,
+        fmt::format("not enough replicas: partition {} has {} in-sync replicas and a write "
+                    "requires {} (min.insync.replicas is {}); nothing was appended",
+                    partition.name, available, required, partition.config.min_ack)};
+}
+
+bool lacks_brokers(const Core& core, const cluster::TopicConfig& config) {
+    const auto is_reachable = [&](const auto& entry) {
+        return entry.second.state != cluster::NodeState::kRemoved &&
+               !core.member->is_unreachable(entry.first);
+    };
+    return std::ranges::count_if(core.state().data().nodes, is_reachable) < config.min_ack ||
+           !has_raft_quorum(core);
+}
+
+}  // namespace walrus::broker

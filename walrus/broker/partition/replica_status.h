@@ -1,0 +1,29 @@
+// A partition's replicas in Kafka's terms: the replica list, the in-sync replicas (ISR) and the
+// min.insync.replicas check.
+//
+// Walrus stores a replica set for each segment, and a new segment leaves out dead brokers.  Kafka's
+// tools expect one fixed list for the partition, so that list is derived here.
+#pragma once
+
+#include "walrus/broker/core.h"
+#include "walrus/broker/types.h"
+
+namespace walrus::broker {
+
+// Fills `replicas`, `in_sync` and `offline` of `info`, whose `leader` must be set.
+//
+// The replica list has as many brokers as the replication factor.  It starts with the replicas of
+// the last segment.  Missing places go to assigned brokers, then to dead ones, then to any other.
+// A replica is in sync if it is alive, belongs to the last segment, and is not missing an older
+// segment that is under-replicated.  The leader is always in sync.
+void describe_replicas(const Core& core, const cluster::Topic& partition, PartitionInfo& info);
+
+// Succeeds if a write can be acknowledged now, or once a new segment has replaced the dead
+// replicas.  Otherwise it fails with kResourceExhausted, and the caller must not append.
+Status check_min_in_sync(const Core& core, const cluster::Topic& partition);
+
+// Returns true if fewer brokers are reachable than min.insync.replicas or a Raft quorum requires.
+// check_min_in_sync() also fails for a moment while a broker restarts, which this ignores.
+bool lacks_brokers(const Core& core, const cluster::TopicConfig& config);
+
+}  // namespace walrus::broker
