@@ -54,7 +54,7 @@ Status lock_fd(const UniqueFd& fd, const std::string& path) {
     } while (rc != 0 && errno == EINTR);
     if (rc == 0) return {};
     if (errno == EWOULDBLOCK) {
-        return Error{Errc::kBusy, "lock: " + path + ": held by somebody else"};
+        return Error{Errc::kBusy, "lock: " + path + ": another process holds the lock"};
     }
     return posix_error("lock", path, errno);
 }
@@ -162,7 +162,7 @@ std::string PosixEnv::machine_run() const {
 
 Result<std::unique_ptr<IoQueue>> PosixEnv::open_queue(QueueKind kind, std::size_t depth) {
     if (kind == QueueKind::kUring) return UringQueue::open(depth);
-    if (depth == 0) return Error{Errc::kInvalidArgument, "open queue: depth 0"};
+    if (depth == 0) return Error{Errc::kInvalidArgument, "cannot open an I/O queue with depth 0"};
     return std::unique_ptr<IoQueue>(std::make_unique<InlineQueue>(depth));
 }
 

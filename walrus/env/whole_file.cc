@@ -7,7 +7,8 @@ Result<std::string> read_whole(Env& env, const std::string& path, std::uint64_t 
     if (!file) return file.error();
     const Result<std::uint64_t> size = (*file)->size();
     if (!size) return size.error();
-    if (*size > most_bytes) return Error{Errc::kTooLarge, path + ": too large for what it is"};
+    if (*size > most_bytes)
+        return Error{Errc::kTooLarge, path + ": the file is larger than its format allows"};
     std::string bytes(*size, '\0');
     const auto got = (*file)->read_at(std::as_writable_bytes(std::span(bytes)), 0);
     if (!got) return got.error();

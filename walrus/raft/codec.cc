@@ -168,10 +168,10 @@ Result<ConfState> decode_conf_state(Bytes bytes) {
 
 Status validate(const Message& message) {
     if (message.from == kNobody || message.to == kNobody || message.from == message.to) {
-        return corrupt("message without proper addresses");
+        return corrupt("message has an invalid sender or recipient");
     }
     if (message.term == 0 || message.term > kMaxPosition) {
-        return corrupt("message of an impossible term");
+        return corrupt("message has an invalid term");
     }
     if (const auto* append = std::get_if<AppendRequest>(&message.body)) {
         return check_entries(*append, message.term);

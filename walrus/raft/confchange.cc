@@ -75,7 +75,7 @@ Result<ConfState> apply(const ConfState& current, const ConfChange& change) {
         if (!current.joint()) return invalid("there is no joint configuration to leave");
         return leave_joint(current);
     }
-    if (current.joint()) return invalid("a joint change is under way");
+    if (current.joint()) return invalid("a joint configuration change is in progress");
     auto target = target_of(current, change);
     if (!target) return target;
     if (target->voters.empty()) return invalid("no voter would be left");

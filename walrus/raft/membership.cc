@@ -12,7 +12,7 @@ Result<Proposed> Raft::propose_conf_change(const ConfChange& change) {
     if (role_ != Role::kLeader) {
         return Error{Errc::kNotLeader, "raft: the leader is node " + std::to_string(leader_)};
     }
-    if (transferring()) return Error{Errc::kBusy, "raft: leadership is being handed over"};
+    if (transferring()) return Error{Errc::kBusy, "raft: a leadership transfer is in progress"};
     const bool pending = confs_.latest_index() > log_.commit_index();
     if (pending && !mutant_on(Mutant::kOverlappingConfChanges)) {
         return Error{Errc::kBusy, "raft: a configuration change is not committed yet"};
@@ -20,7 +20,7 @@ Result<Proposed> Raft::propose_conf_change(const ConfChange& change) {
     // Without this, changes of two terms could each be decided by a majority that does not meet the
     // other (found by Ongaro in 2015; trap 6).
     if (!committed_in_this_term() && !mutant_on(Mutant::kConfChangeBeforeNoop)) {
-        return Error{Errc::kBusy, "raft: nothing of this term is committed yet"};
+        return Error{Errc::kBusy, "raft: the leader has not committed an entry in its term yet"};
     }
     auto next = apply(conf(), change);
     if (!next) return next.error();
@@ -103,7 +103,7 @@ Status Raft::transfer_leader(NodeId to) {
                      "raft: node " + std::to_string(to) + " cannot take over the leadership"};
     }
     if (transferring() && transfer_to_ != to) {
-        return Error{Errc::kBusy, "raft: leadership is being handed over"};
+        return Error{Errc::kBusy, "raft: a leadership transfer is in progress"};
     }
     if (transferring()) return {};
     transfer_to_ = to;

@@ -15,14 +15,16 @@ Error damaged(std::string what) {
 
 Status check_contiguous(const std::vector<Entry>& entries, const HardState& hard_state) {
     for (std::size_t i = 0; i < entries.size(); ++i) {
-        if (entries[i].index == 0 || entries[i].term == 0) return damaged("an entry has no place");
-        if (entries[i].term > hard_state.term) return damaged("an entry is of a later term");
+        if (entries[i].index == 0 || entries[i].term == 0)
+            return damaged("an entry has index 0 or term 0");
+        if (entries[i].term > hard_state.term)
+            return damaged("an entry has a term above the current term");
         if (i == 0) continue;
         if (entries[i].index != entries[i - 1].index + 1) {
             return damaged("gap before index " + std::to_string(entries[i].index));
         }
         if (entries[i].term < entries[i - 1].term) {
-            return damaged("terms fall at index " + std::to_string(entries[i].index));
+            return damaged("the term decreases at index " + std::to_string(entries[i].index));
         }
     }
     return {};

@@ -18,7 +18,7 @@ Status Raft::admit_read(ReadId id, NodeId from) {
     // Until its own first entry commits, a leader may not know how far its predecessors got (trap
     // 8).
     if (!committed_in_this_term() && !mutant_on(Mutant::kReadBeforeNoop)) {
-        return Error{Errc::kBusy, "raft: nothing of this term is committed yet"};
+        return Error{Errc::kBusy, "raft: the leader has not committed an entry in its term yet"};
     }
     if (reads_.size() >= options_.max_pending_reads) {
         return Error{Errc::kResourceExhausted,

@@ -23,7 +23,7 @@ Result<Proposed> Raft::propose(Payload data) {
         send(leader_, ProposeRequest{std::move(data)});
         return Proposed{.forwarded = true, .leader = leader_};
     }
-    if (transferring()) return Error{Errc::kBusy, "raft: leadership is being handed over"};
+    if (transferring()) return Error{Errc::kBusy, "raft: a leadership transfer is in progress"};
     const std::uint64_t cost = data.size() + sizeof(Entry);
     if (uncommitted_bytes_ > 0 && uncommitted_bytes_ + cost > options_.max_uncommitted_bytes) {
         return Error{Errc::kResourceExhausted,

@@ -97,7 +97,7 @@ Result<FileHeader> decode_file_header(Bytes from) {
         return Error{Errc::kCorruption, "log file header: bad magic"};
     const std::byte* at = from.data();
     if (load_le<std::uint32_t>(at + kFileHeaderUsed) != crc32c(from.first(kFileHeaderUsed)))
-        return Error{Errc::kCorruption, "log file header: checksum differs"};
+        return Error{Errc::kCorruption, "log file header: checksum mismatch"};
     if (const auto version = load_le<std::uint32_t>(at + 8); version != kFormatVersion)
         return Error{Errc::kUnsupported,
                      "log file header: format version " + std::to_string(version)};
@@ -125,15 +125,16 @@ Result<LogFormat> decode_log_format(std::string_view text) {
     if (std::sscanf(copy.c_str(), "walrus-wal %u\n", &format.version) != 1)
         return Error{Errc::kCorruption, "FORMAT: not the FORMAT file of a walrus log"};
     if (format.version < kFormatVersion || format.version > kSortedFormatVersion)
-        return Error{Errc::kUnsupported,
-                     "FORMAT: format version " + std::to_string(format.version) +
-                         ", this build knows up to " + std::to_string(kSortedFormatVersion)};
+        return Error{Errc::kUnsupported, "FORMAT: format version " +
+                                             std::to_string(format.version) +
+                                             ", but this build supports versions up to " +
+                                             std::to_string(kSortedFormatVersion)};
     if (std::sscanf(copy.c_str(), "walrus-wal %*u\nshards %u\nfile_size %llu\n", &format.shards,
                     &file_size) != 2)
         return Error{Errc::kCorruption, "FORMAT: unreadable"};
     format.file_size = file_size;
     if (copy != encode_log_format(format))
-        return Error{Errc::kCorruption, "FORMAT: checksum differs"};
+        return Error{Errc::kCorruption, "FORMAT: checksum mismatch"};
     return format;
 }
 

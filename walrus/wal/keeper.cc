@@ -93,7 +93,8 @@ void Keeper::shrink_surplus(MutexLock& lock) {
     lock.unlock();
     const Status shrunk = files_.shrink_surplus();
     lock.lock();
-    if (!shrunk) log(LogLevel::kWarn, "spare files: " + shrunk.error().to_string());
+    if (!shrunk)
+        log(LogLevel::kWarn, "cannot delete spare WAL files: " + shrunk.error().to_string());
 }
 
 void Keeper::keep_sorting(MutexLock& lock) {
@@ -111,7 +112,7 @@ void Keeper::keep_sorting(MutexLock& lock) {
     if (more && *more) rest_ms = busy ? (100 - share) * took_ns / share / 1'000'000 + 1 : 0;
     next_sort_ms_ = now_ns() / 1'000'000 + rest_ms;
     if (!more && more.error().code != Errc::kClosed && more.error().code != Errc::kNoSpace)
-        log(LogLevel::kWarn, "sorting old files: " + more.error().to_string());
+        log(LogLevel::kWarn, "cannot rewrite old WAL files: " + more.error().to_string());
 }
 
 }  // namespace walrus::wal

@@ -86,9 +86,10 @@ env::FileSystemFacts file_system_of(env::Env& env, const std::string& directory)
 void warn_of_lost_locks(const env::File& lock, const std::string& path) {
     const env::FileSystemFacts facts = lock.file_system();
     if (!facts.loses_locks) return;
-    log(LogLevel::kWarn, path + ": is on " + std::string(facts.name) +
-                             ", where two machines may come to hold one lock: see to it that no "
-                             "other opens this log, or use a disk of this machine");
+    log(LogLevel::kWarn,
+        path + ": is on " + std::string(facts.name) +
+            ", where file locks do not reliably exclude other hosts; make sure that no "
+            "other host opens this WAL, or use a local disk");
 }
 
 }  // namespace
@@ -163,7 +164,7 @@ Result<ChosenBackend> choose_backend(const Options& options, const std::string& 
     if (!direct) return direct.error();
     Status uring;
     if (!options.allow_uring)
-        uring = Error{Errc::kUnsupported, "io_uring is forbidden by the options"};
+        uring = Error{Errc::kUnsupported, "io_uring is disabled by the options"};
     else if (auto queue = options.env->open_queue(env::QueueKind::kUring, 1); !queue)
         uring = std::move(queue).error();
 
@@ -191,7 +192,7 @@ Result<ChosenBackend> choose_backend(const Options& options, const std::string& 
         if (!uring) line += " reason=\"" + uring.error().message + "\"";
         if (file_system.syncs_apart)
             line += " reason=\"" + std::string(file_system.name) +
-                    " may ignore that a write is to be durable: a sync follows each\"";
+                    " may ignore RWF_DSYNC, so each write is followed by a sync\"";
         log(LogLevel::kInfo, line);
     }
     return chosen;

@@ -97,7 +97,7 @@ Status LogFiles::check_volumes() const {
         const std::uint64_t next = (*volumes_)[i - 1].last + 1;
         if ((*volumes_)[i].first == next) continue;
         return Error{Errc::kCorruption, config_.directory + ": log file " + log_file_name(next) +
-                                            " is missing between others"};
+                                            " is missing, although earlier and later files exist"};
     }
     return {};
 }
@@ -264,7 +264,7 @@ Status LogFiles::prepare(std::uint64_t number, const std::function<Zeros()>& zer
             const Zeros next = zeros();
             if (next == Zeros::kLeaveRest) return {};
             if (next == Zeros::kGiveUp)
-                return Error{Errc::kClosed, "preparing a log file: closing"};
+                return Error{Errc::kClosed, "cannot prepare a WAL file: the WAL is closing"};
             const std::uint64_t length = std::min(kFillChunk, config_.file_size - at);
             WALRUS_RETURN_IF_ERROR(write_zeros(file, at, length));
         }
@@ -351,7 +351,8 @@ Status LogFiles::replace(const Volumes& sources, std::uint64_t number) {
     {
         const std::lock_guard lock(mutex_);
         if (!are_there())
-            return Error{Errc::kNotFound, "sorted file: what it stands for was given up"};
+            return Error{Errc::kNotFound,
+                         "the WAL files that the rewritten file replaces were deleted"};
     }
     WALRUS_RETURN_IF_ERROR(
         config_.env->rename(path(kSortedTemporary), path(sorted_file_name(made))));

@@ -101,27 +101,27 @@ Status Options::validate() const {
     };
     if (data_dir.empty()) return bad("data_dir is empty");
     if (file_size % env::kBlockSize != 0 || file_size < 16 * env::kBlockSize)
-        return bad("file_size must be a multiple of 4096, and 65536 at least");
+        return bad("file_size must be a multiple of 4096 and at least 65536");
     if (ring_size % env::kBlockSize != 0 || ring_size < 16 * env::kBlockSize)
-        return bad("ring_size must be a multiple of 4096, and 65536 at least");
-    if (shards > 256) return bad("shards must be 256 at most");
-    if (prepared_files == 0) return bad("prepared_files must be 1 at least");
-    if (sort_percent > 100) return bad("sort_percent must be 100 at most");
+        return bad("ring_size must be a multiple of 4096 and at least 65536");
+    if (shards > 256) return bad("shards must be at most 256");
+    if (prepared_files == 0) return bad("prepared_files must be at least 1");
+    if (sort_percent > 100) return bad("sort_percent must be at most 100");
     const std::uint64_t largest = std::min(file_size, ring_size) / 4;
     if (limits.max_batch_bytes > largest || limits.max_batch_bytes > 0xFFFF'FFFF)
         return bad(
-            "limits.max_batch_bytes must be a quarter of ring_size and of file_size at most (" +
+            "limits.max_batch_bytes must be at most a quarter of ring_size and of file_size (" +
             std::to_string(largest) + "), and below 4 GiB");
     if (limits.max_record_bytes > limits.max_batch_bytes)
         return bad("limits.max_record_bytes is above limits.max_batch_bytes");
-    if (limits.max_batch_records == 0) return bad("limits.max_batch_records must be 1 at least");
-    if (limits.max_opaque_records == 0) return bad("limits.max_opaque_records must be 1 at least");
+    if (limits.max_batch_records == 0) return bad("limits.max_batch_records must be at least 1");
+    if (limits.max_opaque_records == 0) return bad("limits.max_opaque_records must be at least 1");
     if (limits.max_topic_name_bytes == 0 || limits.max_topic_name_bytes > 255)
         return bad("limits.max_topic_name_bytes must be in 1..255");
-    if (limits.max_topics == 0) return bad("limits.max_topics must be 1 at least");
+    if (limits.max_topics == 0) return bad("limits.max_topics must be at least 1");
     if (limits.max_consumers_per_topic > 65'535)
-        return bad("limits.max_consumers_per_topic must be 65535 at most");
-    if (consistency.persist_every == 0) return bad("consistency.persist_every must be 1 at least");
+        return bad("limits.max_consumers_per_topic must be at most 65535");
+    if (consistency.persist_every == 0) return bad("consistency.persist_every must be at least 1");
     if (backend == Backend::kUring && !allow_uring)
         return Error{Errc::kUnsupported,
                      "backend uring: forbidden by allow_uring = false "

@@ -65,7 +65,9 @@ Result<std::unique_ptr<env::MappedRing>> Shard::recover_log(RecoveredLog& recove
     recovered = std::move(*found);
     if (ring != nullptr && ring->failed() && durability_ != DurabilityClass::kDisk) {
         durability_ = DurabilityClass::kDisk;
-        log(LogLevel::kWarn, path + ": cannot be written: this run acknowledges from the disk");
+        log(LogLevel::kWarn, path +
+                                 ": the ring file cannot be written; using durability class disk "
+                                 "until the next start");
     }
     const bool in_memory = durability_ == DurabilityClass::kDisk;
     if (ring != nullptr && ring_size == options_.ring_size && !in_memory) return ring;
@@ -146,8 +148,9 @@ Status Shard::recover_and_start() {
         if (made)
             queue = std::move(*made);
         else
-            log(LogLevel::kWarn,
-                config_.directory + ": writes without io_uring: " + made.error().message);
+            log(LogLevel::kWarn, config_.directory +
+                                     ": cannot use io_uring, falling back to blocking writes: " +
+                                     made.error().message);
     }
     writer_ = std::make_unique<LogWriter>(config, *files_, *ring_, std::move(queue), *this);
     keeper_.emplace(options_, *writer_, *files_, static_cast<Chores&>(*this));
@@ -332,7 +335,7 @@ Result<Ticket> Shard::append_async(std::string_view name, const BatchSource& sou
                                    AckCallback callback, Admission admission) {
     MutexLock lock(writer_->mutex());
     if (admission == Admission::kDataNow && too_much_outstanding(source.body_length()))
-        return Error{Errc::kBusy, "log: max_outstanding_bytes are not acknowledged yet"};
+        return Error{Errc::kBusy, "the unacknowledged appends have reached max_outstanding_bytes"};
     WALRUS_RETURN_IF_ERROR(wait_outstanding(lock, source.body_length()));
     const Result<Appended> appended = append_locked(lock, name, source, false, admission);
     if (!appended) return appended.error();

@@ -32,7 +32,8 @@ private:
 
 Result<std::unique_ptr<Driver>> Shard::make_driver(std::function<void()> wake) {
     if (options_.durability != DurabilityClass::kDisk || !config_.uring || !threaded())
-        return Error{Errc::kUnsupported, "driver: needs class disk and a backend with a queue"};
+        return Error{Errc::kUnsupported,
+                     "a driver requires durability class disk and a backend with an I/O queue"};
     Result<std::unique_ptr<env::IoQueue>> queue =
         options_.env->open_queue(env::QueueKind::kUring, kQueueDepth);
     if (!queue) return std::move(queue).error();

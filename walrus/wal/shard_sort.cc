@@ -41,7 +41,8 @@ Result<bool> Shard::sort_some(bool space_only) {
     files_->abandon_sorted();
     if (placed.error().code == Errc::kNotFound) return true;  // Retention was faster.
     if (!is_lasting(placed.error().code)) return placed.error();
-    log(LogLevel::kWarn, "sorting old files: " + placed.error().to_string() + "; left as it is");
+    log(LogLevel::kWarn, "cannot rewrite old WAL files: " + placed.error().to_string() +
+                             "; the files are unchanged");
     for (const Volume& source : done->job().sources) left_as_it_is_.insert(source.number);
     return true;
 }

@@ -247,7 +247,7 @@ Status TopicTable::apply_snapshot(const Frame& frame) {
     incoming_->entered_wall_ms_ = load_le<std::uint64_t>(frame.body.data());
     Bytes body = frame.body.subspan(kSnapshotPrefix);
     for (std::uint32_t i = 0; i < frame.header.record_count; ++i)
-        if (!incoming_->decode_entry(body)) return contradiction(frame, "damaged snapshot entry");
+        if (!incoming_->decode_entry(body)) return contradiction(frame, "corrupt snapshot entry");
     if (!body.empty()) return contradiction(frame, "snapshot longer than its entries");
     if ((flags & kSnapshotLast) == 0) return {};
     const std::unique_ptr<TopicTable> whole = std::move(incoming_);

@@ -58,7 +58,8 @@ public:
         AckCallback callback, WhenFull when_full,
         std::span<const std::optional<std::uint32_t>> crcs) override {
         if (!heads.empty() && heads.size() != rests.size())
-            return Error{Errc::kInvalidArgument, "batch: not as many heads as records"};
+            return Error{Errc::kInvalidArgument,
+                         "batch: the number of heads differs from the number of records"};
         WALRUS_RETURN_IF_ERROR(check_batch(topic, rests, heads));
         if (!rests.empty())
             return shard(topic).append_async(topic, BatchSource::of(rests, heads, crcs), callback,
@@ -85,7 +86,7 @@ public:
     Status wait(const Ticket& ticket) override {
         WALRUS_RETURN_IF_ERROR(check_open());
         if (ticket.shard >= shards_.size())
-            return Error{Errc::kInvalidArgument, "ticket: not of this log"};
+            return Error{Errc::kInvalidArgument, "the ticket belongs to another WAL"};
         return shards_[ticket.shard]->wait(ticket.end);
     }
 
@@ -198,7 +199,8 @@ public:
 
     Result<std::unique_ptr<Driver>> make_driver(std::function<void()> wake) override {
         WALRUS_RETURN_IF_ERROR(check_open());
-        if (shards_.size() != 1) return Error{Errc::kUnsupported, "driver: of one shard only"};
+        if (shards_.size() != 1)
+            return Error{Errc::kUnsupported, "a driver requires a WAL with exactly one shard"};
         return shards_.front()->make_driver(std::move(wake));
     }
 
@@ -240,7 +242,7 @@ private:
         for (const char c : topic)
             if (static_cast<unsigned char>(c) < 0x20 || c == 0x7F || c == '/')
                 return Error{Errc::kInvalidArgument,
-                             "topic name: holds a control character or '/'"};
+                             "topic name: contains a control character or '/'"};
         return {};
     }
 
@@ -278,7 +280,7 @@ private:
         const Limits& limits = options_->limits;
         if (batch.record_count == 0 || batch.record_count > limits.max_opaque_records)
             return Error{Errc::kInvalidArgument,
-                         "opaque batch: stands for " + std::to_string(batch.record_count) +
+                         "opaque batch: declares " + std::to_string(batch.record_count) +
                              " records, must be 1 to " + std::to_string(limits.max_opaque_records)};
         if (batch.bytes.size() > limits.max_batch_bytes)
             return Error{Errc::kTooLarge, "opaque batch: " + std::to_string(batch.bytes.size()) +

@@ -244,13 +244,13 @@ TEST_F(Logged, WhoMayIgnoreDurableWritesGetsNoQueueAndTheLogSaysSo) {
     log_.env().set_file_system({.name = "fuse", .loses_locks = false, .syncs_apart = true});
     ASSERT_TRUE(log_.open());
     EXPECT_EQ(log_.wal().stats().backend, "direct");
-    EXPECT_THAT(lines_, Contains(HasSubstr("fuse may ignore that a write is to be durable")));
+    EXPECT_THAT(lines_, Contains(HasSubstr("fuse may ignore RWF_DSYNC")));
 }
 
 TEST_F(Logged, ALockThatCanGetLostIsWarnedOf) {
     log_.env().set_file_system({.name = "nfs", .loses_locks = true, .syncs_apart = false});
     ASSERT_TRUE(log_.open());
-    EXPECT_THAT(lines_, Contains(HasSubstr("is on nfs, where two machines may come to hold")));
+    EXPECT_THAT(lines_, Contains(HasSubstr("is on nfs, where file locks do not reliably")));
 }
 
 TEST_F(Logged, AFileSystemThatOpensDirectFilesAndWritesNoneIsUsedThroughTheCache) {
@@ -280,7 +280,7 @@ TEST_F(Logged, AShardThatGetsNoQueueWritesWithoutOne) {
         Errc::kUnsupported);
     const Status status = log_.open();
     ASSERT_TRUE(status) << status.error().to_string();
-    EXPECT_THAT(lines_, Contains(HasSubstr("writes without io_uring")));
+    EXPECT_THAT(lines_, Contains(HasSubstr("cannot use io_uring")));
     for (const char* topic : {"a", "b", "c", "d", "e"})
         EXPECT_TRUE(log_.wal().append(topic, as_bytes("x")));
     ASSERT_TRUE(log_.close());

@@ -34,7 +34,8 @@ Status Calls::receive(net::PeerId from, std::string_view frame) {
     Fields fields(frame);
     const auto kind = fields.take<std::uint8_t>();
     const auto id = fields.take<std::uint64_t>();
-    if (!fields.ok() || kind > kNobody) return Error{Errc::kCorruption, "calls: malformed frame"};
+    if (!fields.ok() || kind > kNobody)
+        return Error{Errc::kCorruption, "malformed peer request frame"};
     if (kind == kQuestion) {
         handle(from, id, as_text(fields.take_rest()));
     } else if (kind == kAnswer) {
@@ -42,7 +43,7 @@ Status Calls::receive(net::PeerId from, std::string_view frame) {
     } else {
         finish(id, from,
                Error{Errc::kUnsupported,
-                     "calls: node " + std::to_string(from) + " does not answer questions"});
+                     "broker " + std::to_string(from) + " does not accept peer requests"});
     }
     return {};
 }
@@ -58,7 +59,7 @@ void Calls::handle(cluster::NodeId from, std::uint64_t id, std::string_view requ
     };
     if (handler_) return handler_(from, request, std::move(answer));
     if (from != self_) return transport_.send(from, channel_, frame_of(kNobody, id, {}));
-    finish(id, from, Error{Errc::kUnsupported, "calls: this node does not answer questions"});
+    finish(id, from, Error{Errc::kUnsupported, "this broker does not accept peer requests"});
 }
 
 void Calls::finish(std::uint64_t id, cluster::NodeId from, Result<std::string> answer) {
@@ -77,8 +78,8 @@ void Calls::tick(std::uint64_t now_ms) {
         if (found == open_.end()) continue;
         const cluster::NodeId to = found->second.to;
         finish(id, to,
-               Error{Errc::kTimeout, "calls: node " + std::to_string(to) +
-                                         " did not answer in time; the outcome is unknown"});
+               Error{Errc::kTimeout, "broker " + std::to_string(to) +
+                                         " did not respond in time; the outcome is unknown"});
     }
 }
 
@@ -88,8 +89,8 @@ void Calls::give_up(cluster::NodeId to) {
         if (open.to == to) asked.push_back(id);
     for (const std::uint64_t id : asked)
         finish(id, to,
-               Error{Errc::kTimeout, "calls: node " + std::to_string(to) +
-                                         " is taken for dead; the outcome is unknown"});
+               Error{Errc::kTimeout, "broker " + std::to_string(to) +
+                                         " is considered dead; the outcome is unknown"});
 }
 
 }  // namespace walrus::member

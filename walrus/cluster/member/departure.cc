@@ -37,7 +37,7 @@ void Departure::tick(std::uint64_t now_ms, bool registered) {
         parts_.raft.hand_over();
     }
     if (now_ms < deadline_ms_) return;
-    finish(Error{Errc::kTimeout, "the others did not take everything over in time"});
+    finish(Error{Errc::kTimeout, "the other brokers did not take over leadership in time"});
 }
 
 bool Departure::is_needed() const {

@@ -19,9 +19,9 @@ Result<MemberFile> begin(const MemberOptions& options) {
         const bool is_ours =
             (*found)->phase == MemberPhase::kBootstrapping && (*found)->node == options.id;
         if (is_ours) return **found;
-        return Error{Errc::kAlreadyExists, options.directory + ": node " +
+        return Error{Errc::kAlreadyExists, options.directory + ": contains broker " +
                                                std::to_string((*found)->node) +
-                                               " is here already; use another directory"};
+                                               " already; use another directory"};
     }
     WALRUS_RETURN_IF_ERROR(expect_unused(options));
     MemberFile file{.phase = MemberPhase::kBootstrapping, .node = options.id};

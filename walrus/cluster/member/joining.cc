@@ -34,7 +34,7 @@ public:
     void start() {
         if (const Status prepared = prepare(); !prepared) return finish(prepared);
         deadline_ms_ = loop_.now_ms() + options_.join_timeout_ms;
-        last_error_ = {Errc::kTimeout, "nobody answered"};
+        last_error_ = {Errc::kTimeout, "no broker responded"};
         max_version_ = options_.max_cluster_version;
         ask(addresses_.front());
     }
@@ -48,9 +48,9 @@ private:
         if (!*found) {
             WALRUS_RETURN_IF_ERROR(expect_unused(options_));
         } else if ((*found)->phase != MemberPhase::kJoining || (*found)->node != options_.id) {
-            return Error{Errc::kAlreadyExists, options_.directory + ": node " +
+            return Error{Errc::kAlreadyExists, options_.directory + ": contains broker " +
                                                    std::to_string((*found)->node) +
-                                                   " is here already; use another directory"};
+                                                   " already; use another directory"};
         } else {
             cluster_ = (*found)->cluster;
             WALRUS_RETURN_IF_ERROR(make_disk());

@@ -40,15 +40,15 @@ Result<MemberFile> decode_member_file(std::string_view bytes) {
     if (bytes.size() < kSum) return damaged("too short");
     const std::string_view body = bytes.substr(0, bytes.size() - kSum);
     const auto sum = load_le<std::uint32_t>(as_bytes(bytes).data() + body.size());
-    if (sum != crc32c(as_bytes(body))) return damaged("its checksum differs");
+    if (sum != crc32c(as_bytes(body))) return damaged("checksum mismatch");
     Fields fields(body);
-    if (as_text(fields.take_bytes(kMagic.size())) != kMagic) return damaged("another kind of file");
+    if (as_text(fields.take_bytes(kMagic.size())) != kMagic) return damaged("bad magic");
     const auto version = fields.take<std::uint8_t>();
-    if (version == 0 || version > kFileVersion) return damaged("of another version");
+    if (version == 0 || version > kFileVersion) return damaged("unsupported format version");
     MemberFile file{.of_older_build = version < kFileVersionOfClusterVersion1};
     wire::Reader reader(fields.take_rest(), version);
     reader(file);
-    if (!reader.done()) return damaged("its fields make no sense");
+    if (!reader.done()) return damaged("malformed fields");
     return file;
 }
 

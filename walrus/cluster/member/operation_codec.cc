@@ -42,7 +42,8 @@ Result<std::string> decode_operation_answer(std::string_view bytes) {
     if (!answer) return answer.error();
     if (answer->code == 0) return answer->text;
     const auto code = static_cast<Errc>(answer->code - 1);
-    if (code > last_of(code)) return Error{Errc::kCorruption, "operators: a malformed answer"};
+    if (code > last_of(code))
+        return Error{Errc::kCorruption, "malformed response to an admin operation"};
     return Error{code, answer->text};
 }
 

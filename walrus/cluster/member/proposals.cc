@@ -72,7 +72,7 @@ void Proposals::tick(std::uint64_t now_ms, const raft::Raft& raft) {
         if (now_ms >= open.deadline_ms) {
             decide(here, Error{Errc::kTimeout,
                                "metadata: the command was not applied in time; its outcome is "
-                               "unknown: look, and ask again"});
+                               "unknown; check the result before retrying"});
             continue;
         }
         if (!open.due && is_lost(open, raft)) open.due = true;

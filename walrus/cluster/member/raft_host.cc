@@ -78,8 +78,8 @@ Status RaftHost::receive(net::PeerId from, std::string_view frame) {
     Result<raft::Message> message = raft::decode_message(as_bytes(frame));
     if (!message) return message.error();
     if (message->from != from) {
-        return Error{Errc::kCorruption,
-                     "raft: a message in the name of node " + std::to_string(message->from)};
+        return Error{Errc::kCorruption, "raft: a message falsely names its sender as broker " +
+                                            std::to_string(message->from)};
     }
     return raft_->step(*std::move(message));
 }

@@ -58,7 +58,8 @@ void RaftHost::tick_reads() {
         at = over || lost ? reads_.erase(at) : std::next(at);
     }
     for (const auto& each : late) {
-        each(Error{Errc::kTimeout, "metadata: no leader confirmed the read in time; ask again"});
+        each(Error{Errc::kTimeout,
+                   "metadata: no leader confirmed the read in time; retry the request"});
     }
 }
 

@@ -74,8 +74,8 @@ Status SegmentHost::receive(net::PeerId from, const Payload& frame) {
     Result<cluster::Message> message = cluster::decode_message(frame);
     if (!message) return message.error();
     if (message->from != from) {
-        return Error{Errc::kCorruption,
-                     "segments: a message in the name of node " + std::to_string(message->from)};
+        return Error{Errc::kCorruption, "segments: a message falsely names its sender as broker " +
+                                            std::to_string(message->from)};
     }
     const std::vector<cluster::Batch>* batches = batches_of(*message);
     const auto fits = [&](const cluster::Batch& batch) {
@@ -84,8 +84,8 @@ Status SegmentHost::receive(net::PeerId from, const Payload& frame) {
     };
     if (batches != nullptr && !std::ranges::all_of(*batches, fits)) {
         return Error{Errc::kTooLarge,
-                     "segments: a batch that this node's log cannot hold; give "
-                     "all nodes the same ring size"};
+                     "received a batch that is too large for this broker's WAL; set "
+                     "the same ring_size_bytes on all brokers"};
     }
     if (exceeds_capacity(*message)) return {};  // The sender repeats it, or uses other replicas.
     if (const cluster::SegmentKey* key = key_of(*message)) touched_.push_back(*key);
@@ -322,9 +322,10 @@ void SegmentHost::read_for_peer(const cluster::DiskRead& request) {
 void SegmentHost::note_damage(const cluster::SegmentKey& key, const Error& error) {
     const cluster::Replica* copy = node_->replica(key);
     if (!replica_store::is_damage(error) || copy == nullptr || copy->damaged()) return;
-    log(LogLevel::kError, "this node's copy of segment " + std::to_string(key.segment) +
-                              " of topic " + std::to_string(key.topic) + " is damaged: " +
-                              error.to_string() + "; another one is made when others have it all");
+    log(LogLevel::kError,
+        "this broker's replica of segment " + std::to_string(key.segment) + " of partition id " +
+            std::to_string(key.topic) + " is corrupt: " + error.to_string() +
+            "; it will be rebuilt once another replica is verified to be complete");
     node_->found_damaged(key);
 }
 

@@ -9,7 +9,7 @@ namespace {
 
 Error not_here(Offset offset) {
     return {Errc::kOutOfRange,
-            "segments: nothing readable on this node at offset " + std::to_string(offset.value)};
+            "this broker has no readable records at offset " + std::to_string(offset.value)};
 }
 
 // `end` is a boundary, so batches are below it or not.
@@ -67,7 +67,7 @@ void SegmentHost::read(cluster::TopicId id, Offset from, std::uint64_t max_bytes
                        ReadCallback done) {
     const cluster::Topic* topic = state_.topic(id);
     if (topic == nullptr) {
-        return done(Error{Errc::kNotFound, "segments: no topic " + std::to_string(id)});
+        return done(Error{Errc::kNotFound, "there is no partition with id " + std::to_string(id)});
     }
     const cluster::Segment* segment = segment_at(*topic, from);
     if (segment == nullptr) return done(not_here(from));

@@ -56,7 +56,7 @@ Result<Head> decode_head(Bytes bytes) {
                        as_text(bytes.first(kMagic.size())) == kMagic &&
                        load_le<std::uint32_t>(bytes.data() + kMagic.size()) ==
                            crc32c(bytes.subspan(body, kHeadBytes));
-    if (!whole) return Error{Errc::kCorruption, "its head is damaged"};
+    if (!whole) return Error{Errc::kCorruption, "its header is corrupt"};
     Head head;
     wire::Reader reader(bytes.subspan(body, kHeadBytes));
     reader(head);
@@ -81,7 +81,7 @@ Result<SavedCopy> decode_copy(Bytes body) {
 
 // The next entry; its size is believed only with its sum.
 Result<SavedCopies::Entry> take_entry(Bytes& left) {
-    const Error damaged{Errc::kCorruption, "an entry is damaged"};
+    const Error damaged{Errc::kCorruption, "an entry is corrupt"};
     if (left.size() < kEntryBytes) return damaged;
     const std::size_t size = load_le<std::uint32_t>(left.data());
     if (left.size() - kEntryBytes < size) return damaged;
@@ -156,8 +156,8 @@ Result<SavedCopies> read_checkpoint(env::Env& env, const std::string& directory,
     const Result<Head> head = decode_head(as_bytes(*bytes));
     if (!head) saved.fault = head.error().message;
     if (head && head->version != kCheckpointVersion)
-        saved.fault = "it is of version " + std::to_string(head->version);
-    if (head && head->identity != identity) saved.fault = "it is another disk's";
+        saved.fault = "it has the unsupported version " + std::to_string(head->version);
+    if (head && head->identity != identity) saved.fault = "it belongs to another disk";
     if (!saved.fault.empty()) return saved;
     Bytes left = as_bytes(*bytes).subspan(kMagic.size() + kSumBytes + kHeadBytes);
     for (std::uint32_t i = 0; i < head->copies; ++i) {

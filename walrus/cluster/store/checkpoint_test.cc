@@ -147,7 +147,7 @@ TEST_F(CheckpointTest, AnotherDisksIsNotBelieved) {
     write(1);
     for (const Identity& other : {Identity{9, 2, 3}, Identity{1, 9, 3}, Identity{1, 2, 9}}) {
         EXPECT_TRUE(read(env_, other).copies.empty());
-        EXPECT_EQ(read(env_, other).fault, "it is another disk's");
+        EXPECT_EQ(read(env_, other).fault, "it belongs to another disk");
     }
 }
 

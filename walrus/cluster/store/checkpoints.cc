@@ -135,7 +135,7 @@ void ReplicaStore::checkpoint_written(const Checkpoint& checkpoint, const Status
         patience_ = kPatientCalls;
         if (written.error().code == Errc::kNoSpace) return;  // Others tell of that.
         log(LogLevel::kWarn, options_.directory +
-                                 ": no checkpoint, so a start after a crash "
+                                 ": cannot write the checkpoint, so recovery after a crash "
                                  "would take longer: " +
                                  written.error().to_string());
         return;

@@ -58,12 +58,14 @@ int compare(const std::vector<std::string>& directories) {
 
 int main(int argc, char** argv) {
     set_log_sink(stderr_log_sink(LogLevel::kWarn));
-    CLI::App app("Compares what stopped nodes of a cluster hold.", "walrus-replicas");
+    CLI::App app("Compare the replicas of stopped brokers.", "walrus-replicas");
     app.footer(kFooter);
     app.set_version_flag("--version",
                          fmt::format("walrus-replicas {} ({})", kVersion, build_commit()));
     std::vector<std::string> directories;
-    app.add_option("directory", directories, "Of each node: node_N/cluster/replicas")->required();
+    app.add_option("directory", directories,
+                   "The replica directory of each broker: node_N/cluster/replicas")
+        ->required();
     try {
         app.parse(argc, argv);
     } catch (const CLI::ParseError& error) {

@@ -36,7 +36,7 @@ public:
         const bool begins = found_.batches.empty();
         if (begins && plan_.containing) next_ = std::min(next_, batch.before.length);
         if (batch.before.length != next_) {
-            return Error{Errc::kOutOfRange, "replica store: not a boundary: " +
+            return Error{Errc::kOutOfRange, "replica store: no batch starts at position " +
                                                 std::to_string(plan_.first) + " of " + plan_.topic};
         }
         if (!begins && bytes_ + batch.data.size() > plan_.max_bytes) return false;

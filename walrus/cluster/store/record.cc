@@ -36,7 +36,7 @@ BatchView take_view(Fields& from, std::uint8_t kind) {
 }
 
 Error unknown_record() {
-    return {Errc::kCorruption, "replica store: a record of no known kind or version"};
+    return {Errc::kCorruption, "replica store: a record has an unknown kind or version"};
 }
 
 StoredBatch copy_of(const BatchView& view) {

@@ -25,12 +25,12 @@ SavedCopies ReplicaStore::saved_copies() const {
 
 Status ReplicaStore::restore(CopyLog& log, const wal::TopicInfo& topic, SavedCopies& saved) {
     const std::optional<StreamName> stream = parse_topic_name(topic.name);
-    if (!stream) return corrupt(options_, "a strange topic '" + topic.name + "'");
+    if (!stream) return corrupt(options_, "unexpected WAL topic '" + topic.name + "'");
     const auto found = saved.copies.find(*stream);
     const SavedCopies::Entry* entry = found == saved.copies.end() ? nullptr : &found->second;
     auto copy = restore_copy(log, *stream, topic, entry);
     if (!copy && entry != nullptr && copy.error().code == Errc::kCorruption) {
-        saved.fault = "it does not fit " + topic.name;
+        saved.fault = "it does not match " + topic.name;
         copy = restore_copy(log, *stream, topic, nullptr);
     }
     if (!copy) return std::move(copy).error();
@@ -42,7 +42,7 @@ Status ReplicaStore::restore(CopyLog& log, const wal::TopicInfo& topic, SavedCop
     if (copy->copy.adopted != nullptr && !options_.adopted_directory.empty())
         WALRUS_RETURN_IF_ERROR(adopted_->open(*copy->copy.adopted));
     const auto [at, fresh] = copies_.emplace(stream->key, std::move(copy->copy));
-    if (!fresh) return corrupt(options_, "two copies of " + topic.name);
+    if (!fresh) return corrupt(options_, "duplicate replica " + topic.name);
     ++replica_count(at->second);
     list_unsaved(at->second, copy->read_bytes);
     copy->replica.lossy = logs_->may_lack_end(log, topic.name);
@@ -62,8 +62,8 @@ Status ReplicaStore::restore() {
         if (copy.lossy) lacking.insert(copies_.at(key).topic);
     WALRUS_RETURN_IF_ERROR(logs_->begin(std::move(lacking)));
     if (saved.fault.empty() || options_.reads_everything) return {};
-    log(LogLevel::kWarn, options_.directory + ": the checkpoint is not believed (" + saved.fault +
-                             "); copies were read instead");
+    log(LogLevel::kWarn, options_.directory + ": ignored the checkpoint (" + saved.fault +
+                             ") and scanned the replicas instead");
     // The log will grow again to where that speaks of, with something else.
     return remove_checkpoint(*env_, options_.directory);
 }
@@ -138,13 +138,14 @@ Status ReplicaStore::replay(Restored& to, Offset at, Record record) const {
     if (const auto* stored = std::get_if<StoredBatch>(&record)) return replay(to, at, *stored);
     if (auto* adopted = std::get_if<AdoptedStretch>(&record))
         return replay(to, std::move(*adopted));
-    return Error{Errc::kCorruption, "an identity among batches"};
+    return Error{Errc::kCorruption, "found an identity record among the batches"};
 }
 
 Status ReplicaStore::replay(Restored& to, Offset at, const cluster::CutTo& cut) {
     std::erase_if(to.replica.tail,
                   [&](const auto& header) { return header.end.length > cut.end.length; });
-    if (to.end() != cut.end) return Error{Errc::kCorruption, "a cut between boundaries"};
+    if (to.end() != cut.end)
+        return Error{Errc::kCorruption, "a truncation is not at a batch boundary"};
     to.copy.index.cut(cut.end.length, at);
     return {};
 }
@@ -154,7 +155,8 @@ Status ReplicaStore::replay(Restored& to, Offset at, const StoredBatch& stored) 
     const bool begins = to.replica.tail.empty() && to.replica.trusted.length == 0;
     if (begins && stored.before == cluster::Mark{}) to.replica.trusted = {};
     const cluster::Mark end = to.end();
-    if (stored.before != end) return Error{Errc::kCorruption, "a batch off its chain"};
+    if (stored.before != end)
+        return Error{Errc::kCorruption, "a batch does not continue the hash chain"};
     const cluster::Batch& batch = stored.batch;
     if (end.length == 0 && batch.preamble.size() > 0) {
         auto producers = cluster::ProducerTable::decode(as_bytes(batch.preamble.text()));

@@ -60,7 +60,7 @@ std::uint64_t cost_bytes(const cluster::DiskWrite& write) {
 ReplicaStore::~ReplicaStore() = default;
 
 Error ReplicaStore::corrupt(const Options& options, const std::string& what) {
-    return {Errc::kCorruption, options.directory + ": " + what + "; replace this node"};
+    return {Errc::kCorruption, options.directory + ": " + what + "; replace this broker"};
 }
 
 std::int64_t ReplicaStore::latest_ms(std::string_view data) const {
@@ -118,7 +118,7 @@ Result<Identity> ReplicaStore::identify(const Options& options) {
     const Identity* found = record ? std::get_if<Identity>(&*record) : nullptr;
     if (*size != bytes.size() || found == nullptr ||
         crc32c(body) != load_le<std::uint32_t>(body.data() + body.size())) {
-        return corrupt(options, std::string(kIdentityFile) + " is damaged");
+        return corrupt(options, std::string(kIdentityFile) + " is corrupt");
     }
     return *found;
 }
@@ -129,7 +129,8 @@ Status ReplicaStore::read_identity() {
     const auto found = identify(options_);
     if (!found && found.error().code != Errc::kNotFound) return found.error();
     if (!found) {
-        if (!logs_->disk().wal().topics().empty()) return corrupt(options_, "it has no identity");
+        if (!logs_->disk().wal().topics().empty())
+            return corrupt(options_, "the identity file is missing");
         const wal::Options seams = wal::with_real_seams(log_options(options_));
         identity_ = {options_.cluster, options_.node, 0};
         while (identity_.disk == 0) identity_.disk = seams.random->next();
@@ -137,7 +138,7 @@ Status ReplicaStore::read_identity() {
     }
     identity_ = *found;
     if (identity_.cluster == options_.cluster && identity_.node == options_.node) return {};
-    return Error{Errc::kInvalidArgument, options_.directory + ": belongs to node " +
+    return Error{Errc::kInvalidArgument, options_.directory + ": belongs to broker " +
                                              std::to_string(identity_.node) + " of cluster " +
                                              std::to_string(identity_.cluster) +
                                              "; use the right directory"};
@@ -153,7 +154,8 @@ Status ReplicaStore::write_identity(env::Env& env) const {
 
 Status ReplicaStore::adopt(const Adoption& adoption) {
     if (!copies_.empty())
-        return Error{Errc::kAlreadyExists, options_.directory + ": there are copies already"};
+        return Error{Errc::kAlreadyExists,
+                     options_.directory + ": the directory already contains replicas"};
     for (const auto& [key, stretch] : adoption.copies) {
         const std::string record = encode(stretch);
         const std::vector<Bytes> records = {as_bytes(record)};
@@ -183,7 +185,8 @@ void ReplicaStore::release_adopted() {
     needs_release_ = true;
     const Status removed = adopted_->remove_unneeded(options_.directory);
     if (!removed)
-        log(LogLevel::kWarn, options_.directory + ": adopted files that nobody needs stay: " +
+        log(LogLevel::kWarn, options_.directory +
+                                 ": cannot delete unused files of the standalone data directory: " +
                                  removed.error().to_string());
 }
 
@@ -448,8 +451,10 @@ Dropped ReplicaStore::drop(const Garbage& garbage) const {
         const Status released = adopted_->release(*garbage.needed);
         result.needs_release = !released;
         if (!released && released.error().code != Errc::kNoSpace)
-            log(LogLevel::kWarn, options_.directory + ": adopted records that nobody needs stay: " +
-                                     released.error().to_string());
+            log(LogLevel::kWarn,
+                options_.directory +
+                    ": cannot delete unused records of the standalone data directory: " +
+                    released.error().to_string());
     }
     const std::vector<GarbageTopic>& topics = garbage.topics;
     for (auto at = topics.begin(); at != topics.end(); ++at) {

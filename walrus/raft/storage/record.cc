@@ -64,15 +64,15 @@ Result<Record> take_begin(Fields from) {
     begin.format = from.take<std::uint32_t>();
     // The rest of a later format may look different.
     if (from.ok() && begin.format != kFormatVersion) {
-        return Error{Errc::kUnsupported, "raft store: written in format " +
-                                             std::to_string(begin.format) + ", this build knows " +
-                                             std::to_string(kFormatVersion)};
+        return Error{Errc::kUnsupported,
+                     "raft store: written in format " + std::to_string(begin.format) +
+                         ", but this build supports format " + std::to_string(kFormatVersion)};
     }
     begin.identity.cluster = from.take<std::uint64_t>();
     begin.identity.node = from.take<std::uint64_t>();
     begin.identity.disk = from.take<std::uint64_t>();
     begin.boot = from.take<std::uint64_t>();
-    if (!from.done()) return bad_record("the beginning of a checkpoint has another length");
+    if (!from.done()) return bad_record("a checkpoint start record has the wrong length");
     return Record(begin);
 }
 
@@ -95,7 +95,7 @@ Result<Record> take_installed(Fields from) {
 template <class T>
 Result<Record> take_number(Fields from) {
     const T record{from.take<std::uint64_t>()};
-    if (!from.done()) return bad_record("a number has another length");
+    if (!from.done()) return bad_record("a numeric record has the wrong length");
     return Record(record);
 }
 

@@ -150,7 +150,8 @@ Result<SnapshotFile> SnapshotReceiver::finish() {
     if (const auto reader = SnapshotReader::open(*place_.env, path, place_.cluster)) {
         info = reader->info();
         if (info.meta != meta_) {
-            done = Error{Errc::kCorruption, path + ": holds another snapshot than announced"};
+            done = Error{Errc::kCorruption,
+                         path + ": the file contains a different snapshot than announced"};
         }
     } else {
         done = reader.error();
@@ -196,23 +197,25 @@ Status SnapshotReader::read_header(std::uint64_t cluster) {
     }
     const auto version = load_le<std::uint32_t>(bytes.data() + 8);
     if (version != kFormatVersion) {
-        return Error{Errc::kUnsupported, "snapshot " + path_ + ": written in format " +
-                                             std::to_string(version) + ", this build knows " +
-                                             std::to_string(kFormatVersion)};
+        return Error{Errc::kUnsupported,
+                     "snapshot " + path_ + ": written in format " + std::to_string(version) +
+                         ", but this build supports format " + std::to_string(kFormatVersion)};
     }
     const std::uint64_t meta_size = load_le<std::uint32_t>(bytes.data() + 12);
     if (meta_size > kMaxMetaSize || kFixedHeaderSize + meta_size > *size) {
-        return damaged("its header does not fit the file");
+        return damaged("the header does not match the file");
     }
     const Result<std::string> meta = read_file(kFixedHeaderSize, meta_size);
     if (!meta) return meta.error();
     const std::uint32_t crc = crc32c(as_bytes(*meta), crc32c(bytes.first(44)));
-    if (crc != load_le<std::uint32_t>(bytes.data() + 44)) return damaged("header checksum differs");
+    if (crc != load_le<std::uint32_t>(bytes.data() + 44))
+        return damaged("header checksum mismatch");
     if (load_le<std::uint64_t>(bytes.data() + 16) != cluster) {
         return damaged("it belongs to another cluster");
     }
     body_at_ = kFixedHeaderSize + meta_size;
-    if (load_le<std::uint64_t>(bytes.data() + 24) != body_size()) return damaged("it is cut short");
+    if (load_le<std::uint64_t>(bytes.data() + 24) != body_size())
+        return damaged("the file is truncated");
     info_.crc = load_le<std::uint32_t>(bytes.data() + 32);
     Result<raft::SnapshotMeta> decoded = raft::decode_snapshot_meta(as_bytes(*meta));
     if (!decoded) return damaged(decoded.error().message);
@@ -227,7 +230,7 @@ Status SnapshotReader::check_body() const {
         if (!piece) return piece.error();
         crc = crc32c(as_bytes(*piece), crc);
     }
-    if (crc != info_.crc) return damaged("body checksum differs");
+    if (crc != info_.crc) return damaged("body checksum mismatch");
     return {};
 }
 
@@ -243,7 +246,7 @@ Result<std::string> SnapshotReader::read_file(std::uint64_t position,
     const Result<std::size_t> got =
         file_->read_at({reinterpret_cast<std::byte*>(bytes.data()), bytes.size()}, position);
     if (!got) return got.error();
-    if (*got != bytes.size()) return damaged("it became shorter");
+    if (*got != bytes.size()) return damaged("the file was truncated while it was being read");
     return bytes;
 }
 

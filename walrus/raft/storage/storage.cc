@@ -127,7 +127,8 @@ Status Storage::replay() {
         at = batch->back().offset + 1;
     }
     if (!state_.complete()) {
-        return Error{Errc::kCorruption, options_.directory + ": no whole checkpoint in its log"};
+        return Error{Errc::kCorruption,
+                     options_.directory + ": the Raft log contains no complete checkpoint"};
     }
     return {};
 }
@@ -147,7 +148,8 @@ Status Storage::check_snapshot() const {
     const Result<SnapshotReader> reader = open_snapshot();
     if (reader) return {};
     if (reader.error().code != Errc::kNotFound) return reader.error();
-    return Error{Errc::kCorruption, reader.error().message + ": its log needs it"};
+    return Error{Errc::kCorruption,
+                 reader.error().message + ": the Raft log refers to this snapshot"};
 }
 
 Status Storage::remove_leftovers() {
@@ -183,14 +185,16 @@ Status Storage::close() {
 
 Status Storage::status() const {
     if (failed_) return *failed_;
-    if (acks_.failed()) return Error{Errc::kPoisoned, "raft store: a write failed; restart"};
+    if (acks_.failed())
+        return Error{Errc::kPoisoned, "raft store: an earlier write failed; restart the broker"};
     return {};
 }
 
 // What is no lack of space is for good.
 Status Storage::note(Status status) {
     if (!status && status.error().code != Errc::kNoSpace && !failed_) {
-        failed_ = Error{Errc::kPoisoned, "raft store: failed before: " + status.error().message};
+        failed_ = Error{Errc::kPoisoned,
+                        "raft store: an earlier operation failed: " + status.error().message};
     }
     return status;
 }
@@ -416,8 +420,9 @@ Result<SnapshotReader> Storage::open_snapshot(const SnapshotFile& file) const {
     SnapshotFile found = reader->info();
     found.serial = file.serial;
     if (found != file) {
-        return Error{Errc::kCorruption, snapshot_path(options_, file.serial) +
-                                            ": not the snapshot that the log names"};
+        return Error{Errc::kCorruption,
+                     snapshot_path(options_, file.serial) +
+                         ": this is not the snapshot that the Raft log refers to"};
     }
     return reader;
 }

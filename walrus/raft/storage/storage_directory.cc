@@ -100,14 +100,16 @@ Result<bool> has_snapshots(const Options& options) {
 }
 
 Error no_store(const Options& options) {
-    return {Errc::kNotFound, options.directory +
-                                 ": no raft store here; a node that lost its disk must join as "
-                                 "another node"};
+    return {Errc::kNotFound,
+            options.directory +
+                ": no Raft store found; a broker that lost its disk must join with "
+                "a new node id"};
 }
 
 Error exists_already(const Options& options) {
     return {Errc::kAlreadyExists,
-            options.directory + ": there is a raft store; give the new node another directory"};
+            options.directory +
+                ": a Raft store already exists; use another directory for a new broker"};
 }
 
 }  // namespace walrus::raft_storage

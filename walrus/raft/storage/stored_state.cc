@@ -18,7 +18,7 @@ Status StoredState::apply(Record record) {
     if (const auto* begin = std::get_if<CheckpointBegin>(&record)) {
         if (begin->identity.cluster == 0 || begin->identity.node == raft::kNobody ||
             begin->identity.disk == 0) {
-            return corrupt("a checkpoint belongs to nobody");
+            return corrupt("a checkpoint has no cluster id or node id");
         }
         if (complete_ && begin->identity != now_.identity) return corrupt("its identity changes");
         // The one before, if any, was broken off by a crash.
@@ -62,8 +62,8 @@ void StoredState::Contents::drop_front() {
 }
 
 Status StoredState::Contents::apply(raft::HardState state) {
-    if (state.term < hard_state.term) return corrupt("the term falls");
-    if (state.commit < hard_state.commit) return corrupt("the commit index falls");
+    if (state.term < hard_state.term) return corrupt("the term decreases");
+    if (state.commit < hard_state.commit) return corrupt("the commit index decreases");
     if (state.term == hard_state.term && hard_state.vote != raft::kNobody &&
         state.vote != hard_state.vote) {
         return corrupt("two votes in term " + std::to_string(state.term));
@@ -102,15 +102,16 @@ Status StoredState::Contents::apply(SnapshotInstalled installed) {
 
 Status StoredState::Contents::apply(Truncate truncate) {
     if (truncate.from <= snapshot.meta.index || truncate.from <= hard_state.commit) {
-        return corrupt("committed entries are given up from " + std::to_string(truncate.from));
+        return corrupt("committed entries are truncated from index " +
+                       std::to_string(truncate.from));
     }
-    if (truncate.from > last_index()) return corrupt("entries are given up that are not there");
+    if (truncate.from > last_index()) return corrupt("a truncation starts after the last entry");
     while (!entries.empty() && entries.back().index >= truncate.from) drop_back();
     return {};
 }
 
 Status StoredState::Contents::apply(raft::Entry entry) {
-    if (entry.term > hard_state.term) return corrupt("an entry is of a later term");
+    if (entry.term > hard_state.term) return corrupt("an entry has a term above the current term");
     // Trailing entries of a checkpoint begin before its snapshot.
     const bool first_of_checkpoint =
         in_checkpoint && entries.empty() && entry.index > 0 && entry.index <= snapshot.meta.index;

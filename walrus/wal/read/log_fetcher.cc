@@ -12,7 +12,7 @@ constexpr std::uint64_t kRingCopy = 256 << 10;
 constexpr std::size_t kMostWindows = 32;
 
 Error not_in_memory() {
-    return {Errc::kBusy, "log: not in memory any more"};
+    return {Errc::kBusy, "the WAL data is no longer in memory"};
 }
 
 }  // namespace
@@ -124,7 +124,7 @@ Status LogFetcher::finish_loading(Window& window) {
     }
     if (!window.request.status) return window.request.status;
     if (window.request.file != nullptr && window.request.transferred < window.request.bytes.size())
-        return Error{Errc::kCorruption, "log file: shorter than it was made"};
+        return Error{Errc::kCorruption, "a WAL file is shorter than its allocated size"};
     return {};
 }
 

@@ -176,17 +176,17 @@ Result<std::shared_ptr<const FileIndex>> FileIndex::decode(Bytes bytes, std::uin
     const std::byte* at = bytes.data();
     if (load_le<std::uint64_t>(at) != kIndexMagic) return damaged("bad magic");
     if (load_le<std::uint32_t>(at + used) != crc32c(bytes.first(used)))
-        return damaged("checksum differs");
+        return damaged("checksum mismatch");
     const bool made_for_it =
         load_le<std::uint64_t>(at + 8) == number && load_le<std::uint32_t>(at + 16) == epoch;
     if (!made_for_it && !defect_on(Defect::kStaleIndex))
-        return damaged("belongs to another use of the file");
+        return damaged("belongs to an earlier use of the recycled WAL file");
     const std::uint64_t left_wall_ms = load_le<std::uint64_t>(at + 24);
     const std::uint64_t topic_count = load_le<std::uint64_t>(at + 32);
     const std::uint64_t entry_count = load_le<std::uint64_t>(at + 40);
     if (topic_count > used / kTopicSize || entry_count > used / kEntrySize ||
         kHeaderSize + topic_count * kTopicSize + entry_count * kEntrySize != used)
-        return damaged("counts do not fit its size");
+        return damaged("the entry counts do not match the file size");
     at += kHeaderSize;
     std::vector<IndexTopic> topics(topic_count);
     for (IndexTopic& topic : topics) {

@@ -12,7 +12,7 @@ Error TopicReader::damaged() const {
     const Lsn lsn = cursor_.lsn();
     return {Errc::kCorruption, files_.path_of(files_.number_of(lsn)) + " at " +
                                    std::to_string(lsn.value % files_.config().file_size) +
-                                   " (lsn " + std::to_string(lsn.value) + "): damaged frame"};
+                                   " (lsn " + std::to_string(lsn.value) + "): corrupt frame"};
 }
 
 // Goes to the full frame that the index names, which must hold what it says.

@@ -164,8 +164,8 @@ Result<LogWalk::Step> LogWalk::tail() {
     const Result<std::optional<Lsn>> proof = reader_.find_proof();
     if (!proof && is_damage(proof.error().code))
         return report(reader_.lsn(), true,
-                      "the log ends here as far as can be seen, but a later file that could prove "
-                      "more is damaged: " +
+                      "the WAL appears to end here, but a later file, which could show "
+                      "otherwise, is corrupt: " +
                           proof.error().message);
     if (!proof) return proof.error();
     if (*proof)
@@ -177,7 +177,7 @@ Result<LogWalk::Step> LogWalk::tail() {
     if (*trace)
         report(reader_.lsn(), false,
                "torn tail: a frame at lsn " + std::to_string((*trace)->value) +
-                   " was under way when the log was cut off; nothing acknowledged is behind here");
+                   " was being written at the time of a crash; no acknowledged data follows");
     visitor_.end(table_);
     return Step::kStop;
 }

@@ -238,7 +238,7 @@ Result<RecoveredLog> recover(LogFiles& files, env::MappedRing* ring, Clock& cloc
     out.scanned_bytes = reader.bytes_read();
     if (!out.table.complete() && files.first() != 0)
         return Error{Errc::kCorruption,
-                     files.config().directory + ": no file begins with a whole topic table"};
+                     files.config().directory + ": no WAL file begins with a complete topic table"};
 
     WALRUS_RETURN_IF_ERROR(tail.add_doubtful(first_scanned, out.end));
     const Status written = tail.write();

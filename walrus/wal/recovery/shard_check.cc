@@ -112,7 +112,7 @@ private:
             // Next to damage it cannot be judged.
             const bool judged = !cut_ || *number < shard_.files->number_of(cut_->lsn) ||
                                 shard_.files->is_sorted(*number);
-            if (judged) report_index(*number, "index of a file that was not left");
+            if (judged) report_index(*number, "the index belongs to a WAL file that is not closed");
         }
         return {};
     }

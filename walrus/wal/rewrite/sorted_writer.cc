@@ -62,7 +62,7 @@ Status SortedWriter::put_full(FrameHeader header, Bytes body) {
     const std::uint64_t end = position_ + full_frame_size(body.size());
     // The seal has to fit behind it.
     if (end + kFullHeaderSize > file_size_)
-        return Error{Errc::kTooLarge, "sorted file: larger than a log file"};
+        return Error{Errc::kTooLarge, "the rewritten file would be larger than a WAL file"};
     std::byte encoded[kFullHeaderSize];
     encode_full_header(header, encoded);
     WALRUS_RETURN_IF_ERROR(put(encoded));
@@ -80,7 +80,7 @@ Status SortedWriter::add(const SortedFrame& frame) {
         const auto length = static_cast<std::uint32_t>(frame.body.size());
         const std::uint64_t end = position_ + short_frame_size(length);
         if (end + kFullHeaderSize > file_size_)
-            return Error{Errc::kTooLarge, "sorted file: larger than a log file"};
+            return Error{Errc::kTooLarge, "the rewritten file would be larger than a WAL file"};
         std::byte encoded[kShortHeaderSize];
         encode_short_header(kShortDataMark, {epoch_, begin, frame.topic_id, frame.first_offset},
                             length, frame.body_crc, encoded);

@@ -344,7 +344,7 @@ Result<bool> LogWriter::make_file_durable(MutexLock& lock, std::uint64_t number)
 std::uint64_t LogWriter::staged(bool waits) {
     open_appends_.fetch_add(1, std::memory_order_relaxed);
     if (waits) ++open_waiters_;
-    if (ring_.failed()) poison({Errc::kIo, "staging ring: a store could not reach its file"});
+    if (ring_.failed()) poison({Errc::kIo, "staging ring: a write to the mapped ring file failed"});
     if (keeper_wake_ != nullptr && wants_fill()) keeper_wake_->notify_all();
     if (inline_mode()) return open_group_;
     if (queue_waiting_) {

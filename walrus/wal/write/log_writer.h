@@ -100,7 +100,6 @@ public:
     // One past what is acknowledged in the class, which is also what may be read.
     Lsn acknowledged() const;
     Lsn written() const { return written_; }  // One past what the log files hold.
-    std::uint64_t current_file() const { return current_file_; }
     const LogWriterStats& stats() const { return stats_; }
     Status state() const;  // ok, kPoisoned or kClosed.
     Status space() const;  // ok or kNoSpace: see space_of().

@@ -358,7 +358,7 @@ void LogWriter::pump_queue(MutexLock& lock) {
 // --- the driver ---
 
 Status LogWriter::attach_driver(env::IoQueue& queue, std::function<void()> wake) {
-    if (driver_ != nullptr) return Error{Errc::kBusy, "log: it has a driver"};
+    if (driver_ != nullptr) return Error{Errc::kBusy, "the WAL already has a driver"};
     driver_ = &queue;
     driver_wake_ = std::move(wake);
     driver_woken_ = false;
