@@ -121,7 +121,7 @@ class CommitsTest(GateTest):
         (row,) = result["rows"]
         self.assertGreater(len(row["pairs"]), 0)
         self.assertEqual(row["accepted"], {"share": 0.5, "reason": "a trial"})
-        self.assertIn("Perf-Accept: other: no such row", "".join(result["notes"]))
+        self.assertIn("Perf-Accept: other: the scenario has no such row", "".join(result["notes"]))
         shutil.rmtree(self.place / "perf")
         self.assertIn(self.gate(*words).returncode, (0, 11))
         built = (self.place / "build/gate-cache/times").read_text()
