@@ -261,7 +261,11 @@ void ClusterPartition::submit(const cluster::Topic& found, Append&& append) {
     if (interrupts_transaction(core_, found.id, append.batch.producer, append.batch.records))
         return answer(append, {.outcome = AppendOutcome::kNotInTransaction});
     if (found.config.append_time) give_time(append);
-    if (const Status has_space = space(found); !has_space)
+    Status has_space = space(found);
+    // A decided transaction has to end, so its marker may use the reserve above the replica limit.
+    if (has_space && !append.batch.producer.is_marker())
+        has_space = core_.member->check_replica_capacity(found);
+    if (!has_space)
         return answer(append, {.outcome = AppendOutcome::kFailed, .status = has_space.error()});
     if (defect_on(Defect::kReuseOffsets) && core_.counters.appends % 500 == 499)
         return answer(append, {.outcome = AppendOutcome::kAppended,
