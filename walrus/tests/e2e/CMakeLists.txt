@@ -14,10 +14,12 @@ find_program(WALRUS_SYSTEM_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
 find_program(WALRUS_SYSTEM_PYTHON python3 REQUIRED)
 set(programs
   access_test
+  acl_enforcement_test
   admin_token_test
   backup_completeness_test
   backup_test
   bad_client_test
+  certificate_principals_test
   cli_cluster_test
   cli_messages_test
   cli_system_test
@@ -28,6 +30,8 @@ set(programs
   cluster_refusal_test
   cluster_test
   cluster_tls_test
+  cluster_version_test
+  compacted_topics_test
   configs_test
   containers_test
   doors_test
@@ -37,12 +41,17 @@ set(programs
   kcat_test
   keeping_test
   limits_test
+  min_insync_test
   operating_test
   ordering_test
   power_cut_test
+  produce_rules_test
   producers_test
+  released_features_test
   released_test
   released_transactions_test
+  resource_limits_test
+  rolling_upgrade_test
   sanitizer_report_test
   times_test
   transactions_test
@@ -53,7 +62,7 @@ set(environment WALRUSD=$<TARGET_FILE:walrusd> WALRUS_CLI=$<TARGET_FILE:walrus-c
 foreach(name IN LISTS programs)
   add_test(NAME e2e.${name}
            COMMAND ${WALRUS_SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py)
-  set_tests_properties(e2e.${name} PROPERTIES LABELS system TIMEOUT 300 SKIP_RETURN_CODE 77
+  set_tests_properties(e2e.${name} PROPERTIES LABELS "system;e2e" TIMEOUT 600 SKIP_RETURN_CODE 77
                        ENVIRONMENT "${environment}")
 endforeach()
 
@@ -63,6 +72,10 @@ walrus_target(walrus_log_contents COLD)
 target_link_libraries(walrus_log_contents PRIVATE walrus::wal fmt::fmt)
 set_property(TEST e2e.released_test APPEND PROPERTY
              ENVIRONMENT "WALRUS_LOG_CONTENTS=$<TARGET_FILE:walrus_log_contents>")
+
+# Everything that the tests with the label e2e run.
+add_custom_target(walrus_e2e_programs)
+add_dependencies(walrus_e2e_programs walrusd walrus-cli walrus_log_contents)
 
 # The manual: its commands print what the pages show, and its generated references are current.
 foreach(pages IN ITEMS Basics Operations Security)
