@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tries what people run on Kafka against walrusd, on one node and on three that are killed in turn,
-# and prints the table of walrus/spec/protocol.md.  Clients come from Maven, PyPI, npm and Go.
+# and prints a table of the clients in walrus/docs/kafka/tested-clients.md.  Clients come from
+# Maven, PyPI, npm and Go.
 #   clients.sh [--nodes 1|3] [--only WORD] [--help]
 #     --nodes N    only a cluster of this size
 #     --only WORD  only the rows that have this word
@@ -26,19 +27,22 @@ done
     WALRUSD=$(realpath "$WALRUSD")
     sources=$PWD/scripts/clients
     mkdir -p build/clients && cd build/clients
-    cp "$sources"/{*.mjs,package.json} .
+    cp "$sources"/{*.mjs,gaps/*.mjs,package.json} .
     mvn -q -B -f "$sources/pom.xml" dependency:copy-dependencies -DoutputDirectory="$PWD/libs"
     javac -proc:none -cp 'libs/*:../kafka/libs/*' -d classes "$sources"/*.java
     npm install --silent --no-package-lock
     [[ -d python ]] || python3 -m pip install -q --target python confluent-kafka==2.16.2
-    for wanted in twmb/franz-go@v1.22.3 IBM/sarama@v1.{41.3,43.3,46.3,50.3,62.0}; do
+    for wanted in twmb/franz-go@v1.22.3 segmentio/kafka-go@v0.4.51 \
+        IBM/sarama@v1.{41.3,43.3,46.3,50.3,62.0}; do
         name=${wanted#*/}
-        mkdir -p "$name" && cp "$sources/${name%@*}.go" "$name/main.go"
+        mkdir -p "$name/gaps" && cp "$sources/${name%@*}.go" "$name/main.go"
+        cp "$sources/gaps/${name%@*}.go" "$name/gaps/main.go"
         (
             cd "$name"
             [[ -f go.mod ]] ||
                 printf 'module try\ngo 1.21\nrequire github.com/%s\n' "${wanted/@/ }" >go.mod
             go build -mod=mod -o try .
+            go build -mod=mod -o read-keys ./gaps
         )
     done
 } >&2

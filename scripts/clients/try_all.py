@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+from compacted_gaps import SARAMA_VERSIONS, compacted_gaps
 from kafka_programs import JAVA, connect, run, tools
 from nodes import Nodes
 
@@ -45,13 +46,17 @@ ROWS: list[tuple[str, str, Trial]] = [
     ("librdkafka 2.16", f"`group.protocol=consumer`, by a pattern; {COPIES}",
      program(sys.executable, str(Path(__file__).with_name("librdkafka_test.py")))),
     ("franz-go 1.22.3", COPIES, program("franz-go@v1.22.3/try")),
+    ("kafka-go 0.4.51", "produces with every codec, consumes in a group, resumes after its commit",
+     again_and_again("kafka-go@v0.4.51/try")),
     *((f"sarama {version}", "all features, as its default Kafka and as its newest",
        again_and_again(f"sarama@v{version}/try"))
-      for version in ("1.41.3", "1.43.3", "1.46.3", "1.50.3", "1.62.0")),
+      for version in SARAMA_VERSIONS),
     ("kafkajs 2.2.4", "all features, `resetOffsets` among them",
      again_and_again("node", "kafkajs.mjs")),
     ("@platformatic/kafka 2.15.0", "all features, with both group protocols",
      again_and_again("node", "platformatic.mjs")),
+    ("every client library above", "compacted gaps at the start, middle and end of a log, "
+     "with `read_committed`", compacted_gaps),
 ]
 
 
