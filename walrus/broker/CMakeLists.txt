@@ -38,7 +38,7 @@ walrus_room(broker
           timed_env_test.cc partition/times_test.cc topics/topic_names_test.cc
           topics/topic_uuids_test.cc transactions/transactions_test.cc turns_test.cc
           partition/only_copy_test.cc partition/tail_cache_test.cc partition/waiting_room_test.cc
-          text/shared_cursor_test.cc
+          text/shared_cursor_test.cc partition/replica_status_test.cc
   TEST_DEPS walrus::testing
-  FUZZERS call_fuzz.cc upgrade/offset_record_fuzz.cc
+  FUZZERS call_fuzz.cc compaction/compaction_fuzz.cc upgrade/offset_record_fuzz.cc
 )

@@ -80,12 +80,37 @@ TEST_F(CompactionTest, ATombstoneStaysForItsTime) {
 }
 
 TEST_F(CompactionTest, WhatIsYoungerThanTheLagIsLeftAlone) {
+    set("max.compaction.lag.ms", "80000");
     set("min.compaction.lag.ms", "70000");
     append("t", {"a=1", "a=2"});
     world_.run_for(65'000);
     EXPECT_EQ(committed("t"), (Texts{"a=1", "a=2"}));
-    compact();
+    world_.run_for(45'000);  // The maximum lag and two check intervals have passed.
     EXPECT_EQ(committed("t"), Texts{"a=2"});
+}
+
+TEST_F(CompactionTest, ConsumedRecordsOfACompactedTopicAreNotReclaimed) {
+    set("walrus.reclaim.read", "true");
+    append("t", {"a=1"});
+    compact();
+    append("t", {"b=1"});
+    world_.member(world_.leader("t")).roll_over(topic().id);
+    ASSERT_TRUE(world_.commit(world_.controller(), "group", "t", 2));
+    world_.run_for(30'000);
+    EXPECT_EQ(committed("t"), (Texts{"a=1", "b=1"}));
+}
+
+TEST_F(CompactionTest, NewerSegmentsPushCompactedRecordsOutOfRetentionBytes) {
+    append("t", {"a=1", "b=1", "c=1"});
+    compact();
+    set("cleanup.policy", "delete");
+    append("t", {"d=" + std::string(2'000, 'x')});
+    world_.member(world_.leader("t")).roll_over(topic().id);
+    set("retention.bytes", "1000");
+    ASSERT_TRUE(world_.run_until([&] { return topic().log_start_offset() == Offset{2}; }));
+    const cluster::TopicId next = state().data().next_topic;
+    world_.run_for(40'000);
+    EXPECT_EQ(state().data().next_topic, next) << "nothing is rewritten again";
 }
 
 TEST_F(CompactionTest, NeitherAnOpenNorAnAbortedTransactionReplacesARecord) {
@@ -101,6 +126,7 @@ TEST_F(CompactionTest, NeitherAnOpenNorAnAbortedTransactionReplacesARecord) {
 }
 
 TEST_F(CompactionTest, WhatWasDeletedDoesNotComeBack) {
+    set("cleanup.policy", "compact,delete");
     append("t", {"a=1", "b=1", "c=1"});
     compact();
     led("t").delete_records(Offset{2}, [](const Status&) {});

@@ -136,6 +136,24 @@ TEST_F(TimesTest, RecordsWithoutATimestampAreAsOldAsThoseBeforeThem) {
     EXPECT_EQ(start_of("unknown"), 0U);
 }
 
+TEST_F(TimesTest, ASegmentWithRecordsIsRolledAfterSevenDaysByDefault) {
+    constexpr std::int64_t kEightDaysMs = 8 * 86'400'000LL;
+    create("usual", {{"retention.ms", "-1"}});
+    create("unlimited", {{"retention.ms", "-1"}, {"segment.ms", "-1"}});
+    create("empty");
+    append("usual", {now_ms()});
+    append("unlimited", {now_ms()});
+    world_.loop().shift_wall_ms(kEightDaysMs);  // The broker trusts it after an hour.
+    const auto segments = [&](const char* topic) {
+        return world_.member(1).state().find_topic(topic)->last().number;
+    };
+    EXPECT_TRUE(world_.run_until([&] { return segments("usual") == 2; }, 3'700'000));
+    world_.run_for(5'000);
+    EXPECT_EQ(segments("usual"), 2U);
+    EXPECT_EQ(segments("unlimited"), 1U);
+    EXPECT_EQ(segments("empty"), 1U);
+}
+
 TEST_F(TimesTest, ACalendarThatIsYearsAheadForOneLookDeletesNothing) {
     constexpr std::int64_t kTenYearsMs = 3650 * 86'400'000LL;
     create("old", {{"retention.ms", "60000"}});

@@ -41,7 +41,7 @@ TEST(ClusterConfigs, MoreCopiesThanNodesAreRefused) {
     const auto refused = configs().of_new_topic(4, 3, {});
     ASSERT_FALSE(refused);
     EXPECT_EQ(refused.error().code, Errc::kInvalidArgument);
-    EXPECT_NE(refused.error().message.find("has 3 nodes"), std::string::npos);
+    EXPECT_NE(refused.error().message.find("has 3 brokers"), std::string::npos);
 }
 
 TEST(ClusterConfigs, EveryNameSetsWhatItSays) {
@@ -77,6 +77,8 @@ TEST(ClusterConfigs, WhatIsDescribedMakesTheSameTopic) {
     cluster::TopicConfig again = all.of_new_topic(5, 5, entries).value();
     EXPECT_EQ(again.settings.size(), entries.size());
     EXPECT_EQ(again.max_message_bytes, kBatchBytes);
+    EXPECT_EQ(again.limits.max_age_ms, 604'800'000U);
+    again.limits.max_age_ms = config.limits.max_age_ms;
     again.settings = config.settings;
     again.max_message_bytes = config.max_message_bytes;
     EXPECT_EQ(again, config);
@@ -155,6 +157,32 @@ TEST(ClusterConfigs, RetentionIsForTopicsWhosePolicyDeletes) {
     const auto usual = all.changed(*all.of_new_topic(1, 1, {{"cleanup.policy", "compact"}}),
                                    {{"cleanup.policy", "", true}});
     EXPECT_EQ(usual->retention.max_age_ms, 604'800'000u);
+}
+
+TEST(ClusterConfigs, ACompactDefaultPolicyDoesNotRemoveTheDefaultRetention) {
+    const ClusterConfigs all = configs({{"cleanup.policy", "compact"}});
+    EXPECT_EQ(all.of_new_topic(1, 1, {})->retention, cluster::Retention{});
+    EXPECT_EQ(all.of_new_topic(1, 1, {{"cleanup.policy", "delete"}})->retention.max_age_ms,
+              604'800'000U);
+}
+
+TEST(ClusterConfigs, ATopicOfAnEarlierReleaseHasNoTimestampLimitUnlessItWasSet) {
+    const ClusterConfigs all = configs();
+    cluster::TopicConfig config = all.of_new_topic(1, 1, {}).value();
+    EXPECT_EQ(all.timestamp_limits(config).after_ms, INT64_MAX);
+    const auto limited = all.changed(config, {{"message.timestamp.after.max.ms", "5"}});
+    EXPECT_EQ(all.timestamp_limits(*limited).after_ms, 5);
+    enable_default_timestamp_limit(config);
+    EXPECT_EQ(all.timestamp_limits(config).after_ms, 3'600'000);
+}
+
+TEST(ClusterConfigs, SegmentMsIsSevenDaysUnlessTheTopicOrTheBrokerSetsIt) {
+    const auto segment_ms = [](const ClusterConfigs& all, const Entries& entries) {
+        return described(all, all.of_new_topic(1, 1, entries).value())["segment.ms"];
+    };
+    EXPECT_EQ(segment_ms(configs(), {}), "604800000");
+    EXPECT_EQ(segment_ms(configs(), {{"segment.ms", "-1"}}), "-1");
+    EXPECT_EQ(segment_ms(configs({{"segment.ms", "-1"}}), {}), "-1");
 }
 
 TEST(ClusterConfigs, TheBrokersDefaultsAreThoseOfNewTopics) {
