@@ -132,9 +132,6 @@ enum class AppendOutcome : std::uint8_t {
     kInvalidTimestamp,
 };
 
-// Stable lower-case name, e.g. "duplicate"; used in metrics and messages.
-std::string_view append_outcome_name(AppendOutcome outcome);
-
 struct AppendResult {
     AppendOutcome outcome = AppendOutcome::kFailed;
     // Of kFailed.  kCorruption: the CRC differs; kInvalidArgument: not a batch a client may send;
