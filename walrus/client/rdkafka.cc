@@ -72,12 +72,24 @@ Errc server_errc(rd_kafka_resp_err_t code) {
     }
 }
 
+// Accepts a broker's certificate chain that ends at a trusted intermediate CA.  librdkafka has no
+// setting for OpenSSL's X509_V_FLAG_PARTIAL_CHAIN.
+int accept_partial_chain(rd_kafka_t*, const char*, std::int32_t, int* x509_error, int, const char*,
+                         std::size_t, char*, std::size_t, void*) {
+    // X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT.  OpenSSL reports it only for a certificate from the
+    // trusted file, and still verifies the signatures below that certificate afterwards.
+    constexpr int kTrustedCertificateHasNoIssuer = 2;
+    if (*x509_error == kTrustedCertificateHasNoIssuer) *x509_error = 0;
+    return *x509_error == 0 ? 1 : 0;
+}
+
 Status set_tls(rd_kafka_conf_t* conf, const net::TlsFiles& files) {
     const std::array<std::pair<const char*, const std::string*>, 3> settings = {
         {{"ssl.ca.location", &files.authority},
          {"ssl.certificate.location", &files.certificate},
          {"ssl.key.location", &files.key}}};
     WALRUS_RETURN_IF_ERROR(set_conf(conf, "security.protocol", "ssl"));
+    rd_kafka_conf_set_ssl_cert_verify_cb(conf, accept_partial_chain);
     for (const auto& [name, path] : settings)
         if (!path->empty()) WALRUS_RETURN_IF_ERROR(set_conf(conf, name, *path));
     return {};

@@ -47,6 +47,8 @@ Result<HttpAnswer> ask(const Address& address, const HttpOptions& options,
     }
     httplib::Client client(url, files.certificate, files.key);
     if (!files.authority.empty()) client.set_ca_cert_path(files.authority);
+    if (options.tls && client.ssl_context() != nullptr)
+        net::trust_intermediate_authorities(client.ssl_context());
     const auto seconds = static_cast<time_t>(options.timeout_ms / 1000);
     const auto microseconds = static_cast<time_t>(options.timeout_ms % 1000 * 1000);
     if (!options.token.empty()) client.set_bearer_token_auth(options.token.c_str());

@@ -9,6 +9,7 @@ import threading
 import unittest
 from pathlib import Path
 
+from lib.certificates import Authority
 from lib.one_and_three import SMALL, Served, run_tests
 from lib.ports import free_port
 from lib.walrusd_process import PATIENCE_S, Walrusd
@@ -187,6 +188,29 @@ class FakeAdminApi(unittest.TestCase):
             self.documents[request] = self.version(state)
             self.assertEqual(json.loads(run_cli(*arguments, "-o", "json")[1]), self.version(state))
             self.assertRegex(run_cli(*arguments)[1], f"state +{state}\n")
+
+
+class IntermediateAuthority(unittest.TestCase):
+    def test_an_intermediate_ca_is_trusted_without_its_root_and_a_sibling_is_not(self) -> None:
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        root = Authority(directory / "root")
+        ours, sibling = Authority(directory / "ours"), Authority(directory / "sibling")
+        for authority in (ours, sibling):
+            authority.openssl("x509", "-in", "ca.pem", "-CA", str(root.file), "-CAkey",
+                              str(root.directory / "ca.key"), "-days", "2", "-out", "signed.pem")
+            (authority.directory / "signed.pem").replace(authority.file)
+        certificate, key = ours.issue("broker")
+        chain = directory / "chain.pem"
+        chain.write_text(certificate.read_text() + ours.file.read_text() + root.file.read_text())
+        server = Walrusd(os.environ["WALRUSD"], *SMALL, "--client-tls=allowed",
+                         f"--client-tls-cert={chain}", f"--client-tls-key={key}")
+        self.addCleanup(server.close)
+        for command in (("topics", "list"), ("users", "list"), ("metrics",), ("cluster", "status")):
+            for authority in (ours, sibling):
+                code, _, errors = run_cli(
+                    "--kafka", server.kafka, "--addr", server.client, "--admin",
+                    f"https://{server.admin}", "--tls-ca", str(authority.file), *command)
+                self.assertEqual(code == 0, authority is ours, f"{command}: {errors}")
 
 
 if __name__ == "__main__":
