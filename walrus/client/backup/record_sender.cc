@@ -61,13 +61,12 @@ bool RecordSender::send(const Place& place, std::int64_t offset, std::string bat
     records::set_producer(bytes, {.id = producer_id_,
                                   .epoch = 0,
                                   .base_sequence = static_cast<std::int32_t>(offset % kSequences)});
-    const auto records = records::RecordBatchView::parse(bytes).value().record_count();
     const ProduceRequest request{
         .acks = kAllCopies,
         .timeout_ms = static_cast<std::int32_t>(nodes_.options().timeout_ms),
         .topics = {{.name = place.first,
                     .partitions = {{.index = place.second, .records = Bytes(bytes)}}}}};
-    (*lane)->sent.push_back({place, offset, static_cast<std::uint32_t>(records), batch.size()});
+    (*lane)->sent.push_back({place, offset, batch.size()});
     (*lane)->bytes += batch.size();
     if (const Status sent = (*lane)->link.send(request, kProduceVersion); !sent)
         lose(**lane, sent.error());
@@ -94,7 +93,6 @@ void RecordSender::receive(Lane& lane) {
                                  "another producer is writing to the topic; stop that producer, "
                                  "delete the topic and run the restore again",
                                  to_string(sent.place), sent.offset, partition.base_offset)});
-    records_ += sent.records;
     bytes_ += sent.bytes;
 }
 

@@ -32,7 +32,6 @@ public:
     // Why not everything arrived, for each partition that this is true of; they are forgotten.
     // kNotLeader, kTimeout, kClosed: look where it ends and go on there.
     std::map<Place, Error> take_failed();
-    std::uint64_t acknowledged_records() const { return records_; }
     // Grows whenever something arrived.
     const std::uint64_t& acknowledged_bytes() const { return bytes_; }
 
@@ -40,7 +39,6 @@ private:
     struct Sent {
         Place place;
         std::int64_t offset = 0;
-        std::uint32_t records = 0;
         std::size_t bytes = 0;
     };
     struct Lane {  // To a node.
@@ -58,7 +56,6 @@ private:
     const std::int64_t producer_id_;
     std::map<std::int32_t, std::unique_ptr<Lane>> lanes_;
     std::map<Place, Error> failed_;
-    std::uint64_t records_ = 0;
     std::uint64_t bytes_ = 0;
 };
 

@@ -1,13 +1,10 @@
 // walrus-cli cluster version: shows, holds and releases the cluster version.
 #pragma once
 
+#include <CLI/CLI.hpp>
 #include <string>
 
 #include "walrus/client/cli/print.h"
-
-namespace CLI {
-class App;
-}
 
 namespace walrus::client {
 

@@ -1,15 +1,12 @@
 // walrus-cli quotas: the per-user quotas that the cluster stores.
 #pragma once
 
+#include <CLI/CLI.hpp>
 #include <cstdint>
 #include <map>
 #include <string>
 
 #include "walrus/client/cli/context.h"
-
-namespace CLI {
-class App;
-}
 
 namespace walrus::client {
 

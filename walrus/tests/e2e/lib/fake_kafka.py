@@ -66,7 +66,8 @@ class FakeKafka:
             coordinator = self.groups.get(request.text() or "", 1)
             return NO_THROTTLE + struct.pack(">h", 0) + NULL + self.endpoint(coordinator)
         if api == LIST_GROUPS:
-            own = [text(name) + text("consumer") for name, at in self.groups.items() if at == broker]
+            own = [text(name) + text("consumer")
+                   for name, at in self.groups.items() if at == broker]
             error = self.list_groups_errors.get(broker, 0)
             return NO_THROTTLE + struct.pack(">h", error) + array([] if error else own)
         if api == OFFSET_FETCH:
