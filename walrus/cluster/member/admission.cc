@@ -57,7 +57,7 @@ void Admission::step(const std::shared_ptr<Joining>& joining, std::uint64_t now_
     }
     if (!it.over && now_ms >= it.deadline_ms) {
         finish(it, {.kind = JoinAnswer::Kind::kNotNow,
-                    .text = "the cluster did not agree on the change in time"});
+                    .text = "the membership change was not committed in time"});
     }
 }
 
@@ -66,18 +66,20 @@ bool Admission::may_join(Joining& joining) {
     const JoinQuestion& question = joining.question;
     const std::string id = std::to_string(question.node);
     if (question.cluster != 0 && question.cluster != parts_.self.cluster) {
-        refuse(joining, Errc::kInvalidArgument,
-               "the directory of node " + id + " belongs to another cluster; use an empty one");
+        refuse(
+            joining, Errc::kInvalidArgument,
+            "the data directory of broker " + id + " belongs to another cluster; use an empty one");
         return false;
     }
     if (question.node == cluster::kNobody || question.boot == 0 || question.peer_address.empty()) {
-        refuse(joining, Errc::kInvalidArgument, "a node needs an id and a peer address");
+        refuse(joining, Errc::kInvalidArgument, "a broker needs a node id and a peer address");
         return false;
     }
     if (const cluster::Node* self = parts_.state.node(parts_.self.node);
         self != nullptr && is_any_address(self->peer_address)) {
         refuse(joining, Errc::kInvalidArgument,
-               "it does not know where other nodes find it: start it with --raft-advertise-host");
+               "the broker has no address that other brokers can reach; start it with "
+               "--raft-advertise-host");
         return false;
     }
     const cluster::ClusterVersion required = cluster::version_state(parts_.state.data()).target;
@@ -95,7 +97,7 @@ bool Admission::may_join(Joining& joining) {
     if (removed || taken) {
         refuse(joining, Errc::kAlreadyExists,
                "node id " + id + (removed ? " was removed" : " is taken") +
-                   "; ids are never used again: choose another");
+                   "; node ids cannot be reused, so choose another");
         return false;
     }
     return true;
@@ -118,7 +120,7 @@ void Admission::register_node(const std::shared_ptr<Joining>& joining) {
                 return;  // The next step looks at what the state says now.
             }
             refuse(*joining, Errc::kResourceExhausted,
-                   std::string("the cluster cannot take it in: ") +
+                   std::string("the cluster cannot add the broker: ") +
                        cluster::outcome_name(result->outcome));
         });
 }
@@ -177,11 +179,11 @@ void Admission::remove(cluster::NodeId node, std::uint64_t now_ms,
                            return;  // Until it is out of the configuration.
                        const auto found = leaving_.extract(node);
                        if (found.empty()) return;
-                       Error why =
-                           result ? Error{Errc::kBusy, std::string("remove: ") +
-                                                           cluster::outcome_name(result->outcome) +
-                                                           ": drain the node first, then try again"}
-                                  : result.error();
+                       Error why = result ? Error{Errc::kBusy,
+                                                  std::string("remove: ") +
+                                                      cluster::outcome_name(result->outcome) +
+                                                      ": drain the broker first, then try again"}
+                                          : result.error();
                        for (const auto& each : found.mapped().done) each(why);
                    });
 }

@@ -24,8 +24,8 @@ std::string hex(std::uint64_t number) {
 }
 
 std::string describe(const net::PeerClaim& claim, const std::string& peer_address) {
-    return "node " + std::to_string(claim.from) + " of cluster " + hex(claim.cluster) + " at " +
-           claim.address + " takes this server at " + peer_address + " for its node " +
+    return "broker " + std::to_string(claim.from) + " of cluster " + hex(claim.cluster) + " at " +
+           claim.address + " expects the server at " + peer_address + " to be its broker " +
            std::to_string(claim.node);
 }
 
@@ -33,11 +33,11 @@ Error must_end(const net::PeerClaim& claim, const std::string& peer_address) {
     const std::string node = std::to_string(claim.node);
     return {Errc::kAlreadyExists,
             describe(claim, peer_address) +
-                ", but its disk was empty: it does not serve what that cluster would never see. "
-                "If node " +
-                node + " has lost its disk: mount it, or run `walrus-cli cluster remove " + node +
-                "` and start a new node with --join " + claim.address +
-                ". If this is a server of its own: give it another --raft-port"};
+                ", but this server started with an empty data directory, so it stops. "
+                "If broker " +
+                node + " has lost its disk, mount the disk, or run `walrus-cli cluster remove " +
+                node + "` and start a new broker with --join " + claim.address +
+                ". If this is an unrelated server, give it another --raft-port"};
 }
 
 Status write_file(env::Env& env, const std::string& directory, const std::string& text) {
@@ -60,13 +60,15 @@ Status Claims::hear(const net::PeerClaim& claim, bool has_company) {
         const Error error = must_end(claim, options_.peer_address);
         const Status written = write_file(*options_.env, options_.directory,
                                           options_.peer_address + "\n" + error.message + "\n");
-        if (!written) log(LogLevel::kWarn, "claim: " + written.error().to_string());
+        if (!written)
+            log(LogLevel::kWarn, "cannot write the claim file: " + written.error().to_string());
         return error;
     }
     if (told_.size() < 1000 && told_.emplace(claim.cluster, claim.node).second)
-        log(LogLevel::kError, "claim: " + describe(claim, options_.peer_address) +
-                                  ", which it is not: it goes on with what it has; one of the two "
-                                  "needs another address");
+        log(LogLevel::kError,
+            describe(claim, options_.peer_address) +
+                ", but this broker belongs to another cluster and continues with its own data; "
+                "one of the two needs another peer address");
     return {};
 }
 
@@ -77,9 +79,9 @@ Status check_claimed(env::Env& env, const std::string& directory, const std::str
     if (text->empty()) return {};
     const std::size_t line = text->find('\n');
     if (line == std::string::npos || text->substr(0, line) != peer_address) return env.remove(path);
-    return Error{Errc::kAlreadyExists, text->substr(line + 1, text->size() - line - 2) +
-                                           ". This was before; to start all the same, remove " +
-                                           path};
+    return Error{Errc::kAlreadyExists,
+                 text->substr(line + 1, text->size() - line - 2) +
+                     ". This happened at an earlier start; to start anyway, remove " + path};
 }
 
 void listen_first(net::Loop& loop, net::Transport& transport, const std::string& peer_address,
@@ -100,9 +102,9 @@ void listen_first(net::Loop& loop, net::Transport& transport, const std::string&
     net::TransportHandlers handlers;
     handlers.asked = [state](const std::string&, const std::function<void(std::string)>& answer) {
         state->is_wanted = true;
-        answer(
-            encode(JoinAnswer{.kind = JoinAnswer::Kind::kNotNow,
-                              .text = "it listens whether a cluster misses it, and then begins"}));
+        answer(encode(JoinAnswer{
+            .kind = JoinAnswer::Kind::kNotNow,
+            .text = "the broker is waiting for first_start_wait_ms before it creates a cluster"}));
     };
     handlers.claimed = [finish, timer, peer_address, &loop](const net::PeerClaim& claim) {
         loop.cancel(timer);

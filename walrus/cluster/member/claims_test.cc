@@ -58,7 +58,7 @@ TEST_F(ClaimsTest, WhoBeganAClusterOnAnEmptyDiskEndsAndDoesNotComeBackThere) {
     const std::optional<Error> failure = claim(1);
     ASSERT_TRUE(failure);
     EXPECT_EQ(failure->code, Errc::kAlreadyExists);
-    EXPECT_NE(failure->message.find("node 1 of cluster 0000000000000abc at one:6000"),
+    EXPECT_NE(failure->message.find("broker 1 of cluster 0000000000000abc at one:6000"),
               std::string::npos)
         << failure->message;
     EXPECT_NE(failure->message.find("cluster remove 2"), std::string::npos) << failure->message;

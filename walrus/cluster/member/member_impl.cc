@@ -27,9 +27,9 @@ void tell_of_loss(const cluster::ClusterState& state, const cluster::CommandBody
     const cluster::Segment* segment = seal == nullptr ? nullptr : state.segment(seal->key);
     if (topic == nullptr || segment == nullptr) return;
     const Offset end = segment->base + seal->content.length;
-    log(LogLevel::kWarn, "topic " + topic->name + ": records from offset " +
-                             std::to_string(end.value) + " on may be lost, and the next offsets " +
-                             "are not given out again: " + seal->reason);
+    log(LogLevel::kWarn, "partition " + topic->name + ": records from offset " +
+                             std::to_string(end.value) + " on may be lost, and their offsets " +
+                             "will not be reused: " + seal->reason);
 }
 
 }  // namespace
@@ -281,8 +281,8 @@ void ClusterMember::Impl::notice_leader() {
     if (raft.leader() == leader_ && raft.term() == leader_term_) return;
     log(LogLevel::kDebug,
         "metadata: term " + std::to_string(raft.term()) + ", led by " +
-            (raft.leader() == raft::kNobody ? std::string("nobody")
-                                            : "node " + std::to_string(raft.leader())));
+            (raft.leader() == raft::kNobody ? std::string("no broker")
+                                            : "broker " + std::to_string(raft.leader())));
     leader_ = raft.leader();
     leader_term_ = raft.term();
     controller_changed_ = true;
@@ -310,7 +310,7 @@ void ClusterMember::Impl::fail(const Error& error) {
     loop_.cancel(room_timer_);
     unwatch_disk();
     log(LogLevel::kError,
-        "member: node " + std::to_string(options_.id) + " cannot go on: " + error.to_string());
+        "broker " + std::to_string(options_.id) + " cannot continue: " + error.to_string());
     watcher_.failed(error);
 }
 
@@ -325,9 +325,8 @@ void ClusterMember::Impl::receive(net::PeerId from, std::uint8_t channel, const 
         default: break;
     }
     if (!status && accused_.insert(from).second) {
-        log(LogLevel::kWarn,
-            "member: a frame of node " + std::to_string(from) +
-                " was dropped, and further ones are silently: " + status.error().to_string());
+        log(LogLevel::kWarn, "dropped an invalid frame from broker " + std::to_string(from) +
+                                 " (further ones are not logged): " + status.error().to_string());
     }
     (*wake_)();
 }
@@ -366,16 +365,18 @@ void ClusterMember::Impl::tell_of_segment(const cluster::CommandResult& result) 
     const cluster::Topic* const topic = state_.topic(result.topic);
     if (topic == nullptr || topic->last().version != result.index) return;
     const cluster::Segment& last = topic->last();
-    const std::string where = "topic " + topic->name + ": segment " + std::to_string(last.number);
+    const std::string where =
+        "partition " + topic->name + ": segment " + std::to_string(last.number);
     switch (last.state) {
         case cluster::SegmentState::kOpen:
             log(LogLevel::kDebug, where + " begins at offset " + std::to_string(last.base.value) +
-                                      ", led by node " + std::to_string(last.leader.node) +
+                                      ", led by broker " + std::to_string(last.leader.node) +
                                       " in epoch " + std::to_string(last.epoch.value));
             break;
         case cluster::SegmentState::kSealing:
             log(LogLevel::kDebug, where + " is being sealed in epoch " +
-                                      std::to_string(last.epoch.value) + ": its end is looked for");
+                                      std::to_string(last.epoch.value) +
+                                      ": determining its end offset");
             break;
         case cluster::SegmentState::kSealed:
             log(LogLevel::kDebug,
@@ -413,11 +414,12 @@ void ClusterMember::Impl::register_self() {
         [this](const Result<cluster::CommandResult>& result) {
             registering_ = false;
             if (result && result->outcome == cluster::Outcome::kStaleNode) {
-                fail({Errc::kCorruption, options_.directory +
-                                             ": its disk is not the one that was registered for "
-                                             "node " +
-                                             std::to_string(options_.id) +
-                                             "; a node that lost its disk must join as another"});
+                fail({Errc::kCorruption,
+                      options_.directory +
+                          ": the disk id differs from the one registered for "
+                          "broker " +
+                          std::to_string(options_.id) +
+                          "; a broker that lost its disk must join with a new node id"});
             }
         });
 }
@@ -465,13 +467,13 @@ void ClusterMember::Impl::notice_nodes() {
     const cluster::Node* self = state_.node(options_.id);
     const bool here = self != nullptr && self->boot == boot_;
     if (registered_ && !here) {
-        return fail({Errc::kFenced, "another process registered as node " +
+        return fail({Errc::kFenced, "another process registered as broker " +
                                         std::to_string(options_.id) + "; stop one of them"});
     }
     registered_ = here;
     if (here && self->state == cluster::NodeState::kRemoved) {
         return fail({Errc::kFenced,
-                     "node " + std::to_string(options_.id) + " was removed from the cluster"});
+                     "broker " + std::to_string(options_.id) + " was removed from the cluster"});
     }
     write_file();
 }

@@ -16,11 +16,10 @@ using cluster::SegmentState;
 constexpr std::uint64_t kStepTicks = 2;  // Between two looks at what goes on.
 // How long a seal must have stood still before an operator may give up what it waits for is the
 // controller's `stuck()`.
-constexpr const char* kNoController =
-    "no controller is known: too few nodes of the cluster are up or reachable";
+constexpr const char* kNoController = "no controller is known: too few brokers are up or reachable";
 
 std::string name_of(NodeId node) {
-    return "node " + std::to_string(node);
+    return "broker " + std::to_string(node);
 }
 
 Error not_leader() {
@@ -68,7 +67,7 @@ void Operators::route(const std::shared_ptr<Asked>& asked) {
     const NodeId target = responsible(asked->operation);
     if (target == cluster::kNobody) {
         asked->why_not = asked->operation.kind == OperationKind::kTransferTopic
-                             ? "the topic has no leader at present"
+                             ? "the partition currently has no leader"
                              : kNoController;
         return;
     }
@@ -101,7 +100,7 @@ void Operators::tick() {
         if (now < each->deadline_ms) {
             route(each);
         } else {
-            answered(each, Error{Errc::kTimeout, "not done in time: " + each->why_not});
+            answered(each, Error{Errc::kTimeout, "the operation timed out: " + each->why_not});
         }
     }
     std::erase_if(asked_, [](const auto& each) { return !each->done; });
@@ -113,7 +112,7 @@ void Operators::tick() {
             const bool late = !each->result && now >= each->deadline_ms;
             if (late) {
                 each->result = Error{Errc::kTimeout,
-                                     "it was begun and goes on, but is not done yet; ask again to "
+                                     "the operation is still in progress; repeat the request to "
                                      "wait for it"};
             }
             if (each->result && each->done) std::exchange(each->done, nullptr)(*each->result);
@@ -170,8 +169,8 @@ Operators::Step Operators::need_node(NodeId node) const {
         if (each.state == NodeState::kRemoved) continue;
         ids += (ids.empty() ? "" : ", ") + std::to_string(id);
     }
-    const char* what = known == nullptr ? "there is no " : "was removed: ";
-    return Error{Errc::kNotFound, what + name_of(node) + "; the cluster's nodes are " + ids};
+    const char* what = known == nullptr ? "there is no " : "already removed: ";
+    return Error{Errc::kNotFound, what + name_of(node) + "; the cluster's brokers are " + ids};
 }
 
 // Without `node` every topic could still be written to.
@@ -181,19 +180,20 @@ Operators::Step Operators::need_others(NodeId node) const {
         if (id != node && each.state == NodeState::kLive) ++others;
     }
     if (others == 0) {
-        return Error{Errc::kInvalidArgument, name_of(node) +
-                                                 " is the last live one: nobody could take over; "
-                                                 "start or add another node first"};
+        return Error{Errc::kInvalidArgument,
+                     name_of(node) +
+                         " is the last live broker, so no other can take over; "
+                         "start or add another broker first"};
     }
     for (const auto& [id, topic] : parts_.state.data().topics) {
         if (topic.config.min_ack <= others) continue;
-        return Error{Errc::kInvalidArgument, "without " + name_of(node) + " only " +
-                                                 std::to_string(others) +
-                                                 " live would be left, and topic " + topic.name +
-                                                 " needs " + std::to_string(topic.config.min_ack) +
-                                                 " to be written to; add a node first, or give "
-                                                 "the topic fewer copies: topics alter " +
-                                                 topic.name + " --replicas 1"};
+        return Error{Errc::kInvalidArgument,
+                     "without " + name_of(node) + ", the number of live brokers would be " +
+                         std::to_string(others) + ", but partition " + topic.name + " needs " +
+                         std::to_string(topic.config.min_ack) +
+                         " to accept writes; add a broker first, or lower "
+                         "the replication factor: topics alter " +
+                         topic.name + " --replicas 1"};
     }
     return {};
 }
@@ -214,14 +214,14 @@ Operators::Step Operators::drain(const RunningPtr& running) {
         case NodeState::kRemoved: break;
         case NodeState::kDown:
             return Error{Errc::kBusy,
-                         name_of(node) + " is down, so it leads nothing; start it, or remove it"};
+                         name_of(node) + " is down and cannot be drained; start it or remove it"};
         case NodeState::kLive:
             if (auto wrong = need_others(node)) return wrong;
             set_state(running, NodeState::kDraining);
             return {};
         case NodeState::kDraining:
             if (leads_any(node)) return {};
-            return name_of(node) + " is drained: it leads no topic and gets no new copies";
+            return name_of(node) + " is drained: it leads no partition and gets no new replicas";
     }
     return {};
 }
@@ -232,7 +232,7 @@ Operators::Step Operators::undrain(const RunningPtr& running) {
     const NodeState state = parts_.state.node(node)->state;
     if (state == NodeState::kLive) return name_of(node) + " is live";
     if (state == NodeState::kDown) {
-        return Error{Errc::kBusy, name_of(node) + " is down; it is live when it is started"};
+        return Error{Errc::kBusy, name_of(node) + " is down; it becomes live when it is started"};
     }
     set_state(running, NodeState::kLive);
     return {};
@@ -244,13 +244,14 @@ Operators::Step Operators::remove(const RunningPtr& running) {
     if (known == nullptr) return need_node(node);
     const bool out = known->state == NodeState::kRemoved;
     if (out && !parts_.raft.raft().conf().contains(node)) {
-        return name_of(node) + " was removed; its id is never used again";
+        return name_of(node) + " was removed; its node id cannot be reused";
     }
     if (out) return {};  // Admission goes on with it.
     if (auto wrong = need_others(node)) return wrong;
     if (node == parts_.self.node) {
         parts_.raft.hand_over();
-        return Error{Errc::kNotLeader, name_of(node) + " hands the metadata over first"};
+        return Error{Errc::kNotLeader,
+                     name_of(node) + " is transferring the controller role first"};
     }
     if (known->state == NodeState::kLive) {
         set_state(running, NodeState::kDraining);
@@ -295,9 +296,9 @@ Operators::Step Operators::evacuate_segment(NodeId node, const cluster::Topic& t
     if (segment.state == SegmentState::kSealing &&
         parts_.segments.node().controller().stuck().contains(key)) {
         return Error{Errc::kInvalidArgument,
-                     "segment " + std::to_string(segment.number) + " of topic " + topic.name +
-                         " waits for copies that are down, and " + name_of(node) +
-                         " has one; start it, or give up what is missing with unclean-seal"};
+                     "segment " + std::to_string(segment.number) + " of partition " + topic.name +
+                         " is waiting for offline replicas, and " + name_of(node) +
+                         " has one of them; start it, or accept the data loss with unclean-seal"};
     }
     if (segment.state != SegmentState::kSealed) return {};
     std::size_t staying = 0;
@@ -310,9 +311,9 @@ Operators::Step Operators::evacuate_segment(NodeId node, const cluster::Topic& t
     }
     if (!serves && segment.length > 0) {
         return Error{Errc::kInvalidArgument,
-                     name_of(node) + " is down and has the last copy of segment " +
-                         std::to_string(segment.number) + " of topic " + topic.name +
-                         "; start it so that it can be copied, or delete the topic"};
+                     name_of(node) + " is down and has the last replica of segment " +
+                         std::to_string(segment.number) + " of partition " + topic.name +
+                         "; start it so that the segment can be replicated, or delete the topic"};
     }
     const auto live = static_cast<std::size_t>(
         std::ranges::count_if(parts_.state.data().nodes, [&](const auto& entry) {
@@ -343,15 +344,16 @@ Operators::Step Operators::transfer_topic(const RunningPtr& running) {
     const bool begun = running->began_with != 0;
     const bool moved = begun && last.number > running->began_with;
     if (last.leader.node == to || (moved && to == cluster::kNobody)) {
-        return name_of(last.leader.node) + " leads topic " + operation.topic;
+        return name_of(last.leader.node) + " leads partition " + operation.topic;
     }
     if (moved) {
-        return Error{Errc::kBusy, name_of(last.leader.node) + " leads topic " + operation.topic +
-                                      " now, for something else moved it; ask again"};
+        return Error{Errc::kBusy,
+                     name_of(last.leader.node) + " leads partition " + operation.topic +
+                         " now, because another operation moved it; repeat the request"};
     }
     if (last.state != SegmentState::kOpen || last.leader != parts_.self) {
         if (begun) return {};
-        return Error{Errc::kNotLeader, "the topic has no leader at present"};
+        return Error{Errc::kNotLeader, "the partition currently has no leader"};
     }
     if (to != cluster::kNobody) {
         if (auto wrong = need_node(to)) return wrong;
@@ -361,8 +363,8 @@ Operators::Step Operators::transfer_topic(const RunningPtr& running) {
         }
     }
     if (!cluster::can_place(parts_.state.data(), topic->config)) {
-        return Error{Errc::kBusy, "fewer nodes are live than topic " + operation.topic +
-                                      " needs for another segment"};
+        return Error{Errc::kBusy, "too few brokers are live for partition " + operation.topic +
+                                      " to open a new segment"};
     }
     running->began_with = last.number;
     parts_.segments.transfer(topic->id, to);
@@ -380,7 +382,8 @@ Operators::Step Operators::transfer_controller(const RunningPtr& running) {
     if (auto wrong = need_node(to)) return wrong;
     if (!raft.conf().is_voter(to)) {
         return Error{Errc::kInvalidArgument,
-                     name_of(to) + " does not vote yet: it has not caught up with the metadata"};
+                     name_of(to) +
+                         " is not a voter yet, because it has not caught up with the metadata log"};
     }
     if (parts_.state.node(to)->state == NodeState::kDown) {
         return Error{Errc::kInvalidArgument, name_of(to) + " is down"};
@@ -410,8 +413,8 @@ Operators::Step Operators::repair() {
         }
     }
     return std::to_string(thin) + " of " + std::to_string(segments) +
-           " segments have fewer copies than their topics ask for; " + std::to_string(asked) +
-           " copies were asked for";
+           " segments are under-replicated; " + std::to_string(asked) +
+           " new replicas were requested";
 }
 
 Operators::Step Operators::unclean_seal(const RunningPtr& running) {
@@ -427,21 +430,22 @@ Operators::Step Operators::unclean_seal(const RunningPtr& running) {
     }
     const auto lost = [&](const cluster::Segment& segment) {
         const Offset end = segment.base + segment.length;
-        return "segment " + std::to_string(segment.number) + " of topic " + topic->name +
+        return "segment " + std::to_string(segment.number) + " of partition " + topic->name +
                " was sealed with " + std::to_string(segment.length) + " records; offsets " +
                std::to_string(end.value) + " to " +
-               std::to_string(end.value + segment.lost_records - 1) + " are given up";
+               std::to_string(end.value + segment.lost_records - 1) + " are lost";
     };
     if (running->began_with != 0) {
         const cluster::Segment* sealed = topic->segment(running->began_with);
         if (sealed == nullptr) return Error{Errc::kNotFound, "the segment was deleted meanwhile"};
         if (sealed->state == SegmentState::kSealed) {
             if (sealed->lost_records > 0) {
-                log(LogLevel::kWarn, lost(*sealed) + " by an operator: " + operation.reason);
+                log(LogLevel::kWarn,
+                    lost(*sealed) + "; the operator's reason: " + operation.reason);
                 return lost(*sealed);
             }
             return "segment " + std::to_string(sealed->number) +
-                   " was sealed after all, and nothing was lost";
+                   " was sealed normally, and no records were lost";
         }
     }
     const cluster::Segment& last = topic->last();
@@ -450,9 +454,10 @@ Operators::Step Operators::unclean_seal(const RunningPtr& running) {
         const bool waits = last.state == SegmentState::kOpen && leader != nullptr &&
                            (!leader->serves() || leader->boot != last.leader.boot);
         if (waits) return {};  // Its seal begins in a moment.
-        return Error{Errc::kInvalidArgument, "topic " + topic->name +
-                                                 " does not wait for anything: there is nothing "
-                                                 "to give up"};
+        return Error{Errc::kInvalidArgument,
+                     "partition " + topic->name +
+                         " is not waiting for offline replicas, so it needs no "
+                         "unclean seal"};
     }
     const auto stuck = parts_.segments.node().controller().stuck();
     const auto found = stuck.find({topic->id, last.number});

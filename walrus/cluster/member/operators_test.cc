@@ -50,13 +50,13 @@ TEST_F(OperatorsTest, ADrainedNodeLeadsNothingAndComesBack) {
     const cluster::NodeId drained = leader(topic);
     for (const cluster::NodeId at : {1, 2, 3}) {
         EXPECT_EQ(outcome(at, {.kind = Kind::kDrain, .node = drained}),
-                  "ok: node " + std::to_string(drained) +
-                      " is drained: it leads no topic and gets no new copies");
+                  "ok: broker " + std::to_string(drained) +
+                      " is drained: it leads no partition and gets no new replicas");
     }
     EXPECT_NE(leader(topic), drained);
     ASSERT_TRUE(members_.append(topic, "two"));
     EXPECT_EQ(outcome(2, {.kind = Kind::kUndrain, .node = drained}),
-              "ok: node " + std::to_string(drained) + " is live");
+              "ok: broker " + std::to_string(drained) + " is live");
     EXPECT_EQ(state_of(2, drained), cluster::NodeState::kLive);
 }
 
@@ -66,7 +66,7 @@ TEST_F(OperatorsTest, ATopicMovesWhereItIsWanted) {
     for (const cluster::NodeId to : {3, 1, 2, 2, 3}) {
         ASSERT_TRUE(members_.append(topic, "record"));
         EXPECT_EQ(outcome(1, {.kind = Kind::kTransferTopic, .node = to, .topic = "t"}),
-                  "ok: node " + std::to_string(to) + " leads topic t");
+                  "ok: broker " + std::to_string(to) + " leads partition t");
         EXPECT_EQ(leader(topic), to);
     }
     const cluster::NodeId before = leader(topic);
@@ -79,7 +79,7 @@ TEST_F(OperatorsTest, TheMetadataMoveWhereTheyAreWanted) {
     ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
     for (const cluster::NodeId to : {3, 1, 2, 2}) {
         EXPECT_EQ(outcome(1, {.kind = Kind::kTransferController, .node = to}),
-                  "ok: node " + std::to_string(to) + " is the controller");
+                  "ok: broker " + std::to_string(to) + " is the controller");
         EXPECT_TRUE(members_.run_until([&] { return members_[1].controller() == to; }));
     }
 }
@@ -94,9 +94,9 @@ TEST_F(OperatorsTest, ANodeThatIsRemovedGivesItsCopiesAwayFirst) {
         ASSERT_TRUE(operate(1, {.kind = Kind::kTransferTopic, .topic = "t"}));
     }
     EXPECT_EQ(outcome(1, {.kind = Kind::kRemove, .node = 2}, 60'000),
-              "ok: node 2 was removed; its id is never used again");
+              "ok: broker 2 was removed; its node id cannot be reused");
     EXPECT_EQ(outcome(3, {.kind = Kind::kRemove, .node = 2}),
-              "ok: node 2 was removed; its id is never used again");
+              "ok: broker 2 was removed; its node id cannot be reused");
     for (const auto& [number, segment] : members_[1].state().topic(topic)->segments) {
         EXPECT_FALSE(segment.has_replica(2));
         EXPECT_EQ(segment.replicas.size(), 3U) << "segment " << number;
@@ -114,7 +114,7 @@ TEST_F(OperatorsTest, TheControllerCanBeRemovedToo) {
     const cluster::NodeId at = other_than(controller);
     EXPECT_EQ(
         outcome(at, {.kind = Kind::kRemove, .node = controller}, 60'000),
-        "ok: node " + std::to_string(controller) + " was removed; its id is never used again");
+        "ok: broker " + std::to_string(controller) + " was removed; its node id cannot be reused");
     members_.kill(controller);
     EXPECT_TRUE(members_.append(topic, "two"));
 }
@@ -126,7 +126,7 @@ TEST_F(OperatorsTest, ADeadNodeIsRemovedWhenNothingIsLostByIt) {
     members_.kill(3);
     ASSERT_TRUE(members_.run_until([&] { return state_of(1, 3) == cluster::NodeState::kDown; }));
     EXPECT_EQ(outcome(1, {.kind = Kind::kRemove, .node = 3}, 60'000),
-              "ok: node 3 was removed; its id is never used again");
+              "ok: broker 3 was removed; its node id cannot be reused");
     EXPECT_TRUE(members_.append(topic, "two"));
     EXPECT_EQ(members_.read_anywhere(topic), (std::vector<std::string>{"one", "two"}));
 }
@@ -142,10 +142,11 @@ TEST_F(OperatorsTest, WhatOnlyADeadNodeHasIsGivenUpByWordOnly) {
         Errc::kInvalidArgument);
     members_.kill(dead);
     EXPECT_FALSE(members_.append(topic, "not yet", 5'000));
-    EXPECT_EQ(outcome(at, {.kind = Kind::kRemove, .node = dead}),
-              "invalid_argument: segment 1 of topic t waits for copies that are down, and node " +
-                  std::to_string(dead) +
-                  " has one; start it, or give up what is missing with unclean-seal");
+    EXPECT_EQ(
+        outcome(at, {.kind = Kind::kRemove, .node = dead}),
+        "invalid_argument: segment 1 of partition t is waiting for offline replicas, and broker " +
+            std::to_string(dead) +
+            " has one of them; start it, or accept the data loss with unclean-seal");
     const auto sealed =
         operate(at, {.kind = Kind::kUncleanSeal, .topic = "t", .reason = "disk is gone"}, 30'000);
     ASSERT_TRUE(sealed) << sealed.error().to_string();
@@ -158,8 +159,8 @@ TEST_F(OperatorsTest, RepairTellsHowMuchIsMissing) {
     ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
     members_.create_topic(1, "t", triple_config());
     EXPECT_EQ(outcome(2, {.kind = Kind::kRepair}),
-              "ok: 0 of 1 segments have fewer copies than their topics ask for; 0 copies were "
-              "asked for");
+              "ok: 0 of 1 segments are under-replicated; "
+              "0 new replicas were requested");
 }
 
 // --- error paths ---
@@ -168,22 +169,24 @@ TEST_F(OperatorsTest, WhatMustNotBeIsRefusedWithTheReason) {
     ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
     const cluster::TopicId topic = members_.create_topic(1, "t", triple_config());
     EXPECT_EQ(outcome(1, {.kind = Kind::kDrain, .node = 9}),
-              "not_found: there is no node 9; the cluster's nodes are 1, 2, 3");
+              "not_found: there is no broker 9; the cluster's brokers are 1, 2, 3");
     EXPECT_EQ(outcome(2, {.kind = Kind::kRemove, .node = 9}),
-              "not_found: there is no node 9; the cluster's nodes are 1, 2, 3");
+              "not_found: there is no broker 9; the cluster's brokers are 1, 2, 3");
     EXPECT_EQ(outcome(3, {.kind = Kind::kTransferTopic, .node = 9, .topic = "t"}),
-              "not_found: there is no node 9; the cluster's nodes are 1, 2, 3");
+              "not_found: there is no broker 9; the cluster's brokers are 1, 2, 3");
     EXPECT_EQ(outcome(1, {.kind = Kind::kTransferTopic, .node = 2, .topic = "u"}),
               "not_found: there is no topic u");
     EXPECT_EQ(outcome(2, {.kind = Kind::kTransferController, .node = 9}),
-              "not_found: there is no node 9; the cluster's nodes are 1, 2, 3");
+              "not_found: there is no broker 9; the cluster's brokers are 1, 2, 3");
     EXPECT_EQ(outcome(2, {.kind = Kind::kUncleanSeal, .topic = "t"}),
               "invalid_argument: an unclean seal needs a short reason, which is recorded with the "
               "loss");
     ASSERT_TRUE(operate(1, {.kind = Kind::kDrain, .node = 3}));
     const std::string refused = outcome(1, {.kind = Kind::kDrain, .node = 2});
-    EXPECT_NE(refused.find("without node 2 only 1 live would be left, and topic t needs 2"),
-              std::string::npos)
+    EXPECT_NE(
+        refused.find(
+            "without broker 2, the number of live brokers would be 1, but partition t needs 2"),
+        std::string::npos)
         << refused;
     EXPECT_EQ(outcome(1, {.kind = Kind::kRemove, .node = 2}), refused);
     EXPECT_TRUE(members_.append(topic, "all the same"));
@@ -195,8 +198,9 @@ TEST_F(OperatorsTest, TheLastNodeStays) {
     ASSERT_TRUE(members_.wait_for_live(1));
     for (const Kind kind : {Kind::kDrain, Kind::kRemove}) {
         EXPECT_EQ(outcome(1, {.kind = kind, .node = 1}),
-                  "invalid_argument: node 1 is the last live one: nobody could take over; start or "
-                  "add another node first");
+                  "invalid_argument: broker 1 is the last live broker, so no other can take over; "
+                  "start or "
+                  "add another broker first");
     }
 }
 

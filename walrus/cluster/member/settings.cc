@@ -13,7 +13,8 @@ constexpr const char* kReplicasDirectory = "replicas";
 
 Error no_member(const MemberOptions& options) {
     return {Errc::kNotFound,
-            options.directory + ": no member is here; bootstrap a cluster or join one"};
+            options.directory +
+                ": the directory belongs to no cluster; bootstrap a cluster or join one"};
 }
 
 }  // namespace
@@ -113,9 +114,10 @@ Status expect_unused(const MemberOptions& options) {
     if (!names) return names.error();
     for (const char* store : {kRaftDirectory, kReplicasDirectory}) {
         if (std::ranges::find(*names, store) == names->end()) continue;
-        return Error{Errc::kAlreadyExists, options.directory +
-                                               ": a store is here whose member file is gone; use "
-                                               "an empty directory and another node id"};
+        return Error{Errc::kAlreadyExists,
+                     options.directory +
+                         ": the directory contains a store, but its member file is missing; use "
+                         "an empty directory and another node id"};
     }
     return {};
 }
@@ -133,8 +135,8 @@ Result<MemberFile> read_made_member(const MemberOptions& options) {
     }
     if ((*file)->node == options.id) return **std::move(file);
     return Error{Errc::kInvalidArgument,
-                 options.directory + ": belongs to node " + std::to_string((*file)->node) +
-                     ", not to node " + std::to_string(options.id) + "; use the right directory"};
+                 options.directory + ": belongs to broker " + std::to_string((*file)->node) +
+                     ", not to broker " + std::to_string(options.id) + "; use the right directory"};
 }
 
 }  // namespace walrus::member

@@ -14,7 +14,7 @@ std::shared_ptr<PeerDial> PeerDial::start(AsioLoop& loop, const std::string& add
                                           std::uint64_t timeout_ms, Done done) {
     auto dial = std::make_shared<PeerDial>(loop, address, std::move(done));
     dial->timer_ = loop.after_ms(
-        timeout_ms, [dial] { dial->finish(dial->error_of(Errc::kTimeout, "no answer")); });
+        timeout_ms, [dial] { dial->finish(dial->error_of(Errc::kTimeout, "no response")); });
     dial->resolve();
     return dial;
 }

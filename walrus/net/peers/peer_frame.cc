@@ -25,7 +25,8 @@ Status take_preamble(Fields& reader) {
     if (!reader.ok() || magic != kPeerMagic) return malformed("preamble");
     if (version != kPeerVersion)
         return Error{Errc::kUnsupported, "peer: protocol version " + std::to_string(version) +
-                                             ", this one speaks " + std::to_string(kPeerVersion)};
+                                             ", but this broker uses version " +
+                                             std::to_string(kPeerVersion)};
     return {};
 }
 
@@ -129,14 +130,14 @@ Result<PeerRefusal> decode_refusal(std::string_view payload) {
 
 std::string_view refusal_name(PeerRefusalReason reason) {
     switch (reason) {
-        case PeerRefusalReason::kOtherVersion: return "it speaks another version";
+        case PeerRefusalReason::kOtherVersion: return "it uses another peer protocol version";
         case PeerRefusalReason::kOtherCluster: return "it belongs to another cluster";
-        case PeerRefusalReason::kOtherNode: return "it looks for another node";
-        case PeerRefusalReason::kDuplicateNode: return "another living process has its node id";
+        case PeerRefusalReason::kOtherNode: return "it expects another broker at this address";
+        case PeerRefusalReason::kDuplicateNode: return "another running process has its node id";
         case PeerRefusalReason::kRemoved: return "it was removed from the cluster";
-        case PeerRefusalReason::kNotReady: return "this node does not belong to a cluster yet";
+        case PeerRefusalReason::kNotReady: return "this broker does not belong to a cluster yet";
         case PeerRefusalReason::kTooManyPeers: return "there are too many peers";
-        case PeerRefusalReason::kNoSuchQuestion: return "nobody answers questions here";
+        case PeerRefusalReason::kNoSuchQuestion: return "this broker does not accept peer requests";
     }
     return "unknown reason";
 }
@@ -144,23 +145,24 @@ std::string_view refusal_name(PeerRefusalReason reason) {
 std::string explain_refusal(const PeerRefusal& refusal, PeerId self, PeerId peer,
                             const std::string& address) {
     const std::string who =
-        peer == 0 ? "node at " + address : "node " + std::to_string(peer) + " at " + address;
-    const std::string me = "node " + std::to_string(self);
+        peer == 0 ? "broker at " + address : "broker " + std::to_string(peer) + " at " + address;
+    const std::string me = "broker " + std::to_string(self);
     switch (refusal.reason) {
         case PeerRefusalReason::kOtherVersion:
-            return who + " speaks version " + std::to_string(refusal.version) +
-                   " of the protocol between nodes, this one " + std::to_string(kPeerVersion) +
-                   ": run builds of walrusd that speak the same on all nodes";
+            return who + " uses version " + std::to_string(refusal.version) +
+                   " of the peer protocol, but this broker uses version " +
+                   std::to_string(kPeerVersion) +
+                   "; run compatible releases of walrusd on all brokers";
         case PeerRefusalReason::kOtherCluster:
             return who +
-                   " belongs to another cluster: correct the address, or start this node "
+                   " belongs to another cluster: correct the address, or start this broker "
                    "with an empty data_dir to join that cluster";
         case PeerRefusalReason::kOtherNode:
-            return who + " is node " + std::to_string(refusal.node) +
-                   ": the address has another owner now; start the node that is looked for, it "
-                   "tells its new address by itself";
+            return who + " is actually broker " + std::to_string(refusal.node) +
+                   ", which now has that address; start the missing broker, and it "
+                   "will announce its new address";
         case PeerRefusalReason::kDuplicateNode:
-            return who + " knows another living process that is " + me +
+            return who + " is connected to another running process that is " + me +
                    ": stop one of the two; a copied data_dir must not be started, join with a "
                    "new node_id instead";
         case PeerRefusalReason::kRemoved:
@@ -169,11 +171,11 @@ std::string explain_refusal(const PeerRefusal& refusal, PeerId self, PeerId peer
                    "data_dir";
         case PeerRefusalReason::kNotReady: return who + " does not belong to a cluster yet";
         case PeerRefusalReason::kTooManyPeers: return who + " has too many peers";
-        case PeerRefusalReason::kNoSuchQuestion: return who + " does not answer questions";
+        case PeerRefusalReason::kNoSuchQuestion: return who + " does not accept peer requests";
     }
-    return who + " refuses " + me + " for reason " +
+    return who + " rejected " + me + " for reason " +
            std::to_string(static_cast<unsigned>(refusal.reason)) +
-           ", which only a later version knows: run the same build of walrusd on all nodes";
+           ", which this release does not know; run the same release of walrusd on all brokers";
 }
 
 }  // namespace walrus::net

@@ -128,7 +128,7 @@ TEST(PeerGreeting, EveryRefusalSaysWhatToDoNext) {
     for (int reason = 1; reason <= 8; ++reason) {
         const PeerRefusal refusal{.reason = static_cast<PeerRefusalReason>(reason), .node = 5};
         const std::string text = explain_refusal(refusal, 1, 2, "host:6000");
-        EXPECT_NE(text.find("node 2 at host:6000"), std::string::npos) << text;
+        EXPECT_NE(text.find("broker 2 at host:6000"), std::string::npos) << text;
         EXPECT_NE(refusal_name(refusal.reason), "unknown reason");
     }
 }

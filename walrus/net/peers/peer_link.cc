@@ -91,7 +91,7 @@ void PeerLink::on_frame(const PeerFrame& frame) {
         case PeerFrameKind::kAnswer: break;
     }
     ++context_->stats.bad_input;
-    retry("it does not keep to the protocol");
+    retry("it violated the peer protocol");
 }
 
 void PeerLink::on_welcome() {
@@ -103,7 +103,7 @@ void PeerLink::on_welcome() {
     told_insecure_.clear();
     told_unreachable_ = false;
     ++context_->stats.connects;
-    log(LogLevel::kInfo, "peer: connected to node " + std::to_string(peer_) + " at " + address_);
+    log(LogLevel::kInfo, "peer: connected to broker " + std::to_string(peer_) + " at " + address_);
     tell({.kind = PeerEvent::Kind::kConnected, .peer = peer_});
 }
 
@@ -129,8 +129,8 @@ void PeerLink::on_insecure(std::string_view why) {
     const auto self = shared_from_this();
     ++context_->stats.refusals;
     if (why != told_insecure_)
-        log(LogLevel::kError, "peer: does not talk to node " + std::to_string(peer_) + " at " +
-                                  address_ + ": " + std::string(why));
+        log(LogLevel::kError, "peer: cannot communicate with broker " + std::to_string(peer_) +
+                                  " at " + address_ + ": " + std::string(why));
     told_insecure_ = why;
     told_unreachable_ = true;
     failures_ = std::max(failures_, kUnhurried);
@@ -139,11 +139,11 @@ void PeerLink::on_insecure(std::string_view why) {
 
 void PeerLink::retry(std::string_view why) {
     if (state_ == State::kOpen)
-        log(LogLevel::kWarn, "peer: lost node " + std::to_string(peer_) + " at " + address_ + ": " +
-                                 std::string(why) + "; dials again");
+        log(LogLevel::kWarn, "peer: lost the connection to broker " + std::to_string(peer_) +
+                                 " at " + address_ + ": " + std::string(why) + "; reconnecting");
     else if (!std::exchange(told_unreachable_, true))
-        log(LogLevel::kWarn, "peer: cannot reach node " + std::to_string(peer_) + ": " +
-                                 std::string(why) + "; tries on");
+        log(LogLevel::kWarn, "peer: cannot reach broker " + std::to_string(peer_) + ": " +
+                                 std::string(why) + "; retrying");
     const PeerTransportOptions& options = context_->options;
     const bool was_open = state_ == State::kOpen;
     const bool was_stable = context_->loop.now_ms() - opened_ms_ >= options.retry_max_ms;
@@ -226,7 +226,7 @@ void PeerLink::send(std::uint8_t channel, std::span<const Payload> front, std::s
 bool PeerLink::has_room(std::size_t bytes) {
     const PeerTransportOptions& options = context_->options;
     if (bytes - kPeerLengthBytes > options.max_frame_bytes) {
-        log(LogLevel::kError, "peer: a frame of " + std::to_string(bytes) + " bytes to node " +
+        log(LogLevel::kError, "peer: a frame of " + std::to_string(bytes) + " bytes to broker " +
                                   std::to_string(peer_) + " is above the limit and is dropped");
         return false;
     }
@@ -234,8 +234,8 @@ bool PeerLink::has_room(std::size_t bytes) {
     if (unsent == 0) told_full_ = false;
     if (unsent < options.max_unsent_bytes) return true;
     if (!std::exchange(told_full_, true))
-        log(LogLevel::kWarn, "peer: node " + std::to_string(peer_) + " takes too slowly, " +
-                                 std::to_string(unsent) + " bytes wait; frames are dropped");
+        log(LogLevel::kWarn, "peer: broker " + std::to_string(peer_) + " reads too slowly and " +
+                                 std::to_string(unsent) + " bytes are queued; dropping frames");
     return false;
 }
 
@@ -251,7 +251,7 @@ void PeerLink::on_pong(std::string_view payload) {
 void PeerLink::sweep(std::uint64_t now_ms) {
     const PeerTransportOptions& options = context_->options;
     if (state_ == State::kGreeting && now_ms - greeted_ms_ >= options.greeting_timeout_ms)
-        return retry("no answer to the greeting");
+        return retry("no response to the handshake");
     if (state_ != State::kOpen) return;
     wire_->sweep(now_ms);
     if (now_ms - wire_->last_sign_ms() >= options.silence_ms)

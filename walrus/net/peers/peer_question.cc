@@ -13,7 +13,7 @@ PeerQuestion::PeerQuestion(PeerContextPtr context, std::string address, std::str
 
 void PeerQuestion::start(std::uint64_t timeout_ms) {
     timer_ = context_->loop.after_ms(timeout_ms, [self = shared_from_this()] {
-        self->finish(self->error_of(Errc::kTimeout, "no answer"));
+        self->finish(self->error_of(Errc::kTimeout, "no response"));
     });
     dial_ = PeerDial::start(context_->loop, address_, timeout_ms,
                             [self = shared_from_this()](Result<asio::ip::tcp::socket> socket) {
@@ -38,7 +38,7 @@ void PeerQuestion::on_frame(const PeerFrame& frame) {
     if (frame.kind == PeerFrameKind::kAnswer) return finish(std::string(frame.payload));
     if (frame.kind == PeerFrameKind::kRefusal) return on_refusal(frame.payload);
     ++context_->stats.bad_input;
-    finish(error_of(Errc::kUnsupported, "it does not speak the protocol between nodes"));
+    finish(error_of(Errc::kUnsupported, "it does not use the peer protocol"));
 }
 
 void PeerQuestion::on_refusal(std::string_view payload) {

@@ -30,7 +30,7 @@ using testing::SocketClient;
 
 class PeerTlsTest : public ::testing::Test, public TestPeers {
 protected:
-    // What is logged is noted, too: "warn peer: refuses ...".
+    // What is logged is noted, too: "warn peer: rejected ...".
     PeerTlsTest() {
         set_log_sink([this](LogLevel level, std::string_view message) {
             loop_.loop().post([this, text = std::string(log_level_name(level)) + " " +
@@ -225,8 +225,8 @@ TEST_F(PeerTlsTest, FilesThatAreReadAgainAreForNewConnections) {
 TEST_F(PeerTlsTest, ANodeOfAnotherAuthorityIsRefusedOnBothSides) {
     start_stranger(with(other_.issue({.name = "intruder"})));
     // Each dials the other, and neither takes the other for one of its own.
-    wait_for_part("error peer: does not talk to node 1", "'/CN=node' was rejected");
-    wait_for_part("error peer: does not talk to node 2", "'/CN=intruder' was rejected");
+    wait_for_part("error peer: cannot communicate with broker 1", "'/CN=node' was rejected");
+    wait_for_part("error peer: cannot communicate with broker 2", "'/CN=intruder' was rejected");
     expect_nobody_met();
     EXPECT_GT(stats(1).refusals, 0U);
 }
@@ -239,8 +239,8 @@ TEST_F(PeerTlsTest, ADialerWhoseCertificateIsNotTrustedIsToldSo) {
     start(1, trusted());
     start(2, with(files));
     introduce(2, 1, nodes_[1].address);
-    wait_for_part("warn peer: refuses 127.0.0.1:", "'/CN=intruder' was rejected");
-    wait_for_part("error peer: does not talk to node 1",
+    wait_for_part("warn peer: rejected 127.0.0.1:", "'/CN=intruder' was rejected");
+    wait_for_part("error peer: cannot communicate with broker 1",
                   "rejected this broker's certificate: unknown CA");
     expect_nobody_met();
     EXPECT_TRUE(notes_with("1 got").empty());
@@ -249,14 +249,14 @@ TEST_F(PeerTlsTest, ADialerWhoseCertificateIsNotTrustedIsToldSo) {
 TEST_F(PeerTlsTest, ACertificateOutOfItsTimeIsRefused) {
     start_stranger(with(authority_.issue({.name = "old", .until_s = -10})));
     wait_for_part("warn peer TLS: certificate ", "has expired; other brokers will reject it");
-    wait_for_part("warn peer: refuses 127.0.0.1:",
+    wait_for_part("warn peer: rejected 127.0.0.1:",
                   "'/CN=old' was rejected: certificate has expired");
-    wait_for_part("error peer: does not talk to node 1",
+    wait_for_part("error peer: cannot communicate with broker 1",
                   "rejected this broker's certificate: certificate expired");
-    wait_for_part("error peer: does not talk to node 2", "certificate has expired");
+    wait_for_part("error peer: cannot communicate with broker 2", "certificate has expired");
     start(3, with(authority_.issue({.name = "early", .from_s = 600})));
     introduce(3, 1, nodes_[1].address);
-    wait_for_part("warn peer: refuses 127.0.0.1:",
+    wait_for_part("warn peer: rejected 127.0.0.1:",
                   "'/CN=early' was rejected: certificate is not yet valid");
     expect_nobody_met();
 }
@@ -275,9 +275,11 @@ TEST_F(PeerTlsTest, AQuestionOfAStrangerIsNotHeard) {
 
 TEST_F(PeerTlsTest, APlainNodeAndOneWithTlsRefuseEachOther) {
     start_stranger(quick());
-    wait_for_part("warn peer: refuses 127.0.0.1:", "does not use TLS, but this broker requires it");
-    wait_for_part("error peer: does not talk to node 1", "it speaks TLS, and this node does not");
-    wait_for_part("warn peer: refuses 127.0.0.1:", "it speaks TLS, and this node does not");
+    wait_for_part("warn peer: rejected 127.0.0.1:",
+                  "does not use TLS, but this broker requires it");
+    wait_for_part("error peer: cannot communicate with broker 1",
+                  "the peer uses TLS, but this broker does not");
+    wait_for_part("warn peer: rejected 127.0.0.1:", "the peer uses TLS, but this broker does not");
     expect_nobody_met();
 }
 
@@ -287,19 +289,19 @@ TEST_F(PeerTlsTest, ADialerWithTlsIsToldThatAPlainNodeMayBeThere) {
     const auto answer = ask(1, nodes_[2].address, "?", 2000);
     ASSERT_FALSE(answer);
     EXPECT_EQ(answer.error().code, Errc::kIo);
-    EXPECT_THAT(answer.error().message, HasSubstr("perhaps it does not use TLS"));
+    EXPECT_THAT(answer.error().message, HasSubstr("the peer may not"));
 }
 
 TEST_F(PeerTlsTest, AClientWithoutACertificateIsRefused) {
     start(1, trusted());
     EXPECT_THAT(TlsClient().end_of(port(1)), HasSubstr("certificate required"));
-    wait_for_part("warn peer: refuses 127.0.0.1:", "presented no certificate");
+    wait_for_part("warn peer: rejected 127.0.0.1:", "presented no certificate");
 }
 
 TEST_F(PeerTlsTest, NothingOlderThanTls13IsSpoken) {
     start(1, trusted());
     EXPECT_THAT(TlsClient(TLS1_2_VERSION).end_of(port(1)), HasSubstr("protocol version"));
-    wait_for_part("warn peer: refuses 127.0.0.1:", "unsupported protocol");
+    wait_for_part("warn peer: rejected 127.0.0.1:", "unsupported protocol");
 }
 
 TEST_F(PeerTlsTest, WhoComesAgainAndAgainIsLoggedOnce) {
@@ -310,7 +312,7 @@ TEST_F(PeerTlsTest, WhoComesAgainAndAgainIsLoggedOnce) {
         plain.receive_until_closed();
     }
     EXPECT_EQ(stats(1).refusals, 20U);
-    EXPECT_EQ(notes_with("warn peer: refuses 127.0.0.1:").size(), 1U);
+    EXPECT_EQ(notes_with("warn peer: rejected 127.0.0.1:").size(), 1U);
 }
 
 TEST_F(PeerTlsTest, GarbageAndSilenceHurtNobody) {

@@ -286,10 +286,9 @@ void Transporter::warn_of_loopback(const PeerVisitor& visitor) {
     const PeerHello& hello = visitor.hello();
     if (!is_loopback(hello.address) || is_loopback(visitor.from_address())) return;
     if (told_loopback_.insert(hello.from).second)
-        log(LogLevel::kWarn, "peer: node " + std::to_string(hello.from) + " comes from " +
-                                 visitor.from_address() + " and says that it listens at " +
-                                 hello.address +
-                                 ", where others cannot reach it: start it with --raft-host");
+        log(LogLevel::kWarn, "peer: broker " + std::to_string(hello.from) + " connects from " +
+                                 visitor.from_address() + " but advertises " + hello.address +
+                                 ", which other brokers cannot reach; start it with --raft-host");
 }
 
 void Transporter::refuse(PeerVisitor& visitor, PeerRefusalReason reason) {
@@ -297,7 +296,7 @@ void Transporter::refuse(PeerVisitor& visitor, PeerRefusalReason reason) {
     const PeerHello& hello = visitor.hello();
     if (told_.size() < kMaxTold && told_.insert({hello.from, reason}).second &&
         reason != PeerRefusalReason::kNotReady)
-        log(LogLevel::kWarn, "peer: refuses node " + std::to_string(hello.from) + " from " +
+        log(LogLevel::kWarn, "peer: rejected broker " + std::to_string(hello.from) + " from " +
                                  visitor.from_address() + ", which listens at " + hello.address +
                                  ": " + std::string(refusal_name(reason)));
     visitor.refuse(reason);

@@ -96,8 +96,8 @@ void PeerVisitor::bad_input() {
     // Somebody who tries again and again does not fill the log.
     constexpr std::uint64_t kMostTold = 20;
     if (++context_->stats.bad_input <= kMostTold)
-        log(LogLevel::kWarn, "peer: closes " + from_address_ +
-                                 ", which does not keep to the protocol between nodes");
+        log(LogLevel::kWarn, "peer: closing the connection from " + from_address_ +
+                                 ", which violated the peer protocol");
     close();
 }
 
@@ -140,8 +140,8 @@ void PeerVisitor::end() {
 void PeerVisitor::on_broken(std::string_view why) {
     const auto self = shared_from_this();
     if (state_ == State::kPeer)
-        log(LogLevel::kInfo, "peer: node " + std::to_string(hello_.from) + " at " + from_address_ +
-                                 " is gone: " + std::string(why));
+        log(LogLevel::kInfo, "peer: broker " + std::to_string(hello_.from) + " at " +
+                                 from_address_ + " disconnected: " + std::string(why));
     close();
 }
 
@@ -152,7 +152,7 @@ void PeerVisitor::on_insecure(std::string_view why) {
     const std::string host = from_address_.substr(0, from_address_.rfind(':'));
     const std::uint64_t now_ms = context_->loop.now_ms();
     if (context_->told_insecure.is_due(host + std::string(why), now_ms))
-        log(LogLevel::kWarn, "peer: refuses " + from_address_ + ": " + std::string(why));
+        log(LogLevel::kWarn, "peer: rejected " + from_address_ + ": " + std::string(why));
     if (state_ != State::kStranger) return close();
     state_ = State::kEnding;
     since_ms_ = now_ms;

@@ -19,8 +19,8 @@ constexpr std::size_t kPieces = 64;
 // Reads of one connection before others get their turn.
 constexpr int kReadsPerTurn = 16;
 constexpr const char* kNoPeer =
-    "it does not speak the protocol between nodes; perhaps it is a port for clients";
-constexpr const char* kHearsTls = "TLS: it speaks TLS, and this node does not";
+    "it does not use the peer protocol; the address may be a client listener";
+constexpr const char* kHearsTls = "TLS: the peer uses TLS, but this broker does not";
 
 }  // namespace
 
@@ -119,7 +119,7 @@ void PeerWire::on_error(const asio::error_code& error) {
     if (hears_tls()) return insecure(kHearsTls);
     std::string why = error == asio::error::eof ? "closed by the peer" : error.message();
     if (tls_ != nullptr && !tls_->is_open())
-        why += ", before TLS was agreed on; perhaps it does not use TLS, and this node does";
+        why += " during the TLS handshake; this broker uses TLS, and the peer may not";
     broken(why);
 }
 
@@ -145,7 +145,7 @@ void PeerWire::take_frames() {
             case ReceiveBuffer::Cut::kFrame: break;
         }
         auto frame = decode_peer_frame(bytes);
-        if (!frame) return bad_input(has_taken_frame_ ? "damaged frame" : kNoPeer);
+        if (!frame) return bad_input(has_taken_frame_ ? "corrupt frame" : kNoPeer);
         has_taken_frame_ = true;
         if (const auto owner = in_.keep(bytes))
             frame->kept = {owner, frame->payload, payload_crc(bytes)};

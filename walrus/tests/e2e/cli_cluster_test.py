@@ -155,21 +155,21 @@ class Changing(ClusterCase):
         self.cli("put", "logs", "one")
         for to in (2, 3, 1):
             self.assertEqual(self.cli("cluster", "transfer", "--topic", "logs", "--to", str(to)),
-                             f"node {to} leads topic logs\n")
+                             f"broker {to} leads partition logs\n")
             self.assertEqual(self.leader("logs"), to)
             self.cli("put", "logs", f"led by {to}")
             self.assertEqual(
                 self.json("cluster", "transfer", "--controller", "--to", str(to)),
-                {"message": f"node {to} is the controller"})
+                {"message": f"broker {to} is the controller"})
             self.assertEqual(self.json("cluster", "status")["controller"], to)
-        self.assertIn("node 1 is drained", self.cli("cluster", "drain", "1"))
+        self.assertIn("broker 1 is drained", self.cli("cluster", "drain", "1"))
         self.assertNotEqual(self.leader("logs"), 1)
-        self.assertEqual(self.cli("cluster", "undrain", "1"), "node 1 is live\n")
+        self.assertEqual(self.cli("cluster", "undrain", "1"), "broker 1 is live\n")
         self.start_node(4)
         self.cli("cluster", "add", "4", "--wait")
         self.cli("cluster", "add", "4", code=1)
         self.assertIn("broker id 4 is already used", self.last_error)
-        self.assertIn("node 1 was removed",
+        self.assertIn("broker 1 was removed",
                       self.json("--yes", "cluster", "remove", "1", at=2)["message"])
         self.assertNotEqual(self.nodes[1].wait(), 0)
         self.nodes.pop(1).end()
@@ -179,8 +179,8 @@ class Changing(ClusterCase):
         until("three copies of all", lambda: all(
             sorted(segment["replicas"]) == [2, 3, 4] for segment in self.segments("logs")))
         self.assertEqual(self.cli("cluster", "repair"),
-                         f"0 of {len(self.segments('logs'))} segments have fewer copies than their "
-                         "topics ask for; 0 copies were asked for\n")
+                         f"0 of {len(self.segments('logs'))} segments are under-replicated; "
+                         "0 new replicas were requested\n")
         values = [self.cli("get", "logs").strip() for _ in range(4)]
         self.assertEqual(values, ["one", "led by 2", "led by 3", "led by 1"])
         self.cli("cluster", "add", "1", code=1)
@@ -217,7 +217,7 @@ class GivingUp(ClusterCase):
         until("it is down", lambda: self.is_down(self.holder))
         # The node cannot be removed, for nobody else has these records.
         self.cli("--yes", "cluster", "remove", str(self.holder), at=self.other, code=2)
-        self.assertIn("of topic single waits for copies that are down", self.last_error)
+        self.assertIn("of partition single is waiting for offline replicas", self.last_error)
         self.cli("put", "safe", "two", at=self.other)
         # Nor are they given up without a yes, without a reason, or where nothing is missing.
         words = ("cluster", "unclean-seal", "single", "--reason", "node burnt down")
@@ -225,7 +225,7 @@ class GivingUp(ClusterCase):
         self.cli("--yes", *words[:3], at=self.other, code=2)
         self.cli("--yes", "cluster", "unclean-seal", "safe", "--reason", "why", at=self.other,
                  code=2)
-        self.assertIn("nothing to give up", self.last_error)
+        self.assertIn("needs no unclean seal", self.last_error)
         self.assertEqual([s["state"] for s in self.segments("single")], ["sealing"])
 
         message = self.json("--yes", *words, at=self.other)["message"]

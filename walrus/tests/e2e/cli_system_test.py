@@ -57,20 +57,20 @@ class ClusterVerbs(Case):
     def test_the_only_node_leads_everything(self):
         self.cli("register", "moved")
         self.assertEqual(self.cli("cluster", "transfer", "--topic", "moved", "--to", "1"),
-                         "node 1 leads topic moved\n")
+                         "broker 1 leads partition moved\n")
         self.assertEqual(self.json("cluster", "transfer", "--controller", "--to", "1"),
-                         {"message": "node 1 is the controller"})
-        self.assertIn("segments have fewer copies", self.json("cluster", "repair")["message"])
-        self.assertEqual(self.cli("cluster", "undrain", "1"), "node 1 is live\n")
+                         {"message": "broker 1 is the controller"})
+        self.assertIn("segments are under-replicated", self.json("cluster", "repair")["message"])
+        self.assertEqual(self.cli("cluster", "undrain", "1"), "broker 1 is live\n")
 
     def test_what_cannot_be_says_why(self):
         for verb in (("drain", "1"), ("--yes", "remove", "1")):
             flags = [word for word in verb if word == "--yes"]
             words = [word for word in verb if word != "--yes"]
             self.cli(*flags, "cluster", *words, code=2)
-            self.assertIn("is the last live one", self.last_error)
+            self.assertIn("is the last live broker", self.last_error)
         self.cli("cluster", "drain", "9", code=3)
-        self.assertIn("the cluster's nodes are 1", self.last_error)
+        self.assertIn("the cluster's brokers are 1", self.last_error)
         self.cli("cluster", "transfer", "--to", "1", code=2)
         self.assertIn("--topic TOPIC or --controller", self.last_error)
         self.cli("cluster", "remove", "1", code=2)  # Nobody there who could say yes.

@@ -84,15 +84,15 @@ class LostDisk(IdentityTest):
     def ends(self, number: int, *flags: str) -> None:
         """Started as a service manager starts it each time."""
         text = self.refused(78, *self.at(number, *flags))
-        self.assertRegex(text, r"node \d of cluster [0-9a-f]{16} at 127.0.0.1:\d+ takes this "
+        self.assertRegex(text, r"broker \d of cluster [0-9a-f]{16} at 127.0.0.1:\d+ expects the "
                                rf"server at 127.0.0.1:{self.peer_ports[number]} "
-                               f"for its node {number}")
+                               f"to be its broker {number}")
         self.assertIn(f"cluster remove {number}", text)
         self.assertIn("--join 127.0.0.1:", text)
         self.assertIn("give it another --raft-port", text)
         # It does not try its luck a second time, whoever is there then.
         again = self.refused(78, *self.at(number, *flags))
-        self.assertIn("to start all the same, remove " + self.node_dir(number), again)
+        self.assertIn("to start anyway, remove " + self.node_dir(number), again)
 
     def test_with_join_in_its_file_it_is_told_the_same_by_the_cluster(self) -> None:
         self.three()
@@ -108,7 +108,7 @@ class LostDisk(IdentityTest):
         for number in (1, 2):
             self.node(number, *flags[number])
         self.lose_disk(2)
-        self.assertIn("for its node 2", self.refused(78, *self.at(2, *flags[2])))
+        self.assertIn("to be its broker 2", self.refused(78, *self.at(2, *flags[2])))
 
 
 class MixedUp(IdentityTest):
@@ -126,7 +126,7 @@ class MixedUp(IdentityTest):
         return self.start_at(directory, f"--raft-port={self.peer_ports[number]}", *flags)
 
     def goes_on(self, other: Walrusd) -> None:
-        other.wait_for_log("for its node 2, which it is not: it goes on with what it has")
+        other.wait_for_log("to be its broker 2, but this broker belongs to another cluster")
         with other.text_client() as client:
             self.assertEqual(client.ask("GET own"), "OK record")
             self.put(client, "own", "another")
@@ -245,9 +245,9 @@ class OnMachinesOfTheirOwn(IdentityTest):
         self.lose_disk(2)
         for number, flag in ((1, "--bootstrap"), (2, LONG_WAIT)):
             text = self.refused_at(number, flag, LONG_WAIT)
-            self.assertIn("node 3 of cluster", text)
-            self.assertIn(f"takes this server at {MACHINES[number]}:6000 for its node {number}",
-                          text)
+            self.assertIn("broker 3 of cluster", text)
+            self.assertIn(f"expects the server at {MACHINES[number]}:6000 "
+                          f"to be its broker {number}", text)
             self.assertFalse(os.path.exists(self.node_dir(number)))
 
     def test_nobody_misses_the_first_one_and_it_waits_once(self) -> None:
@@ -270,7 +270,7 @@ class OnMachinesOfTheirOwn(IdentityTest):
         joined = self.start_at(self.data_dir, "--node-id=2", "--raft-port=6002",
                                f"--join={MACHINES[1]}:6000")
         joined.wait_for_log("nodes on other machines are told 127.0.0.1:6002")
-        first.wait_for_log("says that it listens at 127.0.0.1:6002, where others cannot")
+        first.wait_for_log("advertises 127.0.0.1:6002, which other brokers cannot reach")
         self.assertEqual(joined.end(), 0)
         deaf = self.start_at(os.path.join(self.directory, "deaf"), "--bootstrap",
                              "--raft-port=6003", f"--raft-advertise-host={MACHINES[3]}")

@@ -76,7 +76,7 @@ class AnotherCluster(RefusalTest):
         self.assertEqual(self.other(free_port()).end(), 0)
         other = self.other(self.peer_ports[1])
         self.nodes[2].wait_for_log("belongs to another cluster: correct the address")
-        other.wait_for_log("refuses node 2 from 127.0.0.1:")
+        other.wait_for_log("rejected broker 2 from 127.0.0.1:")
         self.assertEqual(json.loads(other.get("/v1/cluster"))["nodes"], 1)
         with other.text_client() as client:
             self.assertEqual(client.ask("GET logs"), "ERR unknown topic logs")
@@ -96,7 +96,7 @@ class AnotherCluster(RefusalTest):
                           peer_bytes.refusal(peer_bytes.OTHER_VERSION, version=9))
         self.cannot_join(1, other.port)
         text = self.cannot_join(78, self.peer_ports[1])
-        self.assertIn("the directory of node 2 belongs to another cluster; use an empty one", text)
+        self.assertIn("the data directory of broker 2 belongs to another cluster", text)
         self.assertEqual(self.nodes_known(1), [1])
         shutil.rmtree(self.cluster_dir(2))
         self.node(2)
@@ -130,16 +130,16 @@ class AnotherVersion(RefusalTest):
     def test_nobody_joins_a_cluster_of_another_version(self) -> None:
         other = self.fake(peer_bytes.refusal(peer_bytes.OTHER_VERSION, version=9))
         text = self.cannot_join(1, other.port)
-        self.assertIn("speaks version 9 of the protocol between nodes, this one "
+        self.assertIn("uses version 9 of the peer protocol, but this broker uses version "
                       f"{peer_bytes.VERSION}", text)
-        self.assertIn("run builds of walrusd that speak the same on all nodes", text)
+        self.assertIn("run compatible releases of walrusd on all brokers", text)
         self.assertFalse(os.path.exists(self.cluster_dir(2)))
 
 
 class WrongAddress(RefusalTest):
     def test_a_door_for_clients_is_not_where_one_joins(self) -> None:
         one = self.node(1)
-        for door, reason in (("client", "perhaps it is a port for clients"),
+        for door, reason in (("client", "the address may be a client listener"),
                              ("kafka", "closed by the peer")):
             text = self.cannot_join(75, one.port(door))
             self.assertIn(f"ask 127.0.0.1:{one.port(door)}: ", text)
@@ -162,7 +162,7 @@ class UsedDirectory(RefusalTest):
         self.assertEqual(self.nodes.pop(2).end(), 0)
         os.remove(os.path.join(self.cluster_dir(2), "member"))
         text = self.cannot_join(78, self.peer_ports[1])
-        self.assertIn("a store is here whose member file is gone", text)
+        self.assertIn("contains a store, but its member file is missing", text)
         # The records may be wanted: nothing of them was touched.
         self.assertTrue(os.listdir(os.path.join(self.cluster_dir(2), "replicas")))
 
@@ -171,7 +171,7 @@ class UsedDirectory(RefusalTest):
         self.kill(3)
         shutil.rmtree(self.cluster_dir(3))
         text = self.cannot_join(78, self.peer_ports[1], number=3)
-        self.assertIn("node id 3 is taken; ids are never used again: choose another", text)
+        self.assertIn("node id 3 is taken; node ids cannot be reused", text)
         self.node(4)
         self.assertEqual(self.nodes_known(1), [1, 2, 3, 4])
 
@@ -186,7 +186,7 @@ class UsedDirectory(RefusalTest):
         self.assertIn("was removed from the cluster: join again with a new node_id", text)
         shutil.rmtree(self.cluster_dir(3))
         text = self.cannot_join(78, self.peer_ports[1], number=3)
-        self.assertIn("node id 3 was removed; ids are never used again", text)
+        self.assertIn("node id 3 was removed; node ids cannot be reused", text)
 
 
 class TooFewNodes(RefusalTest):

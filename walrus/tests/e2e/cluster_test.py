@@ -192,7 +192,7 @@ class Refusing(ClusterCase):
         result = run_walrusd(f"--data-dir={copy}", *ANY_PORTS, f"--raft-port={port}", *SMALL,
                              "--node-id=3")
         self.assertEqual(result.returncode, 78, result.stderr)
-        self.assertIn("another living process", result.stderr)
+        self.assertIn("another running process", result.stderr)
         self.assertEqual(self.nodes[3].get("/readyz"), "ok\n")
 
 
@@ -243,18 +243,18 @@ class Operating(ClusterCase):
             self.put(client, "logs", "one")
         for to in (3, 1, 2):
             self.assertEqual(self.post(1, f"/v1/topics/logs/transfer?to={to}"),
-                             (200, f"node {to} leads topic logs"))
+                             (200, f"broker {to} leads partition logs"))
             self.assertEqual(self.post(2, f"/v1/controller/transfer?to={to}"),
-                             (200, f"node {to} is the controller"))
+                             (200, f"broker {to} is the controller"))
         status, text = self.post(3, "/v1/repair")
         self.assertEqual(status, 200)
-        self.assertIn("segments have fewer copies", text)
+        self.assertIn("segments are under-replicated", text)
 
     def test_what_cannot_be_is_refused_with_the_reason(self) -> None:
         self.three()
         with self.nodes[1].text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
-        known = "the cluster's nodes are 1, 2, 3"
+        known = "the cluster's brokers are 1, 2, 3"
         for path, status, reason in (
                 ("/v1/nodes/9/drain", 404, known),
                 ("/v1/nodes/9/remove", 404, known),
@@ -265,7 +265,7 @@ class Operating(ClusterCase):
                 ("/v1/topics/gone/transfer?to=1", 404, "no topic gone"),
                 ("/v1/controller/transfer?to=9", 404, known),
                 ("/v1/topics/logs/unclean-seal", 400, "reason"),
-                ("/v1/topics/logs/unclean-seal?reason=why", 400, "nothing to give up")):
+                ("/v1/topics/logs/unclean-seal?reason=why", 400, "needs no unclean seal")):
             for number in (1, 2, 3):
                 answer = self.post(number, path)
                 self.assertEqual(answer[0], status, (path, answer))
@@ -274,14 +274,14 @@ class Operating(ClusterCase):
         for verb in ("drain", "remove"):
             status, reason = self.post(2, f"/v1/nodes/3/{verb}")
             self.assertEqual(status, 400)
-            self.assertIn("topic logs needs 2", reason)
-        self.assertEqual(self.post(3, "/v1/nodes/2/undrain"), (200, "node 2 is live"))
+            self.assertIn("partition logs needs 2", reason)
+        self.assertEqual(self.post(3, "/v1/nodes/2/undrain"), (200, "broker 2 is live"))
 
     def test_the_only_node_cannot_be_drained(self) -> None:
         self.nodes[1] = self.start()
         status, text = self.post(1, "/v1/nodes/1/drain")
         self.assertEqual(status, 400)
-        self.assertIn("node 1 is the last live one", text)
+        self.assertIn("broker 1 is the last live broker", text)
 
     def test_a_post_without_a_length_is_told_what_it_lacks(self) -> None:
         self.nodes[1] = self.start()

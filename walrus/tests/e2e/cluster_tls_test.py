@@ -89,13 +89,13 @@ class Refusing(TlsTest):
         one = self.secured(1)
         text = self.cannot_join(78, *self.theirs.peer_flags("intruder"))
         self.assertIn("TLS: certificate '/CN=node1' was rejected", text)
-        one.wait_for_log("refuses 127.0.0.1:", "unknown CA")
+        one.wait_for_log("rejected 127.0.0.1:", "unknown CA")
         # It trusts the cluster, but the cluster does not trust it.
         flags = self.theirs.peer_flags("intruder")
         ours = self.ours.peer_flags("unused")[2]
         text = self.cannot_join(78, *flags[:2], self.bundle(ours))
         self.assertIn("rejected this broker's certificate: unknown CA", text)
-        one.wait_for_log("refuses 127.0.0.1:", "'/CN=intruder' was rejected")
+        one.wait_for_log("rejected 127.0.0.1:", "'/CN=intruder' was rejected")
         self.secured(2)
 
     def bundle(self, flag: str) -> str:
@@ -112,20 +112,20 @@ class Refusing(TlsTest):
         text = self.cannot_join(78, *self.ours.peer_flags("old", days=-1))
         self.assertIn("has expired; other brokers will reject it", text)
         self.assertIn("rejected this broker's certificate: certificate expired", text)
-        one.wait_for_log("refuses 127.0.0.1:", "'/CN=old' was rejected", "has expired")
+        one.wait_for_log("rejected 127.0.0.1:", "'/CN=old' was rejected", "has expired")
         self.secured(2)
 
     def test_a_node_without_tls_does_not_join(self) -> None:
         one = self.secured(1)
-        self.assertIn("it speaks TLS, and this node does not", self.cannot_join(78))
-        one.wait_for_log("refuses 127.0.0.1:", "does not use TLS")
+        self.assertIn("the peer uses TLS, but this broker does not", self.cannot_join(78))
+        one.wait_for_log("rejected 127.0.0.1:", "does not use TLS")
         self.secured(2)
 
     def test_a_node_with_tls_does_not_join_one_without(self) -> None:
         one = self.node(1)
         text = self.cannot_join(75, *self.ours.peer_flags("node2"))
-        self.assertIn("perhaps it does not use TLS, and this node does", text)
-        one.wait_for_log("refuses 127.0.0.1:", "it speaks TLS, and this node does not")
+        self.assertIn("this broker uses TLS, and the peer may not", text)
+        one.wait_for_log("rejected 127.0.0.1:", "the peer uses TLS, but this broker does not")
         self.node(2)
 
     def test_a_member_that_comes_back_without_tls_is_alone(self) -> None:
@@ -134,7 +134,7 @@ class Refusing(TlsTest):
             self.secured(number)
         self.assertEqual(self.nodes[3].end(), 0)
         plain = self.start("--node-id=3", f"--raft-port={self.peer_ports[3]}", *SMALL, wait=False)
-        plain.wait_for_log("it speaks TLS, and this node does not")
+        plain.wait_for_log("the peer uses TLS, but this broker does not")
         plain.kill()
         with self.nodes[1].text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")

@@ -309,7 +309,7 @@ class Disks(ServerCase):
             with contextlib.suppress(OSError):
                 client.ask("PUT logs more")
         self.assertEqual(server.wait(), 74)
-        server.wait_for_log("cannot go on")
+        server.wait_for_log("cannot continue")
         again = self.start()
         with again.text_client() as client:
             self.assertEqual(client.ask("GET logs"), "OK one")

@@ -66,7 +66,8 @@ class AfterACrash(Served):
                 self.assertEqual(offset, 3)
             else:
                 self.assertGreater(offset, 3, "an offset that was acknowledged names one record")
-                self.assertIn(f"topic {topic}: records from offset 3 on may be lost", server.log())
+                self.assertIn(f"partition {topic}: records from offset 3 on may be lost",
+                              server.log())
             self.assertEqual(self.read(topic), ["a", "b", "c", "d"])
 
     def test_a_clean_stop_leaves_no_doubt(self) -> None:
