@@ -1,4 +1,6 @@
 // Partitions that an operator wants on certain nodes.  The controller moves them there.
+#include <fmt/format.h>
+
 #include <set>
 
 #include "walrus/broker/cluster_broker.h"
@@ -41,7 +43,10 @@ Result<cluster::TopicConfig> ClusterBroker::assigned_to(cluster::TopicConfig con
     for (const BrokerId id : nodes) {
         const cluster::Node* const node = core_.state().node(static_cast<cluster::NodeId>(id));
         if (node == nullptr || node->state == cluster::NodeState::kRemoved)
-            return Error{Errc::kInvalidArgument, "the cluster has no node " + std::to_string(id)};
+            return Error{
+                Errc::kInvalidArgument,
+                fmt::format("cannot assign a replica to broker {}: the cluster has no such broker",
+                            id)};
     }
     if (const char* fault = cluster::fault_of(config)) return Error{Errc::kInvalidArgument, fault};
     return config;
@@ -69,7 +74,9 @@ void ClusterBroker::elect_preferred(const TopicPartition& place, StatusCallback 
     if (topic == nullptr) return done(no_topic(place.topic));
     const std::vector<cluster::NodeId>& assigned = topic->config.assigned;
     if (assigned.empty() || assigned.front() == core_.leader_of(*topic))
-        return done(Error{Errc::kAlreadyExists, "the preferred node leads it"});
+        return done(
+            Error{Errc::kAlreadyExists,
+                  "no election is needed: the preferred replica already leads the partition"});
     core_.member->operate({member::OperationKind::kTransferTopic, assigned.front(), topic->name},
                           core_.options.patience_ms,
                           [done = std::move(done)](const Result<std::string>& said) {

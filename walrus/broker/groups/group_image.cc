@@ -1,5 +1,7 @@
 #include "walrus/broker/groups/group_image.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <limits>
 #include <utility>
@@ -118,9 +120,11 @@ Result<GroupImage> decode_group_image(Bytes bytes) {
     std::int8_t version = 0;
     reader(version);
     if (reader.ok() && version != kImageVersion)
-        return Error{Errc::kUnsupported, "group: what is stored of it has version " +
-                                             std::to_string(version) +
-                                             "; this build reads version 1"};
+        return Error{
+            Errc::kUnsupported,
+            fmt::format(
+                "the group metadata has format version {}, but this release reads only version {}",
+                version, kImageVersion)};
     StoredGroup stored;
     reader(stored);
     GroupImage image{.generation = stored.generation,
@@ -129,7 +133,7 @@ Result<GroupImage> decode_group_image(Bytes bytes) {
                      .leader = std::move(stored.leader)};
     for (StoredMember& member : stored.members) image.members.push_back(member_image(member));
     if (!reader.finish("group") || !makes_sense(image))
-        return Error{Errc::kCorruption, "group: what is stored of it makes no sense"};
+        return Error{Errc::kCorruption, "the group metadata is corrupt"};
     return image;
 }
 

@@ -1,4 +1,6 @@
 // What a Group keeps beyond this process, and what it knows of its members' own bytes.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -59,8 +61,9 @@ void Group::keep(std::function<void()> then) {
         [this, &world = world_, name = name_, alive = std::weak_ptr<int>(alive_),
          then = std::move(then)](const Status& status) {
             if (!status)
-                log(LogLevel::kWarn, "group " + name + ": a restart would forget its members: " +
-                                         status.error().to_string());
+                log(LogLevel::kWarn, fmt::format("the members of consumer group '{}' will have to "
+                                                 "rejoin after a coordinator failover: {}",
+                                                 name, status.error().to_string()));
             if (alive.expired()) return;
             if (!status && status.error().code == Errc::kTooLarge) keep_generation();
             world.run(then);

@@ -1,5 +1,7 @@
 #include "walrus/broker/groups/kept_groups.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 #include "walrus/broker/notes.h"
@@ -12,8 +14,11 @@ Status status_of(const std::string& group, const Result<cluster::CommandResult>&
     if (!result) return result.error();
     if (result->applied()) return {};
     if (result->outcome == cluster::Outcome::kStaleVersion)
-        return Error{Errc::kFenced, "group " + group + ": another node coordinates it"};
-    return command_error("group " + group, result->outcome);
+        return Error{
+            Errc::kFenced,
+            fmt::format("cannot persist consumer group '{}': another broker is now its coordinator",
+                        group)};
+    return command_error(fmt::format("cannot persist consumer group '{}'", group), result->outcome);
 }
 
 }  // namespace
@@ -22,9 +27,16 @@ void KeptGroups::keep(std::string_view group, std::string image, StatusCallback 
     if (core_.member == nullptr) return done(broker_closed());
     std::string name(group);
     if (group_note(name).size() > cluster::kMaxNoteNameBytes)
-        return done(Error{Errc::kInvalidArgument, "group: its name is too long"});
+        return done(Error{
+            Errc::kInvalidArgument,
+            fmt::format("cannot persist consumer group: the group id is {} bytes, the limit is {}",
+                        name.size(), cluster::kMaxNoteNameBytes - kGroupNotes.size())});
     if (image.size() > cluster::kMaxNoteBytes)
-        return done(Error{Errc::kTooLarge, "group " + name + ": its members say too much"});
+        return done(Error{
+            Errc::kTooLarge,
+            fmt::format(
+                "cannot persist consumer group '{}': member metadata is {} bytes, the limit is {}",
+                name, image.size(), cluster::kMaxNoteBytes)});
     const auto found = sending_.find(name);
     if (found == sending_.end()) return send(name, {std::move(image), {std::move(done)}});
     found->second.image = std::move(image);

@@ -44,9 +44,11 @@ ConsumerGroupHeartbeatResponse response_to(const broker::ConsumerAnswer& answer,
     ConsumerGroupHeartbeatResponse response{.error = answer.error};
     if (answer.error == ErrorCode::kGroupIdNotFound)
         response.error_message =
-            "the group has members with group.protocol=classic; stop them first";
+            "cannot join with group.protocol=consumer: the group has members with "
+            "group.protocol=classic; stop them first";
     if (answer.error == ErrorCode::kUnsupportedAssignor)
-        response.error_message = "group.remote.assignor must be uniform or range";
+        response.error_message =
+            "unsupported assignor: group.remote.assignor must be 'uniform' or 'range'";
     if (answer.error != ErrorCode::kNone) return response;
     response.member_id = answer.member_id;
     response.member_epoch = answer.epoch;
@@ -62,7 +64,8 @@ DescribedConsumerGroup describe_consumers(const Context& context, const Asker& a
     if (const ErrorCode error = context.groups.refusal(); error != ErrorCode::kNone) return {error};
     const broker::ConsumerGroup* const group = context.groups.consumer_group(name);
     if (group == nullptr)
-        return {ErrorCode::kGroupIdNotFound, "no group with group.protocol=consumer has this name"};
+        return {ErrorCode::kGroupIdNotFound,
+                "the consumer group does not exist, or does not use group.protocol=consumer"};
     std::map<Uuid, std::string> names;
     for (const auto& [topic, shape] : group->topics()) {
         if (!asker.sees(Resource::kTopic, topic)) return {ErrorCode::kTopicAuthorizationFailed};
