@@ -9,8 +9,10 @@ walrus_room(broker
           partition/tail_cache.h partition/time_index.h partition/waiting_room.h text/put_queue.h
           text/record_service.h text/records.h text/shared_cursor.h topics/cluster_configs.h
           topics/topic_config_table.h topics/topic_names.h topics/topic_uuids.h
-          transactions/transaction.h transactions/transaction_coordinator.h
-          transactions/transactions.h upgrade/group_offsets.h upgrade/offset_record.h
+          transactions/pending_offsets.h transactions/transaction.h
+          transactions/transaction_coordinator.h transactions/transaction_types.h
+          transactions/transactional_ids.h
+          upgrade/group_offsets.h upgrade/offset_record.h
           partition/fetch_gaps.h partition/record_validation.h
   SOURCES partition/abort_search.cc groups/assignments.cc groups/assignors.cc
           partition/batch_cursor.cc call_codec.cc cluster_broker.cc topics/cluster_configs.cc
@@ -24,6 +26,8 @@ walrus_room(broker
           partition/reader.cc text/records.cc text/shared_cursor.cc partition/time_index.cc
           partition/time_search.cc timed_env.cc topics/topic_config_table.cc topics/topic_names.cc
           topics/topic_uuids.cc topics/topics.cc transactions/transaction.cc
+          transactions/forced_abort.cc transactions/pending_offsets.cc
+          transactions/transactional_ids.cc
           transactions/transaction_coordinator.cc transactions/transaction_views.cc types.cc
           partition/waiting_room.cc worker_pool.cc groups/offsets_feed.cc partition/tail_cache.cc
           partition/fetch_gaps.cc partition/record_validation.cc partition/replica_status.cc
@@ -36,9 +40,11 @@ walrus_room(broker
           partition/local_reads_test.cc upgrade/offset_record_test.cc outcomes_test.cc
           partition/placed_batches_test.cc testing/test_world.cc partition/time_index_test.cc
           timed_env_test.cc partition/times_test.cc topics/topic_names_test.cc
+          transactions/pending_offsets_test.cc transactions/transactional_ids_test.cc
           topics/topic_uuids_test.cc transactions/transactions_test.cc turns_test.cc
           partition/only_copy_test.cc partition/tail_cache_test.cc partition/waiting_room_test.cc
           text/shared_cursor_test.cc partition/replica_status_test.cc
   TEST_DEPS walrus::testing
-  FUZZERS call_fuzz.cc compaction/compaction_fuzz.cc upgrade/offset_record_fuzz.cc
+  FUZZERS call_fuzz.cc compaction/compaction_fuzz.cc transactions/transaction_fuzz.cc
+          upgrade/offset_record_fuzz.cc
 )

@@ -27,7 +27,7 @@
 
 namespace walrus::broker {
 
-class Transactions;
+class TransactionCoordinator;
 
 using WatchId = std::uint64_t;  // 0 is none.
 
@@ -143,7 +143,7 @@ public:
     // A number that no producer of this cluster has had.
     virtual void new_producer_id(std::function<void(Result<std::int64_t>)> done) = 0;
     // Null: there are none.
-    virtual Transactions* transactions() = 0;
+    virtual TransactionCoordinator* transactions() = 0;
     virtual Notebook* notebook() = 0;
 
     // The partition moves to these nodes in the background, and stays; none: it is free again.
@@ -162,7 +162,8 @@ public:
     virtual ~OffsetStore() = default;
 
     // Commits the offsets, which are durable when `done` reports success.  The commit is not
-    // atomic: after an error, some of the offsets may have been stored.
+    // atomic: after an error, some of the offsets may have been stored.  A commit or a deletion
+    // also discards the offsets that open transactions hold for the same group and partitions.
     virtual void commit(std::string_view group, std::vector<OffsetCommit> offsets,
                         StatusCallback done) = 0;
     virtual std::optional<CommittedOffset> committed(std::string_view group, std::string_view topic,
@@ -170,6 +171,8 @@ public:
     // Everything of a group, in the order of topic and partition.
     virtual std::vector<OffsetCommit> of_group(std::string_view group) const = 0;
     virtual std::vector<std::string> groups() const = 0;
+    // Returns true if an unfinished transaction holds an offset of the group.
+    virtual bool has_pending_offsets(std::string_view group) const = 0;
     // Everything of all groups, a piece at a time, for who must not hold up the loop.  Adds the
     // piece behind `at` to `all`, in any order, and moves `at`, which is nothing at first.  False:
     // there is none.

@@ -73,7 +73,7 @@ Result<std::unique_ptr<ClusterBroker>> ClusterBroker::open(ClusterBrokerOptions 
 ClusterBroker::ClusterBroker(ClusterBrokerOptions options, net::Loop& loop, ClusterConfigs configs)
     : core_{.options = std::move(options), .loop = loop, .configs = std::move(configs)},
       proposer_(core_),
-      offsets_(core_),
+      offsets_(core_, transactions_),
       trims_(core_),
       records_(core_, offsets_, [this](cluster::TopicId id) {
           const auto found = partitions_.find(id);

@@ -73,7 +73,7 @@ public:
     WaitingRoom& room() override { return core_.room; }
     BrokerCounters counters() const override;
     void new_producer_id(std::function<void(Result<std::int64_t>)> done) override;
-    Transactions* transactions() override { return &transactions_; }
+    TransactionCoordinator* transactions() override { return &transactions_; }
     Notebook* notebook() override { return &notebook_; }
     void assign(const TopicPartition& place, std::vector<BrokerId> nodes,
                 StatusCallback done) override;
@@ -130,9 +130,9 @@ private:
 
     Core core_;
     Proposer proposer_;
+    TransactionCoordinator transactions_{core_};
     ClusterOffsets offsets_;
     TrimQueue trims_;
-    TransactionCoordinator transactions_{core_};
     Compactor compactor_{core_};
     ClusterNotebook notebook_{core_, proposer_};
     std::map<cluster::TopicId, std::shared_ptr<ClusterPartition>> partitions_;

@@ -1,5 +1,7 @@
 #include "walrus/broker/groups/groups.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -21,8 +23,10 @@ std::optional<GroupImage> image_of(const OffsetStore& offsets, std::string_view 
     if (kept.empty() || ConsumerGroup::is_image(kept)) return std::nullopt;
     Result<GroupImage> image = decode_group_image(as_bytes(kept));
     if (image) return *std::move(image);
-    log(LogLevel::kWarn, "group " + std::string(group) +
-                             ": its members must join again: " + image.error().to_string());
+    log(LogLevel::kWarn,
+        fmt::format("cannot load the persisted metadata of consumer group '{}': {}; its members "
+                    "must rejoin, and its committed offsets are unaffected",
+                    group, image.error().to_string()));
     return std::nullopt;
 }
 
@@ -178,7 +182,8 @@ std::optional<GroupDescription> GroupCoordinator::describe(std::string_view name
     }
     Group* group = find(name);
     if (group != nullptr && (!group->unused() || group->has_a_past())) return group->describe();
-    if (name.empty() || offsets_.of_group(name).empty()) return std::nullopt;
+    if (name.empty() || (offsets_.of_group(name).empty() && !offsets_.has_pending_offsets(name)))
+        return std::nullopt;
     return GroupDescription{.group = std::string(name)};
 }
 

@@ -1,5 +1,7 @@
 #include "walrus/broker/groups/offsets.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 #include <tuple>
@@ -7,6 +9,7 @@
 
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/topics/topic_names.h"
+#include "walrus/broker/transactions/transaction_coordinator.h"
 
 namespace walrus::broker {
 
@@ -31,7 +34,13 @@ CommittedOffset committed_of(const cluster::Cursor& cursor) {
 }
 
 Error taken(std::string_view group) {
-    return {Errc::kFenced, "offsets of '" + std::string(group) + "': another node has taken them"};
+    if (is_shared(group))
+        return {Errc::kFenced, "cannot move the shared cursor: another broker now owns it"};
+    return {
+        Errc::kFenced,
+        fmt::format(
+            "cannot commit offsets of consumer group '{}': another broker is now its coordinator",
+            group)};
 }
 
 }  // namespace
@@ -60,21 +69,46 @@ void ClusterOffsets::commit(std::string_view group, std::vector<OffsetCommit> of
                             StatusCallback done) {
     if (core_.member == nullptr) return done(broker_closed());
     if (group.size() > cluster::kMaxNameBytes)
-        return done(Error{
-            Errc::kInvalidArgument,
-            "group: its name has more than " + std::to_string(cluster::kMaxNameBytes) + " bytes"});
+        return done(
+            Error{Errc::kInvalidArgument,
+                  fmt::format("cannot commit offsets: the group id is {} bytes, the limit is {}",
+                              group.size(), cluster::kMaxNameBytes)});
+    if (!is_shared(group) && transactions_.is_loading())
+        return transactions_.when_loaded([this, group = std::string(group),
+                                          offsets = std::move(offsets),
+                                          done = std::move(done)](const Status& loaded) {
+            loaded ? commit(group, offsets, done) : done(loaded);
+        });
     const auto job = std::make_shared<Job>(Job{std::string(group), std::move(done)});
-    job->parts_left += offsets.size();
-    for (OffsetCommit& offset : offsets) {
-        const cluster::Topic* topic = core_.find(offset.topic, offset.partition);
+    std::set<PendingOffsets::Key> superseded;
+    std::vector<cluster::CursorCommit> superseding;
+    for (auto& [name, partition, committed] : offsets) {
+        const cluster::Topic* topic = core_.find(name, partition);
+        if (topic != nullptr && committed.metadata.size() <= cluster::kMaxCommitMetadataBytes &&
+            transactions_.pending_offsets().contains({job->group, topic->id})) {
+            superseded.emplace(job->group, topic->id);
+            superseding.push_back({.topic = topic->id,
+                                   .consumer = job->group,
+                                   .offset = committed.offset,
+                                   .note = note_of(committed)});
+            continue;
+        }
+        ++job->parts_left;
         if (topic == nullptr)
-            job->end_part(no_topic(offset.topic));
-        else if (offset.committed.metadata.size() > cluster::kMaxCommitMetadataBytes)
+            job->end_part(no_topic(name));
+        else if (committed.metadata.size() > cluster::kMaxCommitMetadataBytes)
             job->end_part(Error{Errc::kInvalidArgument,
-                                "offsets: metadata has at most " +
-                                    std::to_string(cluster::kMaxCommitMetadataBytes) + " bytes"});
+                                fmt::format("cannot commit an offset of partition {}-{}: its "
+                                            "metadata is {} bytes, the limit is {}",
+                                            name, partition, committed.metadata.size(),
+                                            cluster::kMaxCommitMetadataBytes)});
         else
-            start({job, topic->id, std::move(offset.committed)});
+            start({job, topic->id, std::move(committed)});
+    }
+    if (!superseding.empty()) {
+        ++job->parts_left;
+        transactions_.supersede_offsets(std::move(superseded), std::move(superseding),
+                                        [job](Status status) { job->end_part(std::move(status)); });
     }
     flush();
     job->end_part();
@@ -84,7 +118,8 @@ void ClusterOffsets::commit(std::string_view group, std::vector<OffsetCommit> of
 void ClusterOffsets::start(Part part) {
     const cluster::Topic* topic = core_.topic(part.topic);
     if (topic == nullptr)
-        return part.job->end_part(Error{Errc::kNotFound, "offsets: the topic was deleted"});
+        return part.job->end_part(
+            Error{Errc::kNotFound, "cannot commit an offset: the topic was deleted"});
     const auto taking = taking_.find({part.topic, part.job->group});
     if (taking != taking_.end()) return taking->second.push_back(std::move(part));
     const auto found = topic->cursors.find(part.job->group);
@@ -126,7 +161,8 @@ void ClusterOffsets::on_taken_over(Part part, const Result<cluster::CommandResul
     if (!result) return job->end_part(result.error());
     if (result->applied()) return job->end_part();
     const bool was_taken = result->outcome == Outcome::kStaleVersion;
-    job->end_part(was_taken ? taken(job->group) : command_error("offsets", result->outcome));
+    job->end_part(was_taken ? taken(job->group)
+                            : command_error("cannot commit an offset", result->outcome));
 }
 
 void ClusterOffsets::flush() {
@@ -183,7 +219,7 @@ void ClusterOffsets::on_flushed(std::vector<Part> parts,
         if (outcome == Outcome::kStaleEpoch || outcome == Outcome::kStaleVersion)
             part.job->end_part(taken(part.job->group));
         else
-            part.job->end_part(command_error("offsets", outcome));
+            part.job->end_part(command_error("cannot commit an offset", outcome));
     }
 }
 
@@ -204,34 +240,54 @@ void ClusterOffsets::acquire(std::string_view group, std::string_view topic, std
         if (!result) return done(Error{Errc::kBusy, result.error().message});
         if (result->applied()) return done({});
         const bool was_taken = result->outcome == Outcome::kStaleVersion;
-        done(was_taken ? taken(group) : command_error("cursor", result->outcome));
+        done(was_taken ? taken(group)
+                       : command_error("cannot acquire the shared cursor", result->outcome));
     });
 }
 
+// The cursors are looked up last, because a transaction may create some until its offsets are gone.
 void ClusterOffsets::forget_group(std::string_view group, StatusCallback done) {
-    if (core_.member == nullptr) return done(broker_closed());
     const std::string consumer(group);
-    std::vector<cluster::TopicId> topics;
-    for (const auto& [id, topic] : core_.state().data().topics)
-        if (topic.cursors.contains(consumer)) topics.push_back(id);
-    kept_.keep(
-        group, "",
-        [this, consumer, topics = std::move(topics), done = std::move(done)](const Status& kept) {
-            if (!kept || core_.member == nullptr) return done(kept ? broker_closed() : kept);
-            delete_cursors(consumer, topics, done);
-        });
+    const auto on_discarded = [this, consumer, done](const Status& status) {
+        if (!status || core_.member == nullptr) return done(status ? broker_closed() : status);
+        std::vector<cluster::TopicId> topics;
+        for (const auto& [id, topic] : core_.state().data().topics)
+            if (topic.cursors.contains(consumer)) topics.push_back(id);
+        delete_cursors(consumer, topics, done);
+    };
+    kept_.keep(group, "", [this, consumer, on_discarded](const Status& status) {
+        status ? discard_pending(consumer, std::nullopt, on_discarded) : on_discarded(status);
+    });
 }
 
 void ClusterOffsets::forget_offsets(std::string_view group, std::vector<TopicPartition> places,
                                     StatusCallback done) {
-    if (core_.member == nullptr) return done(broker_closed());
     const std::string consumer(group);
     std::vector<cluster::TopicId> topics;
     for (const TopicPartition& place : places)
-        if (const cluster::Topic* topic = core_.find(place.topic, place.partition);
-            topic != nullptr && topic->cursors.contains(consumer))
+        if (const cluster::Topic* topic = core_.find(place.topic, place.partition))
             topics.push_back(topic->id);
-    delete_cursors(consumer, topics, std::move(done));
+    discard_pending(consumer, topics,
+                    [this, consumer, topics, done = std::move(done)](const Status& status) {
+                        if (!status || core_.member == nullptr)
+                            return done(status ? broker_closed() : status);
+                        delete_cursors(consumer, topics, done);
+                    });
+}
+
+void ClusterOffsets::discard_pending(const std::string& group,
+                                     const std::optional<std::vector<cluster::TopicId>>& partitions,
+                                     const StatusCallback& done) {
+    if (transactions_.is_loading())
+        return transactions_.when_loaded([this, group, partitions, done](const Status& loaded) {
+            loaded ? discard_pending(group, partitions, done) : done(loaded);
+        });
+    const PendingOffsets& pending = transactions_.pending_offsets();
+    std::set<PendingOffsets::Key> keys;
+    for (const cluster::TopicId partition : partitions ? *partitions : pending.partitions_of(group))
+        if (pending.contains({group, partition})) keys.emplace(group, partition);
+    if (keys.empty()) return done({});
+    transactions_.supersede_offsets(std::move(keys), {}, done);
 }
 
 void ClusterOffsets::delete_cursors(const std::string& group,
@@ -252,7 +308,9 @@ void ClusterOffsets::delete_cursors(const std::string& group,
             std::move(command), [job](const Result<cluster::CommandResult>& result) {
                 if (!result) return job->end_part(result.error());
                 const bool gone = result->applied() || result->outcome == Outcome::kNotFound;
-                job->end_part(gone ? Status() : command_error("group", result->outcome));
+                job->end_part(
+                    gone ? Status()
+                         : command_error("cannot delete a committed offset", result->outcome));
             });
     job->end_part();
 }
@@ -296,6 +354,10 @@ std::vector<std::string> ClusterOffsets::groups() const {
     return {names.begin(), names.end()};
 }
 
+bool ClusterOffsets::has_pending_offsets(std::string_view group) const {
+    return !transactions_.pending_offsets().partitions_of(std::string(group)).empty();
+}
+
 bool ClusterOffsets::next_offsets(std::optional<std::string>& at,
                                   std::vector<GroupOffset>& all) const {
     if (core_.member == nullptr) return false;
@@ -317,8 +379,9 @@ bool ClusterOffsets::next_offsets(std::optional<std::string>& at,
 Status ClusterOffsets::coordinates() const {
     if (core_.member == nullptr) return broker_closed();
     if (core_.member->controller() != core_.self())
-        return Error{Errc::kNotLeader, "groups: another node coordinates them"};
-    if (!loaded_) return Error{Errc::kBusy, "groups: their offsets are being loaded"};
+        return Error{Errc::kNotLeader, "this broker is not the group coordinator"};
+    if (!loaded_)
+        return Error{Errc::kBusy, "the group coordinator is loading the committed offsets"};
     return {};
 }
 

@@ -23,7 +23,7 @@
 
 namespace walrus::broker {
 
-// On the loop.  `core` outlives it.
+// On the loop.  `core` and `transactions` outlive it.
 //
 // Offsets of one commit() are agreed on together but stand alone: an error says that at least one
 // of them was not moved.
@@ -31,7 +31,8 @@ namespace walrus::broker {
 // kOutOfRange, kInvalidArgument, kResourceExhausted.
 class ClusterOffsets final : public OffsetStore {
 public:
-    explicit ClusterOffsets(Core& core) : core_(core), kept_(core) {}
+    ClusterOffsets(Core& core, TransactionCoordinator& transactions)
+        : core_(core), transactions_(transactions), kept_(core) {}
     ~ClusterOffsets() override;
 
     void commit(std::string_view group, std::vector<OffsetCommit> offsets,
@@ -40,6 +41,7 @@ public:
                                              std::int32_t partition) const override;
     std::vector<OffsetCommit> of_group(std::string_view group) const override;
     std::vector<std::string> groups() const override;
+    bool has_pending_offsets(std::string_view group) const override;
     // A partition is a piece.
     bool next_offsets(std::optional<std::string>& at, std::vector<GroupOffset>& all) const override;
     void forget_group(std::string_view group, StatusCallback done) override;
@@ -74,10 +76,15 @@ private:
     void flush();
     void on_flushed(std::vector<Part> parts, const Result<cluster::CommandResult>& result);
     void load();
+    // Removes the group's pending offsets from their transactions, in all partitions or in these.
+    void discard_pending(const std::string& group,
+                         const std::optional<std::vector<cluster::TopicId>>& partitions,
+                         const StatusCallback& done);
     void delete_cursors(const std::string& group, const std::vector<cluster::TopicId>& topics,
                         StatusCallback done);
 
     Core& core_;
+    TransactionCoordinator& transactions_;
     KeptGroups kept_;
     std::deque<Part> waiting_;  // To be agreed on.
     // Cursors that are being taken, and what is to be committed to them behind that, in its order.

@@ -2,6 +2,8 @@
 //
 // Batches and markers are held against the metadata at the moment at which they get their offsets,
 // so they stand in the log in the order in which the metadata allowed them.
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "walrus/base/defect.h"
@@ -23,12 +25,18 @@ const records::TransactionLedger* ClusterPartition::ledger() const {
 Result<std::vector<ProducerInfo>> ClusterPartition::producers() const {
     const records::TransactionLedger* const known = ledger();
     if (known == nullptr) return not_leader(place_.name);
+    const cluster::Topic* const found = topic();
+    if (found == nullptr) return no_topic(place_.name);
+    const Offset end = high_watermark(*found);
     std::vector<ProducerInfo> all;
     for (const auto& [id, producer] : core_.member->producers(place_.topic)->producers()) {
         all.push_back({static_cast<std::int64_t>(id), producer.epoch,
                        static_cast<std::int32_t>((producer.next_sequence - 1) & INT32_MAX)});
         if (const auto open = known->open.find(id); open != known->open.end())
             all.back().transaction_from = open->second;
+        // A batch that is still being replicated cannot be read.
+        for (const auto& batch : producer.window)
+            if (batch.offset < end) all.back().last_batch_offset = batch.offset;
     }
     return all;
 }
@@ -55,9 +63,7 @@ AppendOutcome ClusterPartition::check_transaction(const ProducerStamp& stamp) co
                                              : AppendOutcome::kNotInTransaction;
     const Transaction transaction = transaction_of(core_.state(), stamp.id);
     if (stamp.bare_epoch() < transaction.epoch) return AppendOutcome::kProducerFenced;
-    const bool is_in = stamp.bare_epoch() == transaction.epoch &&
-                       transaction.state == TransactionState::kOngoing &&
-                       transaction.has(place_.topic);
+    const bool is_in = transaction.accepts_batch(place_.topic, stamp.bare_epoch());
     return is_in ? AppendOutcome::kAppended : AppendOutcome::kNotInTransaction;
 }
 
@@ -104,9 +110,11 @@ void ClusterPartition::abort_orphans() {
     orphans_due_ms_ = core_.loop.now_ms() + kOrphansMs;
     for (const auto& [producer, first] : std::map(ledger()->open)) {
         if (transaction_of(core_.state(), producer).has(place_.topic)) continue;
-        log(LogLevel::kWarn, "topic " + topic()->name + ": the transaction from offset " +
-                                 std::to_string(first.value) +
-                                 " on has lost its end and is aborted here");
+        log(LogLevel::kWarn,
+            fmt::format("aborting a hanging transaction in partition {}-{}: producer id {} opened "
+                        "it at offset {}, but the coordinator does not know it; its marker was "
+                        "probably lost in a power failure or an unclean seal",
+                        place_.name, place_.index, producer, first.value));
         end_transaction(producer, 0, [](const AppendResult&) {});
     }
 }

@@ -306,7 +306,7 @@ public:
         return configs.empty() ? "" : warning;
     }
     BrokerCounters counters() const override { return {}; }
-    Transactions* transactions() override { return nullptr; }
+    TransactionCoordinator* transactions() override { return nullptr; }
     void assign(const TopicPartition& /*place*/, std::vector<BrokerId> /*nodes*/,
                 StatusCallback done) override {
         done(Error{Errc::kUnsupported, "partitions stay where they are"});

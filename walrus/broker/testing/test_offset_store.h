@@ -53,6 +53,7 @@ public:
             all.push_back({*at, *commit});
         return true;
     }
+    bool has_pending_offsets(std::string_view /*group*/) const override { return false; }
     void forget_group(std::string_view group, StatusCallback done) override {
         write({.kind = OffsetRecordKind::kForgetGroup, .name = std::string(group)},
               std::move(done));

@@ -5,7 +5,7 @@
 
 #include "walrus/broker/partition/batch_cursor.h"
 #include "walrus/broker/testing/test_world.h"
-#include "walrus/broker/transactions/transactions.h"
+#include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/records/batch_check.h"
 #include "walrus/records/batch_copy.h"
 #include "walrus/testing/seed.h"
@@ -16,7 +16,10 @@ class TransactionalWorld : public ::testing::Test {
 protected:
     using Texts = std::vector<std::string>;
 
-    TransactionalWorld() {
+    explicit TransactionalWorld(ClusterBrokerOptions options = {},
+                                bool holds_cluster_version = false) {
+        world_.broker_options = std::move(options);
+        world_.holds_cluster_version = holds_cluster_version;
         world_.make(3);
         world_.network().set_delay_ms(4);
     }
@@ -26,13 +29,14 @@ protected:
             world_.create(world_.controller(), {.name = topic, .configs = std::move(configs)}));
         world_.run_for(50);
     }
-    Transactions& coordinator() { return *world_[world_.controller()].transactions(); }
+    TransactionCoordinator& coordinator() { return *world_[world_.controller()].transactions(); }
     Partition& led(const std::string& topic) {
         return *world_[world_.leader(topic)].find(topic, 0);
     }
 
     // Asks again as long as a client would.
-    ErrorCode ask(Transactor& who, const std::function<void(Transactions::Done)>& request) {
+    ErrorCode ask(Transactor& who,
+                  const std::function<void(TransactionCoordinator::Done)>& request) {
         for (int tries = 0;; ++tries) {
             std::optional<ErrorCode> error;
             request([&](ErrorCode told, const Transactor& now) {
@@ -55,14 +59,25 @@ protected:
     ErrorCode add(Transactor who, const std::string& topic) {
         return ask(who, [&](auto done) { coordinator().add(who, {{topic, 0}}, done); });
     }
+    ErrorCode add_group(Transactor who, const std::string& group) {
+        return ask(who, [&](auto done) { coordinator().add_group(who, group, done); });
+    }
+    ErrorCode add_offset(Transactor who, const std::string& group, const std::string& topic,
+                         std::uint64_t offset) {
+        return ask(who, [&](auto done) {
+            coordinator().add_offsets(who, group, {{topic, 0, {Offset{offset}}}}, done);
+        });
+    }
     ErrorCode end(Transactor who, bool commits) {
         return ask(who, [&](auto done) { coordinator().end(who, commits, done); });
     }
 
     // "key=value", "key=" for a tombstone, or a value alone.
-    AppendOutcome append(const std::string& topic, const Texts& texts, const Transactor& who = {}) {
+    AppendOutcome append(const std::string& topic, const Texts& texts, const Transactor& who = {},
+                         bool is_transactional = true) {
         std::int32_t& sequence = sequences_[{topic, who.producer, who.epoch}];
-        records::RecordBatchBuilder builder({who.producer, who.epoch, sequence, who.producer > 0});
+        records::RecordBatchBuilder builder(
+            {who.producer, who.epoch, sequence, is_transactional && who.producer > 0});
         for (const std::string_view text : texts) {
             const std::size_t sign = text.find('=');
             records::Record record{.timestamp_ms = 1};

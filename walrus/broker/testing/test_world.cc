@@ -29,6 +29,7 @@ void World::enter(cluster::NodeId id) {
     node.random = std::make_unique<SeededRandom>(seed_ * 1000 + id);
     node.options.directory = "member";
     node.options.id = id;
+    node.options.hold_cluster_version = holds_cluster_version;
     node.options.peer_address = address_of(id);
     node.options.text_address = address_of(id) + ":8080";
     node.options.kafka_address = address_of(id) + ":9092";
@@ -55,7 +56,7 @@ void World::enter(cluster::NodeId id) {
 void World::start(cluster::NodeId id) {
     Node& node = nodes_.at(id);
     node.transport = network_.attach(id, node.options.peer_address);
-    node.broker = *ClusterBroker::open({}, loop_);
+    node.broker = *ClusterBroker::open(broker_options, loop_);
     auto opened =
         member::ClusterMember::open(node.options, loop_, *node.transport, node.broker->watcher());
     WALRUS_ASSERT(opened.has_value());

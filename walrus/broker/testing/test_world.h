@@ -31,6 +31,10 @@ public:
     explicit World(std::uint64_t seed) : seed_(seed) {}
     ~World();
 
+    // These two must be set before make().
+    ClusterBrokerOptions broker_options = {};
+    bool holds_cluster_version = false;
+
     // Nodes 1 to `count`, all live and voting.
     void make(std::size_t count);
     void start(cluster::NodeId id);

@@ -11,11 +11,19 @@ namespace walrus::broker {
 namespace {
 
 constexpr std::uint8_t kTransactionVersion = 1;
+constexpr std::uint8_t kTransactionWithGroups = 2;
 // Its offsets have the fields that commands of this version give them.
 constexpr std::uint8_t kOffsetsAsOfCommands = 4;
 
 bool speaks_as(const Transactor& who, cluster::ProducerId producer, std::uint16_t epoch) {
     return producer != 0 && std::cmp_equal(who.producer, producer) && who.epoch == epoch;
+}
+
+template <class T>
+void add_sorted(std::vector<T>& values, const std::vector<T>& more) {
+    values.insert(values.end(), more.begin(), more.end());
+    std::ranges::sort(values);
+    values.erase(std::ranges::unique(values).begin(), values.end());
 }
 
 }  // namespace
@@ -73,16 +81,16 @@ ErrorCode Transaction::init(const Transactor& who, std::uint64_t new_timeout_ms,
     return is_decided() ? ErrorCode::kConcurrentTransactions : ErrorCode::kNone;
 }
 
-ErrorCode Transaction::add(const Transactor& who, const std::vector<cluster::TopicId>& more,
-                           std::uint64_t wall_ms) {
+ErrorCode Transaction::add(const Transactor& who, const Participants& more, std::uint64_t wall_ms) {
     if (const ErrorCode error = check(who); error != ErrorCode::kNone) return error;
     if (is_decided()) return ErrorCode::kConcurrentTransactions;
-    if (std::exchange(state, TransactionState::kOngoing) != TransactionState::kOngoing)
+    if (std::exchange(state, TransactionState::kOngoing) != TransactionState::kOngoing) {
         began_ms = wall_ms;
+        if (more.records_groups) groups.emplace();
+    }
     asked_as = 0;  // It has heard the answer.
-    partitions.insert(partitions.end(), more.begin(), more.end());
-    std::ranges::sort(partitions);
-    partitions.erase(std::ranges::unique(partitions).begin(), partitions.end());
+    add_sorted(partitions, more.partitions);
+    if (groups) add_sorted(*groups, more.groups);
     return ErrorCode::kNone;
 }
 
@@ -90,6 +98,9 @@ ErrorCode Transaction::add_offsets(const Transactor& who,
                                    const std::vector<cluster::CursorCommit>& more) {
     if (const ErrorCode error = check(who); error != ErrorCode::kNone) return error;
     if (state != TransactionState::kOngoing) return ErrorCode::kInvalidTxnState;
+    for (const cluster::CursorCommit& commit : more)
+        if (groups && !std::ranges::binary_search(*groups, commit.consumer))
+            return ErrorCode::kInvalidTxnState;
     const auto place = [](const cluster::CursorCommit& commit) {
         return std::tie(commit.consumer, commit.topic);
     };
@@ -113,26 +124,39 @@ void Transaction::fence() {
     ++epoch;
 }
 
-std::vector<cluster::CursorCommit> Transaction::finish() {
+std::vector<cluster::CursorCommit> Transaction::finish(std::uint64_t wall_ms) {
     const bool commits = state == TransactionState::kCommitting;
     state = commits ? TransactionState::kCommitted : TransactionState::kAborted;
+    began_ms = wall_ms;
     partitions.clear();
+    groups.reset();
     if (!commits) offsets.clear();
     return std::exchange(offsets, {});
 }
 
 std::string encode(const Transaction& transaction) {
     std::string bytes;
-    wire::Writer(bytes, kOffsetsAsOfCommands)(kTransactionVersion, transaction);
+    wire::Writer writer(bytes, kOffsetsAsOfCommands);
+    if (transaction.groups)
+        writer(kTransactionWithGroups, transaction, *transaction.groups);
+    else
+        writer(kTransactionVersion, transaction);
     return bytes;
 }
 
-Transaction find_transaction(const cluster::ClusterState& state, std::string_view name) {
-    wire::Reader reader(as_bytes(state.note(transaction_note(name)).text), kOffsetsAsOfCommands);
+std::optional<Transaction> decode_transaction(std::string_view bytes) {
+    wire::Reader reader(as_bytes(bytes), kOffsetsAsOfCommands);
     std::uint8_t version = 0;
     Transaction found;
     reader(version, found);
-    return version == kTransactionVersion && reader.done() ? found : Transaction();
+    if (version == kTransactionWithGroups) reader(found.groups.emplace());
+    const bool is_known = version == kTransactionVersion || version == kTransactionWithGroups;
+    if (!is_known || !reader.done()) return std::nullopt;
+    return found;
+}
+
+Transaction find_transaction(const cluster::ClusterState& state, std::string_view name) {
+    return decode_transaction(state.note(transaction_note(name)).text).value_or(Transaction());
 }
 
 Transaction transaction_of(const cluster::ClusterState& state, cluster::ProducerId producer) {

@@ -4,7 +4,7 @@
 //                          -end, init, time-> kAborting   ->   kAborted
 #pragma once
 
-#include "walrus/broker/transactions/transactions.h"
+#include "walrus/broker/transactions/transaction_types.h"
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/metadata/command.h"
 
@@ -23,6 +23,14 @@ constexpr TransactionState last_of(TransactionState) {
 }
 std::string_view transaction_state_name(TransactionState state);
 
+// What AddPartitionsToTxn and AddOffsetsToTxn add to a transaction.
+struct Participants {
+    std::vector<cluster::TopicId> partitions = {};
+    std::vector<std::string> groups = {};
+    // The cluster version allows a transaction that begins now to record its consumer groups.
+    bool records_groups = false;
+};
+
 struct Transaction {
     // The one above it is kept for fencing.
     static constexpr std::uint16_t kLastEpoch = 32'766;
@@ -34,29 +42,40 @@ struct Transaction {
     std::uint16_t asked_with = 0;
     TransactionState state = TransactionState::kEmpty;
     std::uint64_t timeout_ms = 0;
-    std::uint64_t began_ms = 0;  // Wall clock: of the last transaction, or of init().
-    std::vector<cluster::TopicId> partitions = {};    // Ascending.
-    std::vector<cluster::CursorCommit> offsets = {};  // Ascending by group and partition.
+    // Wall-clock time at which the unfinished transaction began.  Without an unfinished transaction
+    // it is the time of the last init() or finish(), from which the id's expiration is counted.
+    std::uint64_t began_ms = 0;
+    std::vector<cluster::TopicId> partitions = {};  // Ascending.
+    // The pending offsets, ascending by group and partition.  The `generation` of each is the
+    // metadata index at which the coordinator accepted it, or 0 if an earlier release did.
+    std::vector<cluster::CursorCommit> offsets = {};
+    // The consumer groups that were added, ascending.  Not set for a transaction that began before
+    // cluster version 2, which accepts offsets of any group.
+    std::optional<std::vector<std::string>> groups = {};
 
     bool is_decided() const {
         return state == TransactionState::kCommitting || state == TransactionState::kAborting;
     }
     bool is_unfinished() const { return state == TransactionState::kOngoing || is_decided(); }
     bool has(cluster::TopicId partition) const;
+    // Returns true if the partition may append a transactional batch with this producer epoch.
+    bool accepts_batch(cluster::TopicId partition, std::uint16_t batch_epoch) const {
+        return state == TransactionState::kOngoing && batch_epoch == epoch && has(partition);
+    }
 
     // init() has to be given a `fresh` producer id.
     bool needs_producer() const { return producer == 0 || epoch >= kLastEpoch; }
-    // What Transactions says of them.  kConcurrentTransactions: ask again when it is finished.
+    // The next four methods implement the TransactionCoordinator methods of the same names.
+    // kConcurrentTransactions: the request must be repeated after finish().
     ErrorCode init(const Transactor& who, std::uint64_t new_timeout_ms, cluster::ProducerId fresh,
                    std::uint64_t wall_ms);
-    ErrorCode add(const Transactor& who, const std::vector<cluster::TopicId>& more,
-                  std::uint64_t wall_ms);
+    ErrorCode add(const Transactor& who, const Participants& more, std::uint64_t wall_ms);
     ErrorCode add_offsets(const Transactor& who, const std::vector<cluster::CursorCommit>& more);
     ErrorCode end(const Transactor& who, bool commits);
     // Aborts what is ongoing, and its producer cannot go on.
     void fence();
     // Every partition has its marker.  Returns the offsets that count from now on.
-    std::vector<cluster::CursorCommit> finish();
+    std::vector<cluster::CursorCommit> finish(std::uint64_t wall_ms);
 
     bool operator==(const Transaction&) const = default;
 
@@ -65,6 +84,8 @@ private:
 };
 
 std::string encode(const Transaction& transaction);
+// Returns nothing if the bytes are not exactly one transaction in a known format.
+std::optional<Transaction> decode_transaction(std::string_view bytes);
 // As the metadata has it; without a producer when it has none.
 Transaction find_transaction(const cluster::ClusterState& state, std::string_view name);
 Transaction transaction_of(const cluster::ClusterState& state, cluster::ProducerId producer);

@@ -1,31 +1,53 @@
 #include "walrus/broker/transactions/transaction_coordinator.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "walrus/base/log.h"
 #include "walrus/broker/call_codec.h"
+#include "walrus/broker/core.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
+#include "walrus/broker/transactions/forced_abort.h"
 
 namespace walrus::broker {
 namespace {
 
 constexpr std::uint64_t kCoordinatorRetryMs = 20;
-constexpr std::uint64_t kCoordinatorClockMs = 250;
-// So long a request waits for the markers of a transaction that is decided.
+constexpr std::uint64_t kCoordinatorTickMs = 250;
+// A request waits at most this long for the markers of a decided transaction.
 constexpr std::uint64_t kMarkersMs = 1'000;
-constexpr std::uint64_t kIdleLookMs = 3'600'000;
+// Transactional ids that a new coordinator loads in one event-loop iteration.
+constexpr std::size_t kLoadSliceIds = 4096;
 
 using Applied = Result<cluster::CommandResult>;
 
+Error coordinator_changed() {
+    return {Errc::kNotLeader,
+            "cannot change committed offsets: the coordinator has changed; retry the request"};
+}
+
 }  // namespace
+
+TransactionCoordinator::TransactionCoordinator(Core& core)
+    : core_(core),
+      ids_(core.options.transactional_id_expiration_ms, core.options.transactional_id_bytes) {}
 
 // --- requests ---
 
-void TransactionCoordinator::init(Transactor who, std::int64_t timeout_ms, Done done) {
-    if (timeout_ms <= 0 || timeout_ms > kMaxTimeoutMs)
+void TransactionCoordinator::init(const Transactor& who, std::int64_t timeout_ms, Done done) {
+    const std::uint64_t max_ms = core_.options.transaction_max_timeout_ms;
+    if (timeout_ms <= 0 || std::cmp_greater(timeout_ms, max_ms)) {
+        if (log_limiter_.is_due("invalid timeout", core_.loop.now_ms()))
+            log(LogLevel::kWarn,
+                fmt::format("cannot initialize transactional id '{:.200}': transaction.timeout.ms "
+                            "is {}, but must be between 1 and {}; change it, or raise "
+                            "transaction_max_timeout_ms on every broker",
+                            who.name, timeout_ms, max_ms));
         return done(ErrorCode::kInvalidTransactionTimeout, {});
+    }
     const auto rule = [this, who, timeout_ms](Transaction& transaction, cluster::ProducerId fresh) {
         return transaction.init(who, static_cast<std::uint64_t>(timeout_ms), fresh,
                                 core_.loop.wall_ms());
@@ -33,25 +55,36 @@ void TransactionCoordinator::init(Transactor who, std::int64_t timeout_ms, Done 
     submit(who.name, {.rule = rule, .done = std::move(done), .takes_producer = true});
 }
 
-void TransactionCoordinator::add(Transactor who, const std::vector<TopicPartition>& places,
+void TransactionCoordinator::add(const Transactor& who, const std::vector<TopicPartition>& places,
                                  Done done) {
-    std::vector<cluster::TopicId> ids;
+    Participants more;
     for (const TopicPartition& place : places) {
         const cluster::Topic* const topic = core_.find(place.topic, place.partition);
         if (topic == nullptr) return done(ErrorCode::kUnknownTopicOrPartition, {});
-        ids.push_back(topic->id);
+        more.partitions.push_back(topic->id);
     }
-    const auto rule = [this, who, ids](Transaction& transaction, cluster::ProducerId) {
-        return transaction.add(who, ids, core_.loop.wall_ms());
-    };
-    submit(who.name, {.rule = rule, .done = std::move(done)});
+    add_participants(who, std::move(more), std::move(done));
 }
 
-void TransactionCoordinator::add_offsets(Transactor who, std::string group,
+void TransactionCoordinator::add_group(const Transactor& who, const std::string& group, Done done) {
+    add_participants(who, {.groups = {group}}, std::move(done));
+}
+
+void TransactionCoordinator::add_participants(const Transactor& who, Participants more, Done done) {
+    more.records_groups =
+        core_.member != nullptr && core_.state().cluster_version() >= cluster::kClusterVersion2;
+    auto rule = [this, who, more = std::move(more)](Transaction& transaction, cluster::ProducerId) {
+        return transaction.add(who, more, core_.loop.wall_ms());
+    };
+    submit(who.name, {.rule = std::move(rule), .done = std::move(done)});
+}
+
+void TransactionCoordinator::add_offsets(const Transactor& who, const std::string& group,
                                          const std::vector<OffsetCommit>& offsets, Done done) {
     if (group.empty() || group.size() > cluster::kMaxNameBytes)
         return done(ErrorCode::kInvalidGroupId, {});
     std::vector<cluster::CursorCommit> commits;
+    std::vector<PendingOffsets::Key> keys;
     for (const auto& [name, partition, committed] : offsets) {
         const cluster::Topic* const topic = core_.find(name, partition);
         if (topic == nullptr) return done(ErrorCode::kUnknownTopicOrPartition, {});
@@ -61,14 +94,19 @@ void TransactionCoordinator::add_offsets(Transactor who, std::string group,
                            .consumer = group,
                            .offset = committed.offset,
                            .note = note_of(committed)});
+        keys.emplace_back(group, topic->id);
     }
-    const auto rule = [who, commits](Transaction& transaction, cluster::ProducerId) {
+    auto rule = [this, who, commits = std::move(commits)](Transaction& transaction,
+                                                          cluster::ProducerId) mutable {
+        for (cluster::CursorCommit& commit : commits)
+            commit.generation = core_.state().applied_index();
         return transaction.add_offsets(who, commits);
     };
-    submit(who.name, {.rule = rule, .done = std::move(done), .offsets = std::move(commits)});
+    submit(who.name,
+           {.rule = std::move(rule), .done = std::move(done), .offsets = std::move(keys)});
 }
 
-void TransactionCoordinator::end(Transactor who, bool commits, Done done) {
+void TransactionCoordinator::end(const Transactor& who, bool commits, Done done) {
     const auto rule = [who, commits](Transaction& transaction, cluster::ProducerId) {
         return transaction.end(who, commits);
     };
@@ -76,271 +114,451 @@ void TransactionCoordinator::end(Transactor who, bool commits, Done done) {
 }
 
 void TransactionCoordinator::hold_commits(std::optional<std::uint64_t> hold_ms, Stamped done) {
-    if (!is_here()) return done(ErrorCode::kNotCoordinator, 0);
+    if (!is_coordinator()) return done(ErrorCode::kNotCoordinator, 0);
     if (hold_ms) {
-        // No hold is made longer, and who has waited for one does not wait for the next.
+        // A hold is never extended, and a commit that waited for one does not wait for the next.
         const std::uint64_t now_ms = core_.loop.now_ms();
         if (*hold_ms == 0) held_until_ms_ = 0;
-        go_on_with_all();
+        advance_all();
         if (held_until_ms_ <= now_ms) held_until_ms_ = now_ms + *hold_ms;
     }
     core_.member->read_barrier(
         [this, alive = std::weak_ptr(alive_), done = std::move(done)](const Status& status) {
-            if (!status || alive.expired() || !is_here() || stage_ == Stage::kLoading)
+            if (!status || alive.expired() || !is_coordinator() || stage_ == Stage::kLoading)
                 return done(ErrorCode::kNotCoordinator, 0);
             for (const auto& [name, active] : active_)
-                if (active.kept.state == TransactionState::kCommitting)
+                if (active.stored.state == TransactionState::kCommitting)
                     return done(ErrorCode::kConcurrentTransactions, 0);
-            done(ErrorCode::kNone, std::max(reign_, last_commit_));
+            done(ErrorCode::kNone, std::max(epoch_, last_commit_));
         });
+}
+
+void TransactionCoordinator::abort_in_partition(const Transactor& who, const TopicPartition& place,
+                                                std::function<void(ErrorCode)> done) {
+    force_abort(core_, {place, who.producer, who.epoch}, std::move(done));
+}
+
+// This does not queue behind the transactions' own steps, which may wait for an offline partition.
+// Both sides name the version that they replace, and the side that loses the race starts over.
+void TransactionCoordinator::supersede_offsets(std::set<PendingOffsets::Key> keys,
+                                               std::vector<cluster::CursorCommit> commits,
+                                               StatusCallback done) {
+    if (!is_coordinator() || stage_ != Stage::kRunning) return done(coordinator_changed());
+    const PendingOffsets::Rewrites rewrites = pending_.discard(core_.state(), keys);
+    if (rewrites.notes.empty() && commits.empty()) return done({});
+    cluster::Settle command{kTransactionReignNote, epoch_, rewrites.notes};
+    if (rewrites.is_complete) command.cursors = commits;
+    auto on_result = [this, rewrites, keys = std::move(keys), commits = std::move(commits),
+                      done = std::move(done)](const Applied& result) {
+        if (!result) return done(result.error());
+        if (result->outcome == cluster::Outcome::kStaleEpoch) return done(coordinator_changed());
+        if (!result->applied() && result->outcome != cluster::Outcome::kStaleVersion)
+            return done(command_error("cannot change committed offsets", result->outcome));
+        for (const cluster::Note& note : rewrites.notes) {
+            const std::string name = note.name.substr(kTransactionNotes.size());
+            if (active_.contains(name)) index_offsets(name, find_transaction(core_.state(), name));
+        }
+        if (result->applied() && rewrites.is_complete) return done({});
+        supersede_offsets(keys, commits, done);
+    };
+    core_.member->propose(std::move(command), std::move(on_result));
 }
 
 void TransactionCoordinator::submit(const std::string& name, Request request) {
     if (name.empty() || name.size() > cluster::kMaxNameBytes)
         return request.done(ErrorCode::kInvalidRequest, {});
-    if (!is_here()) return request.done(ErrorCode::kNotCoordinator, {});
-    request.came_ms = core_.loop.now_ms();
-    activate(name).requests.push_back(std::move(request));
-    if (stage_ == Stage::kUnused) claim_reign();
-    go_on(name);
+    if (!is_coordinator()) return request.done(ErrorCode::kNotCoordinator, {});
+    request.arrived_ms = core_.loop.now_ms();
+    Active& active = activate(name);
+    active.requests.push_back(std::move(request));
+    if (!active.requests.back().offsets.empty()) index_offsets(name, active.stored);
+    if (stage_ == Stage::kUnused) claim_epoch();
+    advance(name);
 }
 
-// --- the reign ---
+// --- the coordinator epoch ---
 
-bool TransactionCoordinator::is_here() const {
+bool TransactionCoordinator::is_coordinator() const {
     return core_.member != nullptr && core_.member->controller() == core_.self();
 }
 
-// A cluster that never had a transaction writes nothing for them.
 void TransactionCoordinator::reset() {
     alive_ = std::make_shared<int>();
     stage_ = Stage::kLoading;
-    is_watching_ = false;
+    pending_ = {};
+    ids_.clear();
+    is_removing_ = false;
+    space_waiters_.clear();
     const auto load = [this] {
-        core_.member->read_barrier(in_reign([this](const Status& status) {
+        core_.member->read_barrier(in_epoch([this](const Status& status) {
             if (!status) return reset();
-            stage_ = Stage::kUnused;
-            if (core_.state().note(kTransactionReignNote).version != 0 || !active_.empty())
-                claim_reign();
+            // A cluster that has never had a transaction stores nothing for transactions.
+            if (core_.state().note(kTransactionReignNote).version == 0 && active_.empty())
+                return finish_loading(Stage::kUnused);
+            claim_epoch();
         }));
     };
-    if (is_here()) core_.loop.after_ms(1, in_reign(load));
+    if (is_coordinator()) core_.loop.after_ms(1, in_epoch(load));
+    const std::vector<StatusCallback> waiters = std::exchange(load_waiters_, {});
     for (const auto& [name, active] : std::exchange(active_, {}))
         for (const Request& request : active.requests)
             request.done(request.is_accepted ? ErrorCode::kNone : ErrorCode::kNotCoordinator, {});
+    for (const StatusCallback& waiter : waiters) waiter(coordinator_changed());
 }
 
-void TransactionCoordinator::claim_reign() {
+void TransactionCoordinator::claim_epoch() {
     stage_ = Stage::kLoading;
     const cluster::Note note{kTransactionReignNote, "claimed",
                              core_.state().note(kTransactionReignNote).version};
-    core_.member->propose(cluster::SetNotes{{note}}, in_reign([this](const Applied& result) {
-                              if (result && result->applied()) return begin_reign(result->index);
-                              core_.loop.after_ms(kCoordinatorRetryMs,
-                                                  in_reign([this] { reset(); }));
-                          }));
+    const auto on_claimed = [this](const Applied& result) {
+        if (!result || !result->applied()) {
+            core_.loop.after_ms(kCoordinatorRetryMs, in_epoch([this] { reset(); }));
+            return;
+        }
+        epoch_ = result->index;
+        // The previous coordinator may have changed the ids of requests that arrived early.
+        for (auto& [name, early] : active_) {
+            early = {.requests = std::move(early.requests)};
+            refresh(name, early);
+            index_offsets(name, early.stored);
+        }
+        load_ids(std::string(kTransactionNotes));
+    };
+    core_.member->propose(cluster::SetNotes{{note}}, in_epoch(on_claimed));
 }
 
-void TransactionCoordinator::begin_reign(cluster::Index version) {
-    stage_ = Stage::kReigning;
-    reign_ = version;
-    // What those who came early have seen may have changed since.
-    for (auto& [name, early] : std::exchange(active_, {}))
-        activate(name).requests = std::move(early.requests);
-    for (const std::string& name : names()) activate(name);
-    go_on_with_all();
-    core_.loop.after_ms(kIdleLookMs, in_reign([this] { forget_idle(); }));
+// No id is created or deleted between the slices, because only the coordinator does that.
+void TransactionCoordinator::load_ids(const std::string& from) {
+    const auto& notes = core_.state().data().notes;
+    std::size_t loaded = 0;
+    for (auto at = notes.lower_bound(from);
+         at != notes.end() && at->first.starts_with(kTransactionNotes); ++at) {
+        if (loaded++ == kLoadSliceIds) {
+            core_.loop.after_ms(1, in_epoch([this, next = at->first] { load_ids(next); }));
+            return;
+        }
+        const std::optional<Transaction> stored = decode_transaction(at->second.text);
+        if (!stored) continue;
+        const std::string_view name = std::string_view(at->first).substr(kTransactionNotes.size());
+        ids_.added(name, {stored->began_ms, stored->producer});
+        if (stored->is_unfinished()) activate(std::string(name));
+    }
+    core_.loop.after_ms(kCoordinatorTickMs, in_epoch([this] { tick(); }));
+    finish_loading(Stage::kRunning);
 }
+
+void TransactionCoordinator::finish_loading(Stage stage) {
+    stage_ = stage;
+    // Offset commits resume first, because they arrived before any transaction could finish.
+    for (const StatusCallback& waiter : std::exchange(load_waiters_, {})) waiter({});
+    advance_all();
+}
+
+// --- the cached state of active ids ---
 
 TransactionCoordinator::Active& TransactionCoordinator::activate(const std::string& name) {
-    if (const auto found = active_.find(name); found != active_.end()) return found->second;
-    Active active{find_transaction(core_.state(), name)};
-    const std::uint64_t wall_ms = core_.loop.wall_ms();
-    const std::uint64_t age_ms = wall_ms - std::min(wall_ms, active.kept.began_ms);
-    active.deadline_ms =
-        core_.loop.now_ms() + active.kept.timeout_ms - std::min(age_ms, active.kept.timeout_ms);
-    watch_the_clock();
-    return active_.emplace(name, std::move(active)).first->second;
+    const auto [found, is_new] = active_.emplace(name, Active{});
+    if (is_new) refresh(name, found->second);
+    return found->second;
 }
 
-// --- one name, one step after the other ---
-
-void TransactionCoordinator::go_on_with_all() {
-    for (auto at = active_.begin(); at != active_.end();) go_on(std::string((at++)->first));
+void TransactionCoordinator::refresh(const std::string& name, Active& active) {
+    const cluster::KeptNote& note = core_.state().note(transaction_note(name));
+    if (std::exchange(active.version, note.version) == note.version) return;
+    set_stored(name, active, decode_transaction(note.text).value_or(Transaction()));
 }
 
-void TransactionCoordinator::go_on(const std::string& name) {
+void TransactionCoordinator::set_stored(const std::string& name, Active& active,
+                                        Transaction stored) {
+    if (!active.stored.is_unfinished()) {
+        const std::uint64_t wall_ms = core_.loop.wall_ms();
+        const std::uint64_t age_ms = wall_ms - std::min(wall_ms, stored.began_ms);
+        active.deadline_ms =
+            core_.loop.now_ms() + stored.timeout_ms - std::min(age_ms, stored.timeout_ms);
+    }
+    active.stored = std::move(stored);
+    index_offsets(name, active.stored);
+}
+
+// Queued offsets count too: their member has passed the group's check and may be replaced by now.
+void TransactionCoordinator::index_offsets(const std::string& name, const Transaction& stored) {
+    std::set<PendingOffsets::Key> keys;
+    for (const cluster::CursorCommit& offset : stored.offsets)
+        keys.emplace(offset.consumer, offset.topic);
+    for (const Request& request : active_.at(name).requests)
+        keys.insert(request.offsets.begin(), request.offsets.end());
+    pending_.update(name, std::move(keys));
+}
+
+// --- the steps of one id ---
+
+void TransactionCoordinator::advance_all() {
+    std::vector<std::string> names;
+    names.reserve(active_.size());
+    for (const auto& [name, active] : active_) names.push_back(name);
+    for (const std::string& name : names) advance(name);
+}
+
+void TransactionCoordinator::advance(const std::string& name) {
     const auto found = active_.find(name);
-    if (stage_ != Stage::kReigning || found == active_.end() || found->second.is_busy) return;
+    if (stage_ != Stage::kRunning || found == active_.end() || found->second.is_busy) return;
     Active& active = found->second;
-    if (active.kept.is_decided()) {
+    refresh(name, active);
+    if (active.stored.is_decided()) {
         active.is_busy = true;
-        active.markers_left = active.kept.partitions.size() + 1;
-        for (const cluster::TopicId partition : active.kept.partitions)
+        active.markers_left = active.stored.partitions.size() + 1;
+        for (const cluster::TopicId partition : active.stored.partitions)
             write_marker(name, partition);
         return on_marker(name);
     }
     if (active.requests.empty()) {
-        if (!active.kept.is_unfinished()) active_.erase(found);
+        if (active.stored.is_unfinished()) return;
+        ids_.release(name);
+        active_.erase(found);
         return;
     }
-    if (active.requests.front().is_accepted) return answer_first(name, ErrorCode::kNone);
-    if (active.requests.front().commits && core_.loop.now_ms() < held_until_ms_) return;
+    const Request& request = active.requests.front();
+    if (request.is_accepted) return respond(name, ErrorCode::kNone);
+    if (request.commits && core_.loop.now_ms() < held_until_ms_) return;
     active.is_busy = true;
-    if (!active.requests.front().takes_producer || !active.kept.needs_producer())
-        return run(name, 0);
-    core_.member->propose(cluster::InitProducer{}, in_reign([this, name](const Applied& result) {
-                              result && result->applied() ? run(name, result->producer) : reset();
-                          }));
+    if (request.takes_producer && active.stored.needs_producer()) return allocate_producer(name);
+    run(name, 0);
+}
+
+void TransactionCoordinator::allocate_producer(const std::string& name) {
+    const std::uint64_t limit_bytes = ids_.limit_bytes(core_.state());
+    if (active_.at(name).stored.producer != 0 || ids_.bytes() < limit_bytes) {
+        const auto on_allocated = [this, name](const Applied& result) {
+            result && result->applied() ? run(name, result->producer) : reset();
+        };
+        return core_.member->propose(cluster::InitProducer{}, in_epoch(on_allocated));
+    }
+    start_removal();
+    if (is_removing_) return space_waiters_.push_back(name);
+    ++counters_.rejections;
+    if (log_limiter_.is_due("no space", core_.loop.now_ms()))
+        log(LogLevel::kWarn,
+            fmt::format("cannot create transactional id '{}': {} ids use {} of {} bytes and all of "
+                        "them have open transactions; the client retries until one ends",
+                        name, ids_.count(), ids_.bytes(), limit_bytes));
+    core_.loop.post(in_epoch([this, name] {
+        active_.at(name).is_busy = false;
+        respond(name, ErrorCode::kCoordinatorNotAvailable);
+    }));
 }
 
 void TransactionCoordinator::run(const std::string& name, cluster::ProducerId fresh) {
     const Active& active = active_.at(name);
-    Transaction next = active.kept;
+    Transaction next = active.stored;
     ErrorCode error = active.requests.front().rule(next, fresh);
     if (encode(next).size() > cluster::kMaxNoteBytes) {
-        next = active.kept;
+        next = active.stored;
         error = ErrorCode::kInvalidCommitOffsetSize;
     }
-    keep(name, std::move(next), {}, [this, name, error](bool fits) {
+    store(name, std::move(next), {}, [this, name, error](StoreResult result) {
         Active& after = active_.at(name);
         after.is_busy = false;
-        if (!fits) return answer_first(name, ErrorCode::kCoordinatorNotAvailable);
-        if (!after.kept.is_decided()) return answer_first(name, error);
-        // Who is answered behind the markers reads what he has committed, and begins the next
-        // transaction without being turned away.  An init runs once more then.
+        if (result == StoreResult::kConflict) return advance(name);
+        if (result == StoreResult::kTooLarge)
+            return respond(name, ErrorCode::kInvalidCommitOffsetSize);
+        if (result == StoreResult::kNoSpace)
+            return respond(name, ErrorCode::kCoordinatorNotAvailable);
+        if (!after.stored.is_decided()) return respond(name, error);
+        // A producer that gets its response after the markers can read what it has committed, and
+        // can begin the next transaction immediately.  An init runs again after the markers.
         after.requests.front().is_accepted = error == ErrorCode::kNone;
-        go_on(name);
+        advance(name);
     });
 }
 
-void TransactionCoordinator::answer_first(const std::string& name, ErrorCode error) {
+void TransactionCoordinator::respond(const std::string& name, ErrorCode error) {
     Active& active = active_.at(name);
-    const Done done = std::move(active.requests.front().done);
+    const Request request = std::move(active.requests.front());
     active.requests.pop_front();
-    const Transactor who{name, static_cast<std::int64_t>(active.kept.producer),
-                         static_cast<std::int16_t>(active.kept.epoch)};
-    done(error, error == ErrorCode::kNone ? who : Transactor());
-    go_on(name);
+    if (!request.offsets.empty()) index_offsets(name, active.stored);
+    const Transactor who{name, static_cast<std::int64_t>(active.stored.producer),
+                         static_cast<std::int16_t>(active.stored.epoch)};
+    request.done(error, error == ErrorCode::kNone ? who : Transactor());
+    advance(name);
 }
 
-void TransactionCoordinator::keep(const std::string& name, Transaction next,
-                                  std::vector<cluster::CursorCommit> offsets,
-                                  std::function<void(bool)> then) {
-    const Transaction& before = active_.at(name).kept;
-    cluster::Settle command{kTransactionReignNote, reign_, {}, std::move(offsets)};
-    if (next != before)
-        command.notes.push_back({transaction_note(name), next.producer == 0 ? "" : encode(next)});
-    if (next.producer != before.producer) {
-        if (before.producer != 0) command.notes.push_back({producer_note(before.producer), ""});
-        if (next.producer != 0) command.notes.push_back({producer_note(next.producer), name});
-    }
-    // Half of the room is left to groups, and to the transactions that have to end.
-    if (before.producer == 0 && core_.state().data().notes_bytes > cluster::kMaxNotesBytes / 2) {
-        log(LogLevel::kWarn, "transactions: the metadata has no room for another transactional id");
-        return core_.loop.post(in_reign([then = std::move(then)] { then(false); }));
+void TransactionCoordinator::store(const std::string& name, Transaction next,
+                                   cluster::Settle command, std::function<void(StoreResult)> then) {
+    const Active& before = active_.at(name);
+    command.guard = kTransactionReignNote;
+    command.expect_version = epoch_;
+    if (next != before.stored)
+        command.notes.push_back({transaction_note(name), encode(next), before.version});
+    if (next.producer != before.stored.producer) {
+        if (before.stored.producer != 0)
+            command.notes.push_back({producer_note(before.stored.producer), ""});
+        command.notes.push_back({producer_note(next.producer), name});
     }
     auto on_result = [this, name, next = std::move(next),
                       then = std::move(then)](const Applied& result) {
-        if (result && result->outcome == cluster::Outcome::kLimit) return then(false);
+        if (result && result->outcome == cluster::Outcome::kStaleVersion)
+            return then(StoreResult::kConflict);
+        if (result && result->outcome == cluster::Outcome::kLimit)
+            return then(StoreResult::kNoSpace);
+        if (!result && result.error().code == Errc::kTooLarge) return then(StoreResult::kTooLarge);
         if (!result || !result->applied()) return reset();
         Active& active = active_.at(name);
-        if (!active.kept.is_unfinished())
-            active.deadline_ms = core_.loop.now_ms() + next.timeout_ms;
-        active.kept = next;
+        if (next.producer != active.stored.producer) {
+            if (active.stored.producer != 0) ids_.removed(name, active.stored.producer);
+            ids_.added(name, {next.began_ms, next.producer});
+            start_removal();
+        }
+        if (next != active.stored) {
+            active.version = result->index;
+            set_stored(name, active, next);
+        }
         if (next.state == TransactionState::kCommitting) last_commit_ = result->index;
-        then(true);
+        then(StoreResult::kStored);
     };
-    core_.member->propose(std::move(command), in_reign(std::move(on_result)));
+    core_.member->propose(std::move(command), in_epoch(std::move(on_result)));
 }
 
 // --- markers ---
 
-// Until it is there, or the partition is not.
 void TransactionCoordinator::write_marker(const std::string& name, cluster::TopicId partition) {
     const cluster::Topic* const topic = core_.topic(partition);
     if (topic == nullptr) return on_marker(name);
     const auto again = [this, name, partition] {
         core_.loop.after_ms(kCoordinatorRetryMs,
-                            in_reign([=, this] { write_marker(name, partition); }));
+                            in_epoch([=, this] { write_marker(name, partition); }));
     };
     const cluster::NodeId leader = core_.leader_of(*topic);
     if (leader == cluster::kNobody) return again();
-    const MarkCall call{partition, active_.at(name).kept.producer,
-                        core_.state().note(transaction_note(name)).version};
+    const Active& active = active_.at(name);
+    const MarkCall call{partition, active.stored.producer, active.version};
     core_.member->call(
         leader, encode_call(call), core_.options.call_timeout_ms,
-        in_reign([this, name, again](const Result<std::string>& bytes) {
+        in_epoch([this, name, again](const Result<std::string>& bytes) {
             append_answer(bytes).outcome == AppendOutcome::kAppended ? on_marker(name) : again();
         }));
 }
 
 void TransactionCoordinator::on_marker(const std::string& name) {
+    if (--active_.at(name).markers_left == 0) finish(name);
+}
+
+void TransactionCoordinator::finish(const std::string& name) {
     Active& active = active_.at(name);
-    if (--active.markers_left > 0) return;
-    Transaction next = active.kept;
-    std::vector<cluster::CursorCommit> offsets = next.finish();
-    keep(name, std::move(next), std::move(offsets), [this, name](bool fits) {
-        Active& after = active_.at(name);
-        if (fits) {
-            after.is_busy = false;
-            return go_on(name);
-        }
-        after.markers_left = 1;
-        core_.loop.after_ms(kMarkersMs, in_reign([this, name] { on_marker(name); }));
-    });
+    refresh(name, active);
+    if (!active.stored.is_decided()) {
+        active.is_busy = false;
+        return advance(name);
+    }
+    Transaction next = active.stored;
+    std::vector<cluster::CursorCommit> offsets = next.finish(core_.loop.wall_ms());
+    PendingOffsets::Rewrites older = pending_.discard_older(core_.state(), offsets);
+    // The decision is durable, so older offsets can be removed first, in commands of their own.
+    if (!older.notes.empty()) {
+        next = active.stored;
+        offsets.clear();
+    }
+    store(name, std::move(next), {.notes = std::move(older.notes), .cursors = std::move(offsets)},
+          [this, name](StoreResult result) {
+              if (result == StoreResult::kStored || result == StoreResult::kConflict)
+                  return finish(name);
+              core_.loop.after_ms(kMarkersMs, in_epoch([this, name] { finish(name); }));
+          });
 }
 
-// --- time ---
+// --- timeouts ---
 
-void TransactionCoordinator::watch_the_clock() {
-    if (std::exchange(is_watching_, true)) return;
-    core_.loop.after_ms(kCoordinatorClockMs, in_reign([this] {
-                            is_watching_ = false;
-                            std::vector<std::string> all;
-                            for (const auto& [name, active] : active_) all.push_back(name);
-                            for (const std::string& name : all)
-                                if (stage_ == Stage::kReigning && active_.contains(name))
-                                    look_at(name);
-                            if (!active_.empty()) watch_the_clock();
-                        }));
+void TransactionCoordinator::tick() {
+    core_.loop.after_ms(kCoordinatorTickMs, in_epoch([this] { tick(); }));
+    advance_all();  // A hold may have ended, or an operator may have aborted a transaction.
+    std::vector<std::string> names;
+    for (const auto& [name, active] : active_)
+        if (active.stored.is_unfinished()) names.push_back(name);
+    for (const std::string& name : names)
+        if (stage_ == Stage::kRunning && active_.contains(name)) check_timeouts(name);
+    if (stage_ == Stage::kRunning) start_removal();
 }
 
-void TransactionCoordinator::look_at(const std::string& name) {
+void TransactionCoordinator::check_timeouts(const std::string& name) {
     Active& active = active_.at(name);
     const std::uint64_t now_ms = core_.loop.now_ms();
-    if (active.kept.is_decided()) {
-        while (!active.requests.empty() && now_ms - active.requests.front().came_ms >= kMarkersMs)
-            answer_first(name, active.requests.front().is_accepted
-                                   ? ErrorCode::kNone
-                                   : ErrorCode::kConcurrentTransactions);
+    if (active.stored.is_decided()) {
+        while (!active.requests.empty() &&
+               now_ms - active.requests.front().arrived_ms >= kMarkersMs)
+            respond(name, active.requests.front().is_accepted ? ErrorCode::kNone
+                                                              : ErrorCode::kConcurrentTransactions);
         return;
     }
-    if (!active.kept.is_unfinished() || now_ms < active.deadline_ms)
-        return go_on(name);  // A hold may have run out.
+    if (now_ms < active.deadline_ms) return;
     const auto rule = [this, name](Transaction& transaction, cluster::ProducerId) {
-        if (transaction.is_unfinished() && core_.loop.now_ms() >= active_.at(name).deadline_ms) {
-            log(LogLevel::kInfo, "transactions: that of producer " +
-                                     std::to_string(transaction.producer) +
-                                     " is aborted: its transaction.timeout.ms has passed");
-            transaction.fence();
-        }
+        if (transaction.state != TransactionState::kOngoing ||
+            core_.loop.now_ms() < active_.at(name).deadline_ms)
+            return ErrorCode::kNone;
+        if (log_limiter_.is_due("timeout of " + name, core_.loop.now_ms()))
+            log(LogLevel::kInfo,
+                fmt::format("aborting the transaction of transactional id '{}' (producer id {}): "
+                            "it has been open for longer than its transaction.timeout.ms of {}",
+                            name, transaction.producer, transaction.timeout_ms));
+        transaction.fence();
         return ErrorCode::kNone;
     };
     submit(name, {.rule = rule});
 }
 
-void TransactionCoordinator::forget_idle() {
-    const auto forget = [](Transaction& transaction, cluster::ProducerId) {
-        transaction = {};
-        return ErrorCode::kNone;
-    };
-    for (const std::string& name : names()) {
-        const bool is_old =
-            find_transaction(core_.state(), name).began_ms + kIdleMs < core_.loop.wall_ms();
-        if (is_old && !active_.contains(name)) submit(name, {.rule = forget});
+// --- expiration and eviction ---
+
+void TransactionCoordinator::start_removal() {
+    if (is_removing_ || !ids_.has_work(core_.state(), core_.loop.wall_ms())) return;
+    is_removing_ = true;
+    core_.loop.after_ms(1, in_epoch([this] { remove_ids(); }));
+}
+
+// A request that arrives while its id is being removed races with the removal.  Both name the
+// version that they replace, so either the id survives or the request finds it gone.
+void TransactionCoordinator::remove_ids() {
+    std::vector<TransactionalIds::Removal> removals =
+        ids_.take_removable(core_.state(), core_.loop.wall_ms(),
+                            [this](const std::string& name) { return active_.contains(name); });
+    if (removals.empty()) return end_removal({}, true);
+    cluster::Settle command{kTransactionReignNote, epoch_};
+    for (const TransactionalIds::Removal& removal : removals) {
+        command.notes.push_back({transaction_note(removal.name), "", removal.version});
+        command.notes.push_back({producer_note(removal.candidate.producer), ""});
     }
-    core_.loop.after_ms(kIdleLookMs, in_reign([this] { forget_idle(); }));
+    auto on_result = [this, removals = std::move(removals)](const Applied& result) {
+        if (!result || (!result->applied() && result->outcome != cluster::Outcome::kStaleVersion))
+            return reset();
+        end_removal(removals, result->applied());
+    };
+    core_.member->propose(std::move(command), in_epoch(std::move(on_result)));
+}
+
+void TransactionCoordinator::end_removal(const std::vector<TransactionalIds::Removal>& removals,
+                                         bool was_applied) {
+    for (const TransactionalIds::Removal& removal : removals) {
+        if (!was_applied) {
+            ids_.put_back(removal);
+            continue;
+        }
+        ids_.removed(removal.name, removal.candidate.producer);
+        ++(removal.is_expired ? counters_.expirations : counters_.evictions);
+        if (removal.is_expired || !log_limiter_.is_due("eviction", core_.loop.now_ms())) continue;
+        const std::uint64_t wall_ms =
+            std::max(core_.loop.wall_ms(), removal.candidate.last_used_ms);
+        log(LogLevel::kInfo,
+            fmt::format("evicted transactional id '{}' after {} s without use: {} ids use {} of {} "
+                        "bytes; this broker has evicted {} ids since it started",
+                        removal.name, (wall_ms - removal.candidate.last_used_ms) / 1000,
+                        ids_.count(), ids_.bytes(), ids_.limit_bytes(core_.state()),
+                        counters_.evictions));
+    }
+    is_removing_ = false;
+    start_removal();
+    for (const std::string& name : std::exchange(space_waiters_, {})) {
+        const auto waiter = active_.find(name);
+        if (waiter == active_.end()) continue;
+        waiter->second.is_busy = false;
+        advance(name);
+    }
 }
 
 }  // namespace walrus::broker

@@ -1,98 +1,191 @@
-// TransactionCoordinator: Transactions, on the node that leads the metadata log.
+// TransactionCoordinator: commits records in several partitions and offsets of consumer groups
+// atomically.  The protocol and its invariants are in walrus/spec/transactions.md.
 //
-// Every answer, also a refusal, goes through that log under this node's reign (cluster::Settle), so
-// a node that was replaced decides nothing.  When the outcome of a command is not known the reign
-// is begun anew, which fences that command.
+// The controller is the coordinator.  It decides each request with a command of the metadata log
+// (cluster::Settle) that names its coordinator epoch, so a replaced coordinator decides nothing.
+// When the outcome of a command is unknown, it begins a new epoch, which fences that command.
 #pragma once
 
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 
-#include "walrus/broker/core.h"
+#include "walrus/broker/transactions/pending_offsets.h"
 #include "walrus/broker/transactions/transaction.h"
+#include "walrus/broker/transactions/transactional_ids.h"
+#include "walrus/net/seldom.h"
 
 namespace walrus::broker {
 
-// On the loop.  `core` outlives it.
-class TransactionCoordinator final : public Transactions {
+struct Core;
+
+// Used on the event loop.  `core` must outlive it.  The requests of one transactional id take
+// effect in order, and are durable when their callback reports success.
+class TransactionCoordinator {
 public:
-    static constexpr std::int64_t kMaxTimeoutMs = 900'000;
-    static constexpr std::uint64_t kIdleMs = 604'800'000;  // Then a name is forgotten.
+    // Receives the producer id and epoch that the transactional id has after the request.
+    using Done = std::function<void(ErrorCode, const Transactor&)>;
+    using Places = std::set<std::pair<std::string, std::int32_t>>;  // Topics and partitions.
+    using Stamped = std::function<void(ErrorCode, std::uint64_t stamp)>;
 
-    explicit TransactionCoordinator(Core& core) : core_(core) {}
+    explicit TransactionCoordinator(Core& core);
 
-    void init(Transactor who, std::int64_t timeout_ms, Done done) override;
-    void add(Transactor who, const std::vector<TopicPartition>& places, Done done) override;
-    void add_offsets(Transactor who, std::string group, const std::vector<OffsetCommit>& offsets,
-                     Done done) override;
-    void end(Transactor who, bool commits, Done done) override;
-    void hold_commits(std::optional<std::uint64_t> hold_ms, Stamped done) override;
-
-    // transaction_views.cc
-    std::optional<Places> unstable(const std::string& group) const override;
-    std::vector<std::string> names() const override;
-    std::optional<TransactionDescription> describe(const std::string& name) const override;
-    std::string_view name_of(std::int64_t producer) const override;
-
-    // This node leads the metadata log, or no longer, or is closed.  What waits is told to come
-    // again.
+    // Starts over after this broker became the controller, ceased to be it, or was closed.  Waiting
+    // requests fail with a retriable error.
     void reset();
 
+    // --- producers ---
+
+    // Fences the id's previous producer and aborts its open transaction.
+    void init(const Transactor& who, std::int64_t timeout_ms, Done done);
+    // Begins a transaction unless one is open, and allows it to write to these partitions.
+    void add(const Transactor& who, const std::vector<TopicPartition>& places, Done done);
+    // Begins a transaction unless one is open, and allows it to commit offsets of this group.
+    void add_group(const Transactor& who, const std::string& group, Done done);
+    // Adds offsets that take effect when the open transaction commits.  kInvalidTxnState: no
+    // transaction is open, or the group was not added to it.
+    void add_offsets(const Transactor& who, const std::string& group,
+                     const std::vector<OffsetCommit>& offsets, Done done);
+    // Commits or aborts the open transaction.
+    void end(const Transactor& who, bool commits, Done done);
+
+    // --- the offset store ---
+
+    // Returns true while this broker is the coordinator but does not know the pending offsets yet.
+    bool is_loading() const { return is_coordinator() && stage_ == Stage::kLoading; }
+    // Calls `done` when loading ends.  kNotLeader: loading was interrupted.
+    void when_loaded(StatusCallback done) { load_waiters_.push_back(std::move(done)); }
+    const PendingOffsets& pending_offsets() const { return pending_; }
+    // Removes the pending offsets of these groups and partitions from their transactions, and
+    // stores `commits` with the last removal.  kNotLeader: the coordinator has changed.  kTimeout:
+    // the outcome is unknown.
+    void supersede_offsets(std::set<PendingOffsets::Key> keys,
+                           std::vector<cluster::CursorCommit> commits, StatusCallback done);
+    // Returns the partitions in which a transaction may still change the group's offsets, or
+    // nothing while that is unknown.
+    std::optional<Places> unstable(const std::string& group) const;
+
+    // --- administration ---
+
+    // Delays commits for `hold_ms` from now, so that a backup sees only whole transactions.  0 ends
+    // the delay, and no value leaves it unchanged.  No transaction has committed between two
+    // results with the same stamp.  kConcurrentTransactions: a commit is in progress.
+    void hold_commits(std::optional<std::uint64_t> hold_ms, Stamped done);
+    TransactionStats stats() const;
+
+    // The remaining methods work on every broker, from the metadata that it has applied.
+
+    // Aborts the producer's open transaction in a partition that this broker leads; see
+    // force_abort().  The name in `who` is ignored.
+    void abort_in_partition(const Transactor& who, const TopicPartition& place,
+                            std::function<void(ErrorCode)> done);
+    // Returns up to `limit` transactional ids that follow `after` in ascending order.
+    std::vector<std::string> names_after(std::string_view after, std::size_t limit) const;
+    std::optional<TransactionDescription> describe(const std::string& name) const;
+    // Returns the transactional id of a producer id, or "" if there is none.
+    std::string_view name_of(std::int64_t producer) const;
+
 private:
-    enum class Stage : std::uint8_t { kLoading, kUnused, kReigning };
+    // kUnused: the cluster has never had a transactional id, so no epoch was claimed.
+    enum class Stage : std::uint8_t { kLoading, kUnused, kRunning };
+    enum class StoreResult : std::uint8_t { kStored, kConflict, kNoSpace, kTooLarge };
+
     struct Request {
-        // `fresh`: a producer id, for who takes_producer and needs one.
+        // Changes the state and returns the response.  It runs again after a conflict.  `fresh` is
+        // a new producer id if the request takes one and the state needs one.
         std::function<ErrorCode(Transaction&, cluster::ProducerId fresh)> rule;
         Done done = [](ErrorCode, const Transactor&) {};
         bool takes_producer = false;
         bool commits = false;
-        std::vector<cluster::CursorCommit> offsets = {};  // That it brings.
-        bool is_accepted = false;                         // An end that waits for its markers.
-        std::uint64_t came_ms = 0;
+        std::vector<PendingOffsets::Key> offsets = {};  // The offsets that the request adds.
+        bool is_accepted = false;  // It has succeeded, and its response waits for the markers.
+        std::uint64_t arrived_ms = 0;
     };
-    // A name with an unfinished transaction, or with requests.
+    // A transactional id with an unfinished transaction or with requests.
     struct Active {
-        Transaction kept;  // As the metadata has it.
+        Transaction stored = {};
+        cluster::Index version = 0;  // The version of the metadata entry that `stored` reflects.
         std::deque<Request> requests = {};
-        bool is_busy = false;  // A command or markers are under way.
+        bool is_busy = false;  // It waits for a command, for markers or for an eviction.
         std::size_t markers_left = 0;
-        std::uint64_t deadline_ms = 0;  // Of what is ongoing, by the loop's clock.
+        std::uint64_t deadline_ms = 0;  // When the open transaction times out, by the loop's clock.
     };
 
-    // The callback, unless there was a reset() by then.
+    // Wraps a callback so that it does nothing after the next reset().
     template <class Callback>
-    auto in_reign(Callback callback) {
+    auto in_epoch(Callback callback) {
         return
-            [alive = std::weak_ptr(alive_), callback = std::move(callback)](const auto&... told) {
-                if (!alive.expired()) callback(told...);
+            [alive = std::weak_ptr(alive_), callback = std::move(callback)](const auto&... args) {
+                if (!alive.expired()) callback(args...);
             };
     }
-    bool is_here() const;
-    void claim_reign();
-    void begin_reign(cluster::Index version);
+
+    bool is_coordinator() const;
+    // Fences earlier coordinators, and then loads the transactional ids.
+    void claim_epoch();
+    // Loads one slice of the metadata entries, starting at `from`, and schedules the next slice.
+    void load_ids(const std::string& from);
+    // Ends the loading stage and resumes everything that has waited for it.
+    void finish_loading(Stage stage);
+
+    // Returns the id's entry in `active_`, which is created from the metadata if necessary.
     Active& activate(const std::string& name);
+    // Reads the id's state again if the metadata has another version of it.
+    void refresh(const std::string& name, Active& active);
+    // Replaces the cached state, and updates the deadline and the pending offsets.
+    void set_stored(const std::string& name, Active& active, Transaction stored);
+    // Records the offsets of `stored` and of the id's queued requests as pending.
+    void index_offsets(const std::string& name, const Transaction& stored);
+
+    // Queues the request behind the id's earlier requests.
     void submit(const std::string& name, Request request);
-    void go_on(const std::string& name);
-    void go_on_with_all();
+    // Submits a request that adds partitions or groups to the transaction.
+    void add_participants(const Transactor& who, Participants more, Done done);
+    // Starts the id's next step unless one is in flight.  Deactivates an id with nothing to do.
+    void advance(const std::string& name);
+    void advance_all();
+    // Obtains a producer id for the first request, after waiting for space if the id is new.
+    void allocate_producer(const std::string& name);
+    // Applies the first request's rule and stores the result.
     void run(const std::string& name, cluster::ProducerId fresh);
-    void answer_first(const std::string& name, ErrorCode error);
-    // `then` is told whether there was room for it.
-    void keep(const std::string& name, Transaction next, std::vector<cluster::CursorCommit> offsets,
-              std::function<void(bool)> then);
+    // Responds to the first request and continues with the next.
+    void respond(const std::string& name, ErrorCode error);
+    // Stores the id's next state, together with the entries and offsets in `command`.
+    void store(const std::string& name, Transaction next, cluster::Settle command,
+               std::function<void(StoreResult)> then);
+
+    // Retries until the partition has the marker or is deleted.
     void write_marker(const std::string& name, cluster::TopicId partition);
+    // Counts one marker, and finishes the transaction after the last one.
     void on_marker(const std::string& name);
-    void watch_the_clock();
-    void look_at(const std::string& name);
-    void forget_idle();
+    // Stores the end of a transaction that has all its markers, and applies its offsets.
+    void finish(const std::string& name);
+
+    // Periodically checks timeouts and expiration for as long as this epoch lasts.
+    void tick();
+    // Aborts the id's transaction if it has timed out, and responds to overdue requests.
+    void check_timeouts(const std::string& name);
+    // Schedules remove_ids() if ids must expire or be evicted and no removal is in flight.
+    void start_removal();
+    // Deletes one slice of expired or evicted ids from the metadata.
+    void remove_ids();
+    // Accounts for a slice, and resumes the requests that have waited for space.
+    void end_removal(const std::vector<TransactionalIds::Removal>& removals, bool was_applied);
 
     Core& core_;
     Stage stage_ = Stage::kLoading;
-    cluster::Index reign_ = 0;        // Version of kTransactionReignNote.
-    cluster::Index last_commit_ = 0;  // The command that decided it.
+    cluster::Index epoch_ = 0;        // The version of kTransactionReignNote.
+    cluster::Index last_commit_ = 0;  // The index of the command that decided the last commit.
     std::uint64_t held_until_ms_ = 0;
     std::map<std::string, Active> active_;
-    bool is_watching_ = false;
+    PendingOffsets pending_;
+    TransactionalIds ids_;
+    bool is_removing_ = false;
+    std::vector<std::string> space_waiters_;
+    std::vector<StatusCallback> load_waiters_;
+    TransactionStats counters_;
+    net::Seldom log_limiter_;
     std::shared_ptr<const int> alive_ = std::make_shared<int>();
 };
 

@@ -1,4 +1,5 @@
 // What a TransactionCoordinator tells without changing anything.
+#include "walrus/broker/core.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
@@ -14,28 +15,37 @@ std::optional<PartitionName> name_of_partition(const Core& core, cluster::TopicI
 
 }  // namespace
 
-// Also those that are on their way into the metadata: their member has passed the group's check,
-// and may have been replaced since.
-std::optional<Transactions::Places> TransactionCoordinator::unstable(
+std::optional<TransactionCoordinator::Places> TransactionCoordinator::unstable(
     const std::string& group) const {
-    if (!is_here() || stage_ == Stage::kLoading) return std::nullopt;
+    if (!is_coordinator() || stage_ == Stage::kLoading) return std::nullopt;
     Places places;
-    const auto collect = [&](const std::vector<cluster::CursorCommit>& offsets) {
-        for (const cluster::CursorCommit& offset : offsets) {
-            if (offset.consumer != group) continue;
-            if (const auto name = name_of_partition(core_, offset.topic))
-                places.emplace(name->topic, name->partition);
-        }
-    };
-    for (const auto& [name, active] : active_) {
-        collect(active.kept.offsets);
-        for (const Request& request : active.requests) collect(request.offsets);
-    }
+    for (const cluster::TopicId id : pending_.partitions_of(group))
+        if (const auto name = name_of_partition(core_, id))
+            places.emplace(name->topic, name->partition);
     return places;
 }
 
-std::vector<std::string> TransactionCoordinator::names() const {
-    return core_.notes_under(kTransactionNotes);
+TransactionStats TransactionCoordinator::stats() const {
+    TransactionStats stats = counters_;
+    stats.ids = ids_.count();
+    stats.id_bytes = ids_.bytes();
+    stats.id_limit_bytes = stage_ == Stage::kRunning ? ids_.limit_bytes(core_.state())
+                                                     : core_.options.transactional_id_bytes;
+    for (const auto& [name, active] : active_)
+        if (active.stored.is_unfinished()) ++stats.open_transactions;
+    return stats;
+}
+
+std::vector<std::string> TransactionCoordinator::names_after(std::string_view after,
+                                                             std::size_t limit) const {
+    std::vector<std::string> names;
+    if (core_.member == nullptr) return names;
+    const auto& notes = core_.state().data().notes;
+    for (auto at = notes.upper_bound(transaction_note(after));
+         at != notes.end() && at->first.starts_with(kTransactionNotes) && names.size() < limit;
+         ++at)
+        names.push_back(at->first.substr(kTransactionNotes.size()));
+    return names;
 }
 
 std::optional<TransactionDescription> TransactionCoordinator::describe(

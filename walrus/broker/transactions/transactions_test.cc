@@ -12,10 +12,16 @@ protected:
         make("a", {{"walrus.segment.records", "40"}});
         make("b");
     }
-    ErrorCode send_offset(Transactor who, std::uint64_t offset) {
-        return ask(who, [&](auto done) {
-            coordinator().add_offsets(who, who.name, {{"a", 0, {Offset{offset}}}}, done);
-        });
+    ErrorCode send_offset(const Transactor& who, std::uint64_t offset) {
+        EXPECT_EQ(add_group(who, who.name), ErrorCode::kNone);
+        return add_offset(who, who.name, "a", offset);
+    }
+    ErrorCode force_abort(const Transactor& who, const std::string& topic, cluster::NodeId at = 0) {
+        std::optional<ErrorCode> error;
+        world_[at == 0 ? world_.leader(topic) : at].transactions()->abort_in_partition(
+            who, {topic, 0}, [&](ErrorCode result) { error = result; });
+        WALRUS_ASSERT(world_.run_until([&] { return error.has_value(); }));
+        return *error;
     }
     std::uint64_t offset_of(const std::string& group) {
         return world_[world_.controller()]
@@ -34,13 +40,13 @@ TEST_F(TransactionsTest, RecordsAndOffsetsCountTogetherWhenTheyCommit) {
     ASSERT_EQ(send_offset(who, 7), ErrorCode::kNone);
     EXPECT_EQ(committed("a"), Texts());
     EXPECT_EQ(offset_of("p"), 0U);
-    EXPECT_EQ(coordinator().unstable("p"), (Transactions::Places{{"a", 0}}));
+    EXPECT_EQ(coordinator().unstable("p"), (TransactionCoordinator::Places{{"a", 0}}));
 
     ASSERT_EQ(end(who, true), ErrorCode::kNone);
     EXPECT_EQ(committed("a"), (Texts{"1", "behind it"}));
     EXPECT_EQ(committed("b"), Texts{"2"});
     EXPECT_EQ(offset_of("p"), 7U);
-    EXPECT_EQ(coordinator().unstable("p"), Transactions::Places());
+    EXPECT_EQ(coordinator().unstable("p"), TransactionCoordinator::Places());
     EXPECT_EQ(end(who, true), ErrorCode::kNone) << "its answer may have been lost";
     EXPECT_EQ(end(who, false), ErrorCode::kInvalidTxnState);
 }
@@ -70,9 +76,9 @@ TEST_F(TransactionsTest, ACommitWaitsUntilItIsReleasedOrTheHoldRunsOut) {
 
 TEST_F(TransactionsTest, OffsetsAreUnstableWhileTheyAreOnTheirWay) {
     const Transactor who = init("p");
-    ASSERT_EQ(add(who, "a"), ErrorCode::kNone);
+    ASSERT_EQ(add_group(who, "g"), ErrorCode::kNone);
     coordinator().add_offsets(who, "g", {{"a", 0, {Offset{1}}}}, [](auto, const auto&) {});
-    EXPECT_EQ(coordinator().unstable("g"), (Transactions::Places{{"a", 0}}));
+    EXPECT_EQ(coordinator().unstable("g"), (TransactionCoordinator::Places{{"a", 0}}));
 }
 
 TEST_F(TransactionsTest, ASuccessorAbortsWhatIsOpenAndFencesWhoHadTheName) {
@@ -94,6 +100,77 @@ TEST_F(TransactionsTest, ABatchBehindItsTransactionOpensNone) {
     EXPECT_EQ(append("a", {"late"}, who), AppendOutcome::kNotInTransaction);
     append("a", {"plain"});
     EXPECT_EQ(committed("a"), Texts{"plain"});
+}
+
+TEST_F(TransactionsTest, APlainBatchIsRejectedWhileItsProducerHasAnOpenTransaction) {
+    const Transactor who = init("p");
+    write(who, "a", "1");
+    EXPECT_EQ(append("a", {"plain"}, who, false), AppendOutcome::kNotInTransaction);
+    ASSERT_EQ(end(who, false), ErrorCode::kNone);
+    EXPECT_EQ(append("a", {"later"}, who, false), AppendOutcome::kAppended);
+    EXPECT_EQ(committed("a"), Texts{"later"});
+}
+
+TEST_F(TransactionsTest, OnlyGroupsThatWereAddedToThisTransactionTakeOffsets) {
+    const Transactor who = init("p");
+    ASSERT_EQ(add_group(who, "added"), ErrorCode::kNone);
+    restart(world_.controller());
+    EXPECT_EQ(add_offset(who, "other", "a", 1), ErrorCode::kInvalidTxnState);
+    EXPECT_EQ(add_offset(who, "added", "a", 2), ErrorCode::kNone);
+    ASSERT_EQ(end(who, true), ErrorCode::kNone);
+    EXPECT_EQ(offset_of("other"), 0U);
+    EXPECT_EQ(offset_of("added"), 2U);
+    ASSERT_EQ(add(who, "a"), ErrorCode::kNone);
+    EXPECT_EQ(add_offset(who, "added", "a", 3), ErrorCode::kInvalidTxnState);
+}
+
+TEST_F(TransactionsTest, AForcedAbortEndsTheTransactionEverywhereAndFencesItsProducer) {
+    init("p");
+    const Transactor who = init("p");
+    write(who, "a", "1");
+    write(who, "b", "2");
+    ASSERT_EQ(send_offset(who, 7), ErrorCode::kNone);
+    append("a", {"plain"});
+    append("b", {"plain"});
+    EXPECT_EQ(force_abort(who, "a", world_.follower("a")), ErrorCode::kNotLeaderOrFollower);
+    EXPECT_EQ(force_abort({"", who.producer, 0}, "a"), ErrorCode::kInvalidProducerEpoch);
+    EXPECT_EQ(committed("a"), Texts());
+
+    ASSERT_EQ(force_abort(who, "a"), ErrorCode::kNone);
+    EXPECT_EQ(committed("a"), Texts{"plain"});
+    world_.run_for(1'000);
+    EXPECT_EQ(committed("b"), Texts{"plain"});
+    EXPECT_EQ(end(who, true), ErrorCode::kProducerFenced);
+    EXPECT_EQ(offset_of("p"), 0U);
+    EXPECT_EQ(force_abort(who, "a"), ErrorCode::kNone) << "its response may have been lost";
+}
+
+TEST_F(TransactionsTest, AForcedAbortThatRacesWithTheCommitLeavesNoHalfTransaction) {
+    Texts expected;
+    for (std::uint64_t delay_ms = 0; delay_ms < 40; delay_ms += 2) {
+        const Transactor who = init("p");
+        write(who, "a", std::to_string(delay_ms));
+        write(who, "b", std::to_string(delay_ms));
+        bool is_abort_done = false;
+        world_[world_.leader("b")].transactions()->abort_in_partition(
+            who, {"b", 0}, [&](ErrorCode) { is_abort_done = true; });
+        world_.run_for(delay_ms);
+        if (end(who, true) == ErrorCode::kNone) expected.push_back(std::to_string(delay_ms));
+        ASSERT_TRUE(world_.run_until([&] { return is_abort_done; }));
+    }
+    init("p");
+    EXPECT_EQ(committed("a"), expected);
+    EXPECT_EQ(committed("b"), expected);
+}
+
+TEST_F(TransactionsTest, AForcedAbortEndsATransactionThatTheCoordinatorDoesNotKnow) {
+    const Transactor who = init("p");
+    write(who, "a", "1");
+    world_.member(1).propose(cluster::SetNotes{{{transaction_note("p"), ""}}}, [](const auto&) {});
+    world_.run_for(500);
+    ASSERT_TRUE(led("a").producers()->at(0).transaction_from);
+    EXPECT_EQ(force_abort(who, "a"), ErrorCode::kNone);
+    EXPECT_FALSE(led("a").producers()->at(0).transaction_from);
 }
 
 TEST_F(TransactionsTest, TheNextCoordinatorAbortsWhatTakesTooLong) {
@@ -194,6 +271,26 @@ TEST_F(TransactionsTest, NoneIsHalfWhicheverNodeDiesWhileItEnds) {
     }
 }
 
+class TransactionsBeforeUpgradeTest : public TransactionalWorld {
+protected:
+    TransactionsBeforeUpgradeTest() : TransactionalWorld({}, true) { make("a"); }
+};
+
+TEST_F(TransactionsBeforeUpgradeTest, ClusterVersion1KeepsTheFormatThatOlderBrokersRead) {
+    const Transactor who = init("p");
+    write(who, "a", "1");
+    ASSERT_EQ(add_group(who, "added"), ErrorCode::kNone);
+    EXPECT_EQ(add_offset(who, "added at an older coordinator", "a", 1), ErrorCode::kNone);
+    EXPECT_EQ(world_.member(world_.controller()).state().note(transaction_note("p")).text[0], 1);
+
+    std::optional<ErrorCode> error;
+    world_[world_.leader("a")].transactions()->abort_in_partition(
+        who, {"a", 0}, [&](ErrorCode result) { error = result; });
+    ASSERT_TRUE(world_.run_until([&] { return error.has_value(); }));
+    EXPECT_EQ(error, ErrorCode::kUnsupportedVersion);
+    EXPECT_EQ(end(who, true), ErrorCode::kNone);
+}
+
 TEST(Transaction, AnInitThatIsSentAgainGetsTheSameEpoch) {
     Transaction kept{.producer = 5, .epoch = 3};
     for (int i = 0; i < 2; ++i) {
@@ -207,10 +304,10 @@ TEST(Transaction, AnInitThatIsSentAgainGetsTheSameEpoch) {
 TEST(Transaction, BehindTheLastEpochComesAnotherProducerId) {
     const Transactor who{"p", 5, Transaction::kLastEpoch};
     Transaction kept{.producer = 5, .epoch = Transaction::kLastEpoch};
-    ASSERT_EQ(kept.add(who, {1}, 0), ErrorCode::kNone);
+    ASSERT_EQ(kept.add(who, {.partitions = {1}}, 0), ErrorCode::kNone);
     EXPECT_EQ(kept.init(who, 100, 6, 0), ErrorCode::kConcurrentTransactions);
     EXPECT_EQ(kept.producer, 5U) << "its markers are still to be written";
-    kept.finish();
+    kept.finish(0);
     EXPECT_EQ(kept.init(who, 100, 7, 0), ErrorCode::kNone);
     EXPECT_EQ(kept.producer, 7U);
     EXPECT_EQ(kept.epoch, 0);
@@ -224,6 +321,20 @@ TEST(Transaction, TheBytesAreThoseOfTheFormat) {
                                      "0205000000000000000600000000000000"  // state, timeout, began
                                      "010000000700000000000000"            // partitions
                                      "00000000"));                         // offsets
+}
+
+TEST(Transaction, RecordedGroupsFollowInFormatVersion2) {
+    Transaction stored{1, 2, 3, 4, TransactionState::kOngoing, 5, 6};
+    stored.groups.emplace().emplace_back("g");
+    const std::string bytes = from_hex(
+        "02"
+        "01000000000000000200"                // producer, epoch
+        "03000000000000000400"                // as which it asked
+        "0105000000000000000600000000000000"  // state, timeout, began
+        "0000000000000000"                    // partitions, offsets
+        "010000000100000067");                // groups
+    EXPECT_EQ(encode(stored), bytes);
+    EXPECT_EQ(decode_transaction(bytes), stored);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "walrus/base/version.h"
+#include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/node/admin/admin_documents.h"
 #include "walrus/node/admin/exposition.h"
 #include "walrus/node/admin/log_metrics.h"
@@ -50,6 +51,39 @@ void add_produce(const broker::BrokerCounters& counters, Exposition& out) {
             counters.cold_fetches);
     out.one("walrus_topics", kGauge, "Topics.", counters.topics);
     out.one("walrus_partitions", kGauge, "Partitions of all topics.", counters.partitions);
+}
+
+void add_transactions(broker::Broker& broker, Exposition& out) {
+    if (broker.transactions() == nullptr) return;
+    const broker::TransactionStats stats = broker.transactions()->stats();
+    out.one("walrus_transactional_ids", kGauge,
+            "Number of transactional ids in the cluster. Brokers other than the controller "
+            "report 0.",
+            stats.ids);
+    out.one("walrus_transactional_id_bytes", kGauge,
+            "Bytes of cluster metadata that transactional ids use. Brokers other than the "
+            "controller report 0.",
+            stats.id_bytes);
+    out.one("walrus_transactional_id_limit_bytes", kGauge,
+            "Bytes of cluster metadata that transactional ids may use. Near this limit, the least "
+            "recently used ids without an open transaction are evicted.",
+            stats.id_limit_bytes);
+    out.one("walrus_open_transactions", kGauge,
+            "Number of transactions that are open or are being committed or aborted. Brokers other "
+            "than the controller report 0.",
+            stats.open_transactions);
+    out.one("walrus_transactional_id_evictions_total", kCounter,
+            "Number of transactional ids that this broker deleted before their expiration to make "
+            "space for new ids.",
+            stats.evictions);
+    out.one("walrus_transactional_id_expirations_total", kCounter,
+            "Number of transactional ids that this broker deleted because they were unused for "
+            "transactional_id_expiration_ms.",
+            stats.expirations);
+    out.one("walrus_transactional_id_rejections_total", kCounter,
+            "Number of requests for a new transactional id that this broker rejected because ids "
+            "with open transactions used all the space.",
+            stats.rejections);
 }
 
 void add_syncs(const broker::SyncTimes::Totals& syncs, Exposition& out) {
@@ -176,6 +210,7 @@ public:
         now_ms_ = source_.loop->wall_ms();
         add_node(source_, head_);
         add_produce(source_.broker->counters(), head_);
+        add_transactions(*source_.broker, head_);
         add_logs(source_.cluster->logs(), head_);
         if (source_.syncs != nullptr) add_syncs(source_.syncs->totals(), middle_);
         add_doors(source_, tail_);

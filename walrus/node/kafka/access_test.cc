@@ -31,6 +31,12 @@ ErrorCode of_topic(KafkaFixture& kafka, std::int16_t version, const Request& req
 
 constexpr ErrorCode kTransactionDenied = ErrorCode::kTransactionalIdAuthorizationFailed;
 
+ErrorCode abort_transaction(KafkaFixture& kafka) {
+    const WriteTxnMarkersRequest request{{{.producer_id = 1, .topics = {{"t", {0}}}}}};
+    const auto response = kafka.call<WriteTxnMarkersResponse>(1, request);
+    return response.markers.at(0).topics.at(0).partitions.at(0).error;
+}
+
 const AskedApi kAskedApis[] = {
     {ApiKey::kDescribeQuorum, kClusterDenied, "allow * describe cluster",
      [](KafkaFixture& kafka) {
@@ -89,6 +95,9 @@ const AskedApi kAskedApis[] = {
      }},
     {ApiKey::kEndTxn, kTransactionDenied, "allow * write transaction:x",
      [](KafkaFixture& kafka) { return kafka.call<EndTxnResponse>(3, EndTxnRequest{"x"}).error; }},
+    {ApiKey::kWriteTxnMarkers, kClusterDenied, "allow * alter cluster", &abort_transaction},
+    {ApiKey::kWriteTxnMarkers, kClusterDenied, "allow * cluster-action cluster",
+     &abort_transaction},
     {ApiKey::kDescribeTransactions, kTransactionDenied, "allow * describe transaction:x",
      [](KafkaFixture& kafka) {
          const DescribeTransactionsRequest request{{"x"}};

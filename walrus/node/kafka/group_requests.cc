@@ -4,7 +4,7 @@
 #include <cctype>
 #include <set>
 
-#include "walrus/broker/transactions/transactions.h"
+#include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/node/kafka/commits.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/waiting_answer.h"
@@ -183,7 +183,7 @@ OffsetFetchGroupResponse committed_of(const Context& context, const Asker& asker
         if (const broker::ConsumerGroup* group = context.groups.consumer_group(asked.group_id))
             response.error = group->check_commit(
                 {.generation = asked.member_epoch, .member_id = *asked.member_id});
-    std::optional<broker::Transactions::Places> unstable;
+    std::optional<broker::TransactionCoordinator::Places> unstable;
     if (needs_stable && response.error == ErrorCode::kNone &&
         context.broker.transactions() != nullptr) {
         unstable = context.broker.transactions()->unstable(asked.group_id);
@@ -246,6 +246,20 @@ void handle(const Context& context, OffsetFetchRequest request, Call call) {
     call.answer(response);
 }
 
+namespace {
+
+// Returns false for a group with group.protocol=consumer that subscribes to a topic which the
+// client may not describe.  Kafka never describes such groups with DescribeGroups.  We do it for
+// older clients, with the ACLs that ConsumerGroupDescribe requires.
+bool sees_topics_of_group(const Context& context, const Asker& asker, const std::string& name) {
+    const broker::ConsumerGroup* const group = context.groups.consumer_group(name);
+    return group == nullptr || std::ranges::all_of(group->topics(), [&](const auto& topic) {
+               return asker.sees(Resource::kTopic, topic.first);
+           });
+}
+
+}  // namespace
+
 void handle(const Context& context, DescribeGroupsRequest request, Call call) {
     const std::set<std::string> names(request.groups.begin(), request.groups.end());
     std::vector<broker::GroupDescription> groups;  // The response looks into it.
@@ -260,7 +274,8 @@ void handle(const Context& context, DescribeGroupsRequest request, Call call) {
             response.groups.push_back({.error = refusal, .group_id = name});
             continue;
         }
-        std::optional<broker::GroupDescription> group = context.groups.describe(name);
+        std::optional<broker::GroupDescription> group;
+        if (sees_topics_of_group(context, call.asker, name)) group = context.groups.describe(name);
         // What Kafka calls a group that it does not know.
         if (!group) {
             DescribedGroup& unknown = response.groups.emplace_back();
@@ -268,7 +283,7 @@ void handle(const Context& context, DescribeGroupsRequest request, Call call) {
             unknown.state = "Dead";
             if (call.version < kUnknownGroupIsError) continue;
             unknown.error = ErrorCode::kGroupIdNotFound;
-            unknown.error_message = "no group has this name";
+            unknown.error_message = "there is no classic group with this id";
             continue;
         }
         size += size_of(*group);

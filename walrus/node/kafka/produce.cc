@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "walrus/broker/transactions/transactions.h"
+#include "walrus/broker/transactions/transaction_coordinator.h"
 
 namespace walrus::node::kafka {
 
@@ -139,7 +139,7 @@ ErrorCode Produces::check(const Append& append, const ProducePartition& asked,
         const std::optional<std::string>& name = request.transactional_id;
         if (!name || !pending.call.asker.may(Operation::kWrite, Resource::kTransaction, *name))
             return ErrorCode::kTransactionalIdAuthorizationFailed;
-        const broker::Transactions* const all = context_.broker.transactions();
+        const broker::TransactionCoordinator* const all = context_.broker.transactions();
         const std::string_view owner = all == nullptr ? "" : all->name_of(append.stamp.producer);
         if (!owner.empty() && owner != *name) return ErrorCode::kInvalidProducerIdMapping;
     }

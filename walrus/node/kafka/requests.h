@@ -80,6 +80,7 @@ void handle(const Context& context, wire::EndTxnRequest request, Call call);
 void handle(const Context& context, wire::DescribeTransactionsRequest request, Call call);
 void handle(const Context& context, wire::ListTransactionsRequest request, Call call);
 void handle(const Context& context, wire::DescribeProducersRequest request, Call call);
+void handle(const Context& context, wire::WriteTxnMarkersRequest request, Call call);
 
 // placement_requests.cc
 void handle(const Context& context, wire::ElectLeadersRequest request, Call call);

@@ -3,7 +3,8 @@
 #include <set>
 #include <utility>
 
-#include "walrus/broker/transactions/transactions.h"
+#include "walrus/broker/partition/batch_cursor.h"
+#include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/node/kafka/commits.h"
 #include "walrus/node/kafka/name_pattern.h"
 #include "walrus/node/kafka/waiting_answer.h"
@@ -41,7 +42,7 @@ ErrorCode in_words_of(bool knows_fenced, ErrorCode error) {
 }
 
 template <class Response>
-broker::Transactions::Done answer_with_error(Call call) {
+broker::TransactionCoordinator::Done answer_with_error(Call call) {
     return [call = share(std::move(call))](ErrorCode error, const broker::Transactor&) {
         call->answer(Response{.error = in_words_of(call->version >= 2, error)});
     };
@@ -49,7 +50,7 @@ broker::Transactions::Done answer_with_error(Call call) {
 
 // All of them or none.  `errors` lasts as long as `done`.
 void add_partitions(const Context& context, const Asker& asker, const AddedTransaction& asked,
-                    PartitionErrors& errors, broker::Transactions::Done done) {
+                    PartitionErrors& errors, broker::TransactionCoordinator::Done done) {
     ErrorCode refusal = check_transactor(context, asker, asked.transactional_id);
     // What Kafka's brokers ask each other.
     if (refusal == ErrorCode::kNone && asked.verify_only) refusal = ErrorCode::kInvalidRequest;
@@ -93,27 +94,10 @@ DescribedTransaction describe_transaction(const Context& context, const Asker& a
     return out;
 }
 
-PartitionProducers producers_of(const Context& context, const Asker& asker,
-                                const std::string& topic, std::int32_t index) {
-    if (!asker.may(Operation::kRead, Resource::kTopic, topic))
-        return {index, ErrorCode::kTopicAuthorizationFailed};
-    const broker::Partition* const partition = context.broker.find(topic, index);
-    if (partition == nullptr) return {index, ErrorCode::kUnknownTopicOrPartition};
-    const auto producers = partition->producers();
-    if (!producers) return {index, read_error(producers.error())};
-    PartitionProducers out{index};
-    for (const broker::ProducerInfo& each : *producers) {
-        out.producers.push_back({each.id, each.epoch, each.last_sequence});
-        if (each.transaction_from)
-            out.producers.back().transaction_from = broker::client_offset(*each.transaction_from);
-    }
-    return out;
-}
-
 // Who may not hold commits back still learns whether there was one.
 void hold_commits(const Context& context, bool holds, Call call) {
     constexpr std::uint64_t kHoldMs = 10'000;
-    broker::Transactions* const transactions = context.broker.transactions();
+    broker::TransactionCoordinator* const transactions = context.broker.transactions();
     if (transactions == nullptr) return call.answer(ListTransactionsResponse{});
     std::optional<std::uint64_t> hold_ms;
     if (call.asker.may(Operation::kAlter, Resource::kCluster)) hold_ms = holds ? kHoldMs : 0;
@@ -122,6 +106,111 @@ void hold_commits(const Context& context, bool holds, Call call) {
             call->answer(ListTransactionsResponse{.error = error,
                                                   .unknown_states = {std::to_string(stamp)}});
         });
+}
+
+// A ListTransactions request in progress.  There can be hundreds of thousands of transactional ids,
+// so it examines one slice of them per event-loop iteration.
+class TransactionListing : public std::enable_shared_from_this<TransactionListing> {
+public:
+    TransactionListing(Context context, const ListTransactionsRequest& request, Call call)
+        : context_(std::move(context)),
+          call_(std::move(call)),
+          pattern_(request.pattern.value_or("").empty() ? "\\C*" : *request.pattern),
+          states_(request.states.begin(), request.states.end()),
+          producers_(request.producer_ids.begin(), request.producer_ids.end()),
+          longer_than_ms_(request.longer_than_ms) {}
+
+    // Examines the ids that follow `after`, and responds after the last slice.
+    void continue_after(const std::string& after) {
+        constexpr std::size_t kSliceIds = 2048;
+        if (context_.alive.expired()) return;
+        if (!pattern_.fault().empty())
+            return call_.answer(
+                ListTransactionsResponse{.error = ErrorCode::kInvalidRegularExpression});
+        const auto names = context_.broker.transactions()->names_after(after, kSliceIds);
+        for (const std::string& name : names) add_if_matching(name);
+        if (names.size() < kSliceIds) return call_.answer(response_);
+        context_.loop.after_ms(
+            1, [self = shared_from_this(), last = names.back()] { self->continue_after(last); });
+    }
+
+private:
+    // Adds the id to the response if it passes the filters and the client may describe it.
+    void add_if_matching(const std::string& name) {
+        const auto found = context_.broker.transactions()->describe(name);
+        if (!found || (!states_.empty() && !states_.contains(found->state))) return;
+        if (!producers_.empty() && !producers_.contains(found->who.producer)) return;
+        if (!call_.asker.sees(Resource::kTransaction, name) || !pattern_.matches(name)) return;
+        const std::uint64_t now_ms = context_.loop.wall_ms();
+        const std::uint64_t open_ms = now_ms - std::min(now_ms, found->began_ms.value_or(now_ms));
+        if (std::cmp_less_equal(open_ms, longer_than_ms_)) return;
+        response_.transactions.push_back({name, found->who.producer, std::string(found->state)});
+    }
+
+    const Context context_;
+    Call call_;
+    const NamePattern pattern_;
+    const std::set<std::string, std::less<>> states_;
+    const std::set<std::int64_t> producers_;
+    const std::int64_t longer_than_ms_;
+    ListTransactionsResponse response_;
+};
+
+// Fills in the last timestamps of one partition's producers.  The partition remembers only where
+// each producer's last batch is, so the batches are read, one at a time.  The timestamp stays -1 if
+// retention or compaction has removed the batch.
+struct TimestampLookup {
+    net::Loop& loop;
+    std::shared_ptr<broker::Partition> partition;
+    std::vector<broker::ProducerInfo> producers;
+    std::size_t topic_index = 0;  // The position of the partition in the response.
+    std::size_t partition_index = 0;
+    std::shared_ptr<WaitingAnswer<DescribeProducersResponse>> answer = {};
+};
+
+// Reads the last batch of the producer at `index`, and then those of the producers after it.
+void read_timestamps(const std::shared_ptr<TimestampLookup>& lookup, std::size_t index,
+                     const std::weak_ptr<const void>& alive) {
+    if (index == lookup->producers.size() || alive.expired()) return;
+    const auto on_fetched = [lookup, index, alive](broker::FetchedBatches fetched) {
+        ActiveProducer& producer = lookup->answer->response.topics[lookup->topic_index]
+                                       .partitions[lookup->partition_index]
+                                       .producers[index];
+        broker::BatchCursor cursor(std::move(fetched));
+        const auto next = cursor.next();
+        const auto batch = next ? *next : std::nullopt;
+        if (batch && batch->producer_id() == producer.id)
+            producer.last_timestamp = batch->max_timestamp();
+        lookup->loop.post([=] { read_timestamps(lookup, index + 1, alive); });
+    };
+    lookup->partition->fetch(lookup->producers[index].last_batch_offset, 1, on_fetched);
+}
+
+ActiveProducer active_producer(const broker::ProducerInfo& info) {
+    ActiveProducer producer{info.id, info.epoch, info.last_sequence};
+    if (info.transaction_from)
+        producer.transaction_from = broker::client_offset(*info.transaction_from);
+    return producer;
+}
+
+// Requires ALTER or CLUSTER_ACTION on the cluster, as in Kafka.  A denial is logged only if the
+// principal has neither.
+bool may_write_markers(const Asker& asker) {
+    const std::int32_t cluster_action = 1 << static_cast<int>(Operation::kClusterAction);
+    return (asker.operations_on(Resource::kCluster) & cluster_action) != 0 ||
+           asker.may(Operation::kAlter, Resource::kCluster);
+}
+
+// Returns the reason to reject the marker in this partition, or kNone.
+ErrorCode check_marker(const Context& context, const TxnMarker& marker,
+                       const broker::TopicPartition& place) {
+    // Kafka's coordinators commit with this request.  Walrus's coordinator does not use it, and a
+    // commit in one partition alone would break atomicity.
+    if (marker.commits) return ErrorCode::kInvalidRequest;
+    if (context.broker.find(place.topic, place.partition) == nullptr)
+        return ErrorCode::kUnknownTopicOrPartition;
+    return context.broker.transactions() == nullptr ? ErrorCode::kNotLeaderOrFollower
+                                                    : ErrorCode::kNone;
 }
 
 }  // namespace
@@ -160,8 +249,9 @@ void handle(const Context& context, AddPartitionsToTxnRequest request, Call call
 void handle(const Context& context, AddOffsetsToTxnRequest request, Call call) {
     const ErrorCode refusal = check_group_transactor(context, call.asker, request);
     if (refusal != ErrorCode::kNone) return call.answer(AddOffsetsToTxnResponse{.error = refusal});
-    context.broker.transactions()->add(transactor(request), {},
-                                       answer_with_error<AddOffsetsToTxnResponse>(std::move(call)));
+    context.broker.transactions()->add_group(
+        transactor(request), request.group_id,
+        answer_with_error<AddOffsetsToTxnResponse>(std::move(call)));
 }
 
 void handle(const Context& context, TxnOffsetCommitRequest request, Call call) {
@@ -201,43 +291,69 @@ void handle(const Context& context, ListTransactionsRequest request, Call call) 
     if (request.states.size() == 1 &&
         (request.states[0] == kHoldCommits || request.states[0] == kReleaseCommits))
         return hold_commits(context, request.states[0] == kHoldCommits, std::move(call));
-    ListTransactionsResponse response{.error = context.groups.refusal()};
-    const broker::Transactions* const transactions = context.broker.transactions();
-    if (response.error == ErrorCode::kNotCoordinator || transactions == nullptr)
+    const ErrorCode error = context.groups.refusal();
+    if (error == ErrorCode::kNotCoordinator || context.broker.transactions() == nullptr)
         return call.answer(ListTransactionsResponse{});
-    const NamePattern pattern(request.pattern.value_or("").empty() ? "\\C*" : *request.pattern);
-    if (!pattern.fault().empty()) response.error = ErrorCode::kInvalidRegularExpression;
-    if (response.error != ErrorCode::kNone) return call.answer(response);
-
-    const std::set<std::string_view> states(request.states.begin(), request.states.end());
-    const std::set producers(request.producer_ids.begin(), request.producer_ids.end());
-    for (std::string& name : transactions->names()) {
-        const auto found = transactions->describe(name);
-        if (!found || !call.asker.sees(Resource::kTransaction, name) || !pattern.matches(name))
-            continue;
-        if (!states.empty() && !states.contains(found->state)) continue;
-        if (!producers.empty() && !producers.contains(found->who.producer)) continue;
-        const std::uint64_t now_ms = context.loop.wall_ms();
-        if (std::cmp_less_equal(now_ms - std::min(now_ms, found->began_ms.value_or(now_ms)),
-                                request.longer_than_ms))
-            continue;
-        response.transactions.push_back(
-            {std::move(name), found->who.producer, std::string(found->state)});
-    }
-    call.answer(response);
+    if (error != ErrorCode::kNone) return call.answer(ListTransactionsResponse{.error = error});
+    std::make_shared<TransactionListing>(context, request, std::move(call))->continue_after("");
 }
 
 void handle(const Context& context, DescribeProducersRequest request, Call call) {
-    DescribeProducersResponse response;
+    const auto answer = make_waiting_answer<DescribeProducersResponse>(std::move(call));
+    std::vector<TopicProducers>& topics = answer->response.topics;
     std::set<std::pair<std::string_view, std::int32_t>> seen;
     for (const TopicPartitions& topic : request.topics) {
-        response.topics.push_back({topic.name});
-        for (const std::int32_t index : topic.partitions)
-            if (seen.emplace(topic.name, index).second)
-                response.topics.back().partitions.push_back(
-                    producers_of(context, call.asker, topic.name, index));
+        topics.push_back({topic.name});
+        for (const std::int32_t index : topic.partitions) {
+            if (!seen.emplace(topic.name, index).second) continue;
+            PartitionProducers& out = topics.back().partitions.emplace_back();
+            out.index = index;
+            broker::Partition* const partition = context.broker.find(topic.name, index);
+            if (!answer->asker().may(Operation::kRead, Resource::kTopic, topic.name))
+                out.error = ErrorCode::kTopicAuthorizationFailed;
+            else if (partition == nullptr)
+                out.error = ErrorCode::kUnknownTopicOrPartition;
+            if (out.error != ErrorCode::kNone) continue;
+            auto producers = partition->producers();
+            if (!producers) {
+                out.error = read_error(producers.error());
+                continue;
+            }
+            for (const broker::ProducerInfo& info : *producers)
+                out.producers.push_back(active_producer(info));
+            read_timestamps(std::make_shared<TimestampLookup>(TimestampLookup{
+                                context.loop, partition->shared_from_this(), *std::move(producers),
+                                topics.size() - 1, topics.back().partitions.size() - 1, answer}),
+                            0, context.alive);
+        }
     }
-    call.answer(response);
+}
+
+void handle(const Context& context, WriteTxnMarkersRequest request, Call call) {
+    const bool is_allowed = may_write_markers(call.asker);
+    const auto answer = make_waiting_answer<WriteTxnMarkersResponse>(std::move(call));
+    // The callbacks hold references into the response, so none of its lists may reallocate.
+    answer->response.markers.reserve(request.markers.size());
+    for (const TxnMarker& marker : request.markers) {
+        TxnMarkerResult& result = answer->response.markers.emplace_back();
+        result.producer_id = marker.producer_id;
+        result.topics.reserve(marker.topics.size());
+        for (const TopicPartitions& topic : marker.topics) {
+            result.topics.push_back({.name = topic.name});
+            auto& partitions = result.topics.back().partitions;
+            partitions.reserve(topic.partitions.size());
+            for (const std::int32_t index : topic.partitions) {
+                const broker::TopicPartition place{topic.name, index};
+                partitions.push_back({index, is_allowed ? check_marker(context, marker, place)
+                                                        : ErrorCode::kClusterAuthorizationFailed});
+                ErrorCode& error = partitions.back().error;
+                if (error != ErrorCode::kNone) continue;
+                context.broker.transactions()->abort_in_partition(
+                    {.producer = marker.producer_id, .epoch = marker.producer_epoch}, place,
+                    [answer, &error](ErrorCode outcome) { error = outcome; });
+            }
+        }
+    }
 }
 
 }  // namespace walrus::node::kafka

@@ -50,6 +50,7 @@ using Exchanges = std::tuple<
     std::pair<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse>,
     std::pair<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse>,
     std::pair<EndTxnRequest, EndTxnResponse>,
+    std::pair<WriteTxnMarkersRequest, WriteTxnMarkersResponse>,
     std::pair<TxnOffsetCommitRequest, TxnOffsetCommitResponse>,
     std::pair<DescribeAclsRequest, DescribeAclsResponse>,
     std::pair<CreateAclsRequest, CreateAclsResponse>,

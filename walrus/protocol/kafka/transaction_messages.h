@@ -91,6 +91,39 @@ struct EndTxnResponse {
     static void fields(auto& io, auto& m) { io(m.throttle_time_ms, m.error); }
 };
 
+struct TxnMarker {
+    std::int64_t producer_id = -1;
+    std::int16_t producer_epoch = -1;
+    bool commits = false;
+    std::vector<TopicPartitions> topics = {};
+    std::int32_t coordinator_epoch = -1;
+
+    static void fields(auto& io, auto& m) {
+        io(m.producer_id, m.producer_epoch, m.commits, m.topics, m.coordinator_epoch);
+    }
+};
+
+struct WriteTxnMarkersRequest {
+    static constexpr ApiKey kKey = ApiKey::kWriteTxnMarkers;
+    std::vector<TxnMarker> markers = {};
+
+    static void fields(auto& io, auto& m) { io(m.markers); }
+};
+
+struct TxnMarkerResult {
+    std::int64_t producer_id = -1;
+    std::vector<OffsetCommitTopicResponse> topics = {};
+
+    static void fields(auto& io, auto& m) { io(m.producer_id, m.topics); }
+};
+
+struct WriteTxnMarkersResponse {
+    static constexpr ApiKey kKey = ApiKey::kWriteTxnMarkers;
+    std::vector<TxnMarkerResult> markers = {};
+
+    static void fields(auto& io, auto& m) { io(m.markers); }
+};
+
 struct TxnOffsetCommitPartition {
     std::int32_t index = 0;
     std::int64_t committed_offset = 0;

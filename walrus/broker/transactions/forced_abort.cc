@@ -1,0 +1,86 @@
+#include "walrus/broker/transactions/forced_abort.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "walrus/base/log.h"
+#include "walrus/broker/call_codec.h"
+#include "walrus/broker/notes.h"
+#include "walrus/broker/outcomes.h"
+#include "walrus/broker/transactions/transaction.h"
+
+namespace walrus::broker {
+namespace {
+
+using AbortDone = std::function<void(ErrorCode)>;
+
+// Stores the decision to abort, and then starts over.  The coordinator notices the decision and
+// writes the markers of the other partitions.
+void decide_abort(Core& core, const ForcedAbort& abort, Transaction transaction,
+                  const AbortDone& done) {
+    const std::string name = core.state().note(producer_note(transaction.producer)).text;
+    if (core.state().cluster_version() < cluster::kClusterVersion2) {
+        log(LogLevel::kWarn,
+            fmt::format("cannot abort the transaction of transactional id '{}': this requires "
+                        "cluster version 2; finish the rolling upgrade, or wait for the "
+                        "transaction's timeout",
+                        name));
+        return done(ErrorCode::kUnsupportedVersion);
+    }
+    transaction.fence();
+    const std::string entry = transaction_note(name);
+    cluster::SetNotes command{{{entry, encode(transaction), core.state().note(entry).version}}};
+    auto on_result = [&core, abort, name, done](const Result<cluster::CommandResult>& result) {
+        if (!result || (!result->applied() && result->outcome != cluster::Outcome::kStaleVersion))
+            return done(ErrorCode::kNotLeaderOrFollower);
+        if (result->applied())
+            log(LogLevel::kInfo,
+                fmt::format("aborting the transaction of transactional id '{}' (producer id {}) at "
+                            "the request of an admin client",
+                            name, abort.producer));
+        force_abort(core, abort, done);
+    };
+    core.member->propose(std::move(command), std::move(on_result));
+}
+
+// Does the work of force_abort() once this broker's metadata is current.
+void abort_if_open(Core& core, const ForcedAbort& abort, const AbortDone& done) {
+    const cluster::Topic* const topic = core.find(abort.place.topic, abort.place.partition);
+    if (topic == nullptr) return done(ErrorCode::kUnknownTopicOrPartition);
+    const cluster::ProducerTable* const table = core.member->producers(topic->id);
+    if (table == nullptr || !core.leads(*topic)) return done(ErrorCode::kNotLeaderOrFollower);
+    const auto producer = static_cast<cluster::ProducerId>(abort.producer);
+    const auto known = table->producers().find(producer);
+    if (known != table->producers().end() && abort.epoch < known->second.epoch)
+        return done(ErrorCode::kInvalidProducerEpoch);
+    if (!table->transactions().open.contains(producer)) return done(ErrorCode::kNone);
+
+    Transaction transaction = transaction_of(core.state(), producer);
+    if (transaction.has(topic->id) && transaction.state == TransactionState::kCommitting)
+        return done(ErrorCode::kInvalidTxnState);
+    if (transaction.has(topic->id) && transaction.state == TransactionState::kOngoing) {
+        if (abort.epoch < transaction.epoch) return done(ErrorCode::kInvalidProducerEpoch);
+        return decide_abort(core, abort, std::move(transaction), done);
+    }
+    const auto on_marker = [done](const Result<std::string>& bytes) {
+        // kNotInTransaction: the coordinator's marker was faster.
+        const bool has_failed = append_answer(bytes).outcome == AppendOutcome::kFailed;
+        done(has_failed ? ErrorCode::kNotLeaderOrFollower : ErrorCode::kNone);
+    };
+    core.member->call(core.self(), encode_call(MarkCall{topic->id, producer}),
+                      core.options.call_timeout_ms, on_marker);
+}
+
+}  // namespace
+
+void force_abort(Core& core, ForcedAbort abort, std::function<void(ErrorCode)> done) {
+    if (core.member == nullptr) return done(ErrorCode::kNotLeaderOrFollower);
+    core.member->read_barrier(
+        [&core, abort = std::move(abort), done = std::move(done)](const Status& status) {
+            if (!status || core.member == nullptr) return done(ErrorCode::kNotLeaderOrFollower);
+            abort_if_open(core, abort, done);
+        });
+}
+
+}  // namespace walrus::broker
