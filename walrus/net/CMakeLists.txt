@@ -11,6 +11,6 @@ walrus_room(net
   TESTS   asio_loop_test.cc connection_handler_test.cc
           frame_queue_test.cc frame_server_test.cc frame_server_tls_test.cc receive_buffer_test.cc
           reply_queue_test.cc socket_poll_test.cc test_certificates.cc test_client.cc
-          tls_stream_test.cc
+          tls_stream_test.cc distinguished_name_test.cc
   TEST_DEPS walrus::asio walrus::testing OpenSSL::SSL
 )

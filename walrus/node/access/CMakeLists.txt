@@ -6,4 +6,5 @@ walrus_room(node_access
   PRIVATE_DEPS fmt::fmt PkgConfig::re2
   TESTS   acl_file_test.cc caller_test.cc pace_test.cc principal_mapper_test.cc rules_test.cc
   TEST_DEPS walrus::testing
+  FUZZERS acl_file_fuzz.cc
 )
