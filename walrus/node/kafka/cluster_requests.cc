@@ -110,6 +110,7 @@ void look_again(const Context& context, const MetadataAnswer& answer, std::uint6
 struct AskedTopics {
     std::vector<std::string> names;
     std::vector<Uuid> strangers;
+    std::vector<Uuid> denied;  // Ids of topics that the client may not describe.
 };
 
 AskedTopics asked_topics(const Context& context, const MetadataRequest& request, const Call& call) {
@@ -118,20 +119,25 @@ AskedTopics asked_topics(const Context& context, const MetadataRequest& request,
         std::erase_if(names, [&](const std::string& name) {
             return !call.asker.sees(Resource::kTopic, name);
         });
-        return {.names = std::move(names), .strangers = {}};
+        return {.names = std::move(names), .strangers = {}, .denied = {}};
     }
     std::set<std::string> names;
     std::set<Uuid> strangers;
+    std::set<Uuid> denied;
     for (const MetadataTopic& topic : *request.topics) {
         const bool has_id = topic.id != Uuid{};
         const std::string* const known = has_id ? context.broker.topic_name(topic.id) : &topic.name;
         // An id tells nobody the name of what he may not see.
-        if (known == nullptr || (has_id && !call.asker.sees(Resource::kTopic, *known)))
+        if (known == nullptr)
             strangers.insert(topic.id);
+        else if (has_id && !call.asker.may(Operation::kDescribe, Resource::kTopic, *known))
+            denied.insert(topic.id);
         else
             names.insert(*known);
     }
-    return {{names.begin(), names.end()}, {strangers.begin(), strangers.end()}};
+    return {{names.begin(), names.end()},
+            {strangers.begin(), strangers.end()},
+            {denied.begin(), denied.end()}};
 }
 
 Coordinator find_coordinator(const broker::ClusterDescription& cluster, const Asker& asker,
@@ -178,7 +184,7 @@ void answer_unsupported_api_versions(Call call) {
 
 void handle(const Context& context, MetadataRequest request, Call call) {
     const bool may_create = context.options.auto_create_topics && request.allow_auto_topic_creation;
-    const auto [names, strangers] = asked_topics(context, request, call);
+    const auto [names, strangers, denied] = asked_topics(context, request, call);
     auto answer = make_waiting_answer<MetadataResponse>(std::move(call));
     describe_cluster(context, answer->response);
     answer->response.topics.resize(names.size());
@@ -218,6 +224,9 @@ void handle(const Context& context, MetadataRequest request, Call call) {
         std::ranges::any_of(answer->response.topics, [&](const MetadataTopicResponse& topic) {
             return is_led_elsewhere(topic, cluster.self);
         });
+    for (const Uuid& id : denied)
+        answer->response.topics.push_back(
+            {.error = ErrorCode::kTopicAuthorizationFailed, .id = id});
     for (const Uuid& id : strangers)
         answer->response.topics.push_back(
             {.error = not_there(context, ErrorCode::kUnknownTopicId), .id = id});

@@ -92,7 +92,8 @@ struct Fetches::Pending {
     std::uint64_t bytes_wanted = 0;  // That many are worth an answer.
     std::size_t buffers = 0;         // That parts keep.
     bool has_error = false;
-    bool has_gaps = false;  // Some partition's gap_bytes is not 0.
+    bool is_over_quota = false;  // The response has no records.
+    bool has_gaps = false;       // Some partition's gap_bytes is not 0.
     bool is_gap_limit_reached = false;
     bool is_working = false;  // go_on() runs further up; it goes on by itself.
     bool read_ended = false;  // The read of `next` was answered.
@@ -147,8 +148,9 @@ void Fetches::start(Pending& pending) {
     const FetchRequest& request = pending.request;
     const std::uint64_t wait_ms =
         std::min(not_negative(request.max_wait_ms), context_.options.max_fetch_wait_ms);
+    const std::uint64_t allowance = pending.call.fetch_allowance_bytes();
     const std::uint64_t max_bytes =
-        std::min(not_negative(request.max_bytes), context_.options.max_fetch_bytes);
+        std::min({not_negative(request.max_bytes), context_.options.max_fetch_bytes, allowance});
     pending.deadline_ms = context_.loop.now_ms() + wait_ms;
     std::uint64_t most = 0;  // That the partitions may give.
     for (std::uint32_t t = 0; t < request.topics.size(); ++t)
@@ -169,7 +171,8 @@ void Fetches::start(Pending& pending) {
     pending.bytes_left = max_bytes;
     pending.bytes_found = pending.bytes_ready = 0;
     pending.buffers = 0;
-    pending.has_error = pending.hurry = pending.has_gaps = pending.is_gap_limit_reached = false;
+    pending.has_error = pending.has_gaps = pending.is_gap_limit_reached = false;
+    pending.hurry = pending.is_over_quota = allowance == 0;
     pending.stage = Pending::Stage::kReading;
     pending.next = 0;
     pending.alive = std::make_shared<int>();
@@ -233,7 +236,8 @@ bool Fetches::read_one(Pending& pending, std::size_t& work) {
     if (part.source == nullptr) return refuse(pending, part, unknown_topic(pending.call.version));
     if (asked.fetch_offset < 0) return refuse(pending, part, ErrorCode::kOffsetOutOfRange);
     // The first batch is given however large it is, or its reader would never get on.
-    const bool room = pending.bytes_left > 0 || pending.bytes_found == 0;
+    const bool room =
+        pending.bytes_left > 0 || (pending.bytes_found == 0 && !pending.is_over_quota);
     if (asked.current_leader_epoch >= 0) {
         const ErrorCode epoch =
             epoch_error(asked.current_leader_epoch, part.source->client_epoch());
@@ -384,6 +388,8 @@ void Fetches::end_reading(Pending& pending) {
     const bool is_cut_short = pending.hurry && context_.loop.now_ms() < pending.deadline_ms;
     if (pending.has_gaps && !is_cut_short) report_gaps(pending);
     if (pending.source->id() != 0) keep_news(pending);
+    pending.call.charge_fetch(pending.bytes_found);
+    pending.reply.set_throttle_time_ms(pending.call.report_throttle_ms());
     pending.reply.begin(pending.call.version, pending.call.correlation_id, pending.session_error,
                         pending.request.topics.size(), pending.source->id());
 }
@@ -503,7 +509,7 @@ void Fetches::send(Pending& pending) {
     net::Reply reply = pending.reply.finish();
     stop_waiting(pending);
     release(pending);
-    call.slot.send(std::move(reply));
+    call.send(ApiKey::kFetch, std::move(reply));
 }
 
 void Fetches::release(Pending& pending) {

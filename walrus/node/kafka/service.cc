@@ -76,9 +76,6 @@ public:
                    : fmt::format("a request of {} bytes exceeds max_request_bytes", length));
         return {};
     }
-    void on_reply(std::uint64_t bytes) override {
-        if (throttle_ != nullptr && is_fetching_) throttle_->charge_fetch(bytes);
-    }
     // A node that stops refuses numbered batches, which makes their producers look for the leader.
     // It passes others on, since some clients would not send them again.
     bool clings() const override { return resends_.has_unnumbered(); }
@@ -138,7 +135,6 @@ private:
     std::shared_ptr<QuotaThrottle> throttle_;  // Null exactly if `caller_` is.
     bool is_named_by_sasl_ = false;
     bool appends_ = false;  // The last request is a Produce.
-    bool is_fetching_ = false;
     bool ended_ = false;
     bool gone_ = false;
 };
@@ -200,7 +196,6 @@ void KafkaService::Handler::on_frame(Bytes frame, net::ReplySlot slot) {
         if (!context_.guard->book()->limits.empty()) call.throttle = throttle_;
     }
     call.asker = Asker(caller_);
-    is_fetching_ = request->key() == ApiKey::kFetch;
     ++service_.counters_.requests[static_cast<std::size_t>(request->api_key)];
     if (gone_ && only_reads(request->key())) return call.slot.skip();
     if (request->key() == ApiKey::kMetadata) resends_.asks_for_leaders(context_.loop.now_ms());

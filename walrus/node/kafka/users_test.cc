@@ -47,10 +47,10 @@ TEST_F(UsersTest, EachWrongLineIsNamed) {
     ASSERT_FALSE(users);
     EXPECT_EQ(users.error().code, Errc::kInvalidArgument);
     EXPECT_THAT(users.error().message,
-                ::testing::MatchesRegex("client_users: users.txt:1: must be a name.*\n"
+                ::testing::MatchesRegex("client_users: users.txt:1: expected a user.*\n"
                                         "client_users: users.txt:3: mechanism 'PLAIN'.*\n"
                                         "client_users: users.txt:4: SCRAM: salt.*\n"
-                                        "client_users: users.txt:5: user alice has.*"));
+                                        "client_users: users.txt:5: user 'alice' already.*"));
     EXPECT_EQ(Users::load("absent.txt", random_).error().code, Errc::kInvalidArgument);
 }
 

@@ -1,0 +1,78 @@
+// Which ACLs the topic and group APIs require, and what a denial reveals.
+#include <gtest/gtest.h>
+
+#include "walrus/node/kafka/test_kafka.h"
+
+namespace walrus::node::kafka {
+namespace {
+
+using namespace wire;
+
+class AuthorizationTest : public ::testing::Test, protected KafkaFixture {
+protected:
+    static constexpr ErrorCode kDenied = ErrorCode::kTopicAuthorizationFailed;
+
+    AuthorizationTest() { create("t"); }
+
+    void allow(std::string_view acls) { guard.set_rules(Rules::parse("acls.txt", acls).value()); }
+};
+
+TEST_F(AuthorizationTest, ADeniedDeletionRevealsNeitherIdNorName) {
+    const Uuid id = broker.topic_uuid("t");
+    const auto remove = [&](const DeletableTopic& topic) {
+        return call<DeleteTopicsResponse>(6, DeleteTopicsRequest{.topics = {topic}}).topics.at(0);
+    };
+    allow("");
+    EXPECT_EQ(remove({.name = "t"}).id, Uuid{});
+    EXPECT_EQ(remove({.id = id}).error, kDenied);
+    EXPECT_EQ(remove({.id = id}).name, "");
+    EXPECT_EQ(remove({.id = {std::byte{7}}}).error, ErrorCode::kUnknownTopicId);
+    allow("allow * describe topic:t");
+    EXPECT_EQ(remove({.name = "t"}).id, Uuid{});
+    EXPECT_EQ(remove({.id = id}).name, "t");
+}
+
+TEST_F(AuthorizationTest, AClusterAclAllowsCreatingAndDeletingTopicsUnlessATopicAclDeniesIt) {
+    const auto remove = [&] {
+        const DeleteTopicsRequest request{.topics = {{.id = broker.topic_uuid("t")}}};
+        return call<DeleteTopicsResponse>(6, request).topics.at(0).error;
+    };
+    const auto make = [&] {
+        return call<CreateTopicsResponse>(7, CreateTopicsRequest{.topics = {{.name = "u"}}})
+            .topics.at(0)
+            .error;
+    };
+    allow("allow * all cluster\ndeny * create,delete topic:t,u");
+    EXPECT_EQ(remove(), kDenied);
+    EXPECT_EQ(make(), kDenied);
+    allow("allow * all cluster");
+    EXPECT_EQ(remove(), ErrorCode::kNone);
+    EXPECT_EQ(make(), ErrorCode::kNone);
+}
+
+TEST_F(AuthorizationTest, MetadataDeniesATopicIdWithoutRevealingTheName) {
+    allow("");
+    const MetadataRequest request{.topics = {{{.id = broker.topic_uuid("t")}}}};
+    const auto topic = call<MetadataResponse>(12, request).topics.at(0);
+    EXPECT_EQ(topic.error, kDenied);
+    EXPECT_EQ(topic.name, "");
+    EXPECT_EQ(topic.id, broker.topic_uuid("t"));
+}
+
+TEST_F(AuthorizationTest, CreateTopicsReturnsConfigsOnlyWithDescribeConfigs) {
+    CreateTopicsRequest request{
+        .topics = {{.name = "u", .num_partitions = 2, .configs = {{"retention.ms", "5"}}}},
+        .validate_only = true};
+    allow("allow * create topic:u");
+    request.validate_only = false;
+    const std::uint64_t number = ask(7, request);
+    const auto created = reply<CreateTopicsResponse>(7, number).topics.at(0);
+    EXPECT_EQ(created.error, ErrorCode::kNone);
+    EXPECT_EQ(created.num_partitions, -1);
+    EXPECT_TRUE(created.configs.value().empty());
+    // One tagged field, TopicConfigErrorCode, with error 29.  The response's own tags follow.
+    EXPECT_TRUE(replies->sent[number]->bytes.ends_with(std::string("\1\0\2\0\x1D\0", 6)));
+}
+
+}  // namespace
+}  // namespace walrus::node::kafka

@@ -1,0 +1,120 @@
+// A client that exceeds a quota is told its throttle time, and its connection is muted as long.
+#include <gtest/gtest.h>
+
+#include "walrus/node/kafka/test_kafka.h"
+
+namespace walrus::node::kafka {
+namespace {
+
+using namespace wire;
+
+class QuotaThrottleTest : public ::testing::Test, protected KafkaFixture, private broker::Notebook {
+protected:
+    QuotaThrottleTest() {
+        create("t");
+        guard.follow(this);
+    }
+
+    void set_quota(const std::string& name, std::uint64_t rate) {
+        stored_ = AccessBook{.limits = {{"ANONYMOUS", {{name, rate}}}}}.encode();
+        ++edition_;
+        guard.catch_up();
+    }
+    bool is_muted() { return !handler->may_take({}, 0); }
+    void reconnect() { handler = service->make_handler("10.0.0.7:40313"); }
+    std::uint64_t send_produce(std::int16_t version) {
+        return ask(version, produce_request("t", 0, batch_));
+    }
+    static std::size_t record_bytes(const FetchResponse& response) {
+        return response.topics.at(0).partitions.at(0).records.value_or(Bytes()).size();
+    }
+
+private:
+    std::uint64_t edition() const override { return edition_; }
+    std::vector<std::string> names(const std::string&) const override { return {}; }
+    std::string_view read(std::string_view) const override { return stored_; }
+    void write(std::string, Edit, broker::StatusCallback) override {}
+
+    const std::string batch_ = batch_of({std::string(5'000, 'x')});
+    std::string stored_;
+    std::uint64_t edition_ = 1;
+};
+
+TEST_F(QuotaThrottleTest, AProducerIsAnsweredImmediatelyAndThenMutedForTheReportedTime) {
+    set_quota("producer_byte_rate", 1'000);
+    const auto response = reply<ProduceResponse>(6, send_produce(6));
+    EXPECT_EQ(response.topics.at(0).partitions.at(0).error, ErrorCode::kNone);
+    EXPECT_NEAR(response.throttle_time_ms, 4'100, 100);
+    EXPECT_EQ(guard.throttled_responses(), 1U);
+    loop.advance_ms(static_cast<std::uint64_t>(response.throttle_time_ms) - 1);
+    EXPECT_TRUE(is_muted());
+    loop.advance_ms(1);
+    EXPECT_FALSE(is_muted());
+}
+
+// Otherwise its requests would time out, and it would send their records again.
+TEST_F(QuotaThrottleTest, AConnectionNeverWaitsLongerThanItWasTold) {
+    set_quota("producer_byte_rate", 1'000);
+    const auto first = reply<ProduceResponse>(9, send_produce(9));
+    auto other = std::exchange(handler, service->make_handler("10.0.0.7:40313"));
+    EXPECT_FALSE(is_muted());
+    EXPECT_GT(reply<ProduceResponse>(9, send_produce(9)).throttle_time_ms, 9'000);
+    handler.swap(other);
+    loop.advance_ms(static_cast<std::uint64_t>(first.throttle_time_ms));
+    EXPECT_FALSE(is_muted());
+}
+
+TEST_F(QuotaThrottleTest, AnOldVersionGetsItsResponseAfterTheThrottleTime) {
+    set_quota("producer_byte_rate", 1'000);
+    const std::uint64_t request = send_produce(5);
+    loop.advance_ms(4'000);
+    EXPECT_FALSE(answered(request));
+    loop.advance_ms(300);
+    EXPECT_GT(reply<ProduceResponse>(5, request).throttle_time_ms, 4'000);
+    const std::uint64_t last = send_produce(5);
+    handler->on_input_end();
+    EXPECT_TRUE(answered(last));
+}
+
+TEST_F(QuotaThrottleTest, RaisingAQuotaEndsTheThrottleTime) {
+    set_quota("producer_byte_rate", 10);
+    send_produce(9);
+    EXPECT_TRUE(is_muted());
+    set_quota("producer_byte_rate", 1'000'000);
+    EXPECT_FALSE(is_muted());
+}
+
+TEST_F(QuotaThrottleTest, EveryResponseReportsTheRequestQuota) {
+    set_quota("request_rate", 1);
+    EXPECT_EQ(call<MetadataResponse>(9, MetadataRequest{}).throttle_time_ms, 0);
+    EXPECT_EQ(call<MetadataResponse>(9, MetadataRequest{}).throttle_time_ms, 1'000);
+}
+
+TEST_F(QuotaThrottleTest, AFetchIsLimitedToTenSecondsOfTheQuota) {
+    for (int i = 0; i < 5; ++i) send_produce(9);
+    set_quota("consumer_byte_rate", 1'100);
+    const auto response = call<FetchResponse>(12, fetch_request("t", 0));
+    EXPECT_GT(record_bytes(response), 10'000U);
+    EXPECT_LE(record_bytes(response), 11'000U);
+    EXPECT_NEAR(response.throttle_time_ms, 8'200, 100);
+    EXPECT_TRUE(is_muted());
+}
+
+TEST_F(QuotaThrottleTest, ReconnectingDoesNotEvadeTheFetchQuota) {
+    send_produce(9);
+    set_quota("consumer_byte_rate", 1'000);
+    call<FetchResponse>(12, fetch_request("t", 0));
+    reconnect();
+    const auto withheld = call<FetchResponse>(12, fetch_request("t", 0));
+    EXPECT_EQ(record_bytes(withheld), 0U);
+    EXPECT_GT(withheld.throttle_time_ms, 4'000);
+    loop.advance_ms(static_cast<std::uint64_t>(withheld.throttle_time_ms));
+    const std::uint64_t old_version = ask(7, fetch_request("t", 0));
+    loop.run();
+    EXPECT_FALSE(answered(old_version));
+    loop.advance_ms(6'000);
+    EXPECT_GT(record_bytes(reply<FetchResponse>(7, old_version)), 5'000U);
+}
+
+}  // namespace
+}  // namespace walrus::node::kafka
