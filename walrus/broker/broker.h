@@ -132,6 +132,9 @@ public:
     // Durable when answered.  kAlreadyExists; kInvalidArgument: a name, number or config that
     // cannot be; kResourceExhausted: too many topics.
     virtual void create_topic(TopicSpec spec, bool validate_only, StatusCallback done) = 0;
+    // Returns the partition count, replication factor and configs, defaults included, that
+    // create_topic() would give this topic.  Fails as create_topic() does.
+    virtual Result<TopicSpec> resolve_new_topic(const TopicSpec& spec) const = 0;
     virtual void delete_topic(std::string_view topic, StatusCallback done) = 0;
     virtual void change_topic(std::string_view topic, TopicChange change, StatusCallback done) = 0;
     // To be entered before an append is begun, or what waits has no bounds.

@@ -65,6 +65,7 @@ public:
     TopicUuid topic_uuid(std::string_view topic) const override;
     const std::string* topic_name(const TopicUuid& uuid) const override;
     void create_topic(TopicSpec spec, bool validate_only, StatusCallback done) override;
+    Result<TopicSpec> resolve_new_topic(const TopicSpec& spec) const override;
     void delete_topic(std::string_view topic, StatusCallback done) override;
     std::string config_warning(const std::vector<ConfigEntry>& configs) const override {
         return core_.configs.warning(configs);

@@ -246,6 +246,8 @@ public:
         return nullptr;
     }
 
+    Result<TopicSpec> resolve_new_topic(const TopicSpec& spec) const override { return spec; }
+
     void create_topic(TopicSpec spec, bool validate_only, StatusCallback done) override {
         if (!create_error) return done(create_error);
         if (!check_topic_name(spec.name) || spec.partitions == 0 || spec.partitions > 1000)

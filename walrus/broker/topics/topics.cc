@@ -62,6 +62,15 @@ Result<cluster::TopicConfig> ClusterBroker::check_new(const TopicSpec& spec) con
 
 // --- making ---
 
+Result<TopicSpec> ClusterBroker::resolve_new_topic(const TopicSpec& spec) const {
+    const Result<cluster::TopicConfig> config = check_new(spec);
+    if (!config) return config.error();
+    TopicSpec resolved = spec;
+    resolved.replication_factor = config->replication_factor;
+    resolved.configs = core_.configs.describe(*config);
+    return resolved;
+}
+
 void ClusterBroker::create_topic(TopicSpec spec, bool validate_only, StatusCallback done) {
     Result<cluster::TopicConfig> config = check_new(spec);
     if (!config) return done(config.error());

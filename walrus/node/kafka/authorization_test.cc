@@ -63,6 +63,10 @@ TEST_F(AuthorizationTest, CreateTopicsReturnsConfigsOnlyWithDescribeConfigs) {
     CreateTopicsRequest request{
         .topics = {{.name = "u", .num_partitions = 2, .configs = {{"retention.ms", "5"}}}},
         .validate_only = true};
+    allow("allow * create,describe-configs topic:u");
+    const auto validated = call<CreateTopicsResponse>(7, request).topics.at(0);
+    EXPECT_EQ(validated.num_partitions, 2);
+    EXPECT_FALSE(validated.configs.value().empty());
     allow("allow * create topic:u");
     request.validate_only = false;
     const std::uint64_t number = ask(7, request);
@@ -72,6 +76,21 @@ TEST_F(AuthorizationTest, CreateTopicsReturnsConfigsOnlyWithDescribeConfigs) {
     EXPECT_TRUE(created.configs.value().empty());
     // One tagged field, TopicConfigErrorCode, with error 29.  The response's own tags follow.
     EXPECT_TRUE(replies->sent[number]->bytes.ends_with(std::string("\1\0\2\0\x1D\0", 6)));
+}
+
+TEST_F(AuthorizationTest, DescribeGroupsHidesAConsumerGroupWhoseTopicsMayNotBeDescribed) {
+    ConsumerGroupHeartbeatRequest join{.group_id = "g", .member_id = "m"};
+    join.rebalance_timeout_ms = 1'000;
+    join.topics = {"t"};
+    join.owned.emplace();
+    ASSERT_EQ(call<ConsumerGroupHeartbeatResponse>(1, join).error, ErrorCode::kNone);
+    const DescribeGroupsRequest request{.groups = {"g"}};
+    allow("allow * describe group:g");
+    EXPECT_EQ(call<DescribeGroupsResponse>(6, request).groups.at(0).error,
+              ErrorCode::kGroupIdNotFound);
+    EXPECT_TRUE(call<DescribeGroupsResponse>(5, request).groups.at(0).members.empty());
+    allow("allow * describe group:g,topic:t");
+    EXPECT_EQ(call<DescribeGroupsResponse>(6, request).groups.at(0).members.size(), 1U);
 }
 
 }  // namespace

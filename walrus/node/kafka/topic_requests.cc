@@ -91,20 +91,18 @@ Refusal make_spec(const Context& context, const broker::ClusterDescription& clus
     return {};
 }
 
-// What clients of version 5 on are told of what was made.
-void describe_created(const Context& context, const Asker& asker, bool exists,
+// Fills in what CreateTopics reports from version 5 on.  This requires describe-configs on the
+// topic.
+void describe_created(const Asker& asker, const broker::TopicSpec& spec,
                       CreateTopicResult& result) {
-    if (exists) result.id = context.broker.topic_uuid(result.name);
     result.configs.emplace();
     if (!asker.sees_configs(result.name)) {
         result.config_error = ErrorCode::kTopicAuthorizationFailed;
         return;
     }
-    const Result<broker::TopicDescription> made = context.broker.describe(result.name);
-    if (!made) return;  // Deleted already.
-    result.num_partitions = static_cast<std::int32_t>(made->spec.partitions);
-    result.replication_factor = static_cast<std::int16_t>(made->spec.replication_factor);
-    for (const broker::ConfigEntry& config : made->spec.configs)
+    result.num_partitions = static_cast<std::int32_t>(spec.partitions);
+    result.replication_factor = static_cast<std::int16_t>(spec.replication_factor);
+    for (const broker::ConfigEntry& config : spec.configs)
         result.configs->push_back({.name = config.name,
                                    .value = config.value,
                                    .source = config.is_default ? kDefaultConfig : kTopicConfig});
@@ -163,16 +161,18 @@ void handle(const Context& context, CreateTopicsRequest request, Call call) {
         }
         result.error = ErrorCode::kRequestTimedOut;  // Should nobody ever say.
         std::string warning = context.broker.config_warning(spec.configs);
-        context.broker.create_topic(
-            std::move(spec), request.validate_only,
-            [context, answer, i, exists = !request.validate_only,
-             warning = std::move(warning)](const Status& status) {
-                CreateTopicResult& done = answer->response.topics[i];
-                done.error = admin_error(status);
-                done.error_message = status ? warn("topic " + done.name, warning)
-                                            : status.error().message.substr(0, kMaxMessage);
-                if (status) describe_created(context, answer->asker(), exists, done);
-            });
+        Result<broker::TopicSpec> resolved = context.broker.resolve_new_topic(spec);
+        auto on_done = [context, answer, i, warning = std::move(warning),
+                        resolved = std::move(resolved)](const Status& status) {
+            CreateTopicResult& done = answer->response.topics[i];
+            done.error = admin_error(status);
+            done.error_message = status ? warn("topic " + done.name, warning)
+                                        : status.error().message.substr(0, kMaxMessage);
+            if (!status || !resolved) return;
+            done.id = context.broker.topic_uuid(done.name);  // Zeros with validate_only.
+            describe_created(answer->asker(), *resolved, done);
+        };
+        context.broker.create_topic(std::move(spec), request.validate_only, std::move(on_done));
     }
 }
 
