@@ -89,6 +89,7 @@ document() {
     done
     walrus-cli completions bash >"$share/bash-completion/completions/walrus-cli"
     walrus-cli completions zsh >"$share/zsh/vendor-completions/_walrus-cli"
+    scripts/ship_manual.py "$work/source" "$share/doc/walrus/manual"
 }
 
 # --- Debian ---
@@ -123,7 +124,7 @@ archive() {
     mkdir -p "$tree/lib/walrus" "$tree/share/doc/walrus"
     cp -a "$stage/usr/." "$tree/"
     cp -r scripts/deploy/debian "$tree/share/walrus/service"
-    cp LICENSE walrus/spec/operations.md "$tree/share/doc/walrus/"
+    cp LICENSE "$tree/share/doc/walrus/"
     local programs=("$tree"/bin/* "$tree"/libexec/walrus/*)
     strip "${programs[@]}"
     ldd "${programs[@]}" | awk '$2 == "=>" { print $3 }' | sort -u |

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Types "From the package to production" of walrus/spec/operations.md on five fresh Debian 12
-# systems, which boot in a network of their own.
+# Types the commands of walrus/docs/operations/production-walkthrough.md on five fresh
+# Debian 12 systems, which boot in a network of their own.
 #
 #   scripts/deploy/machines.sh PACKAGES NEWER
 #
@@ -66,7 +66,8 @@ for n in 1 2 3 4 $desk; do on "$n" true; done
 
 cp -r "$1" "$work/$desk/root/packages"
 cp -r "$2" "$work/$desk/root/newer"
-awk '/^```/ { typed = /bash/; next } typed' "$root/walrus/spec/operations.md" \
+awk '/^```/ { typed = /^```bash/; next } typed' \
+    "$root/walrus/docs/operations/production-walkthrough.md" \
     >"$work/$desk/root/page.sh"
 if ! on $desk timeout 600 bash -euxo pipefail page.sh </dev/null | tee "$work/said"; then
     for n in 1 2 3 4; do on "$n" journalctl -u walrusd -n 15; done

@@ -1,8 +1,8 @@
-# Three nodes on this machine, of which each may fail:
+# Three brokers on this host.  The cluster stays available if any one of them fails.
 #   scripts/package.sh && docker compose -f scripts/deploy/container/compose-cluster.yaml up -d
 #   kcat -L -b 127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094
 x-node: &node
-  image: walrus
+  image: walrus:0.1.0
   build:
     context: ../../../build/packages
     dockerfile: ../../scripts/deploy/container/Containerfile

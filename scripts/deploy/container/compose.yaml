@@ -1,17 +1,18 @@
-# One node for the programs of this machine:
+# One broker for clients on this host:
 #   scripts/package.sh && docker compose -f scripts/deploy/container/compose.yaml up -d
 services:
   walrus:
-    image: walrus
+    image: walrus:0.1.0
     build:
       context: ../../../build/packages
       dockerfile: ../../scripts/deploy/container/Containerfile
     environment:
-      # All addresses are the container's own: who comes in is decided by `ports`.
+      # These are addresses inside the container.  `ports` decides which clients can connect.
       WALRUS_ADMIN_HOST: 0.0.0.0
+      WALRUS_ADMIN_ALLOWED_HOSTS: walrus  # The name that other containers use.
       WALRUS_CLIENT_HOST: 0.0.0.0
       WALRUS_KAFKA_HOST: 0.0.0.0
-      # Where clients find it.
+      # The address that Kafka clients use to reach the broker.
       WALRUS_KAFKA_ADVERTISE_HOST: 127.0.0.1
     ports:
       - 127.0.0.1:8080:8080

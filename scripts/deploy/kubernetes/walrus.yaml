@@ -1,7 +1,8 @@
-# A cluster of three nodes:
+# A cluster of three brokers:
 #   kubectl apply -f walrus.yaml && kubectl rollout status statefulset/walrus
-# Clients of the same namespace use walrus-kafka:9092.  For more nodes raise `replicas` and name them
-# in `args`.
+# First build the image (../container/Containerfile), and load it onto the Kubernetes nodes or push it
+# to your registry and change `image`.  Clients in the same namespace connect to walrus-kafka:9092.
+# To add brokers, raise `replicas` and add their names to `args`.
 apiVersion: v1
 kind: Service
 metadata:
@@ -9,7 +10,7 @@ metadata:
   labels: {app: walrus}
 spec:
   clusterIP: None
-  # Nodes must find each other before they are ready.
+  # Brokers must find each other before they are ready.
   publishNotReadyAddresses: true
   selector: {app: walrus}
   ports:
@@ -28,7 +29,7 @@ spec:
   ports:
     - {name: kafka, port: 9092}
 ---
-# With more than one node away, topics with three copies cannot be written.
+# With two brokers down, partitions with three replicas reject writes.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -38,8 +39,8 @@ spec:
   selector:
     matchLabels: {app: walrus}
 ---
-# Without client_login and admin_token_file the ports serve whoever reaches them; the admin port
-# takes nodes out of the cluster.
+# Without client_authentication and admin_token_file, any client that reaches a listener has full
+# access.  At the admin listener, that includes removing brokers from the cluster.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -67,7 +68,7 @@ metadata:
 spec:
   serviceName: walrus
   replicas: 3
-  # None of them is ready before most are there.
+  # No broker becomes ready until a majority is running.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app: walrus}
@@ -79,7 +80,9 @@ spec:
         prometheus.io/port: "9090"
     spec:
       automountServiceAccountToken: false
-      # For `preStop`, and for the topics that move to other nodes after it.
+      # Otherwise the Service walrus-kafka would add WALRUS_KAFKA_PORT=tcp://... to the environment.
+      enableServiceLinks: false
+      # Allows time for `preStop`, and then for moving partition leadership to other brokers.
       terminationGracePeriodSeconds: 420
       securityContext:
         runAsNonRoot: true
@@ -98,13 +101,16 @@ spec:
                   matchLabels: {app: walrus}
       containers:
         - name: walrus
-          image: walrus
+          image: walrus:0.1.0
+          imagePullPolicy: IfNotPresent
           command: [/usr/libexec/walrus/walrus-member]
           args: [walrus-0.walrus, walrus-1.walrus, walrus-2.walrus]
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - {name: WALRUS_ADMIN_HOST, value: 0.0.0.0}
+            # The admin listener rejects other DNS names unless the request has credentials.
+            - {name: WALRUS_ADMIN_ALLOWED_HOSTS, value: "walrus,*.walrus,*.svc,*.cluster.local"}
             - {name: WALRUS_CLIENT_HOST, value: 0.0.0.0}
             - {name: WALRUS_KAFKA_HOST, value: 0.0.0.0}
             - {name: WALRUS_KAFKA_ADVERTISE_HOST, value: $(POD_NAME).walrus}
@@ -114,7 +120,7 @@ spec:
             - {name: text, containerPort: 8080}
             - {name: admin, containerPort: 9090}
             - {name: peers, containerPort: 6000}
-          # Recovery reads what is on the disk: nobody may kill it meanwhile.
+          # Recovery can take long, and the broker must not be restarted during it.
           startupProbe:
             httpGet: {path: /livez, port: admin}
             periodSeconds: 5
@@ -127,7 +133,7 @@ spec:
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 5
             timeoutSeconds: 5
-          # That the node before it is ready again does not mean that its copies are.
+          # The previously restarted broker can be ready before its replicas have caught up.
           lifecycle:
             preStop:
               exec:

@@ -3,7 +3,7 @@ rule_files: [walrus.rules.yml]
 evaluation_interval: 1m
 
 tests:
-  - name: a cluster that is well, and whose consumers keep up, is quiet
+  - name: a healthy cluster raises no alert
     interval: 1m
     input_series:
       - {series: 'up{job="walrus", instance="a"}', values: '1x60'}
@@ -17,7 +17,7 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS) or vector(0)', eval_time: 1h, exp_samples: [{labels: '{}', value: 0}]}
 
-  - name: what makes clients wait is told within minutes
+  - name: faults that block clients page within minutes
     interval: 1m
     input_series:
       - {series: 'walrus_is_controller{job="walrus", instance="a"}', values: '1x5 0x10'}
@@ -29,15 +29,15 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: walrus}
             exp_annotations:
-              summary: "The cluster walrus has 0 controllers, not one"
-              description: "Most nodes must be up and reach each other at their peer port (walrus-cli cluster nodes)."
+              summary: "Cluster walrus has 0 active controllers instead of one"
+              description: "A majority of the brokers must be up and able to reach each other's peer listener. Run walrus-cli cluster nodes."
       - {alertname: WalrusNoController, eval_time: 5m, exp_alerts: []}
     promql_expr_test:
       - expr: 'count(ALERTS{alertstate="firing", severity="page"})'
         eval_time: 8m
         exp_samples: [{labels: '{}', value: 3}]
 
-  - name: a failing disk, and a certificate that ends
+  - name: a failing disk and expiring certificates raise alerts
     interval: 1m
     input_series:
       - {series: 'walrus_disk_full{job="walrus", instance="a"}', values: '0x60'}
@@ -55,3 +55,39 @@ tests:
           - {labels: '{alertname="WalrusDamagedCopy"}', value: 1}
           - {labels: '{alertname="WalrusCertificateEnds"}', value: 1}
           - {labels: '{alertname="WalrusClientCertificateEnds"}', value: 1}
+
+  - name: the loss of all brokers pages, whatever the job is called
+    interval: 1m
+    input_series:
+      # The only broker stops, in a job that also scrapes other programs.
+      - {series: 'up{job="kubernetes-pods", namespace="one", instance="a"}', values: '1x5 0x60'}
+      - {series: 'walrus_build_info{job="kubernetes-pods", namespace="one", instance="a"}', values: '1x5 stale'}
+      - {series: 'up{job="kubernetes-pods", namespace="one", instance="web"}', values: '1x65'}
+      # The pods are deleted, so the targets disappear too.
+      - {series: 'up{job="kubernetes-pods", namespace="two", instance="b"}', values: '1x5 stale'}
+      - {series: 'walrus_build_info{job="kubernetes-pods", namespace="two", instance="b"}', values: '1x5 stale'}
+      # The broker has never been up.
+      - {series: 'up{job="walrus", instance="c"}', values: '0x65'}
+      # A healthy cluster in the same job does not hide the others.
+      - {series: 'up{job="kubernetes-pods", namespace="three", instance="d"}', values: '1x65'}
+      - {series: 'walrus_build_info{job="kubernetes-pods", namespace="three", instance="d"}', values: '1x65'}
+    promql_expr_test:
+      - expr: 'count by (alertname, job, namespace) (ALERTS{alertstate="firing", severity="page"})'
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="WalrusClusterDown", job="kubernetes-pods", namespace="one"}', value: 1}
+          - {labels: '{alertname="WalrusClusterDown", job="kubernetes-pods", namespace="two"}', value: 1}
+          - {labels: '{alertname="WalrusClusterDown", job="walrus"}', value: 1}
+
+  - name: the loss of one broker is a ticket, and other programs are ignored
+    interval: 1m
+    input_series:
+      - {series: 'up{job="brokers", instance="a"}', values: '1x5 0x60'}
+      - {series: 'walrus_build_info{job="brokers", instance="a"}', values: '1x5 stale'}
+      - {series: 'up{job="brokers", instance="b"}', values: '1x65'}
+      - {series: 'walrus_build_info{job="brokers", instance="b"}', values: '1x65'}
+      - {series: 'up{job="web", instance="c"}', values: '0x65'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS)'
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="WalrusNodeDown", instance="a"}', value: 1}]

@@ -1,61 +1,84 @@
-# Alerts for Prometheus.  They hold for a lone node and for a cluster whose nodes are scraped by one
-# job.  `severity: page` means that clients wait or will soon; `ticket` can wait for the morning.
+# Prometheus alerts for Walrus.  A cluster is identified by the labels job and, if present,
+# namespace.  The job can have any name and can contain other programs.
+#
+# `severity: page` means that clients are affected now or will be soon.  `severity: ticket` can wait
+# for working hours.  The rules use the metric names that all releases export, so that they keep
+# working during a rolling upgrade.
 groups:
   - name: walrus
     rules:
+      # A broker that is down exports nothing, so the rule looks at what was exported earlier.  Its
+      # three cases are: the targets are down; the targets have left service discovery, as deleted
+      # pods do; no target of a job with "walrus" in its name has ever been up.
+      - alert: WalrusClusterDown
+        expr: >-
+          (
+            group by (job, namespace) (up == 0 and on (job, instance) last_over_time(walrus_build_info[7d]))
+            or group by (job, namespace) (last_over_time(walrus_build_info[1d]))
+            or max by (job, namespace) (up{job=~".*walrus.*"}) == 0
+          )
+          unless group by (job, namespace) (walrus_build_info)
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "No broker of cluster {{ $labels.job }} is reachable"
+          description: "All brokers are down, or Prometheus cannot scrape any of them. Check the scrape errors and the server logs. If the cluster was removed on purpose, silence this alert for a day."
+
       - alert: WalrusNodeDown
-        expr: up{job=~".*walrus.*"} == 0
+        expr: >-
+          up{job=~".*walrus.*"} == 0
+          or (up == 0 and on (job, instance) last_over_time(walrus_build_info[7d]))
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: "Look at its log (journalctl -u walrusd); an exit code has its meaning in walrusd(1)."
+          summary: "Broker {{ $labels.instance }} is down"
+          description: "Check its server log (journalctl -u walrusd). The manual page walrusd(1) explains the exit codes."
 
       - alert: WalrusNoController
-        expr: sum by (job) (walrus_is_controller) != 1
+        expr: sum by (job, namespace) (walrus_is_controller) != 1
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "The cluster {{ $labels.job }} has {{ $value }} controllers, not one"
-          description: "Most nodes must be up and reach each other at their peer port (walrus-cli cluster nodes)."
+          summary: "Cluster {{ $labels.job }} has {{ $value }} active controllers instead of one"
+          description: "A majority of the brokers must be up and able to reach each other's peer listener. Run walrus-cli cluster nodes."
 
       - alert: WalrusTopicsWithoutLeader
-        expr: max by (job) (walrus_topics_without_leader) > 0
+        expr: max by (job, namespace) (walrus_topics_without_leader) > 0
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value }} topics of {{ $labels.job }} cannot be written"
-          description: "Their copies are on nodes that are down: walrus-cli cluster topics, cluster nodes."
+          summary: "Cluster {{ $labels.job }} has {{ $value }} offline partitions"
+          description: "These partitions have no leader because too many of their replicas are down. Run walrus-cli cluster topics and walrus-cli cluster nodes."
 
       - alert: WalrusTooFewCopies
-        expr: max by (job) (walrus_under_replicated_segments) > 0
+        expr: max by (job, namespace) (walrus_under_replicated_segments) > 0
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value }} segments of {{ $labels.job }} have too few live copies"
-          description: "Stop no other node. A node that stays away is replaced: cluster remove, then a new one."
+          summary: "Cluster {{ $labels.job }} has {{ $value }} under-replicated segments"
+          description: "Do not stop another broker. If a broker is lost for good, remove it with walrus-cli cluster remove and add a new one."
 
       - alert: WalrusDamagedCopy
         expr: walrus_damaged_copies > 0
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value }} copies of segments on {{ $labels.instance }} cannot be read whole"
-          description: "They are replaced when another node has them whole: are all nodes up? Its log names the files; look at the disk."
+          summary: "Broker {{ $labels.instance }} has {{ $value }} corrupt segment replicas"
+          description: "A corrupt replica is replaced from an intact replica, so check that all brokers are up. The server log names the files. Check the disk."
 
       - alert: WalrusDiskFails
         expr: increase(walrus_fsync_errors_total[10m]) > 0 and walrus_disk_full == 0
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} could not make records durable"
-          description: "Its log names the file. Replace the disk; see dmesg."
+          summary: "Writes or fsync calls failed on broker {{ $labels.instance }}"
+          description: "The server log names the file. Check dmesg and replace the disk."
 
       - alert: WalrusDiskFull
         expr: walrus_disk_full == 1
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} refuses records: its disk is full"
-          description: "Delete topics, keep less (retention.ms, retention.bytes), or enlarge the disk."
+          summary: "Broker {{ $labels.instance }} cannot write because its disk is full"
+          description: "Delete topics, lower retention.ms or retention.bytes, or enlarge the disk."
 
       - alert: WalrusDiskFillsUp
         expr: >-
@@ -65,8 +88,16 @@ groups:
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is nearly full, or will be within a day"
-          description: "Keep less (retention.ms, retention.bytes), or enlarge the disk."
+          summary: "The disk of broker {{ $labels.instance }} is nearly full, or will be full within a day"
+          description: "Lower retention.ms or retention.bytes, or enlarge the disk."
+
+      - alert: WalrusSegmentReplicaLimit
+        expr: walrus_segment_replicas / walrus_segment_replicas_limit > 0.8
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Broker {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its segment replica limit"
+          description: "At the limit, the broker cannot take new segments. Delete topics, lower their retention, use larger segments, or add brokers."
 
       - alert: WalrusSlowDisk
         expr: >-
@@ -75,42 +106,42 @@ groups:
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "One sync in a hundred takes {{ $value | humanizeDuration }} on {{ $labels.instance }}"
-          description: "Producers wait for it. Who else uses the disk (iostat -x 1)?"
+          summary: "The p99 fsync latency of broker {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          description: "Producers wait for each fsync. Check whether another program uses the disk (iostat -x 1)."
 
       - alert: WalrusConsumerFallsBehind
         expr: walrus_consumer_lag_max > 10000 and deriv(walrus_consumer_lag_max[15m]) > 0
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "Group {{ $labels.group }} is {{ $value }} records behind, and more each minute"
-          description: "walrus-cli groups describe {{ $labels.group }}"
+          summary: "Consumer group {{ $labels.group }} has a growing lag of {{ $value }} records"
+          description: "To see the lag of each partition, run walrus-cli groups describe with the name of the group."
 
       - alert: WalrusConnectionsRefused
         expr: increase(walrus_connections_refused_total[5m]) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} refuses connections: max_connections are open"
-          description: "Who has them: ss -tn state established."
+          summary: "Broker {{ $labels.instance }} rejects connections because it has reached max_connections or its open file limit"
+          description: "Find the clients with ss -tn state established, or raise max_connections and LimitNOFILE."
 
       - alert: WalrusOpenFiles
         expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) walrus_build_info
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its files open"
-          description: "Raise LimitNOFILE in its unit (systemctl edit walrusd)."
+          summary: "Broker {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its open file limit"
+          description: "Raise LimitNOFILE in the systemd unit (systemctl edit walrusd)."
 
       - alert: WalrusCertificateEnds
         expr: walrus_peer_certificate_expiry_timestamp_seconds - time() < 14 * 24 * 3600
         labels: {severity: ticket}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
-          description: "Put a new one into the same files, then: systemctl reload walrusd."
+          summary: "The peer TLS certificate of broker {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Replace the files peer_tls_cert and peer_tls_key, then run systemctl reload walrusd."
 
       - alert: WalrusClientCertificateEnds
         expr: walrus_client_certificate_expiry_timestamp_seconds - time() < 14 * 24 * 3600
         labels: {severity: ticket}
         annotations:
-          summary: "What {{ $labels.instance }} shows its clients ends in {{ $value | humanizeDuration }}"
-          description: "Put a new certificate into the same files, then: systemctl reload walrusd."
+          summary: "The TLS certificate that broker {{ $labels.instance }} presents to clients expires in {{ $value | humanizeDuration }}"
+          description: "Replace the files client_tls_cert and client_tls_key, then run systemctl reload walrusd."

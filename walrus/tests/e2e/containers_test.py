@@ -90,7 +90,7 @@ class Deployed:
             self.addCleanup(container.end)
 
     def cli(self, at: Container, *arguments: str, **more) -> subprocess.CompletedProcess:
-        port = at.environment.get("WALRUS_KAFKA_PORT", "9092")
+        port = at.environment.get("WALRUS_KAFKA_PORT", "9092").rpartition(":")[2]
         return subprocess.run([os.environ["WALRUS_CLI"], "--admin", f"{at.address}:9090", "--kafka",
                                f"{at.address}:{port}", *arguments],
                               capture_output=True, text=True, timeout=PATIENCE_S, **more)
@@ -117,6 +117,7 @@ class Deployed:
         for container in self.containers:
             self.until("three nodes", lambda at=container: self.nodes(at) == live)
             self.until("it is ready", lambda at=container: self.cli(at, "health").returncode == 0)
+            self.assertNotIn("environment variable", container.log())
         self.assertEqual(self.cli(third, "topics", "create", "kept", "-r", "3").returncode, 0)
         records = "".join(f"{number}\n" for number in range(500))
         self.assertEqual(self.cli(first, "produce", "kept", input=records).returncode, 0)
@@ -135,17 +136,41 @@ class Deployed:
         self.assertEqual(read, records)
 
 
+def service_links(service: dict) -> dict[str, str]:
+    """Returns the variables that a kubelet adds for a Service (pkg/kubelet/envvars)."""
+    if service["spec"].get("clusterIP") == "None":
+        return {}
+    address, ports = "10.96.0.12", service["spec"]["ports"]
+    links = {"SERVICE_HOST": address, "SERVICE_PORT": str(ports[0]["port"]),
+             "PORT": f"tcp://{address}:{ports[0]['port']}"}
+    for port in ports:
+        number = str(port["port"])
+        if "name" in port:
+            links[f"SERVICE_PORT_{port['name']}"] = number
+        links |= {f"PORT_{number}_TCP": f"tcp://{address}:{number}",
+                  f"PORT_{number}_TCP_PROTO": "tcp", f"PORT_{number}_TCP_PORT": number,
+                  f"PORT_{number}_TCP_ADDR": address}
+    return {f"{service['metadata']['name']}_{suffix}".upper().replace("-", "_"): value
+            for suffix, value in links.items()}
+
+
 def from_kubernetes() -> list[tuple[str, list[str], dict[str, str]]]:
-    documents = yaml.safe_load_all((DEPLOY / "kubernetes" / "walrus.yaml").read_text())
+    documents = list(yaml.safe_load_all((DEPLOY / "kubernetes" / "walrus.yaml").read_text()))
     (spec,) = (each["spec"] for each in documents if each["kind"] == "StatefulSet")
     (container,) = spec["template"]["spec"]["containers"]
     assert Path(container["command"][0]).name == MEMBER.name
+    assert spec["template"]["spec"]["enableServiceLinks"] is False
+    # The pods get the links anyway, as with a user's manifest that lacks that line.
+    services = [each for each in documents if each["kind"] == "Service"]
+    services += [{"metadata": {"name": name}, "spec": {"ports": [{"port": 443}]}}
+                 for name in ("kubernetes", "walrus-admin", "walrus-client", "walrus-raft")]
+    links = {name: value for each in services for name, value in service_links(each).items()}
     pods = []
     for number in range(spec["replicas"]):
         name = f"walrus-{number}"
         environment = {each["name"]: each.get("value", name).replace("$(POD_NAME)", name)
                        for each in container["env"]}
-        pods.append((name, container["args"], environment))
+        pods.append((name, container["args"], links | environment))
     return pods
 
 
