@@ -1,6 +1,7 @@
 #include "walrus/net/frame_server.h"
 
 #include <netinet/tcp.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -24,6 +25,8 @@ using asio::ip::tcp;
 constexpr std::uint64_t kMaxSweepMs = 1000;
 constexpr std::uint64_t kFarewellStepMs = 2;
 constexpr std::size_t kMaxRefusing = 128;
+constexpr std::size_t kGuaranteedConnections = 8;
+constexpr rlim_t kMaxReservedDescriptors = 256;
 
 // A peer whose machine is gone answers none of these probes: closed after about two minutes.
 constexpr int kKeepAliveIdleS = 60;
@@ -52,6 +55,7 @@ public:
     Status listen();
     std::uint16_t port() const { return listener_->port(); }
     Status set_tls(ServerTls tls);
+    void set_accepting(bool is_accepting) { listener_->set_accepting(is_accepting); }
     void shake_off();
     void drain(std::uint64_t deadline_ms, std::function<void()> done);
     void shut();
@@ -127,8 +131,11 @@ void Server::admit(tcp::socket socket, const std::string& from) {
     asio::error_code error;
     socket.non_blocking(true, error);
     if (error) return;
+    const bool is_short_of_files =
+        uses_reserved_descriptor(socket.native_handle(), stats_.connections);
     // Those that are refused take a descriptor until they have been told why.
-    if (connections_.size() >= std::size_t{options_.max_connections} + kMaxRefusing) {
+    if (connections_.size() >= std::size_t{options_.max_connections} + kMaxRefusing ||
+        (is_short_of_files && connections_.size() >= stats_.connections + kGuaranteedConnections)) {
         ++stats_.refused;
         return;
     }
@@ -136,7 +143,7 @@ void Server::admit(tcp::socket socket, const std::string& from) {
     const int taken = socket.release(error);
     if (error) return;
     auto connection = std::make_shared<Connection>(*this, StreamSocket(taken));
-    const bool is_refused = stats_.connections >= options_.max_connections;
+    const bool is_refused = is_short_of_files || stats_.connections >= options_.max_connections;
     connection->index = connections_.size();
     connections_.push_back(connection);
     if (is_refused) {
@@ -255,6 +262,7 @@ public:
     std::uint16_t port() const override { return server_->port(); }
     const ServerStats& stats() const override { return server_->counters(); }
     Status set_tls(ServerTls tls) override { return server_->set_tls(std::move(tls)); }
+    void set_accepting(bool is_accepting) override { server_->set_accepting(is_accepting); }
     void shake_off() override { server_->shake_off(); }
     void drain(std::uint64_t deadline_ms, std::function<void()> done) override {
         server_->drain(deadline_ms, std::move(done));
@@ -265,6 +273,15 @@ private:
 };
 
 }  // namespace
+
+// The kernel hands out the lowest free descriptor, so all descriptors below `socket` are in use.
+bool uses_reserved_descriptor(int socket, std::size_t open_connections) {
+    rlimit limit{};
+    if (open_connections < kGuaranteedConnections || ::getrlimit(RLIMIT_NOFILE, &limit) != 0)
+        return false;
+    return static_cast<rlim_t>(socket) >=
+           limit.rlim_cur - std::min(kMaxReservedDescriptors, limit.rlim_cur / 4);
+}
 
 Result<std::unique_ptr<FrameServer>> FrameServer::listen(AsioLoop& loop, ServerOptions options,
                                                          HandlerFactory make_handler) {

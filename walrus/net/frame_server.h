@@ -52,7 +52,7 @@ struct ServerOptions {
 // Counted since the start.
 struct ServerStats {
     std::uint64_t accepted = 0;
-    std::uint64_t refused = 0;  // Beyond max_connections.
+    std::uint64_t refused = 0;  // Beyond max_connections, or near the open file limit.
     std::uint64_t closed_idle = 0;
     std::uint64_t closed_bad_length = 0;
     // Failed handshakes, and who came without TLS where it is required or with it where it is off.
@@ -63,6 +63,11 @@ struct ServerStats {
     std::uint32_t connections = 0;      // Now.
     std::uint32_t tls_connections = 0;  // Of these, once their handshake is done.
 };
+
+// Returns true if a listener that has `open_connections` must not keep the new connection `socket`.
+// The last quarter of the open file limit, at most 256 descriptors, is reserved for storage and
+// peers.  Each listener may always have 8 connections, so that an operator can still connect.
+bool uses_reserved_descriptor(int socket, std::size_t open_connections);
 
 // Everything on the loop.  The destructor closes what is open, without waiting.
 class FrameServer {
@@ -78,6 +83,9 @@ public:
     // For connections that come from now on.  kInvalidArgument: frames may be so long that one
     // could not be told from the beginning of TLS; nothing changes.
     virtual Status set_tls(ServerTls tls) = 0;
+
+    // While this is false, new connections wait in the kernel's backlog.  Open ones are served.
+    virtual void set_accepting(bool is_accepting) = 0;
 
     // Ends the connections of clients that cling (ConnectionHandler) as drain() would, and goes on
     // accepting: such a client comes back, and is served while it looks around.

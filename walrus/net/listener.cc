@@ -74,7 +74,14 @@ void Listener::wait() {
                           });
 }
 
+void Listener::set_accepting(bool is_accepting) {
+    is_accepting_ = is_accepting;
+    if (is_accepting && std::exchange(has_stopped_waiting_, false)) wait();
+}
+
 void Listener::accept_some() {
+    has_stopped_waiting_ = !is_accepting_;
+    if (has_stopped_waiting_) return;
     for (int i = 0; i < kAcceptsPerTurn && acceptor_; ++i) {
         asio::error_code error;
         tcp::endpoint from;

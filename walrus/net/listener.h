@@ -25,6 +25,8 @@ public:
                                                   const std::string& host, std::uint16_t port,
                                                   OnAccept on_accept);
     std::uint16_t port() const { return port_; }
+    // While this is false, new connections wait in the kernel's backlog.
+    void set_accepting(bool is_accepting);
     void close();
 
     Listener(AsioLoop& loop, std::string name, OnAccept on_accept)
@@ -41,6 +43,8 @@ private:
     const OnAccept on_accept_;
     std::optional<asio::ip::tcp::acceptor> acceptor_;  // Nothing: closed.
     std::uint16_t port_ = 0;
+    bool is_accepting_ = true;
+    bool has_stopped_waiting_ = false;  // A connection came while is_accepting_ was false.
     TimerId pause_timer_ = 0;
     std::optional<std::uint64_t> told_shortage_ms_;
 };

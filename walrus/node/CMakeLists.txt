@@ -7,12 +7,14 @@ add_subdirectory(cluster)
 walrus_room(node COLD
   HEADERS admin/admin_page.h admin/admin_source.h admin/cluster_admin.h config/config.h disk_facts.h
           config/security_warnings.h disk_watch.h server.h storage.h
-  SOURCES admin/admin_access.cc admin/http_door.cc admin/admin_documents.cc admin/admin_metrics.cc
+  SOURCES admin/admin_access.cc admin/admin_documents.cc admin/admin_metrics.cc
           admin/admin_server.cc config/config.cc config/config_check.cc config/config_file.cc
           disk_facts.cc disk_watch.cc config/door_settings.cc admin/exposition.cc
           admin/log_metrics.cc log_output.cc admin/process_facts.cc ready_watch.cc config/reload.cc
           server.cc service_manager.cc admin/status_page.cc storage.cc config/security_warnings.cc
           admin/survey.cc config/environment.cc config/settings.cc
+          admin/allowed_hosts.cc admin/http_connection.cc admin/http_framer.cc
+          admin/http_listener.cc
   DEPS    walrus::base walrus::broker walrus::env walrus::net walrus::node_access walrus::node_kafka
           walrus::node_text walrus::protocol walrus::wal
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json PkgConfig::httplib
@@ -20,6 +22,7 @@ walrus_room(node COLD
   TESTS   admin/admin_access_test.cc config/config_test.cc disk_watch_test.cc log_output_test.cc
           ready_watch_test.cc config/reload_test.cc service_manager_test.cc
           admin/survey_test.cc
+          admin/allowed_hosts_test.cc admin/exposition_test.cc admin/http_framer_test.cc
   TEST_DEPS walrus::testing
 )
 

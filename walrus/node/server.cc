@@ -33,6 +33,9 @@ namespace {
 // A producer with five requests in flight has come to wait for replies by then.
 constexpr std::uint64_t kFarewellMs = 50;
 constexpr std::uint64_t kWatchMs = 1000;
+// Clients wait this long for a starting broker to become ready.  After that the broker has probably
+// lost its quorum, and an error that says so helps them more than further waiting.
+constexpr std::uint64_t kStartupWaitMs = 10'000;
 // Less room than for so many log files is little.
 constexpr std::uint64_t kFilesAhead = 4;
 
@@ -97,6 +100,7 @@ public:
     ~NodeServer() override {
         loop_.cancel(ready_timer_);
         loop_.cancel(watch_timer_);
+        loop_.cancel(startup_timer_);
         if (storage_ != nullptr) storage_->abandon();  // While those who asked are still there.
     }
 
@@ -123,6 +127,8 @@ private:
     void serve();
     StorageParts storage_parts();
     void tell_ready();
+    // Serves the connections and admin requests that have been waiting since the start.
+    void finish_startup();
     const DiskWatch& look_at_disk();
     void watch();
     void tell_trouble();
@@ -155,6 +161,7 @@ private:
     SecurityWarnings warnings_;
     std::vector<std::unique_ptr<net::FrameServer>> doors_;
     std::unique_ptr<AdminServer> admin_;
+    net::TimerId startup_timer_ = 0;
     net::TimerId ready_timer_ = 0;
     bool ready_timer_was_set_ = false;
     DiskWatch disk_watch_{config_.node_dir(), kFilesAhead* config_.log_file_bytes};
@@ -168,7 +175,7 @@ private:
 };
 
 // The doors come first: clients are told the port that was found, and one in use is told at once.
-// Nobody comes in before the loop runs.
+// Connections wait in the kernel's backlog until finish_startup().
 Status NodeServer::open() {
     admin_source_.started_ms = loop_.now_ms();
     WALRUS_RETURN_IF_ERROR(open_doors());
@@ -277,6 +284,7 @@ Result<OpenPort> NodeServer::open_door(net::ServerOptions options,
     auto door = net::FrameServer::listen(loop_, std::move(options), std::move(make_handler));
     if (!door) return door.error();
     doors_.push_back(*std::move(door));
+    doors_.back()->set_accepting(false);
     const OpenPort port{host, doors_.back()->port()};
     admin_source_.doors.push_back({name, port.text(), doors_.back().get()});
     return port;
@@ -313,7 +321,7 @@ Status NodeServer::secure_clients(const Config& config) {
     admit(*admission);
     guard_.set_mapper(*std::move(mapper));
     set_rules(*std::move(rules));
-    if (admin_ != nullptr) admin_->set_access(*access);
+    if (admin_ != nullptr) admin_->set_access(*access, AllowedHosts(config));
     return {};
 }
 
@@ -360,12 +368,13 @@ const SecurityWarnings& NodeServer::update_warnings() {
 
 Status NodeServer::open_admin() {
     if (!config_.admin_port) return {};
-    auto admin = AdminServer::listen(config_.admin_host, only_checks_ ? 0 : *config_.admin_port);
+    auto admin = AdminServer::listen(config_.admin_host, only_checks_ ? 0 : *config_.admin_port,
+                                     config_.admin_max_connections);
     if (!admin) return admin.error();
     admin_ = *std::move(admin);
     auto access = load_admin_access(config_, client_tls_);
     if (!access) return access.error();
-    admin_->set_access(*std::move(access));
+    admin_->set_access(*std::move(access), AllowedHosts(config_));
     ports_.admin = {config_.admin_host, admin_->port()};
     return {};
 }
@@ -421,8 +430,15 @@ void NodeServer::serve() {
     admin_source_.warnings = [this]() -> const SecurityWarnings& { return update_warnings(); };
     show_config(resolved_);
     if (admin_ != nullptr) admin_->serve(admin_source_);
+    startup_timer_ = loop_.after_ms(kStartupWaitMs, [this] { finish_startup(); });
     watch();
     tell_ready();
+}
+
+void NodeServer::finish_startup() {
+    loop_.cancel(std::exchange(startup_timer_, 0));
+    for (const auto& door : doors_) door->set_accepting(true);
+    if (admin_ != nullptr) admin_->finish_startup();
 }
 
 const DiskWatch& NodeServer::look_at_disk() {
@@ -462,6 +478,7 @@ void NodeServer::tell_ready() {
     }
     advertise();
     update_warnings();
+    finish_startup();
     events_.ready();
 }
 
@@ -471,6 +488,7 @@ void NodeServer::tell_ready() {
 void NodeServer::shut_down(std::function<void(Status)> done) {
     admin_source_.is_draining = true;
     loop_.cancel(ready_timer_);
+    loop_.cancel(std::exchange(startup_timer_, 0));
     shut_down_done_ = std::move(done);
     shut_down_by_ms_ = loop_.now_ms() + config_.shutdown_timeout_ms;
     const auto shake_off = [this] {

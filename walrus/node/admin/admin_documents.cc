@@ -1,5 +1,7 @@
 #include "walrus/node/admin/admin_documents.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -284,14 +286,16 @@ std::string error_json(std::string_view message) {
 std::string storage_check(const AdminSource& source) {
     const std::uint64_t errors = source.syncs == nullptr ? 0 : source.syncs->totals().errors;
     if (errors == 0) return "ok: recovered";
-    return std::to_string(errors) +
-           " durable writes have failed since the start: the disk was full, or fails (see the "
-           "server's log)";
+    return fmt::format(
+        "{} durable writes have failed since the start, because the disk was full or is failing; "
+        "see the server log",
+        errors);
 }
 
 Readiness readiness(const AdminSource& source) {
     const DiskWatch& disk = source.disk();
-    const std::string accepting = source.is_draining ? "draining: no new requests" : "ok";
+    const std::string accepting =
+        source.is_draining ? "draining: the broker is shutting down" : "ok";
     const std::string missing = source.not_ready();
     const std::string few_files = why_few_files(source.config.config.max_connections);
     const Json checks = {{"loop", "ok"},
@@ -310,8 +314,9 @@ void messages_json(const AdminSource& source, const MessagesQuery& query,
                    std::function<void(Writing)> done) {
     broker::Partition* partition = source.broker->find(query.topic, query.partition);
     if (partition == nullptr)
-        return done([topic = query.topic]() -> Result<std::string> {
-            return Error{Errc::kNotFound, "topic '" + topic + "' or partition not found"};
+        return done([query]() -> Result<std::string> {
+            return Error{Errc::kNotFound, fmt::format("partition {} of topic '{}' was not found",
+                                                      query.partition, query.topic)};
         });
     constexpr std::uint64_t kFetchBytes = 1 << 20;
     partition->fetch(

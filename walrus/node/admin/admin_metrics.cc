@@ -18,39 +18,54 @@ namespace walrus::node {
 namespace {
 
 void add_node(const AdminSource& source, Exposition& out) {
-    out.family("walrus_build_info", kGauge, "Always 1; the labels say what runs.");
+    out.family("walrus_build_info", kGauge,
+               "Always 1. The labels give the version and commit of this broker.");
     out.sample({{"version", std::string(kVersion)}, {"commit", std::string(build_commit())}}, 1);
-    out.one("walrus_up_seconds", kGauge, "Time since the start.",
+    out.one("walrus_up_seconds", kGauge, "Seconds since this broker started.",
             static_cast<double>(source.loop->now_ms() - source.started_ms) / 1000);
-    out.one("walrus_draining", kGauge, "1 while the server is being stopped.",
+    out.one("walrus_draining", kGauge, "1 during a graceful shutdown of this broker, otherwise 0.",
             source.is_draining ? 1 : 0);
     const DiskWatch& disk = source.disk();
-    out.one("walrus_disk_free_bytes", kGauge, "Free space of the data directory's file system.",
-            disk.space().free_bytes);
-    out.one("walrus_disk_size_bytes", kGauge, "Size of that file system.", disk.space().size_bytes);
-    out.one("walrus_disk_full", kGauge, "1 while records are refused for want of space.",
+    out.one("walrus_disk_free_bytes", kGauge,
+            "Free bytes on the file system of the data directory.", disk.space().free_bytes);
+    out.one("walrus_disk_size_bytes", kGauge,
+            "Total size in bytes of the file system of the data directory.",
+            disk.space().size_bytes);
+    out.one("walrus_disk_full", kGauge,
+            "1 while this broker cannot write because its disk is full, otherwise 0.",
             disk.state() == DiskState::kFull ? 1 : 0);
 }
 
 void add_produce(const broker::BrokerCounters& counters, Exposition& out) {
-    out.family("walrus_produce_requests_total", kCounter, "Batches by what became of them.");
+    out.family("walrus_produce_requests_total", kCounter,
+               "Number of produced record batches (not requests), by result: appended, duplicate "
+               "or refused (rejected).");
     out.sample({{"result", "appended"}}, counters.appends);
     out.sample({{"result", "duplicate"}}, counters.duplicates);
     out.sample({{"result", "refused"}}, counters.refused);
-    out.histogram("walrus_produce_duration_seconds", "From a batch to its acknowledgement.",
+    out.histogram("walrus_produce_duration_seconds",
+                  "Seconds from receiving a record batch to acknowledging it.",
                   counters.append_latency);
-    out.one("walrus_append_bytes_total", kCounter, "Bytes of appended batches.",
+    out.one("walrus_append_bytes_total", kCounter,
+            "Bytes of the record batches that this broker has appended for producers.",
             counters.append_bytes);
-    out.one("walrus_append_records_total", kCounter, "Records of appended batches.",
+    out.one("walrus_append_records_total", kCounter,
+            "Number of records that this broker has appended for producers.",
             counters.append_records);
-    out.one("walrus_append_waits_total", kCounter, "Batches that waited for their leader.",
+    out.one("walrus_append_waits_total", kCounter,
+            "Number of produced record batches that had to wait for the partition leader.",
             counters.appends_waited);
-    out.one("walrus_fetches_total", kCounter, "Reads of batches.", counters.fetches);
-    out.one("walrus_fetch_bytes_total", kCounter, "Bytes of batches read.", counters.fetched_bytes);
-    out.one("walrus_cold_fetches_total", kCounter, "Reads that went to the disk.",
+    out.one("walrus_fetches_total", kCounter,
+            "Number of partition reads that this broker has served.", counters.fetches);
+    out.one("walrus_fetch_bytes_total", kCounter,
+            "Bytes of the record batches that this broker has read for clients.",
+            counters.fetched_bytes);
+    out.one("walrus_cold_fetches_total", kCounter,
+            "Number of partition reads that were served from disk instead of memory.",
             counters.cold_fetches);
-    out.one("walrus_topics", kGauge, "Topics.", counters.topics);
-    out.one("walrus_partitions", kGauge, "Partitions of all topics.", counters.partitions);
+    out.one("walrus_topics", kGauge, "Number of topics in the cluster.", counters.topics);
+    out.one("walrus_partitions", kGauge, "Number of partitions of all topics in the cluster.",
+            counters.partitions);
 }
 
 void add_transactions(broker::Broker& broker, Exposition& out) {
@@ -87,9 +102,10 @@ void add_transactions(broker::Broker& broker, Exposition& out) {
 }
 
 void add_syncs(const broker::SyncTimes::Totals& syncs, Exposition& out) {
-    out.histogram("walrus_fsync_duration_seconds", "Durable writes and syncs of files.",
-                  syncs.durations);
-    out.one("walrus_fsync_errors_total", kCounter, "Of them, those that failed.", syncs.errors);
+    out.histogram("walrus_fsync_duration_seconds",
+                  "Duration of durable writes and fsync calls, in seconds.", syncs.durations);
+    out.one("walrus_fsync_errors_total", kCounter,
+            "Number of durable writes and fsync calls that failed.", syncs.errors);
 }
 
 void add_topics(const Survey& survey, Exposition& out) {
@@ -101,11 +117,13 @@ void add_topics(const Survey& survey, Exposition& out) {
                            value(info));
     };
     using Info = broker::PartitionInfo;
-    each("walrus_topic_start_offset", "First kept offset.",
+    each("walrus_topic_start_offset",
+         "Log start offset of the partition: the offset of the oldest retained record.",
          [](const Info& info) { return info.log_start_offset.value; });
-    each("walrus_topic_end_offset", "One past the last readable offset.",
+    each("walrus_topic_end_offset",
+         "High watermark of the partition: the offset after the last readable record.",
          [](const Info& info) { return info.high_watermark.value; });
-    each("walrus_topic_size_bytes", "Bytes kept.",
+    each("walrus_topic_size_bytes", "Bytes of retained records in the partition.",
          [](const Info& info) { return info.size_bytes; });
 }
 
@@ -117,7 +135,9 @@ struct GroupLag {
 };
 
 void add_groups(Survey& survey, std::uint64_t now_ms, Exposition& out) {
-    out.family("walrus_consumer_lag_records", kGauge, "Records that a group has not read.");
+    out.family("walrus_consumer_lag_records", kGauge,
+               "Lag of a consumer group in a partition: the number of records after the group's "
+               "committed offset.");
     std::vector<GroupLag> groups;
     for (const broker::GroupOffset& offset : survey.take_offsets()) {
         const broker::OffsetCommit& commit = offset.commit;
@@ -135,48 +155,79 @@ void add_groups(Survey& survey, std::uint64_t now_ms, Exposition& out) {
         group.most = std::max(group.most, lag);
         group.sum += lag;
     }
-    out.family("walrus_consumer_lag_max", kGauge, "The largest lag of a group's partitions.");
+    out.family("walrus_consumer_lag_max", kGauge,
+               "Largest lag of a consumer group in any one partition, in records.");
     for (const GroupLag& group : groups) out.sample({{"group", group.group}}, group.most);
-    out.family("walrus_consumer_lag_sum", kGauge, "Lag of all partitions of a group.");
+    out.family("walrus_consumer_lag_sum", kGauge,
+               "Total lag of a consumer group over all its partitions, in records.");
     for (const GroupLag& group : groups) out.sample({{"group", group.group}}, group.sum);
-    out.family("walrus_consumer_idle_seconds", kGauge, "Time since a group's last commit.");
+    out.family("walrus_consumer_idle_seconds", kGauge,
+               "Seconds since a consumer group last committed an offset.");
     for (const GroupLag& group : groups) {
         const std::uint64_t idle_ms = now_ms - std::min(now_ms, group.last_commit_ms);
         out.sample({{"group", group.group}}, static_cast<double>(idle_ms) / 1000);
     }
 }
 
-void add_doors(const AdminSource& source, Exposition& out) {
-    const auto each = [&](std::string_view name, std::string_view type, std::string_view help,
-                          auto member) {
+// The released metrics have the label "door", and call the text listener "client".  A second label
+// would change the identity of their series, so the label "listener" comes with new metric names.
+void add_listeners(const AdminSource& source, Exposition& out) {
+    const auto each = [&](std::string_view name, std::string_view released_name,
+                          std::string_view type, std::string_view help, auto member) {
         out.family(name, type, help);
+        for (const Door& door : source.doors)
+            out.sample({{"listener", door.name == "client" ? "text" : door.name}},
+                       door.server->stats().*member);
+        out.family(released_name, type,
+                   fmt::format("{} Same as {}, with the listener in the label door.", help, name));
         for (const Door& door : source.doors)
             out.sample({{"door", door.name}}, door.server->stats().*member);
     };
     using S = net::ServerStats;
-    each("walrus_connections", kGauge, "Open connections.", &S::connections);
-    each("walrus_connections_accepted_total", kCounter, "Accepted connections.", &S::accepted);
-    each("walrus_connections_refused_total", kCounter, "Connections beyond the limit.",
+    each("walrus_listener_connections", "walrus_connections", kGauge,
+         "Number of open client connections.", &S::connections);
+    each("walrus_listener_connections_accepted_total", "walrus_connections_accepted_total",
+         kCounter, "Number of client connections that were accepted.", &S::accepted);
+    each("walrus_listener_connections_rejected_total", "walrus_connections_refused_total", kCounter,
+         "Number of client connections that were rejected because max_connections or the open file "
+         "limit was reached.",
          &S::refused);
-    each("walrus_connections_idle_closed_total", kCounter, "Closed for their silence.",
+    each("walrus_listener_connections_idle_closed_total", "walrus_connections_idle_closed_total",
+         kCounter, "Number of client connections that were closed after idle_timeout_ms.",
          &S::closed_idle);
-    each("walrus_requests_total", kCounter, "Requests.", &S::requests);
-    each("walrus_received_bytes_total", kCounter, "Bytes received.", &S::received_bytes);
-    each("walrus_sent_bytes_total", kCounter, "Bytes sent.", &S::sent_bytes);
-    each("walrus_tls_connections", kGauge, "Open connections with TLS.", &S::tls_connections);
-    each("walrus_tls_refused_total", kCounter,
-         "Failed handshakes, and connections with TLS or without where the other is asked for.",
+    each("walrus_listener_requests_total", "walrus_requests_total", kCounter,
+         "Number of client requests received.", &S::requests);
+    each("walrus_listener_received_bytes_total", "walrus_received_bytes_total", kCounter,
+         "Bytes received from clients.", &S::received_bytes);
+    each("walrus_listener_sent_bytes_total", "walrus_sent_bytes_total", kCounter,
+         "Bytes sent to clients.", &S::sent_bytes);
+    each("walrus_listener_tls_connections", "walrus_tls_connections", kGauge,
+         "Number of open client connections that use TLS.", &S::tls_connections);
+    each("walrus_listener_tls_rejected_total", "walrus_tls_refused_total", kCounter,
+         "Number of connections rejected for a failed TLS handshake, for missing TLS where it is "
+         "required, or for TLS where it is off.",
          &S::tls_refused);
-    out.family("walrus_client_certificate_expiry_timestamp_seconds", kGauge,
-               "When the certificate that clients are shown ends, since 1970.");
+}
+
+void add_clients(const AdminSource& source, Exposition& out) {
+    out.family(
+        "walrus_client_certificate_expiry_timestamp_seconds", kGauge,
+        "Unix time at which the TLS certificate that this broker presents to clients expires.");
     if (source.client_tls != nullptr && source.client_tls->context != nullptr)
         out.sample({}, static_cast<double>(source.client_tls->context->expires_s()));
-    if (source.guard != nullptr)
-        out.one("walrus_denied_requests_total", kCounter, "What client_rules did not allow.",
-                source.guard->refusals());
+    if (source.guard != nullptr) {
+        out.one("walrus_denied_requests_total", kCounter,
+                "Number of operations that the ACLs denied.", source.guard->refusals());
+        out.one(
+            "walrus_throttled_responses_total", kCounter,
+            "Number of Kafka responses that told the client to wait because it exceeded a quota.",
+            source.guard->throttled_responses());
+    }
     if (source.text == nullptr) return;
     const TextCounters& text = source.text->counters();
-    out.family("walrus_text_commands_total", kCounter, "Commands of the text protocol.");
+    out.family("walrus_text_commands_total", kCounter,
+               "Number of text protocol commands, by command. The value refused counts rejected "
+               "commands.");
     const std::pair<const char*, std::uint64_t> commands[] = {
         {"REGISTER", text.registers}, {"PUT", text.puts},        {"GET", text.gets},
         {"STATE", text.states},       {"METRICS", text.metrics}, {"refused", text.refused}};
@@ -185,13 +236,19 @@ void add_doors(const AdminSource& source, Exposition& out) {
 
 void add_process(Exposition& out) {
     const ProcessFacts process = process_facts();
-    out.one("process_cpu_seconds_total", kCounter, "CPU time.", process.cpu_seconds);
-    out.one("process_start_time_seconds", kGauge, "Start, since 1970.", process.start_time_seconds);
-    out.one("process_resident_memory_bytes", kGauge, "Resident memory.", process.resident_bytes);
-    out.one("process_virtual_memory_bytes", kGauge, "Virtual memory.", process.virtual_bytes);
-    out.one("process_threads", kGauge, "Threads.", process.threads);
-    out.one("process_open_fds", kGauge, "Open file descriptors.", process.open_fds);
-    out.one("process_max_fds", kGauge, "Most file descriptors.", process.max_fds);
+    out.one("process_cpu_seconds_total", kCounter,
+            "User and system CPU time of the process, in seconds.", process.cpu_seconds);
+    out.one("process_start_time_seconds", kGauge, "Unix time at which the process started.",
+            process.start_time_seconds);
+    out.one("process_resident_memory_bytes", kGauge,
+            "Resident memory size of the process, in bytes.", process.resident_bytes);
+    out.one("process_virtual_memory_bytes", kGauge, "Virtual memory size of the process, in bytes.",
+            process.virtual_bytes);
+    out.one("process_threads", kGauge, "Number of threads in the process.", process.threads);
+    out.one("process_open_fds", kGauge, "Number of file descriptors that the process has open.",
+            process.open_fds);
+    out.one("process_max_fds", kGauge,
+            "Maximum number of file descriptors that the process may open.", process.max_fds);
 }
 
 class MetricsPage final : public AdminPage {
@@ -213,7 +270,8 @@ public:
         add_transactions(*source_.broker, head_);
         add_logs(source_.cluster->logs(), head_);
         if (source_.syncs != nullptr) add_syncs(source_.syncs->totals(), middle_);
-        add_doors(source_, tail_);
+        add_listeners(source_, tail_);
+        add_clients(source_, tail_);
         return false;
     }
 

@@ -2,27 +2,23 @@
 
 #include <fmt/format.h>
 #include <httplib.h>
-#include <sys/socket.h>
 
 #include <algorithm>
-#include <array>
 #include <atomic>
-#include <cerrno>
 #include <charconv>
 #include <chrono>
 #include <condition_variable>
-#include <ctime>
 #include <functional>
 #include <mutex>
 #include <optional>
 #include <set>
-#include <thread>
 #include <utility>
 
 #include "walrus/base/clock.h"
 #include "walrus/broker/notes.h"
 #include "walrus/node/admin/admin_documents.h"
-#include "walrus/node/admin/http_door.h"
+#include "walrus/node/admin/exposition.h"
+#include "walrus/node/admin/http_listener.h"
 #include "walrus/node/admin/status_page.h"
 
 namespace walrus::node {
@@ -31,23 +27,12 @@ namespace {
 constexpr const char* kJson = "application/json";
 constexpr const char* kExposition = "text/plain; version=0.0.4; charset=utf-8";
 constexpr std::chrono::seconds kPatience{5};
-constexpr const char* kStopping = "the server is stopping";
+constexpr const char* kStopping = "the broker is shutting down";
+// The event loop counts as alive for this long after it has run a request.
+constexpr std::uint64_t kLivenessNs = 1'000'000'000;
 constexpr std::uint64_t kMaxMessages = 1000;
 constexpr std::uint64_t kMaxTraced = 200;
-
-// As RFC 9110 has it, whatever the locale: "Sun, 06 Nov 1994 08:49:37 GMT".
-std::string http_date(std::uint64_t wall_ms) {
-    constexpr std::array kDays = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-    constexpr std::array kMonths = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                    "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-    const auto seconds = static_cast<std::time_t>(wall_ms / 1000);
-    std::tm at{};
-    ::gmtime_r(&seconds, &at);
-    return fmt::format("{}, {:02} {} {} {:02}:{:02}:{:02} GMT",
-                       kDays[static_cast<std::size_t>(at.tm_wday)], at.tm_mday,
-                       kMonths[static_cast<std::size_t>(at.tm_mon)], at.tm_year + 1900, at.tm_hour,
-                       at.tm_min, at.tm_sec);
-}
+constexpr int kUnsetStatus = -1;  // cpp-httplib turns it into 200.
 
 // What the loop answers; it may come when nobody waits any more.
 class Answer {
@@ -123,7 +108,9 @@ bool read_number(const httplib::Request& request, const char* name, std::uint64_
     const std::string text = request.get_param_value(name);
     const auto [end, fault] = std::from_chars(text.data(), text.data() + text.size(), value);
     if (fault == std::errc{} && end == text.data() + text.size()) return true;
-    refuse(response, 400, std::string(name) + " must be a number, such as ?" + name + "=10");
+    refuse(
+        response, 400,
+        fmt::format("query parameter {0} must be a non-negative integer, such as ?{0}=10", name));
     return false;
 }
 
@@ -135,19 +122,48 @@ bool is_same(std::string_view given, std::string_view wanted) {
     return differences == 0;
 }
 
+HttpQueue classify(std::string_view method, std::string_view path) {
+    if (path == "/livez") return HttpQueue::kLiveness;
+    if (path == "/readyz" || path == "/healthz") return HttpQueue::kReadiness;
+    const bool needs_metadata = method == "POST" || path.starts_with("/v1/topics") ||
+                                path == "/v1/groups" || path == "/v1/segments" ||
+                                path == kAccessPath;
+    return needs_metadata ? HttpQueue::kAfterStartup : HttpQueue::kGeneral;
+}
+
+// Returns the message for a response that cpp-httplib has generated.
+std::string_view library_error(int status) {
+    switch (status) {
+        case 404:
+            return "no such endpoint; the GET endpoints are /, /livez, /readyz, /metrics, "
+                   "/v1/node, /v1/topics, /v1/topics/TOPIC, /v1/topics/TOPIC/messages, /v1/groups, "
+                   "/v1/cluster, /v1/cluster/version, /v1/nodes, /v1/segments, /v1/may-stop, "
+                   "/v1/trace, /v1/config and /v1/version";
+        case 413:
+            return "the request body is too large; the limit is 1 MiB, or 8 KiB for form data";
+        case 414: return "the request line is longer than the limit of 8 KiB";
+        case 500: return "internal error while handling the request";
+        default:
+            return "malformed HTTP request; note that a POST needs a Content-Length header, as "
+                   "sent by curl -d '' URL";
+    }
+}
+
 class HttpServer final : public AdminServer {
 public:
+    explicit HttpServer(std::uint32_t max_connections) : http_(max_connections, classify) {}
     ~HttpServer() override;
 
     Status bind(const std::string& host, std::uint16_t port);
     std::uint16_t port() const override { return port_; }
-    void set_access(AdminAccess access) override {
+    void set_access(AdminAccess access, AllowedHosts hosts) override {
         http_.set_tls(access.tls);
         const std::scoped_lock lock(access_mutex_);
         access_ = std::move(access);
+        allowed_hosts_ = std::move(hosts);
     }
     void serve(const AdminSource& source) override;
-    void leave_loop() override;
+    void finish_startup() override { http_.finish_startup(); }
 
 private:
     using Make = std::function<Result<std::string>(const AdminSource&)>;
@@ -156,6 +172,12 @@ private:
     using Ask = std::function<void(const AdminSource&, const AnswerPtr&)>;
 
     void route();
+    // Makes the waiting and all later requests fail with 503.
+    void leave_loop();
+    // Returns false, and fills in the response, if the Host header names another host.
+    bool check_host(const httplib::Request& request, httplib::Response& response);
+    void liveness(httplib::Response& response);
+    void metrics(httplib::Response& response);
     // False: the response says why.
     bool admit(const httplib::Request& request, httplib::Response& response);
     void get(const char* path, const char* type, Make make);
@@ -172,14 +194,16 @@ private:
     void messages(const httplib::Request& request, httplib::Response& response);
     void trace(const httplib::Request& request, httplib::Response& response);
 
-    HttpDoor http_;
+    HttpListener http_;
     std::uint16_t port_ = 0;
     const AdminSource* source_ = nullptr;
-    std::atomic<bool> has_ended_ = false;  // The thread has, by itself or because it was told to.
-    std::thread thread_;
+    // Until this time, /livez need not ask the event loop.  Posted work may outlive this object.
+    const std::shared_ptr<std::atomic<std::uint64_t>> alive_until_ns_ =
+        std::make_shared<std::atomic<std::uint64_t>>(0);
 
     std::mutex access_mutex_;
     AdminAccess access_;
+    AllowedHosts allowed_hosts_;
 
     std::mutex mutex_;
     bool has_left_ = false;        // Under mutex_.
@@ -188,45 +212,20 @@ private:
 
 HttpServer::~HttpServer() {
     leave_loop();
-    if (!thread_.joinable()) return;
-    // stop() before the thread runs would do nothing.
-    while (!http_.is_running() && !has_ended_) std::this_thread::yield();
-    http_.stop();
-    thread_.join();
+    http_.shut_down();
 }
 
 Status HttpServer::bind(const std::string& host, std::uint16_t port) {
-    // The library's own choice would let two servers have one port.
-    http_.set_socket_options([](socket_t socket) {
-        const int yes = 1;
-        ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
-    });
-    http_.new_task_queue = [] { return new httplib::ThreadPool(4); };
-    http_.set_keep_alive_max_count(1000);
-    http_.set_keep_alive_timeout(1);  // In seconds, as the door has it.
-    http_.set_tcp_nodelay(true);
-    http_.set_payload_max_length(1 << 20);
-    errno = 0;
-    const int bound = port == 0                        ? http_.bind_to_any_port(host)
-                      : http_.bind_to_port(host, port) ? port
-                                                       : -1;
-    if (bound > 0) {
-        port_ = static_cast<std::uint16_t>(bound);
-        return {};
-    }
-    const Errc code = errno == EADDRINUSE ? Errc::kBusy : Errc::kInvalidArgument;
-    return Error{code, "admin: listen on " + host + ":" + std::to_string(port) + ": " +
-                           (code == Errc::kBusy ? "Address already in use" : "not possible")};
+    const auto bound = http_.open(host, port);
+    if (!bound) return bound.error();
+    port_ = *bound;
+    return {};
 }
 
 void HttpServer::serve(const AdminSource& source) {
     source_ = &source;
     route();
-    // The socket listens already: who comes before the thread runs waits in its queue.
-    thread_ = std::thread([this] {
-        http_.listen_after_bind();
-        has_ended_ = true;
-    });
+    http_.start();
 }
 
 void HttpServer::leave_loop() {
@@ -243,7 +242,8 @@ void HttpServer::ask(httplib::Response& response, const char* type, const Ask& a
         if (has_left_) return refuse(response, 503, kStopping);
         waiting_.insert(answer);
     }
-    source_->loop->post([answer, ask, source = source_] {
+    source_->loop->post([answer, ask, source = source_, alive_until_ns = alive_until_ns_] {
+        *alive_until_ns = system_clock().monotonic_ns() + kLivenessNs;
         if (!answer->is_over()) ask(*source, answer);
     });
     const std::optional<Writing> writing = answer->wait();
@@ -251,7 +251,9 @@ void HttpServer::ask(httplib::Response& response, const char* type, const Ask& a
         const std::scoped_lock lock(mutex_);
         waiting_.erase(answer);
     }
-    if (!writing) return refuse(response, 503, "the server is too busy to answer; try again");
+    if (!writing)
+        return refuse(response, 503,
+                      "the broker's event loop did not respond within 5 seconds; try again");
     Result<std::string> text = (*writing)();
     if (!text) return refuse(response, status_of(text.error().code), text.error().message);
     response.set_content(*std::move(text), type);
@@ -286,10 +288,8 @@ void HttpServer::route() {
             using Handled = httplib::Server::HandlerResponse;
             return admit(request, response) ? Handled::Unhandled : Handled::Handled;
         });
-    http_.set_post_routing_handler([](const httplib::Request&, httplib::Response& response) {
-        response.set_header("Date", http_date(system_clock().wall_ms()));
-    });
-    get_page("/metrics", kExposition, metrics_page);
+    http_.Get("/metrics",
+              [this](const httplib::Request&, httplib::Response& response) { metrics(response); });
     get("/v1/node", kJson, node_json);
     get_page("/v1/topics", kJson, topics_page);
     get_page("/v1/groups", kJson, groups_page);
@@ -297,7 +297,8 @@ void HttpServer::route() {
     get_page("/v1/nodes", ClusterPage::kNodes);
     get_page("/v1/segments", ClusterPage::kSegments);
     get("/v1/config", kJson, config_json);
-    get("/livez", "text/plain", [](const AdminSource&) { return std::string("ok\n"); });
+    http_.Get("/livez",
+              [this](const httplib::Request&, httplib::Response& response) { liveness(response); });
     http_.Get("/v1/version", [](const httplib::Request&, httplib::Response& response) {
         response.set_content(version_json(), kJson);
     });
@@ -329,43 +330,61 @@ void HttpServer::route() {
     });
     http_.set_error_handler([](const httplib::Request&, httplib::Response& response) {
         if (response.body.empty())
-            response.set_content(
-                error_json(response.status == 404
-                               ? "not found; the pages are /, /livez, /readyz, "
-                                 "/metrics, /v1/node, /v1/topics, "
-                                 "/v1/topics/TOPIC/messages, /v1/groups, "
-                                 "/v1/cluster, /v1/nodes, /v1/segments, /v1/may-stop, "
-                                 "/v1/trace, /v1/config, /v1/version"
-                               : "bad request; a POST needs a Content-Length: curl -d '' URL"),
-                kJson);
+            response.set_content(error_json(library_error(response.status)), kJson);
     });
 }
 
 // A browser says where a page comes from: no page of others may change the cluster.
 bool HttpServer::admit(const httplib::Request& request, httplib::Response& response) {
     if (request.method == "POST" && request.has_header("Origin")) {
-        refuse(response, 403, "operations are not for web pages");
+        refuse(response, 403,
+               "a POST request with an Origin header is rejected, so that web pages cannot change "
+               "the cluster; use walrus-cli or curl");
         return false;
     }
     AdminVisit visit{.changes = request.method != "GET" && request.method != "HEAD",
                      .path = request.path,
                      .host = request.remote_addr,
-                     .has_tls = HttpDoor::has_tls(request),
-                     .certified = HttpDoor::certified_name(request)};
-    switch (entry_of(request, visit)) {
+                     .has_tls = HttpListener::has_tls(request),
+                     .certified = HttpListener::certified_name(request)};
+    const AdminEntry entry = entry_of(request, visit);
+    // A request that lacks required credentials gets 401 under any name, so that a browser prompts.
+    const bool is_anonymous = !visit.has_token && visit.certified.empty() &&
+                              (entry == AdminEntry::kFree || entry == AdminEntry::kByRules);
+    const HttpQueue queue = classify(request.method, request.path);
+    const bool is_probe = (queue == HttpQueue::kLiveness || queue == HttpQueue::kReadiness) &&
+                          !request.has_param("verbose");
+    if (is_anonymous && !is_probe && !check_host(request, response)) return false;
+    switch (entry) {
         case AdminEntry::kFree: return true;
         case AdminEntry::kByRules: return ask_rules(visit, response);
         case AdminEntry::kNeedsTls:
-            refuse(response, 403, "other machines have to use https:// (admin_tls_only)");
+            refuse(response, 403,
+                   "requests from other hosts must use https://, because admin_tls_only is set");
             return false;
         case AdminEntry::kNeedsProof: break;
     }
     response.set_header("WWW-Authenticate", "Basic realm=\"walrus\"");
     refuse(response, 401,
-           "this takes the token (admin_token_file): 'Authorization: Bearer TOKEN', "
-           "walrus-cli --admin-token-file, or in a browser the name walrus; or, at https://, a "
-           "certificate that client_rules names");
+           "authentication required: send the token from admin_token_file as 'Authorization: "
+           "Bearer TOKEN' (walrus-cli --admin-token-file; in a browser, as the password of the "
+           "user walrus), or use https:// with a client certificate that the ACLs authorize");
     return false;
+}
+
+bool HttpServer::check_host(const httplib::Request& request, httplib::Response& response) {
+    const std::scoped_lock lock(access_mutex_);
+    for (std::size_t i = 0; i < request.get_header_value_count("Host"); ++i) {
+        const std::string host = request.get_header_value("Host", i);
+        if (allowed_hosts_.allows(host)) continue;
+        refuse(response, 403,
+               fmt::format(
+                   "Host '{}' is not a name of this broker; use an IP address or an advertised "
+                   "name, send the admin token, or add the name to admin_allowed_hosts",
+                   host));
+        return false;
+    }
+    return true;
 }
 
 AdminEntry HttpServer::entry_of(const httplib::Request& request, AdminVisit& visit) {
@@ -381,7 +400,9 @@ AdminEntry HttpServer::entry_of(const httplib::Request& request, AdminVisit& vis
 }
 
 bool HttpServer::ask_rules(const AdminVisit& visit, httplib::Response& response) {
-    Status verdict = Error{Errc::kClosed, "the server is stopping, or too busy; try again"};
+    Status verdict =
+        Error{Errc::kClosed,
+              "cannot check the ACLs because the broker is shutting down or overloaded; try again"};
     httplib::Response unused;
     ask(unused, kJson, [visit, &verdict](const AdminSource& source, const AnswerPtr& answer) {
         // A writing runs on the thread that waits for it, or never.
@@ -401,7 +422,9 @@ void HttpServer::route_access() {
         [](const AdminSource& source) -> Result<std::string> {
             const broker::Notebook& notebook = *source.broker->notebook();
             if (notebook.edition() == 0)
-                return Error{Errc::kClosed, "this node has not caught up yet"};
+                return Error{
+                    Errc::kClosed,
+                    "this broker has not caught up with the cluster metadata yet; try again"};
             return std::string(notebook.read(broker::kAccessNote));
         });
     http_.Post(kAccessPath, [this](const httplib::Request& request, httplib::Response& response) {
@@ -444,9 +467,15 @@ void HttpServer::route_operations() {
                [this, param](const httplib::Request& request, httplib::Response& response) {
                    operate({.verb = "transfer", .to = param(request, "to")}, response);
                });
-    http_.Post("/v1/repair", [this](const httplib::Request&, httplib::Response& response) {
-        operate({.verb = "repair"}, response);
-    });
+    const auto by_verb = [this](const char* verb) {
+        return [this, verb](const httplib::Request&, httplib::Response& response) {
+            operate({.verb = verb}, response);
+        };
+    };
+    http_.Get("/v1/cluster/version", by_verb("version"));
+    http_.Post("/v1/cluster/version/hold", by_verb("version-hold"));
+    http_.Post("/v1/cluster/version/release", by_verb("version-release"));
+    http_.Post("/v1/repair", by_verb("repair"));
 }
 
 void HttpServer::operate(const OperationRequest& request, httplib::Response& response) {
@@ -454,6 +483,30 @@ void HttpServer::operate(const OperationRequest& request, httplib::Response& res
         source.cluster->operate(
             request, [answer](Result<std::string> text) { answer->set(written(std::move(text))); });
     });
+}
+
+// Any number of probes together cost the event loop about one task per second.
+void HttpServer::liveness(httplib::Response& response) {
+    if (system_clock().monotonic_ns() < *alive_until_ns_)
+        return response.set_content("ok\n", "text/plain");
+    ask(response, "text/plain", [](const AdminSource&, const AnswerPtr& answer) {
+        answer->set(written(std::string("ok\n")));
+    });
+}
+
+void HttpServer::metrics(httplib::Response& response) {
+    ask(response, kExposition, [](const AdminSource& source, const AnswerPtr& answer) {
+        gather(*source.loop, answer, metrics_page(source));
+    });
+    if (response.status != kUnsetStatus) return;
+    Exposition out;
+    out.one("walrus_admin_connections", kGauge, "Number of open connections at the admin listener.",
+            http_.open_connections());
+    out.one("walrus_admin_connections_evicted_total", kCounter,
+            "Number of admin connections that were closed to stay within admin_max_connections, "
+            "the buffer limit or the open file limit.",
+            http_.evicted_connections());
+    response.body += out.take();
 }
 
 void HttpServer::health(const httplib::Request& request, httplib::Response& response) {
@@ -481,8 +534,7 @@ void HttpServer::may_stop(const httplib::Request& request, httplib::Response& re
     ask(response, kJson, [node, may](const AdminSource& source, const AnswerPtr& answer) {
         gather(*source.loop, answer, source.cluster->stop_page(node, may));
     });
-    constexpr int kUnset = -1;  // As httplib has it.
-    if (!*may && response.status == kUnset) response.status = 503;
+    if (!*may && response.status == kUnsetStatus) response.status = 503;
 }
 
 void HttpServer::messages(const httplib::Request& request, httplib::Response& response) {
@@ -492,8 +544,10 @@ void HttpServer::messages(const httplib::Request& request, httplib::Response& re
         !read_number(request, "offset", query.offset, response) ||
         !read_number(request, "limit", query.limit, response))
         return;
-    if (query.limit == 0 || query.limit > kMaxMessages || partition > 1'000'000)
-        return refuse(response, 400, "limit must be from 1 to 1000");
+    if (partition > 1'000'000)
+        return refuse(response, 400, "query parameter partition must be from 0 to 1000000");
+    if (query.limit == 0 || query.limit > kMaxMessages)
+        return refuse(response, 400, "query parameter limit must be from 1 to 1000");
     query.partition = static_cast<std::int32_t>(partition);
     ask(response, kJson, [query](const AdminSource& source, const AnswerPtr& answer) {
         messages_json(source, query,
@@ -505,11 +559,11 @@ void HttpServer::trace(const httplib::Request& request, httplib::Response& respo
     std::uint64_t limit = 20;
     if (!read_number(request, "limit", limit, response)) return;
     if (limit == 0 || limit > kMaxTraced)
-        return refuse(response, 400, "limit must be from 1 to 200");
+        return refuse(response, 400, "query parameter limit must be from 1 to 200");
     const std::string order =
         request.has_param("order") ? request.get_param_value("order") : "last";
     if (order != "last" && order != "slowest")
-        return refuse(response, 400, "order must be last or slowest");
+        return refuse(response, 400, "query parameter order must be last or slowest");
     const bool stops = request.has_param("stop");
     ask(response, kJson, [limit, order, stops](const AdminSource& source, const AnswerPtr& answer) {
         answer->set(written(source.cluster->trace_json(limit, order == "slowest", stops)));
@@ -519,8 +573,9 @@ void HttpServer::trace(const httplib::Request& request, httplib::Response& respo
 }  // namespace
 
 Result<std::unique_ptr<AdminServer>> AdminServer::listen(const std::string& host,
-                                                         std::uint16_t port) {
-    auto server = std::make_unique<HttpServer>();
+                                                         std::uint16_t port,
+                                                         std::uint32_t max_connections) {
+    auto server = std::make_unique<HttpServer>(max_connections);
     WALRUS_RETURN_IF_ERROR(server->bind(host, port));
     return std::unique_ptr<AdminServer>(std::move(server));
 }

@@ -1,5 +1,9 @@
 // Exposition: Prometheus' text format, version 0.0.4.  Names: app prefix, base units, _total for
 // what only grows.
+//
+// A label value may hold any bytes.  Control characters other than a newline, bytes that are not
+// UTF-8, and a backslash before an "x" become the text \xHH.  So a scrape is always valid, and
+// different values stay different.
 #pragma once
 
 #include <fmt/format.h>
@@ -34,6 +38,8 @@ public:
         family(name, type, help);
         sample({}, value);
     }
+    // Repeats the last family with all its samples under another name.
+    void alias(std::string_view name);
     void histogram(std::string_view name, std::string_view help,
                    const broker::LatencyHistogram& histogram);
 
@@ -43,7 +49,11 @@ private:
     void add_name(const Labels& labels, std::string_view suffix);
 
     std::string text_;
+    // These describe the last family.
     std::string name_;
+    std::string type_;
+    std::string help_;
+    std::size_t samples_begin_ = 0;  // In text_.
 };
 
 }  // namespace walrus::node

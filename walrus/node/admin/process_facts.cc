@@ -1,3 +1,4 @@
+#include <fmt/format.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -74,8 +75,10 @@ std::string why_few_files(std::uint32_t max_connections) {
     rlimit limit{};
     if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return "";
     if (limit.rlim_cur >= 2 * rlim_t{max_connections}) return "";
-    return "max_connections " + std::to_string(max_connections) + " needs more open files than " +
-           std::to_string(limit.rlim_cur) + ": raise LimitNOFILE or ulimit -n";
+    return fmt::format(
+        "max_connections {} needs more open files than {}, the current limit; raise the limit to "
+        "at least {} (LimitNOFILE or ulimit -n)",
+        max_connections, limit.rlim_cur, 2 * rlim_t{max_connections});
 }
 
 }  // namespace walrus::node

@@ -61,18 +61,21 @@ constexpr std::string_view kPage = R"html(<!doctype html>
   <section class="cards" id="cards"></section>
   <h2>Topics</h2>
   <div class="table"><table>
-    <thead><tr><th>topic<th>partition<th>start<th>end<th>records<th>records/s<th>size</tr></thead>
+    <thead><tr><th>topic<th>partition<th>log start offset<th>high watermark<th>records
+      <th>records/s<th>size</tr></thead>
     <tbody id="topics"></tbody>
   </table></div>
-  <h2>Groups</h2>
+  <h2>Consumer groups</h2>
   <div class="table"><table>
-    <thead><tr><th>group<th>topic<th>partition<th>offset<th>end<th>lag</tr></thead>
+    <thead><tr><th>group<th>topic<th>partition<th>committed offset<th>high watermark
+      <th>lag</tr></thead>
     <tbody id="groups"></tbody>
   </table></div>
   <p class="dim">
-    <a href="/metrics">metrics</a> · <a href="/v1/node">node</a> · <a href="/v1/topics">topics</a> ·
-    <a href="/v1/groups">groups</a> · <a href="/v1/config">config</a> ·
-    <a href="/readyz?verbose">ready</a> · every two seconds
+    <a href="/metrics">metrics</a> · <a href="/v1/node">broker</a> ·
+    <a href="/v1/topics">topics</a> ·
+    <a href="/v1/groups">consumer groups</a> · <a href="/v1/config">configuration</a> ·
+    <a href="/readyz?verbose">readiness</a> · refreshed every two seconds
   </p>
 </main>
 <script>
@@ -107,6 +110,7 @@ constexpr std::string_view kPage = R"html(<!doctype html>
     return `<svg viewBox="0 0 100 30" preserveAspectRatio="none">` +
            `<polyline vector-effect="non-scaling-stroke" points="${points.join(" ")}"/></svg>`;
   }
+  const escaped = text => text.replace(/[&<>]/g, c => `&#${c.charCodeAt(0)};`);
   const card = (title, value, more) =>
     `<div class="card"><span class="dim">${title}</span><b>${value}</b>${more || ""}</div>`;
   function row(cells) {
@@ -127,11 +131,11 @@ constexpr std::string_view kPage = R"html(<!doctype html>
 
   function showNode(node, seconds) {
     $("node").textContent = node.node_id;
-    const trouble = node.is_draining ? "draining" : node.disk.state === "ok" ? "" :
-      "disk " + node.disk.state;
+    const trouble = node.is_draining ? "shutting down" :
+      node.disk.state === "ok" ? "" : "disk " + node.disk.state;
     $("state").textContent = trouble || "ready";
     $("state").className = trouble ? "state bad" : "state";
-    $("about").textContent = `${node.version} · up ${time(node.up_ms)} · acknowledged when ` +
+    $("about").textContent = `${node.version} · up ${time(node.up_ms)} · durability class ` +
       `${node.durability} · ${node.data_dir}`;
     const produced = node.produced || {records: 0, bytes: 0};  // A cluster counts otherwise.
     const totals = {
@@ -141,7 +145,8 @@ constexpr std::string_view kPage = R"html(<!doctype html>
     const now = {};
     for (const name in totals) now[name] = rate(name, totals[name], seconds);
     before = totals;
-    const connections = node.doors.map(d => `${d.name} ${d.connections}`).join(" · ");
+    const connections = node.doors
+      .map(d => `${d.name === "client" ? "text" : d.name} ${d.connections}`).join(" · ");
     $("cards").innerHTML =
       card("records in per second", number(now.records), line("records")) +
       card("bytes in per second", bytes(now.in), line("in")) +
@@ -149,7 +154,7 @@ constexpr std::string_view kPage = R"html(<!doctype html>
       card("CPU", now.cpu.toFixed(1) + " %", line("cpu")) +
       card("memory", bytes(node.process.resident_bytes)) +
       card("free disk", bytes(node.disk_free_bytes)) +
-      card("connections", connections || "none") +
+      card("connections", escaped(connections) || "none") +
       (node.topics === undefined ? "" : card("topics", number(node.topics),
         `<span class="dim">${number(node.partitions)} partitions</span>`));
   }
@@ -165,16 +170,16 @@ constexpr std::string_view kPage = R"html(<!doctype html>
           number(end - p.log_start_offset), number(speed), bytes(p.size_bytes)]));
       }
     ends = seen;
-    $("topics").replaceChildren(...(rows.length ? rows : [row(["none yet"])]));
+    $("topics").replaceChildren(...(rows.length ? rows : [row(["none"])]));
   }
   function showGroups(groups) {
     const rows = [];
     for (const group of groups)
       for (const o of group.offsets)
-        rows.push(row([group.group || "(shared cursor)", o.topic, o.partition, number(o.offset),
+        rows.push(row([group.group || "(text protocol)", o.topic, o.partition, number(o.offset),
           o.high_watermark === undefined ? "-" : number(o.high_watermark),
           o.lag === undefined ? "-" : number(o.lag)]));
-    $("groups").replaceChildren(...(rows.length ? rows : [row(["none yet"])]));
+    $("groups").replaceChildren(...(rows.length ? rows : [row(["none"])]));
   }
 
   let last = 0;
@@ -189,7 +194,7 @@ constexpr std::string_view kPage = R"html(<!doctype html>
       showTopics(topics.topics, seconds);
       showGroups(groups.groups);
     } catch (error) {
-      $("state").textContent = "no answer";
+      $("state").textContent = "unreachable";
       $("state").className = "state bad";
     }
     setTimeout(refresh, period);

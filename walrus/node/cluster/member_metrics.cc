@@ -12,42 +12,75 @@ std::string MemberAdmin::metrics(const ClusterFacts& facts) const {
     Exposition out;
     const auto log = member_.metadata_facts();
     const bool is_controller = member_.controller() == member_.identity().node;
-    out.one("walrus_raft_term", kGauge, "Term of the metadata log.", log.term);
-    out.one("walrus_raft_commit_index", kGauge, "Last committed entry.", log.commit_index);
-    out.one("walrus_raft_applied_index", kGauge, "Last applied entry.", log.applied_index);
-    out.one("walrus_is_controller", kGauge, "1 on the node that leads the metadata log.",
-            is_controller ? 1 : 0);
-    out.one("walrus_raft_leader", kGauge, "Node that leads the metadata log; 0: none is known.",
+    out.one("walrus_raft_term", kGauge, "Current Raft term of the metadata log.", log.term);
+    out.one("walrus_raft_commit_index", kGauge,
+            "Index of the last committed entry of the metadata log.", log.commit_index);
+    out.one("walrus_raft_applied_index", kGauge,
+            "Index of the last entry of the metadata log that this broker has applied.",
+            log.applied_index);
+    out.one(
+        "walrus_is_controller", kGauge,
+        "1 if this broker is the controller (the Raft leader of the metadata log), otherwise 0.",
+        is_controller ? 1 : 0);
+    out.one("walrus_raft_leader", kGauge,
+            "Broker ID of the controller, or 0 if this broker knows of no controller.",
             member_.controller());
-    out.one("walrus_nodes", kGauge, "Nodes of the cluster.", facts.nodes);
-    out.one("walrus_live_nodes", kGauge, "Of them, those that serve.", facts.live_nodes);
-    out.one("walrus_segments", kGauge, "Segments of all topics.", facts.segments);
-    out.one("walrus_segments_led", kGauge, "Open segments that this node leads.",
-            facts.segments_led);
-    out.one("walrus_under_replicated_segments", kGauge, "Segments with too few live copies.",
+    out.one("walrus_nodes", kGauge,
+            "Number of brokers in the cluster, including those that are down.", facts.nodes);
+    out.one("walrus_live_nodes", kGauge,
+            "Number of brokers in the cluster that are up and serving.", facts.live_nodes);
+    out.one("walrus_segments", kGauge, "Number of segments of all partitions in the cluster.",
+            facts.segments);
+    out.one(
+        "walrus_segments_led", kGauge,
+        "Number of open segments that this broker leads. A partition has at most one open segment.",
+        facts.segments_led);
+    out.one("walrus_under_replicated_segments", kGauge,
+            "Number of segments with fewer live replicas than their topic's replication factor.",
             facts.under_replicated);
-    out.one("walrus_topics_without_leader", kGauge, "Topics that nobody can append to now.",
-            facts.without_leader);
-    out.one("walrus_damaged_copies", kGauge,
-            "This node's copies of segments that cannot be read whole, and are not replaced yet.",
+    out.one("walrus_offline_partitions", kGauge,
+            "Number of partitions without a leader (offline partitions).", facts.without_leader);
+    out.alias("walrus_topics_without_leader");
+    out.one("walrus_corrupt_replicas", kGauge,
+            "Number of corrupt segment replicas on this broker that have not been replaced yet.",
             member_.damaged_copies());
+    out.alias("walrus_damaged_copies");
+    out.one("walrus_cluster_version", kGauge,
+            "Cluster version in effect, which decides the formats that the brokers write.",
+            member_.state().cluster_version());
+    out.one("walrus_cluster_version_max_supported", kGauge,
+            "Highest cluster version that this broker supports.", cluster::kMaxClusterVersion);
+    const auto usage = member_.replica_usage();
+    out.one("walrus_segment_replicas", kGauge,
+            "Number of segment replicas on this broker, in the durability class that is closest to "
+            "its limit.",
+            usage.replicas);
+    out.one("walrus_segment_replicas_limit", kGauge,
+            "Maximum number of segment replicas that this broker can hold in one durability class.",
+            usage.limit);
     const net::PeerStats& peers = transport_.stats();
-    out.one("walrus_peer_sent_frames_total", kCounter, "Frames to other nodes.", peers.sent_frames);
-    out.one("walrus_peer_received_frames_total", kCounter, "Frames of other nodes.",
-            peers.received_frames);
-    out.one("walrus_peer_sent_bytes_total", kCounter, "Bytes to other nodes.", peers.sent_bytes);
-    out.one("walrus_peer_received_bytes_total", kCounter, "Bytes of other nodes.",
+    out.one("walrus_peer_sent_frames_total", kCounter, "Number of messages sent to other brokers.",
+            peers.sent_frames);
+    out.one("walrus_peer_received_frames_total", kCounter,
+            "Number of messages received from other brokers.", peers.received_frames);
+    out.one("walrus_peer_sent_bytes_total", kCounter, "Bytes sent to other brokers.",
+            peers.sent_bytes);
+    out.one("walrus_peer_received_bytes_total", kCounter, "Bytes received from other brokers.",
             peers.received_bytes);
-    out.family("walrus_peer_dropped_frames_total", kCounter, "Frames that were not sent.");
+    out.family("walrus_peer_dropped_frames_total", kCounter,
+               "Number of messages to other brokers that were dropped, by reason: unconnected (no "
+               "connection) or full (send queue full).");
     out.sample({{"reason", "unconnected"}}, peers.dropped_unconnected);
     out.sample({{"reason", "full"}}, peers.dropped_full);
-    out.one("walrus_peer_disconnects_total", kCounter, "Lost connections to other nodes.",
-            peers.disconnects);
-    out.family("walrus_peer_connected", kGauge, "1 for each node that frames can be sent to.");
+    out.one("walrus_peer_disconnects_total", kCounter,
+            "Number of connections to other brokers that were lost.", peers.disconnects);
+    out.family("walrus_peer_connected", kGauge,
+               "1 if this broker is connected to the broker in the label node, otherwise 0.");
     for (const net::PeerStatus& peer : transport_.peers())
         out.sample({{"node", std::to_string(peer.peer)}}, peer.is_connected ? 1 : 0);
     out.family("walrus_peer_certificate_expiry_timestamp_seconds", kGauge,
-               "When this node's certificate for its peers ends, since 1970.");
+               "Unix time at which the TLS certificate that this broker presents to other brokers "
+               "expires.");
     if (const std::int64_t end_s = transport_.tls_expires_s(); end_s != 0)
         out.sample({}, static_cast<double>(end_s));
     return out.take();

@@ -74,6 +74,7 @@ void keep_door_settings(const Config& from, Config& to) {
     to.ssl_principal_mapping_rules = from.ssl_principal_mapping_rules;
     to.admin_token_file = from.admin_token_file;
     to.admin_tls_only = from.admin_tls_only;
+    to.admin_allowed_hosts = from.admin_allowed_hosts;
 }
 
 }  // namespace walrus::node

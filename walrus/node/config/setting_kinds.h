@@ -49,8 +49,9 @@ Setting text(std::string_view name, std::string_view value_name, std::string_vie
             .show = [](const Config& config) { return in_quotes(config.*Member); }};
 }
 
-inline Result<std::uint64_t> parse_number(std::string_view text, std::uint64_t min,
-                                          std::uint64_t max, AmountKind kind = AmountKind::kCount) {
+inline Result<std::uint64_t> parse_in_range(std::string_view text, std::uint64_t min,
+                                            std::uint64_t max,
+                                            AmountKind kind = AmountKind::kCount) {
     const auto value = parse_amount(text, kind);
     if (value && *value >= min && *value <= max) return *value;
     return expected(fmt::format("a number from {} to {}{}", min, max, amount_hint(kind)), text);
@@ -60,7 +61,7 @@ template <auto Member, std::uint64_t Min, std::uint64_t Max, AmountKind kKind>
 Status set_number(Config& config, std::span<const std::string> values) {
     using Number = std::remove_reference_t<decltype(config.*Member)>;
     static_assert(Max <= std::numeric_limits<Number>::max());
-    const auto value = parse_number(values.back(), Min, Max, kKind);
+    const auto value = parse_in_range(values.back(), Min, Max, kKind);
     if (!value) return value.error();
     config.*Member = static_cast<Number>(*value);
     return {};
@@ -100,7 +101,7 @@ Setting port(std::string_view name, std::string_view help) {
                     config.*Member = std::nullopt;
                     return {};
                 }
-                const auto value = parse_number(values.back(), 0, 65'535);
+                const auto value = parse_in_range(values.back(), 0, 65'535);
                 if (!value) return expected("a port from 0 (any) to 65535, or off", values.back());
                 config.*Member = static_cast<std::uint16_t>(*value);
                 return {};

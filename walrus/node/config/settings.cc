@@ -231,7 +231,8 @@ std::vector<Setting> admin_settings() {
         number<&C::admin_max_connections, 8, 65'536>(
             "admin_max_connections",
             "Maximum number of open connections at the admin listener. At the limit, a new "
-            "connection replaces the connection that has waited longest for its client."),
+            "connection replaces the connection that has waited longest, so that health checks "
+            "still get through."),
     };
 }
 
