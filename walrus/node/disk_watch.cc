@@ -54,10 +54,11 @@ void DiskWatch::look(const Status& writing, DiskSpace space) {
     cause_ = writing ? "" : writing.error().message;
     if (state_ == DiskState::kFull) return log(LogLevel::kError, text());
     const std::string_view over =
-        before == DiskState::kFull ? "the disk is written to again; " : "";
+        before == DiskState::kFull ? "writes to the disk have resumed; " : "";
     log(state_ == DiskState::kRoom ? LogLevel::kInfo : LogLevel::kWarn,
-        fmt::format("{}{}", over,
-                    state_ == DiskState::kRoom ? "the disk has room: " + room() : text()));
+        fmt::format(
+            "{}{}", over,
+            state_ == DiskState::kRoom ? "the disk has enough free space: " + room() : text()));
 }
 
 std::string DiskWatch::text() const {
@@ -65,13 +66,13 @@ std::string DiskWatch::text() const {
         case DiskState::kRoom: return "ok";
         case DiskState::kNearlyFull:
             return fmt::format(
-                "the disk is nearly full: {}; free some space, or keep less "
-                "(retention.ms, retention.bytes)",
+                "the disk is nearly full: {}; free some space, or lower retention.ms or "
+                "retention.bytes",
                 room());
         case DiskState::kFull:
             return fmt::format(
-                "the disk is full, nothing more is written until there is space: "
-                "{} ({}); reading goes on",
+                "the disk is full: {} ({}); writes are paused until space is freed, and reads are "
+                "still served",
                 room(), cause_);
     }
     return "";

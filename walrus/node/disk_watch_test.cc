@@ -45,7 +45,7 @@ TEST_F(DiskWatchTest, AFullDiskIsToldWhenItBeginsAndWhenItIsOver) {
     EXPECT_EQ(watch_.state(), DiskState::kFull);
     EXPECT_THAT(watch_.text(), HasSubstr("3.0 MiB of 9.8 GiB free at /data"));
     EXPECT_THAT(watch_.text(), HasSubstr("No space left on device"));
-    EXPECT_THAT(look({}, 5'000), ElementsAre(HasSubstr("info the disk is written to again")));
+    EXPECT_THAT(look({}, 5'000), ElementsAre(HasSubstr("info writes to the disk have resumed")));
     EXPECT_EQ(watch_.state(), DiskState::kRoom);
 }
 
@@ -53,7 +53,7 @@ TEST_F(DiskWatchTest, ItWarnsBeforehandAndOnceHoweverTheDiskWavers) {
     EXPECT_THAT(look({}, 499), ElementsAre(HasSubstr("warn the disk is nearly full")));
     for (const std::uint64_t free_mib : {501, 499, 600, 400})
         EXPECT_THAT(look({}, free_mib), IsEmpty());
-    EXPECT_THAT(look({}, 700), ElementsAre(HasSubstr("info the disk has room")));
+    EXPECT_THAT(look({}, 700), ElementsAre(HasSubstr("info the disk has enough free space")));
     EXPECT_THAT(look({}, 501), IsEmpty());
 }
 
@@ -61,7 +61,7 @@ TEST_F(DiskWatchTest, AfterAFullDiskTheLittleThatIsFreeIsStillToldOf) {
     look(kRefused, 3);
     EXPECT_THAT(
         look({}, 200),
-        ElementsAre(HasSubstr("warn the disk is written to again; the disk is nearly full")));
+        ElementsAre(HasSubstr("warn writes to the disk have resumed; the disk is nearly full")));
     EXPECT_THAT(look({}, 200), IsEmpty());
 }
 

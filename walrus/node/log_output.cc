@@ -57,7 +57,8 @@ Result<LogSink> make_log_sink(const Config& config, Clock& clock) {
     if (!config.log_file.empty()) {
         std::FILE* const opened = std::fopen(config.log_file.c_str(), "ae");
         if (opened == nullptr)
-            return Error{Errc::kIo, "log_file: " + config.log_file + ": " + std::strerror(errno)};
+            return Error{Errc::kIo, fmt::format("cannot open log_file {}: {}", config.log_file,
+                                                std::strerror(errno))};
         file = std::shared_ptr<std::FILE>(opened, &std::fclose);
     }
     return LogSink([file, &clock, format = config.log_format, node = config.node_id,

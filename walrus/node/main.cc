@@ -272,17 +272,21 @@ int exit_code_of(Errc code) {
 std::string_view advice(Errc code) {
     switch (code) {
         case Errc::kBusy: return "stop the other process, or choose another data_dir or port";
-        case Errc::kCorruption: return "look at it with `walrus-wal verify`, then `repair`";
+        case Errc::kCorruption:
+            return "inspect the data with `walrus-wal verify`, then run `walrus-wal repair`";
         case Errc::kNoSpace: return "free some disk space, then start again";
         case Errc::kUnsupported:
-            return "use the build of walrus that wrote the data, or that the other nodes are";
+            return "use the Walrus release that wrote the data, or the release that the other "
+                   "brokers run";
         case Errc::kTimeout:
-            return "look whether that node is up and reachable, and at its peer port (raft_port), "
-                   "then start again";
+            return "check that the other broker is up and that the address is its peer listener "
+                   "(raft_port), then start again";
         case Errc::kAlreadyExists: return "choose another node_id, and an empty data_dir for it";
         case Errc::kInvalidArgument: return "change the configuration; see walrusd --help";
         case Errc::kIo:
-        case Errc::kNotFound: return "look at the path's permissions and the system log";
+        case Errc::kNotFound:
+            return "check the path's permissions and the system log; under systemd, a data_dir "
+                   "outside /var/lib/walrus must be listed in ReadWritePaths";
         default: return "see walrusd --help";
     }
 }
@@ -297,20 +301,20 @@ rlim_t raise_open_files() {
 }
 
 void log_start(const Config& config, rlim_t open_files) {
-    log(LogLevel::kInfo, fmt::format("walrusd {} ({}) pid {} starts on {}", kVersion,
-                                     build_commit(), ::getpid(), config.node_dir()));
-    log(LogLevel::kInfo, fmt::format("acknowledged when: {}; io backend: {}{}; ring {} MiB",
-                                     wal::durability_class_name(config.durability),
-                                     wal::backend_name(config.io_backend),
-                                     config.disable_io_uring ? " without io_uring" : "",
-                                     config.ring_size_bytes >> 20));
-    log(LogLevel::kInfo, fmt::format("limits: {} connections of each protocol, "
-                                     "{} open files, {} bytes a request",
-                                     config.max_connections, open_files, config.max_request_bytes));
+    log(LogLevel::kInfo, fmt::format("walrusd {} ({}) starting with pid {} and data directory {}",
+                                     kVersion, build_commit(), ::getpid(), config.node_dir()));
+    log(LogLevel::kInfo,
+        fmt::format(
+            "default durability class: {}; io backend: {}{}; write buffer: {} MiB",
+            wal::durability_class_name(config.durability), wal::backend_name(config.io_backend),
+            config.disable_io_uring ? " without io_uring" : "", config.ring_size_bytes >> 20));
+    log(LogLevel::kInfo,
+        fmt::format("limits: {} connections per listener, {} open files, {} bytes per request",
+                    config.max_connections, open_files, config.max_request_bytes));
     if (const std::string why = why_volatile(config.node_dir()); !why.empty())
         log(LogLevel::kWarn,
-            fmt::format("{} is on {}: nothing there survives a power cut, whatever "
-                        "the durability class; choose another data_dir",
+            fmt::format("data directory {} is on {}; no record survives a power failure, "
+                        "regardless of the durability class, so choose another data_dir",
                         config.node_dir(), why));
     if (const std::string why = why_few_files(config.max_connections); !why.empty())
         log(LogLevel::kWarn, why);
@@ -415,12 +419,12 @@ void Running::on_ready() {
     const bool has_spoken = start_notice_->end();
     start_notice_.reset();
     tell_ready(server_->ports());
-    notify_service_manager(manager_, has_spoken ? "READY=1\nSTATUS=serves clients" : "READY=1");
+    notify_service_manager(manager_, has_spoken ? "READY=1\nSTATUS=serving clients" : "READY=1");
 }
 
 void Running::on_trouble(const std::string& why) {
-    if (start_notice_) return start_notice_->say("starts: " + why);
-    notify_service_manager(manager_, status_line(why.empty() ? "serves clients" : why));
+    if (start_notice_) return start_notice_->say("starting: " + why);
+    notify_service_manager(manager_, status_line(why.empty() ? "serving clients" : why));
 }
 
 void Running::on_signal(int signal) {
@@ -430,14 +434,14 @@ void Running::on_signal(int signal) {
         logs_to_terminal_ && ::poll(&terminal, 1, 0) == 1 && (terminal.revents & POLLHUP) != 0;
     if (signal == SIGHUP && !is_gone) return loop_.post([this] { read_again(); });
     if (is_ending_.exchange(true)) {
-        log(LogLevel::kWarn, "a second signal: stops at once");
+        log(LogLevel::kWarn, "received a second signal; stopping immediately");
         ::_exit(128 + signal);
     }
     loop_.post([this, signal] { end(signal); });
 }
 
 void Running::end(int signal) {
-    log(LogLevel::kInfo, fmt::format("{}: finishes what is in hand, for {} ms at most",
+    log(LogLevel::kInfo, fmt::format("{}: starting a graceful shutdown of at most {} ms",
                                      ::strsignal(signal), config_.config.shutdown_timeout_ms));
     notify_service_manager(manager_, "STOPPING=1");
     server_->shut_down([this](const Status& status) {

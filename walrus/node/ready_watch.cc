@@ -10,8 +10,8 @@ void ReadyWatch::look(const std::string& reason) {
     const bool lasts = std::exchange(seen_, reason) == reason;
     if (reason == told_ || (!reason.empty() && !lasts)) return;
     told_ = reason;
-    if (reason.empty()) return log(LogLevel::kInfo, "clients no longer have to wait");
-    log(LogLevel::kWarn, "clients have to wait: " + reason);
+    if (reason.empty()) return log(LogLevel::kInfo, "the broker is ready again");
+    log(LogLevel::kWarn, "the broker is not ready: " + reason);
 }
 
 }  // namespace walrus::node

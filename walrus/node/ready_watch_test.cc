@@ -37,15 +37,15 @@ TEST_F(ReadyWatchTest, WhatLastsIsToldOnceAndItsEndToo) {
     EXPECT_EQ(watch_.reason(), "no controller");
     look("", 20);
     EXPECT_EQ(watch_.reason(), "");
-    EXPECT_EQ(lines_, (Lines{"warn clients have to wait: no controller",
-                             "info clients no longer have to wait"}));
+    EXPECT_EQ(lines_, (Lines{"warn the broker is not ready: no controller",
+                             "info the broker is ready again"}));
 }
 
 TEST_F(ReadyWatchTest, ANewReasonIsTold) {
     look("no controller", 2);
     look("being registered", 2);
-    EXPECT_EQ(lines_, (Lines{"warn clients have to wait: no controller",
-                             "warn clients have to wait: being registered"}));
+    EXPECT_EQ(lines_, (Lines{"warn the broker is not ready: no controller",
+                             "warn the broker is not ready: being registered"}));
 }
 
 TEST_F(ReadyWatchTest, WhatIsGoneAtTheNextLookIsNotTold) {

@@ -42,7 +42,7 @@ private:
     Mutex mutex_;
     CondVar ended_;
     // Under mutex_.
-    std::string status_ = "starts";
+    std::string status_ = "starting";
     bool is_over_ = false;
     bool has_spoken_ = false;
     std::thread thread_;  // None without a manager.

@@ -47,9 +47,9 @@ TEST(StartNotice, AsksForMoreTimeAgainAndAgainUntilItEnds) {
     Manager manager;
     StartNotice notice(manager.path(), 10);
     for (int i = 0; i < 3; ++i)
-        EXPECT_EQ(manager.next(true), "EXTEND_TIMEOUT_USEC=120000\nSTATUS=starts");
+        EXPECT_EQ(manager.next(true), "EXTEND_TIMEOUT_USEC=120000\nSTATUS=starting");
     notice.say("starts: waits for\nothers");
-    while (manager.next(true) != "EXTEND_TIMEOUT_USEC=120000\nSTATUS=starts: waits for others") {
+    while (manager.next(true) != "EXTEND_TIMEOUT_USEC=120000\nSTATUS=starting: waits for others") {
     }
     EXPECT_TRUE(notice.end());
     while (!manager.next(false).empty()) {

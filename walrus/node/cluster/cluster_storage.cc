@@ -115,10 +115,10 @@ Status ClusterStorage::open() {
         log(LogLevel::kWarn, why);
     if (!config_.join.empty() && member_->was_alone_at_start())
         log(LogLevel::kWarn,
-            fmt::format("{} was not asked (join): this node has a cluster of its own, which others "
-                        "can join; to join theirs, use another data_dir",
+            fmt::format("ignoring join={}: the data directory already holds a cluster of one "
+                        "broker; to join the other cluster, use an empty data_dir",
                         config_.join));
-    log(LogLevel::kInfo, fmt::format("member of cluster {:016x} as node {}, peer port {}, {}",
+    log(LogLevel::kInfo, fmt::format("member of cluster {:016x} as broker {}; peer listener {}, {}",
                                      (*identity)->cluster, (*identity)->node, transport_->address(),
                                      peer_tls_files(config_).empty() ? "without TLS" : "with TLS"));
     return {};
@@ -151,8 +151,9 @@ Status ClusterStorage::listen() {
 Status ClusterStorage::check_port() const {
     if (!port_taken_) return {};
     if (!member_->was_alone_at_start()) return *port_taken_;
-    log(LogLevel::kInfo, fmt::format("{} (raft_port): nodes that want to join find this one at {}",
-                                     port_taken_->message, transport_->address()));
+    log(LogLevel::kInfo,
+        fmt::format("{} (raft_port); using a free port instead, so other brokers must join at {}",
+                    port_taken_->message, transport_->address()));
     return {};
 }
 
@@ -172,7 +173,8 @@ Status ClusterStorage::make_member() {
     if (*identity) {
         if (config_.bootstrap || !config_.join.empty())
             log(LogLevel::kInfo,
-                fmt::format("{} holds node {} of cluster {:016x} already: goes on as it",
+                fmt::format("data directory {} already belongs to broker {} of cluster {:016x}; "
+                            "ignoring --join and --bootstrap",
                             options.directory, (*identity)->node, (*identity)->cluster));
         return {};
     }
@@ -183,10 +185,9 @@ Status ClusterStorage::make_member() {
     if (begins_) return member::ClusterMember::bootstrap(options);
     if (!config_.join.empty()) return join();
     return Error{Errc::kInvalidArgument,
-                 options.directory +
-                     ": this node has not come to the end of joining or beginning "
-                     "its cluster; start it once more with the same --join or "
-                     "--bootstrap"};
+                 fmt::format("{}: an earlier start was interrupted while joining or creating a "
+                             "cluster; start the broker again with the same --join or --bootstrap",
+                             options.directory)};
 }
 
 // On a loop of its own: this one does not run yet, and clients that come wait until it does.
@@ -195,12 +196,12 @@ Status ClusterStorage::join() {
     for (const std::string& peer : config_.initial_peer)
         if (peer != config_.join) addresses.push_back(peer);
     const std::string ways = fmt::format("{}", fmt::join(addresses, ", "));
-    log(LogLevel::kInfo, "joins the cluster by way of " + ways);
+    log(LogLevel::kInfo, "joining the cluster through " + ways);
     net::AsioLoop loop;
     auto transport = net::PeerTransport::listen(
         loop, parts_.random, {.host = config_.raft_host, .tls = peer_tls_files(config_)});
     if (!transport) return transport.error();
-    Status joined = Error{Errc::kTimeout, "join: no answer"};
+    Status joined = Error{Errc::kTimeout, "no response"};
     member::ClusterMember::join(make_options(), addresses, loop, **transport, [&](Status status) {
         joined = std::move(status);
         loop.stop();
@@ -210,7 +211,7 @@ Status ClusterStorage::join() {
     const Error& error = joined.error();
     const bool is_unreachable = error.code == Errc::kIo || error.code == Errc::kTimeout;
     return Error{is_unreachable ? Errc::kTimeout : error.code,
-                 fmt::format("cannot join by way of {}: {}", ways, error.message)};
+                 fmt::format("cannot join the cluster through {}: {}", ways, error.message)};
 }
 
 // Two refusals are about this node, not about the peer: going on would only do harm.
@@ -229,10 +230,10 @@ Status ClusterStorage::space() const {
 
 std::string ClusterStorage::not_ready() const {
     if (member_->controller() == cluster::kNobody)
-        return "no controller is known: too few nodes of the cluster are up or reachable";
+        return "no controller is known: fewer than a majority of the brokers are up and reachable";
     const cluster::Node* const self = member_->state().node(config_.node_id);
     if (self == nullptr || self->boot != member_->self().boot)
-        return "this node is being registered with the cluster";
+        return "this broker is registering with the controller";
     return {};
 }
 
@@ -243,7 +244,8 @@ void ClusterStorage::step_aside(std::uint64_t timeout_ms, std::function<void()> 
     member_->step_aside(timeout_ms, [this, deadline_ms, handed_over = std::move(handed_over),
                                      done = std::move(done)](const Status& status) {
         if (!status)
-            log(LogLevel::kWarn, "not everything was handed over: " + status.error().message);
+            log(LogLevel::kWarn,
+                "could not transfer all leadership before the shutdown: " + status.error().message);
         const cluster::Node* const self = member_->state().node(member_->self().node);
         if (self == nullptr || self->state != cluster::NodeState::kDraining) return done();
         handed_over();

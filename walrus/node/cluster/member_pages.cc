@@ -127,12 +127,12 @@ public:
     }
     Result<std::string> write() override {
         if (!is_known_)
-            return Error{Errc::kNotFound, "the cluster has no node " + std::to_string(node_)};
+            return Error{Errc::kNotFound, "the cluster has no broker " + std::to_string(node_)};
         std::vector<std::string> reasons = check_.reasons();
         if (is_lost_)
             reasons = {
-                "no controller is known, so nobody can tell: too few nodes of the cluster "
-                "are up or reachable"};
+                "cannot check because no controller is known: fewer than a majority of the brokers "
+                "are up and reachable"};
         *may_stop_ = reasons.empty();
         return json_document({{"node_id", node_},
                               {"may_stop", reasons.empty()},

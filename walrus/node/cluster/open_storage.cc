@@ -28,9 +28,10 @@ Result<bool> listen_for_claims(const StorageParts& parts) {
     const auto transport =
         net::PeerTransport::listen(loop, parts.random, transport_options(config));
     if (!transport) return false;  // Who needs the port says so when it opens it.
-    log(LogLevel::kInfo, fmt::format("the disk is empty: listens at {} for {} ms whether a cluster "
-                                     "misses this node (first_start_wait_ms)",
-                                     (*transport)->address(), config.first_start_wait_ms));
+    log(LogLevel::kInfo,
+        fmt::format("the data directory is empty; listening at {} for {} ms in case an existing "
+                    "cluster expects this broker (first_start_wait_ms)",
+                    (*transport)->address(), config.first_start_wait_ms));
     Result<bool> is_wanted = false;
     member::listen_first(loop, **transport, (*transport)->address(), config.first_start_wait_ms,
                          [&](Result<bool> result) {
@@ -53,10 +54,10 @@ Result<std::unique_ptr<Storage>> open_storage(StorageParts parts) {
     const bool has_lone_data = !*identity && holds_lone_data(config, parts.disk);
     if (has_lone_data && !config.join.empty())
         return Error{Errc::kAlreadyExists,
-                     config.node_dir() +
-                         ": holds records of its own and cannot join other nodes, but they can "
-                         "join it: leave out --join here, and start them with it; or use another "
-                         "data_dir"};
+                     fmt::format("cannot join a cluster: {} is a standalone data directory with "
+                                 "its own records; start this broker without --join and let the "
+                                 "other brokers join it, or use an empty data_dir",
+                                 config.node_dir())};
     const bool is_empty = is_unused(config, parts.disk);
     if (!is_empty)
         WALRUS_RETURN_IF_ERROR(member::check_claimed(

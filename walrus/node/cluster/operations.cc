@@ -1,5 +1,7 @@
 #include "walrus/node/cluster/operations.h"
 
+#include <fmt/format.h>
+
 #include <optional>
 #include <utility>
 
@@ -18,26 +20,30 @@ Error wrong(std::string text) {
 Result<member::Operation> parse_node_operation(const OperationRequest& request) {
     const auto node = parse_number<cluster::NodeId>(request.node);
     if (!node || *node == cluster::kNobody)
-        return wrong("\"" + request.node + "\" is no node id: a number from 1 on");
+        return wrong(
+            fmt::format("'{}' is not a broker ID; expected a positive integer", request.node));
     if (request.verb == "drain")
         return member::Operation{.kind = OperationKind::kDrain, .node = *node};
     if (request.verb == "undrain")
         return member::Operation{.kind = OperationKind::kUndrain, .node = *node};
     if (request.verb == "remove")
         return member::Operation{.kind = OperationKind::kRemove, .node = *node};
-    return wrong("nodes know drain, undrain and remove, not " + request.verb);
+    return wrong(
+        fmt::format("unknown broker operation '{}'; use drain, undrain or remove", request.verb));
 }
 
 Result<member::Operation> parse_transfer(const OperationRequest& request, OperationKind kind) {
     const auto to = parse_number<cluster::NodeId>(request.to);
-    if (!to || *to == cluster::kNobody) return wrong("transfer needs ?to=NODE");
+    if (!to || *to == cluster::kNobody)
+        return wrong("transfer requires the ID of the target broker, such as ?to=2");
     return member::Operation{.kind = kind, .node = *to};
 }
 
 Result<member::Operation> parse_topic_operation(const OperationRequest& request) {
     const auto partition =
         parse_number<std::int32_t>(request.partition.empty() ? "0" : request.partition);
-    if (!partition || *partition < 0) return wrong("partition must be a number from 0 on");
+    if (!partition || *partition < 0)
+        return wrong("query parameter partition must be a non-negative integer");
     const std::string topic = broker::cluster_topic_name(request.topic, *partition);
     if (request.verb == "transfer") {
         auto operation = parse_transfer(request, OperationKind::kTransferTopic);
@@ -47,7 +53,8 @@ Result<member::Operation> parse_topic_operation(const OperationRequest& request)
     if (request.verb == "unclean-seal")
         return member::Operation{
             .kind = OperationKind::kUncleanSeal, .topic = topic, .reason = request.reason};
-    return wrong("topics know transfer and unclean-seal, not " + request.verb);
+    return wrong(fmt::format("unknown partition operation '{}'; use transfer or unclean-seal",
+                             request.verb));
 }
 
 }  // namespace

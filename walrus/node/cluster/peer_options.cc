@@ -1,5 +1,7 @@
 #include "walrus/node/cluster/peer_options.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "walrus/node/server.h"
@@ -63,12 +65,16 @@ std::string unreachable_reason(const Config& config) {
     const std::string advertised = configured_peer_address(config);
     const bool is_told_loopback = is_loopback(config.advertised_raft_host());
     if (!is_told_loopback && is_loopback(config.raft_host))
-        return "other nodes are told " + advertised + ", but this one listens at " +
-               config.raft_host + " alone: set raft_host, too";
+        return fmt::format(
+            "this broker advertises the peer address {} but listens only on {}; set raft_host to "
+            "an address that other brokers can reach",
+            advertised, config.raft_host);
     const std::string way = config.join.substr(0, config.join.rfind(':'));
     if (is_told_loopback && !way.empty() && !is_loopback(way))
-        return "nodes on other machines are told " + advertised +
-               ", where they cannot reach this one: set raft_host to its address";
+        return fmt::format(
+            "this broker advertises the loopback peer address {}, which brokers on other hosts "
+            "cannot reach; set raft_host to this host's address",
+            advertised);
     return {};
 }
 

@@ -95,13 +95,13 @@ std::vector<std::string> StopCheck::reasons() const {
     const std::size_t majority = voters_ / 2 + 1;
     if (other_voters_serving_ < majority && others_ >= kLeastOthers)
         reasons.push_back(
-            fmt::format("only {} of the {} nodes that keep the metadata would be left, and {} are "
-                        "needed: wait until others are back, or have caught up",
+            fmt::format("only {} of the {} metadata voters would remain, but a quorum needs {}; "
+                        "wait until the other brokers are up and have caught up",
                         other_voters_serving_, voters_, majority));
     if (waiting_.count > 0)
         reasons.push_back(
-            fmt::format("{} topics would wait for this node, whose other copies are "
-                        "down or not complete yet: {}",
+            fmt::format("{} partitions would become unavailable, because their other replicas are "
+                        "down or have not caught up: {}",
                         waiting_.count, waiting_.names));
     return reasons;
 }
@@ -109,14 +109,13 @@ std::vector<std::string> StopCheck::reasons() const {
 std::vector<std::string> StopCheck::notes() const {
     std::vector<std::string> notes;
     if (others_ < kLeastOthers)
-        notes.push_back(
-            fmt::format("a cluster of {} does not go on without one: clients wait until "
-                        "this node is back",
-                        others_ + 1));
+        notes.push_back(fmt::format(
+            "a cluster of {} cannot lose a broker, so it is unavailable until this broker is back",
+            others_ + 1));
     if (always_waiting_.count > 0)
         notes.push_back(
-            fmt::format("{} topics have too few copies to go on without this node, and "
-                        "wait until it is back: {}",
+            fmt::format("{} partitions have too few replicas to tolerate the loss of this broker, "
+                        "and are unavailable until it is back: {}",
                         always_waiting_.count, always_waiting_.names));
     return notes;
 }

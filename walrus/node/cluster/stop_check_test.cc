@@ -105,7 +105,7 @@ TEST_F(StopCheckTest, TheOnlyNodeThatServesARecordMustStay) {
 TEST_F(StopCheckTest, ManyTopicsAreCountedAndAFewNamed) {
     for (int i = 0; i < 2'000; ++i) create("t" + std::to_string(i));
     set(3, cluster::NodeState::kDown);
-    EXPECT_THAT(check(1).reasons().back(), HasSubstr("2000 topics would wait"));
+    EXPECT_THAT(check(1).reasons().back(), HasSubstr("2000 partitions would become unavailable"));
     EXPECT_THAT(check(1).reasons().back(), HasSubstr("t0, t1, t2, t3, t4, ..."));
 }
 

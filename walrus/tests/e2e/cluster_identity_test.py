@@ -198,7 +198,7 @@ class UpstreamsWay(IdentityTest):
         first = self.lone()
         second = self.start_at(os.path.join(self.directory, "second"),
                                f"--raft-port={self.peer_ports[1]}")
-        second.wait_for_log("nodes that want to join find this one at")
+        second.wait_for_log("other brokers must join at")
         self.assertEqual(second.get("/readyz"), "ok\n")
         self.assertEqual(first.get("/readyz"), "ok\n")
 
@@ -214,7 +214,7 @@ class ToldOfPeers(IdentityTest):
     def test_nothing_begins_while_they_are_silent(self) -> None:
         text = self.refused(75, f"--initial-peer=127.0.0.1:{free_port()}",
                             f"--initial-peer=127.0.0.1:{free_port()}")
-        self.assertIn("cannot join by way of 127.0.0.1:", text)
+        self.assertIn("cannot join the cluster through 127.0.0.1:", text)
         self.assertFalse(os.path.exists(self.node_dir(1)))
 
 
@@ -252,7 +252,7 @@ class OnMachinesOfTheirOwn(IdentityTest):
 
     def test_nobody_misses_the_first_one_and_it_waits_once(self) -> None:
         first = self.up(1, SHORT_WAIT)
-        first.wait_for_log("the disk is empty: listens at 10.55.0.1:6000 for 300 ms")
+        first.wait_for_log("the data directory is empty; listening at 10.55.0.1:6000 for 300 ms")
         self.assertEqual(first.end(), 0)
         again = self.up(1, LONG_WAIT)  # It would not be ready.
         self.assertEqual(again.get("/readyz"), "ok\n")
@@ -269,8 +269,8 @@ class OnMachinesOfTheirOwn(IdentityTest):
         first = self.up(1, "--bootstrap", SHORT_WAIT)
         joined = self.start_at(self.data_dir, "--node-id=2", "--raft-port=6002",
                                f"--join={MACHINES[1]}:6000")
-        joined.wait_for_log("nodes on other machines are told 127.0.0.1:6002")
         first.wait_for_log("advertises 127.0.0.1:6002, which other brokers cannot reach")
+        joined.wait_for_log("the loopback peer address 127.0.0.1:6002")
         self.assertEqual(joined.end(), 0)
         deaf = self.start_at(os.path.join(self.directory, "deaf"), "--bootstrap",
                              "--raft-port=6003", f"--raft-advertise-host={MACHINES[3]}")

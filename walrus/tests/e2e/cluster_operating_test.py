@@ -63,14 +63,14 @@ class LosingNodes(ClusterCase):
         self.assertTrue(self.may_stop(1, 3))
 
         self.nodes[2].kill()
-        reason = "clients have to wait: no controller is known"
+        reason = "the broker is not ready: no controller is known"
         until("the log says so", lambda: self.logged(1, reason))
         self.assertIn(b"STATUS=no controller is known", manager.recv(1000))
         self.assertEqual(self.page(1, "/readyz?verbose")[0], 503)
         self.assertFalse(self.may_stop(1, 1))
         self.node(2)
-        until("it is over", lambda: self.logged(1, "clients no longer have to wait"))
-        self.assertEqual(manager.recv(1000), b"STATUS=serves clients")
+        until("it is over", lambda: self.logged(1, "the broker is ready again"))
+        self.assertEqual(manager.recv(1000), b"STATUS=serving clients")
         self.assertEqual(self.logged(1, reason), 1)
         self.node(3)
         until("all are back", lambda: self.may_stop(1, 2))
@@ -86,13 +86,13 @@ class LosingNodes(ClusterCase):
         address, manager = self.manager()
         alone = self.start(*SMALL, f"--raft-port={self.peer_ports[1]}", wait=False,
                            NOTIFY_SOCKET=address)
-        while b"STATUS=starts: no controller is known" not in (said := manager.recv(1000)):
+        while b"STATUS=starting: no controller is known" not in (said := manager.recv(1000)):
             self.assertTrue(said.startswith(b"EXTEND_TIMEOUT_USEC="), said)
         self.node(2)
         alone.wait_until_ready()
         while (said := manager.recv(1000)).startswith(b"EXTEND_TIMEOUT_USEC="):
             pass
-        self.assertEqual(said, b"READY=1\nSTATUS=serves clients")
+        self.assertEqual(said, b"READY=1\nSTATUS=serving clients")
 
     def test_a_node_that_runs_alone_may_always_be_stopped(self) -> None:
         self.nodes[1] = self.start()

@@ -53,7 +53,7 @@ class RefusalTest(ClusterCase):
 
     def cannot_join(self, code: int, port: int, number: int = 2) -> str:
         text = self.refused(code, f"--node-id={number}", f"--join=127.0.0.1:{port}")
-        self.assertIn("cannot join by way of", text)
+        self.assertIn("cannot join the cluster through", text)
         return text
 
     def nodes_known(self, number: int) -> list[int]:
@@ -152,7 +152,7 @@ class WrongAddress(RefusalTest):
     def test_a_host_that_does_not_exist_is_named(self) -> None:
         text = self.refused(75, "--node-id=2", "--join=no-such-host.invalid:6000")
         self.assertIn("no-such-host.invalid:6000", text)
-        self.assertIn("look whether that node is up and reachable", text)
+        self.assertIn("check that the other broker is up", text)
 
 
 class UsedDirectory(RefusalTest):
@@ -205,8 +205,8 @@ class TooFewNodes(RefusalTest):
             self.assertIn("ERR read failed for logs", client.ask("GET logs"))
             self.assertIn("the cluster's metadata cannot be reached", client.ask("GET unknown"))
             self.assertIn("ERR no raft leader known", client.ask("REGISTER later"))
-        self.assertEqual(self.not_ready(one), "no controller is known: too few nodes of the "
-                                              "cluster are up or reachable")
+        self.assertEqual(self.not_ready(one), "no controller is known: fewer than a majority "
+                                              "of the brokers are up and reachable")
         # Down is not gone: what was acknowledged is there, what was refused is not.
         self.node(2)
         self.node(3)

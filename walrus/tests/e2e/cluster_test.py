@@ -169,7 +169,7 @@ class Refusing(ClusterCase):
         alone = self.start()
         self.assertEqual(alone.end(), 0)
         again = self.start("--join=127.0.0.1:1", "--raft-port=0")
-        again.wait_for_log("127.0.0.1:1 was not asked (join)")
+        again.wait_for_log("ignoring join=127.0.0.1:1")
         self.assertEqual(json.loads(again.get("/v1/cluster"))["nodes"], 1)
         self.assertEqual(again.end(), 0)
 
@@ -258,8 +258,8 @@ class Operating(ClusterCase):
         for path, status, reason in (
                 ("/v1/nodes/9/drain", 404, known),
                 ("/v1/nodes/9/remove", 404, known),
-                ("/v1/nodes/none/drain", 400, "is no node id"),
-                ("/v1/nodes/1/explode", 400, "nodes know drain"),
+                ("/v1/nodes/none/drain", 400, "is not a broker ID"),
+                ("/v1/nodes/1/explode", 400, "unknown broker operation"),
                 ("/v1/topics/logs/transfer", 400, "?to=NODE"),
                 ("/v1/topics/logs/transfer?to=9", 404, known),
                 ("/v1/topics/gone/transfer?to=1", 404, "no topic gone"),

@@ -81,7 +81,7 @@ class Signals(ServerCase):
             self.start("--node-id=2", f"--join=127.0.0.1:{silent.getsockname()[1]}",
                        "--raft-port=0", wait=False, NOTIFY_SOCKET=address)
             for _ in range(2):
-                self.assertRegex(manager.recv(100), rb"^EXTEND_TIMEOUT_USEC=\d+\nSTATUS=starts$")
+                self.assertRegex(manager.recv(100), rb"^EXTEND_TIMEOUT_USEC=\d+\nSTATUS=starting$")
 
     def test_a_closed_terminal_ends_what_writes_to_it(self) -> None:
         ours, theirs = pty.openpty()
@@ -257,7 +257,7 @@ class Disks(ServerCase):
                 self.assertEqual(client.ask("GET logs").split(" ")[1], str(number))
         self.assertEqual(server.end(), 0)
         self.assertEqual(self.logged(server, "the disk is full"), 1)
-        self.assertEqual(self.logged(server, "the disk is written to again"), 1)
+        self.assertEqual(self.logged(server, "writes to the disk have resumed"), 1)
 
     def take_all(self, disk: str, ballast: Path) -> None:
         """While the server prepares its next files."""

@@ -63,7 +63,7 @@ class Serving(ServerCase):
         self.assertEqual(server.end(), 0)
         lines = [json.loads(line) for line in server.log().splitlines()]
         text = "\n".join(line["msg"] for line in lines)
-        for said in ("walrusd 0.", "acknowledged when: process", "io backend: ", "open files"):
+        for said in ("walrusd 0.", "durability class: process", "io backend: ", "open files"):
             self.assertIn(said, text)
         self.assertIn("ready client=127.0.0.1:", text)
         self.assertEqual({line["node"] for line in lines}, {1})
@@ -194,7 +194,7 @@ class Ending(ServerCase):
         server = self.start("--shutdown-timeout-ms=600000", "--durability=process")
         client = client_that_never_reads(server)
         server.send_signal(signal.SIGTERM)
-        server.wait_for_log("finishes what is in hand")
+        server.wait_for_log("starting a graceful shutdown")
         server.send_signal(signal.SIGTERM)
         self.assertEqual(server.wait(), 128 + signal.SIGTERM)
         client.close()

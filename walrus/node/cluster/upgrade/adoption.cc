@@ -79,8 +79,9 @@ private:
             const auto tried = configs_.of_new_topic(0, 1, taken);
             if (tried) continue;
             taken.pop_back();
-            log(LogLevel::kWarn, fmt::format("topic {}: {}={} is left out: {}", topic.name,
-                                             entry.name, entry.value, tried.error().message));
+            log(LogLevel::kWarn,
+                fmt::format("topic {}: dropping config {}={} during the conversion: {}", topic.name,
+                            entry.name, entry.value, tried.error().message));
         }
         const cluster::Durability durability = durability_of(topic.durability);
         cluster::TopicConfig config = *configs_.of_new_topic(0, 1, taken);
@@ -189,7 +190,7 @@ member::FirstContent first_content(const LoneNode& node, const broker::ClusterCo
 Status adopt_lone_node(const StorageParts& parts, const member::MemberOptions& options,
                        const broker::ClusterConfigs& configs) {
     log(LogLevel::kInfo,
-        "becomes the first member of a new cluster, with everything that it holds");
+        "converting the standalone data directory into the first broker of a new cluster");
     const Config& config = parts.config;
     const auto make = [&](cluster::ReplicaId self) -> Result<member::FirstContent> {
         Result<LoneNode> node = read_lone_node({.directory = config.node_dir(),
@@ -205,7 +206,7 @@ Status adopt_lone_node(const StorageParts& parts, const member::MemberOptions& o
              {"user_data/disk", "user_data/process", "user_data/os-interval", "user_data/meta",
               "user_data/producers", "offsets"})
             content.records.directories.emplace_back(each);
-        log(LogLevel::kInfo, fmt::format("{} topics and {} offsets of groups are taken over",
+        log(LogLevel::kInfo, fmt::format("converted {} topics and {} committed offsets",
                                          node->topics.size(), node->offsets.size()));
         return content;
     };

@@ -207,10 +207,10 @@ private:
             const Result<wal::RecordBatch> batch = log.read_at(partition.topic, from, kReadBytes);
             if (!batch && batch.error().code != Errc::kCorruption) return batch.error();
             if (!batch) {
-                walrus::log(LogLevel::kError, "partition " + partition.topic +
-                                                  ": its producers are known only up to offset " +
-                                                  std::to_string(from.value) + ": " +
-                                                  batch.error().to_string());
+                walrus::log(LogLevel::kError,
+                            "partition " + partition.topic +
+                                ": producer state could be recovered only up to offset " +
+                                std::to_string(from.value) + ": " + batch.error().to_string());
                 return {};
             }
             for (const wal::Record& record : *batch) {
