@@ -21,7 +21,7 @@ walrus_room(node COLD
                tomlplusplus::tomlplusplus
   TESTS   admin/admin_access_test.cc config/config_test.cc disk_watch_test.cc log_output_test.cc
           ready_watch_test.cc config/reload_test.cc service_manager_test.cc
-          admin/survey_test.cc
+          admin/survey_test.cc config/security_warnings_test.cc
           admin/allowed_hosts_test.cc admin/exposition_test.cc admin/http_framer_test.cc
   TEST_DEPS walrus::testing
 )

@@ -48,7 +48,7 @@ TEST(StartNotice, AsksForMoreTimeAgainAndAgainUntilItEnds) {
     StartNotice notice(manager.path(), 10);
     for (int i = 0; i < 3; ++i)
         EXPECT_EQ(manager.next(true), "EXTEND_TIMEOUT_USEC=120000\nSTATUS=starting");
-    notice.say("starts: waits for\nothers");
+    notice.say("starting: waits for\nothers");
     while (manager.next(true) != "EXTEND_TIMEOUT_USEC=120000\nSTATUS=starting: waits for others") {
     }
     EXPECT_TRUE(notice.end());

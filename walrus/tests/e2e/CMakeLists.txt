@@ -15,6 +15,7 @@ find_program(WALRUS_SYSTEM_PYTHON python3 REQUIRED)
 set(programs
   access_test
   acl_enforcement_test
+  admin_listener_test
   admin_token_test
   backup_completeness_test
   backup_test
@@ -34,7 +35,9 @@ set(programs
   compacted_topics_test
   configs_test
   containers_test
+  deploy_test
   doors_test
+  early_requests_test
   groups_test
   growth_test
   kafka_python_test
@@ -47,6 +50,7 @@ set(programs
   power_cut_test
   produce_rules_test
   producers_test
+  quota_throttling_test
   released_features_test
   released_test
   released_transactions_test
@@ -54,6 +58,7 @@ set(programs
   rolling_upgrade_test
   sanitizer_report_test
   times_test
+  transaction_rules_test
   transactions_test
   walrusd_test
   watching_test
