@@ -3,6 +3,7 @@
 
 import http.client
 import os
+import select
 import socket
 import struct
 import unittest
@@ -71,12 +72,16 @@ class EarlyRequests(unittest.TestCase):
         servers[0].flags += self.flags
         servers[0].start(wait=False)
         self.send_at_every_listener()
+        topics = self.admin("GET", "/v1/topics")
         # Health checks and diagnostics do not wait.
         for path, status in (("/livez", 200), ("/readyz", 503), ("/metrics", 200)):
             self.assertEqual(self.admin("GET", path).getresponse().status, status, path)
+        waiting = [self.text.socket, self.kafka.socket, self.change.sock, topics.sock]
+        self.assertEqual(select.select(waiting, [], [], 0)[0], [], "a response came too early")
         for server in servers[1:]:
             server.start(wait=False)
         self.assert_all_succeed()
+        self.assertEqual(topics.getresponse().status, 200)
 
 
 if __name__ == "__main__":
