@@ -274,7 +274,7 @@ class OnMachinesOfTheirOwn(IdentityTest):
         self.assertEqual(joined.end(), 0)
         deaf = self.start_at(os.path.join(self.directory, "deaf"), "--bootstrap",
                              "--raft-port=6003", f"--raft-advertise-host={MACHINES[3]}")
-        deaf.wait_for_log("but this one listens at 127.0.0.1 alone: set raft_host, too")
+        deaf.wait_for_log("but listens only on 127.0.0.1; set raft_host")
 
 
 if __name__ == "__main__":

@@ -109,7 +109,7 @@ class AnotherCluster(RefusalTest):
         other = self.fake()
         again = self.start("--node-id=2", f"--join=127.0.0.1:{other.port}", *SMALL,
                            f"--raft-port={self.peer_ports[2]}")
-        again.wait_for_log("holds node 2 of cluster")
+        again.wait_for_log("belongs to broker 2 of cluster")
         self.assertEqual(json.loads(again.get("/v1/cluster"))["cluster_id"],
                          json.loads(self.nodes[1].get("/v1/cluster"))["cluster_id"])
 
@@ -144,7 +144,7 @@ class WrongAddress(RefusalTest):
             text = self.cannot_join(75, one.port(door))
             self.assertIn(f"ask 127.0.0.1:{one.port(door)}: ", text)
             self.assertIn(reason, text)
-            self.assertIn("and at its peer port (raft_port)", text)
+            self.assertIn("is its peer listener (raft_port)", text)
         self.assertEqual(one.get("/readyz"), "ok\n")
         self.assertEqual(self.nodes_known(1), [1])
         self.assertFalse(os.path.exists(self.cluster_dir(2)))

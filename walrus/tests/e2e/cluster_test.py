@@ -260,7 +260,7 @@ class Operating(ClusterCase):
                 ("/v1/nodes/9/remove", 404, known),
                 ("/v1/nodes/none/drain", 400, "is not a broker ID"),
                 ("/v1/nodes/1/explode", 400, "unknown broker operation"),
-                ("/v1/topics/logs/transfer", 400, "?to=NODE"),
+                ("/v1/topics/logs/transfer", 400, "?to=2"),
                 ("/v1/topics/logs/transfer?to=9", 404, known),
                 ("/v1/topics/gone/transfer?to=1", 404, "no topic gone"),
                 ("/v1/controller/transfer?to=9", 404, known),
