@@ -46,14 +46,15 @@ STARTS_BROKER = re.compile(r"(?s)^walrusd .* &( |$)")
 # A person cannot type the next command before a reload has finished, but this test can.
 PRELUDE = r"""
 set -o pipefail
+reloads() { cat "$1" 2>/dev/null | grep -c 'SIGHUP: reopened the server log' || true; }
 kill() {
     [ "$1" = -HUP ] || { builtin kill "$@"; return; }
     local pid log before
     for pid in "${@:2}"; do
         log=$(basename "$(grep -lx "$pid" ./*.pid)" .pid).log
-        before=$(grep -cs SIGHUP "$log")
+        before=$(reloads "$log")
         builtin kill -HUP "$pid" || return
-        until [ "$(grep -cs SIGHUP "$log")" -gt "${before:-0}" ]; do sleep 0.05; done 2>/dev/null
+        until [ "$(reloads "$log")" -gt "$before" ]; do sleep 0.05; done
     done
 }
 """
