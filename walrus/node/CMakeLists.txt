@@ -1,12 +1,9 @@
 add_subdirectory(access)
 add_subdirectory(kafka)
 add_subdirectory(text)
-add_subdirectory(cluster)
 
 # Puts things together and answers the admin: what is measured runs in the rooms below.
 walrus_room(node COLD
-  HEADERS admin/admin_page.h admin/admin_source.h admin/cluster_admin.h config/config.h disk_facts.h
-          config/security_warnings.h disk_watch.h server.h storage.h
   SOURCES admin/admin_access.cc admin/admin_documents.cc admin/admin_metrics.cc
           admin/admin_server.cc config/config.cc config/config_check.cc config/config_file.cc
           disk_facts.cc disk_watch.cc config/door_settings.cc admin/exposition.cc
@@ -15,6 +12,11 @@ walrus_room(node COLD
           admin/survey.cc config/environment.cc config/settings.cc
           admin/allowed_hosts.cc admin/http_connection.cc admin/http_framer.cc
           admin/http_listener.cc
+          cluster/upgrade/adoption.cc cluster/cluster_facts.cc cluster/cluster_storage.cc
+          cluster/upgrade/lone_catalogue.cc cluster/upgrade/lone_node.cc
+          cluster/upgrade/lone_producers.cc cluster/member_metrics.cc cluster/member_pages.cc
+          cluster/open_storage.cc cluster/operations.cc cluster/peer_options.cc
+          cluster/stop_check.cc cluster/trace_page.cc cluster/version_admin.cc
   DEPS    walrus::base walrus::broker walrus::env walrus::net walrus::node_access walrus::node_kafka
           walrus::node_text walrus::protocol walrus::wal
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json PkgConfig::httplib
@@ -23,13 +25,14 @@ walrus_room(node COLD
           ready_watch_test.cc config/reload_test.cc service_manager_test.cc
           admin/survey_test.cc config/security_warnings_test.cc
           admin/allowed_hosts_test.cc admin/exposition_test.cc admin/http_framer_test.cc
+          cluster/upgrade/adoption_test.cc cluster/stop_check_test.cc
   TEST_DEPS walrus::testing
 )
 
 # --- walrusd ---
 add_executable(walrusd main.cc)
 walrus_target(walrusd COLD)  # The rooms do the work.
-target_link_libraries(walrusd PRIVATE walrus::node_cluster CLI11::CLI11 fmt::fmt)
+target_link_libraries(walrusd PRIVATE walrus::node CLI11::CLI11 fmt::fmt)
 if(WALRUS_INSTALL)
   include(GNUInstallDirs)
   install(TARGETS walrusd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -30,7 +30,6 @@
 #include "walrus/client/missing_value.h"
 #include "walrus/net/asio_loop.h"
 #include "walrus/node/admin/admin_source.h"
-#include "walrus/node/cluster/open_storage.h"
 #include "walrus/node/config/config.h"
 #include "walrus/node/config/door_settings.h"
 #include "walrus/node/config/reload.h"
@@ -403,7 +402,7 @@ int Running::run() {
                                          exit_code_ = fail(error);
                                          loop_.stop();
                                      }};
-    auto server = Server::start(config_, loop_, open_storage, events);
+    auto server = Server::start(config_, loop_, events);
     if (!server) return fail(server.error());
     server_ = *std::move(server);
 
@@ -528,7 +527,7 @@ void ignore_stray_signals() {
 
 int check_config(const ResolvedConfig& config, bool is_quiet) {
     net::AsioLoop loop;
-    const Status status = Server::check(config, loop, open_storage);
+    const Status status = Server::check(config, loop);
     if (!status) return complain(kBadConfig, status.error().message);
     for (const SecurityWarning& warning : config_warnings(config.config))
         complain(0, "warning: " + warning.message);

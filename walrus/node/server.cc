@@ -19,11 +19,11 @@
 #include "walrus/net/frame_server.h"
 #include "walrus/net/tls_hello.h"
 #include "walrus/node/admin/admin_server.h"
+#include "walrus/node/cluster/open_storage.h"
 #include "walrus/node/config/door_settings.h"
 #include "walrus/node/config/security_warnings.h"
 #include "walrus/node/kafka/service.h"
 #include "walrus/node/ready_watch.h"
-#include "walrus/node/storage.h"
 #include "walrus/node/text/text_handler.h"
 #include "walrus/protocol/text_codec.h"
 
@@ -90,13 +90,8 @@ kafka::KafkaOptions kafka_options(const Config& config, const std::string& addre
 
 class NodeServer final : public Server {
 public:
-    NodeServer(const ResolvedConfig& resolved, net::AsioLoop& loop, OpenStorage opener,
-               ServerEvents events)
-        : resolved_(resolved),
-          config_(resolved_.config),
-          loop_(loop),
-          open_storage_(opener),
-          events_(std::move(events)) {}
+    NodeServer(const ResolvedConfig& resolved, net::AsioLoop& loop, ServerEvents events)
+        : resolved_(resolved), config_(resolved_.config), loop_(loop), events_(std::move(events)) {}
     ~NodeServer() override {
         loop_.cancel(ready_timer_);
         loop_.cancel(watch_timer_);
@@ -138,7 +133,6 @@ private:
     const ResolvedConfig resolved_;
     const Config& config_;
     net::AsioLoop& loop_;
-    const OpenStorage open_storage_;
     const ServerEvents events_;
     Guard guard_{loop_};
     SystemRandom random_;
@@ -151,7 +145,7 @@ private:
     const std::unique_ptr<env::Env> disk_ =
         broker::make_timed_env(env::posix_env(), system_clock(), sync_times_);
     // Each stands on those above it.
-    std::unique_ptr<Storage> storage_;
+    std::unique_ptr<ClusterStorage> storage_;
     std::optional<broker::Expiry> expiry_;
     std::unique_ptr<TextService> text_;
     std::unique_ptr<kafka::KafkaService> kafka_;
@@ -189,7 +183,7 @@ Status NodeServer::check() {
     only_checks_ = true;
     WALRUS_RETURN_IF_ERROR(open_doors());
     WALRUS_RETURN_IF_ERROR(open_admin());
-    return open_storage();
+    return ClusterStorage(storage_parts(), false).check();
 }
 
 Status NodeServer::open_doors() {
@@ -402,7 +396,7 @@ StorageParts NodeServer::storage_parts() {
 }
 
 Status NodeServer::open_storage() {
-    auto storage = open_storage_(storage_parts());
+    auto storage = node::open_storage(storage_parts());
     if (!storage) return storage.error();
     storage_ = *std::move(storage);
     return {};
@@ -411,16 +405,16 @@ Status NodeServer::open_storage() {
 void NodeServer::serve() {
     guard_.follow(storage_->broker().notebook());
     expiry_.emplace(storage_->broker(), loop_, config_.retention_check_interval_ms);
-    text_ = std::make_unique<TextService>(storage_->broker(), *storage_->records(), &guard_);
+    text_ = std::make_unique<TextService>(storage_->broker(), storage_->broker(), &guard_);
     kafka_ = std::make_unique<kafka::KafkaService>(
-        kafka::KafkaService::Parts{storage_->broker(), storage_->offsets(), loop_, random_,
+        kafka::KafkaService::Parts{storage_->broker(), storage_->broker().offsets(), loop_, random_,
                                    &guard_},
         kafka_options(config_, storage_parts().kafka_address));
     admit(admission_);
     admin_source_.loop = &loop_;
     admin_source_.broker = &storage_->broker();
-    admin_source_.offsets = &storage_->offsets();
-    storage_->show(admin_source_);
+    admin_source_.offsets = &storage_->broker().offsets();
+    admin_source_.cluster = &storage_->admin();
     admin_source_.not_ready = [this] { return storage_->not_ready(); };
     admin_source_.disk = [this]() -> const DiskWatch& { return look_at_disk(); };
     admin_source_.text = text_.get();
@@ -523,13 +517,13 @@ std::string OpenPort::text() const {
     return is_v6 ? fmt::format("[{}]:{}", host, port) : fmt::format("{}:{}", host, port);
 }
 
-Status Server::check(const ResolvedConfig& config, net::AsioLoop& loop, OpenStorage opener) {
-    return NodeServer(config, loop, opener, {}).check();
+Status Server::check(const ResolvedConfig& config, net::AsioLoop& loop) {
+    return NodeServer(config, loop, {}).check();
 }
 
 Result<std::unique_ptr<Server>> Server::start(const ResolvedConfig& config, net::AsioLoop& loop,
-                                              OpenStorage opener, ServerEvents events) {
-    auto server = std::make_unique<NodeServer>(config, loop, opener, std::move(events));
+                                              ServerEvents events) {
+    auto server = std::make_unique<NodeServer>(config, loop, std::move(events));
     WALRUS_RETURN_IF_ERROR(server->open());
     return std::unique_ptr<Server>(std::move(server));
 }

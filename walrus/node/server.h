@@ -26,11 +26,6 @@ struct OpenPorts {
     OpenPort admin;
 };
 
-class Storage;
-struct StorageParts;
-// open_storage() of cluster/.
-using OpenStorage = Result<std::unique_ptr<Storage>> (*)(StorageParts);
-
 // Both on the loop.
 struct ServerEvents {
     // Once, when clients may come.
@@ -48,17 +43,17 @@ public:
     // directory.  kInvalidArgument: the configuration asks for what cannot be.  Also
     // kAlreadyExists: the node's id or directory is in use; kTimeout: nobody took it in.
     static Result<std::unique_ptr<Server>> start(const ResolvedConfig& config, net::AsioLoop& loop,
-                                                 OpenStorage opener, ServerEvents events);
+                                                 ServerEvents events);
     // What start() would refuse of the configuration alone.  Opens each door at any free port and
     // shuts it again; touches no data.
-    static Status check(const ResolvedConfig& config, net::AsioLoop& loop, OpenStorage opener);
+    static Status check(const ResolvedConfig& config, net::AsioLoop& loop);
     // Stops at once: what is not acknowledged is as unknown as after a kill.
     virtual ~Server() = default;
 
     virtual const OpenPorts& ports() const = 0;
     // Settings that are not the server's own, such as those of the log, are others now.
     virtual void show_config(const ResolvedConfig& config) = 0;
-    // As Storage has it.
+    // As ClusterStorage has it.
     virtual Status renew_certificates() = 0;
     // Takes over what door_settings.h knows of `config` and reads those files
     // again: TLS for new connections, users for who has not logged in.  kInvalidArgument: they

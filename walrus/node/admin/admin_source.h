@@ -10,7 +10,7 @@
 #include "walrus/broker/timed_env.h"
 #include "walrus/net/frame_server.h"
 #include "walrus/net/loop.h"
-#include "walrus/node/admin/cluster_admin.h"
+#include "walrus/node/cluster/member_admin.h"
 #include "walrus/node/config/config.h"
 #include "walrus/node/config/security_warnings.h"
 #include "walrus/node/disk_watch.h"
@@ -29,7 +29,7 @@ struct Door {
 struct AdminSource {
     net::Loop* loop = nullptr;
     broker::Broker* broker = nullptr;
-    ClusterAdmin* cluster = nullptr;
+    MemberAdmin* cluster = nullptr;
     std::function<std::string()> not_ready = {};  // The reason, or "".
     std::function<const DiskWatch&()> disk = {};  // As it is now.
     const broker::OffsetStore* offsets = nullptr;

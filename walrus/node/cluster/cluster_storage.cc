@@ -8,12 +8,9 @@
 #include <vector>
 
 #include "walrus/base/log.h"
-#include "walrus/broker/cluster_broker.h"
-#include "walrus/broker/worker_pool.h"
 #include "walrus/cluster/member/batch_limit.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/net/peers/peer_transport.h"
-#include "walrus/node/cluster/member_admin.h"
 #include "walrus/node/cluster/peer_options.h"
 #include "walrus/node/cluster/upgrade/adoption.h"
 
@@ -37,56 +34,19 @@ broker::ClusterBrokerOptions broker_options(const Config& config) {
     return options;
 }
 
-class ClusterStorage final : public Storage {
-public:
-    ClusterStorage(StorageParts parts, bool begins)
-        : parts_(std::move(parts)),
-          config_(parts_.config),
-          begins_(begins),
-          workers_(config_.workers) {}
-    ~ClusterStorage() override {
-        parts_.loop.cancel(linger_);
-        workers_.stop();
-        member_.reset();
-    }
+}  // namespace
 
-    Status open();
-    // What open() would refuse of the configuration alone.
-    Status check();
+ClusterStorage::ClusterStorage(StorageParts parts, bool begins)
+    : parts_(std::move(parts)),
+      config_(parts_.config),
+      begins_(begins),
+      workers_(config_.workers) {}
 
-    broker::Broker& broker() override { return *broker_; }
-    broker::OffsetStore& offsets() override { return broker_->offsets(); }
-    broker::RecordService* records() override { return broker_.get(); }
-    void show(AdminSource& source) override { source.cluster = &*admin_; }
-    Status space() const override;
-    std::string not_ready() const override;
-    Status renew_certificates() override { return transport_->renew_tls(); }
-    void step_aside(std::uint64_t timeout_ms, std::function<void()> handed_over,
-                    std::function<void()> done) override;
-    void abandon() override { broker_->close(); }
-    Status close() override;
-
-private:
-    Status listen();
-    Status check_port() const;
-    Status make_member();
-    Status join();
-    void linger(std::uint64_t until_ms, std::function<void()> done);
-    void on_peer_event(const net::PeerEvent& event);
-    member::MemberOptions make_options();
-
-    const StorageParts parts_;
-    const Config& config_;
-    const bool begins_;  // A cluster, with this start.
-    broker::WorkerPool workers_;
-    net::TimerId linger_ = 0;
-    // Each stands on those above it, but the member tells the broker.
-    std::unique_ptr<net::PeerTransport> transport_;
-    std::optional<Error> port_taken_;  // It listens at another one.
-    std::unique_ptr<broker::ClusterBroker> broker_;
-    std::unique_ptr<member::ClusterMember> member_;
-    std::optional<MemberAdmin> admin_;
-};
+ClusterStorage::~ClusterStorage() {
+    parts_.loop.cancel(linger_);
+    workers_.stop();
+    member_.reset();
+}
 
 // --- opening ---
 
@@ -224,10 +184,6 @@ void ClusterStorage::on_peer_event(const net::PeerEvent& event) {
 
 // --- serving ---
 
-Status ClusterStorage::space() const {
-    return member_->space();
-}
-
 std::string ClusterStorage::not_ready() const {
     if (member_->controller() == cluster::kNobody)
         return "no controller is known: fewer than a majority of the brokers are up and reachable";
@@ -269,19 +225,6 @@ void ClusterStorage::linger(std::uint64_t until_ms, std::function<void()> done) 
 Status ClusterStorage::close() {
     broker_->close();
     return member_->close();
-}
-
-}  // namespace
-
-Result<std::unique_ptr<Storage>> open_cluster_storage(StorageParts parts, bool begins) {
-    const bool only_checks = parts.only_checks;
-    auto storage = std::make_unique<ClusterStorage>(std::move(parts), begins);
-    if (only_checks) {
-        WALRUS_RETURN_IF_ERROR(storage->check());
-        return std::unique_ptr<Storage>();
-    }
-    WALRUS_RETURN_IF_ERROR(storage->open());
-    return std::unique_ptr<Storage>(std::move(storage));
 }
 
 }  // namespace walrus::node

@@ -1,18 +1,73 @@
-// A member of a cluster as a server's storage.
+// ClusterStorage: the peer transport, the cluster member and the broker that a server's listeners
+// use.
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
+#include <string>
 
 #include "walrus/base/result.h"
+#include "walrus/broker/cluster_broker.h"
+#include "walrus/broker/worker_pool.h"
+#include "walrus/node/cluster/member_admin.h"
 #include "walrus/node/storage.h"
 
 namespace walrus::node {
 
-// Makes or joins the cluster first, if `begins` or the configuration say so and it is not done.
-// Blocks until what is on the disk is recovered; nothing is half done after an error.
-// kInvalidArgument: the configuration asks for what cannot be; kAlreadyExists: the id or the
-// directory is in use; kTimeout: nobody took this node in; kBusy, kIo, kNoSpace, kCorruption,
-// kUnsupported.
-Result<std::unique_ptr<Storage>> open_cluster_storage(StorageParts parts, bool begins);
+// Used on the event loop only.
+class ClusterStorage {
+public:
+    // `begins` says that this start creates a new cluster.
+    ClusterStorage(StorageParts parts, bool begins);
+    ~ClusterStorage();
+
+    // Creates or joins the cluster if necessary, and blocks until the disk is recovered.
+    // kInvalidArgument: the configuration is impossible.  kAlreadyExists: the node id or the
+    // directory is in use.  kTimeout: no broker admitted this one.  kBusy, kIo, kNoSpace,
+    // kCorruption, kUnsupported: the data directory cannot be used.
+    Status open();
+    // Returns the errors that open() would find in the configuration alone.  It touches no data.
+    Status check();
+
+    broker::ClusterBroker& broker() { return *broker_; }
+    MemberAdmin& admin() { return *admin_; }
+    // kNoSpace: writes wait or are rejected until the disk has space again.
+    Status space() const { return member_->space(); }
+    // Returns why the broker cannot serve clients yet, or "" if it can.
+    std::string not_ready() const;
+    // Reloads the peer certificates.  kInvalidArgument: the previous ones stay in effect.
+    Status renew_certificates() { return transport_->renew_tls(); }
+    // Transfers this broker's leaderships, calls `handed_over` if other brokers took them, and
+    // waits for producers to move.  It calls `done` after `timeout_ms` at the latest.
+    void step_aside(std::uint64_t timeout_ms, std::function<void()> handed_over,
+                    std::function<void()> done);
+    // Fails the pending requests, for an exit without close().
+    void abandon() { broker_->close(); }
+    // Fails the pending requests, makes everything durable and stops.
+    Status close();
+
+private:
+    Status listen();
+    Status check_port() const;
+    Status make_member();
+    Status join();
+    void linger(std::uint64_t until_ms, std::function<void()> done);
+    void on_peer_event(const net::PeerEvent& event);
+    member::MemberOptions make_options();
+
+    const StorageParts parts_;
+    const Config& config_;
+    const bool begins_;  // A cluster, with this start.
+    broker::WorkerPool workers_;
+    net::TimerId linger_ = 0;
+    // Each stands on those above it, but the member tells the broker.
+    std::unique_ptr<net::PeerTransport> transport_;
+    std::optional<Error> port_taken_;  // It listens at another one.
+    std::unique_ptr<broker::ClusterBroker> broker_;
+    std::unique_ptr<member::ClusterMember> member_;
+    std::optional<MemberAdmin> admin_;
+};
 
 }  // namespace walrus::node

@@ -1,7 +1,10 @@
 // MemberAdmin: what a member of a cluster shows on its admin pages, and does for operators.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -9,23 +12,46 @@
 #include "walrus/broker/broker.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/net/peers/peer_transport.h"
-#include "walrus/node/admin/cluster_admin.h"
+#include "walrus/node/admin/admin_page.h"
 #include "walrus/node/cluster/cluster_facts.h"
 
 namespace walrus::node {
 
-class MemberAdmin final : public ClusterAdmin {
+using SharedFlag = std::shared_ptr<std::atomic<bool>>;
+using JsonCallback = std::function<void(Result<std::string>)>;
+
+// What operators ask for; "" is not there.
+struct OperationRequest {
+    std::string verb = {};    // "drain", "transfer", ...
+    std::string node = {};    // Of /v1/nodes/N/verb.
+    std::string topic = {};   // Of /v1/topics/T/verb.
+    std::string to = {};      // ?to=N, of a transfer.
+    std::string reason = {};  // ?reason=..., of an unclean seal.
+    std::string partition = {};
+};
+
+// What a member knows of its cluster: JSON, and families of /metrics.
+enum class ClusterPage : std::uint8_t { kCluster, kNodes, kSegments, kMetrics };
+
+// On the loop.
+class MemberAdmin {
 public:
     // All of them outlive it.
     MemberAdmin(const broker::Broker& broker, member::ClusterMember& member,
                 const net::PeerTransport& transport)
         : broker_(broker), member_(member), transport_(transport) {}
 
-    AdminPagePtr page(ClusterPage which) const override;
-    std::vector<broker::LogStats> logs() const override;
-    AdminPagePtr stop_page(std::optional<std::uint32_t> node, SharedFlag may_stop) const override;
-    std::string trace_json(std::size_t most, bool slowest, bool stops) override;
-    void operate(const OperationRequest& request, JsonCallback done) override;
+    AdminPagePtr page(ClusterPage which) const;
+    // Of this node.
+    std::vector<broker::LogStats> logs() const;
+    // Whether `node`, or this one, may be stopped now; `may_stop` says it, too, when it is written.
+    AdminPagePtr stop_page(std::optional<std::uint32_t> node, SharedFlag may_stop) const;
+    // When the latest batches, or the slowest of late, passed which point; watches from now on, or
+    // no more.
+    std::string trace_json(std::size_t most, bool slowest, bool stops);
+    // Answers on the loop, a while later: {"message": what was done}.  kInvalidArgument: there is
+    // no such operation, or something of it is missing; the text says what it looks like.
+    void operate(const OperationRequest& request, JsonCallback done);
 
 private:
     std::string cluster_json(const ClusterFacts& facts) const;

@@ -8,7 +8,6 @@
 #include "walrus/cluster/member/claims.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/net/asio_loop.h"
-#include "walrus/node/cluster/cluster_storage.h"
 #include "walrus/node/cluster/peer_options.h"
 
 namespace walrus::node {
@@ -45,9 +44,8 @@ Result<bool> listen_for_claims(const StorageParts& parts) {
 }  // namespace
 
 // A node is a member of a cluster, of one at first: nobody has to say so.
-Result<std::unique_ptr<Storage>> open_storage(StorageParts parts) {
+Result<std::unique_ptr<ClusterStorage>> open_storage(StorageParts parts) {
     const Config& config = parts.config;
-    if (parts.only_checks) return open_cluster_storage(std::move(parts), false);
     const member::MemberOptions options = member_options(parts, "");
     const auto identity = member::ClusterMember::identify(options);
     if (!identity) return identity.error();
@@ -73,7 +71,9 @@ Result<std::unique_ptr<Storage>> open_storage(StorageParts parts) {
         const Result<bool> is_wanted = listen_for_claims(parts);
         if (!is_wanted) return is_wanted.error();
     }
-    return open_cluster_storage(std::move(parts), begins);
+    auto storage = std::make_unique<ClusterStorage>(std::move(parts), begins);
+    WALRUS_RETURN_IF_ERROR(storage->open());
+    return storage;
 }
 
 }  // namespace walrus::node

@@ -3,7 +3,7 @@
 
 #include "walrus/base/result.h"
 #include "walrus/cluster/member/member.h"
-#include "walrus/node/admin/cluster_admin.h"
+#include "walrus/node/cluster/member_admin.h"
 
 namespace walrus::node {
 

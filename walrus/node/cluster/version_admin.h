@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "walrus/cluster/member/member.h"
-#include "walrus/node/admin/cluster_admin.h"
+#include "walrus/node/cluster/member_admin.h"
 
 namespace walrus::node {
 

@@ -21,6 +21,6 @@ if(WALRUS_BUILD_TESTS)
   set_source_files_properties(${walrus}/node/main.cc PROPERTIES SKIP_PRECOMPILE_HEADERS ON
                               COMPILE_DEFINITIONS main=walrusd_main)
   target_compile_definitions(walrusd-mutant PRIVATE WALRUS_DEFECTS)
-  target_link_libraries(walrusd-mutant PRIVATE walrus_cluster_mutants walrus::node_cluster
+  target_link_libraries(walrusd-mutant PRIVATE walrus_cluster_mutants walrus::node
                                                CLI11::CLI11 fmt::fmt)
 endif()
