@@ -69,6 +69,11 @@ std::string explain_cluster_version(const Json& document) {
     if (state == "current")
         return fmt::format("The cluster runs version {}, the newest that this broker supports.",
                            version);
+    if (state == "held" && version == newest)
+        return fmt::format(
+            "The cluster runs version {} and will keep it through the next upgrade. To end the "
+            "hold, run `walrus-cli cluster version release`.",
+            version);
     if (state == "held")
         return fmt::format(
             "The cluster is held at version {}, so brokers can be rolled back. To allow version "
