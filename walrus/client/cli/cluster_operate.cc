@@ -239,7 +239,9 @@ ExitCode add(const Context& context, const OperateArguments& arguments) {
         if (node["state"] == "live") join = node["peer_address"].get<std::string>();
     const std::string command = start_command(context, arguments.node, join);
     if (arguments.wait) {
-        if (known == nullptr) context.note("start the broker with: " + command + " --data-dir DIR");
+        if (known == nullptr)
+            context.note("if the broker is not running yet, start it with: " + command +
+                         " --data-dir DIR");
         return wait_for_node(context, arguments.node);
     }
     if (context.json())
@@ -266,7 +268,8 @@ void add_cluster_operations(CLI::App& noun, Context& context) {
     };
     const auto node_verb = [&](const char* name, const char* help, const char* example, Work work) {
         CLI::App* app = verb(name, help, example, work);
-        app->add_option("broker", arguments->node, "Broker id, as shown by `cluster brokers`")
+        app->add_option("broker", arguments->node,
+                        "Broker id (node_id). `cluster brokers` shows the ids in use")
             ->required();
         return app;
     };

@@ -45,7 +45,9 @@ const char* advice(Errc code) {
         case Errc::kClosed:
             return "is walrusd running there? Check --addr, --kafka and --admin, and add --tls-ca "
                    "if the broker requires TLS. `walrus-cli doctor` tests all three listeners.";
-        case Errc::kTimeout: return "Try again, or increase --timeout.";
+        case Errc::kTimeout:
+            return "Try again, or increase --timeout. A broker that requires authentication also "
+                   "causes timeouts: pass the credentials with -X.";
         case Errc::kNotLeader:
             return "Try again after a leader is elected. `walrus-cli cluster status` shows whether "
                    "brokers are down.";

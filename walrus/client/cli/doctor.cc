@@ -87,6 +87,9 @@ private:
         if (!reply) return add_error("text", reply.error());
         const double took = ms_since(begin);
         const Json document = Json::parse(reply->text, nullptr, false);
+        if (reply->kind == protocol::TextReplyKind::kError)
+            return add("text", Verdict::kFailure,
+                       fmt::format("{} rejected METRICS: {}", address->to_string(), reply->text));
         if (reply->kind != protocol::TextReplyKind::kDocument || !document.is_object())
             return add("text", Verdict::kFailure,
                        address->to_string() +

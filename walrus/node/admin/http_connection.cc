@@ -15,7 +15,7 @@ namespace walrus::node {
 namespace {
 
 constexpr std::uint64_t kLingerMs = 1'000;
-constexpr std::size_t kReadBytes = std::size_t{16} << 10;
+constexpr std::size_t kSocketReadBytes = std::size_t{16} << 10;
 
 // Returns the number of bytes that recv(2) or send(2) moved, and whether the call would block.
 std::pair<std::size_t, bool> transfer_outcome(ssize_t result) {
@@ -79,7 +79,7 @@ void HttpConnection::enter(State state, std::uint64_t now_ms, std::uint64_t time
 }
 
 bool HttpConnection::receive(std::uint64_t now_ms) {
-    std::array<std::byte, kReadBytes> buffer{};
+    std::array<std::byte, kSocketReadBytes> buffer{};
     std::size_t size = 0;
     bool would_block = false;
     if (tls_) {
@@ -194,7 +194,7 @@ void HttpConnection::begin_lingering(std::uint64_t now_ms) {
 }
 
 bool HttpConnection::linger() {
-    std::array<std::byte, kReadBytes> discarded{};
+    std::array<std::byte, kSocketReadBytes> discarded{};
     const auto [size, would_block] =
         transfer_outcome(::recv(socket_, discarded.data(), discarded.size(), 0));
     if (size == 0 && !would_block) close();

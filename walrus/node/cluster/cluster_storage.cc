@@ -186,7 +186,8 @@ void ClusterStorage::on_peer_event(const net::PeerEvent& event) {
 
 std::string ClusterStorage::not_ready() const {
     if (member_->controller() == cluster::kNobody)
-        return "no controller is known: fewer than a majority of the brokers are up and reachable";
+        return "no controller is known yet; if this lasts, check that a majority of the brokers "
+               "are up and reachable";
     const cluster::Node* const self = member_->state().node(config_.node_id);
     if (self == nullptr || self->boot != member_->self().boot)
         return "this broker is registering with the controller";

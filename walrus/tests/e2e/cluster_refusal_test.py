@@ -205,8 +205,8 @@ class TooFewNodes(RefusalTest):
             self.assertIn("ERR read failed for logs", client.ask("GET logs"))
             self.assertIn("the cluster's metadata cannot be reached", client.ask("GET unknown"))
             self.assertIn("ERR no raft leader known", client.ask("REGISTER later"))
-        self.assertEqual(self.not_ready(one), "no controller is known: fewer than a majority "
-                                              "of the brokers are up and reachable")
+        self.assertEqual(self.not_ready(one), "no controller is known yet; if this lasts, check "
+                         "that a majority of the brokers are up and reachable")
         # Down is not gone: what was acknowledged is there, what was refused is not.
         self.node(2)
         self.node(3)
