@@ -329,7 +329,7 @@ void Connection::close() {
 
 void Connection::sweep(std::uint64_t now_ms) {
     if (!socket_) return;
-    if (is_overdue(now_ms)) return refuse_insecure("TLS: its handshake takes too long");
+    if (is_overdue(now_ms)) return refuse_insecure("TLS: the handshake timed out");
     in_.forget_large();
     if (state_ == State::kOpen && !waits_readable_ && client_has_left()) handler_->on_input_end();
     const std::uint64_t timeout_ms = host_.options().idle_timeout_ms;

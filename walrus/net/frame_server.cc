@@ -124,7 +124,7 @@ Status Server::set_tls(ServerTls tls) {
 
 void Server::tell_insecure(const std::string& host, const std::string& why) {
     if (told_insecure_.is_due(host + " " + why, loop_.now_ms()))
-        log(LogLevel::kWarn, options_.name + ": refuses " + host + ": " + why);
+        log(LogLevel::kWarn, options_.name + ": rejected a connection from " + host + ": " + why);
 }
 
 void Server::admit(tcp::socket socket, const std::string& from) {

@@ -117,7 +117,8 @@ TEST_F(FrameServerTlsTest, WhereTlsIsRequiredAPlainClientIsToldSoAndLoggedOnce) 
     }
     EXPECT_EQ(stats().requests, 0U);
     EXPECT_EQ(stats().tls_refused, 20U);
-    EXPECT_EQ(lines_with("test: refuses 127.0.0.1: the client does not use TLS"), 1);
+    EXPECT_EQ(lines_with("test: rejected a connection from 127.0.0.1: the client does not use TLS"),
+              1);
     TestClient secure = connect();
     expect_served(secure);
 }
@@ -125,7 +126,8 @@ TEST_F(FrameServerTlsTest, WhereTlsIsRequiredAPlainClientIsToldSoAndLoggedOnce) 
 TEST_F(FrameServerTlsTest, WhereTlsIsOffWhoSpeaksItIsToldSo) {
     serve({});
     EXPECT_THAT(refusal_of(connect()), HasSubstr("protocol version"));
-    EXPECT_EQ(lines_with("refuses 127.0.0.1: the client uses TLS, but TLS is off"), 1);
+    EXPECT_EQ(
+        lines_with("rejected a connection from 127.0.0.1: the client uses TLS, but TLS is off"), 1);
     TestClient plain(port_, {.speaks_tls = false});
     expect_served(plain);
 }
@@ -215,7 +217,10 @@ TEST_F(FrameServerTlsTest, WhereCertificatesAreRequiredOnlyThoseOfTheAuthorityAr
     }
     EXPECT_EQ(stats().requests, 2U);
     EXPECT_EQ(stats().tls_refused, 6U);
-    EXPECT_EQ(lines_with("refuses 127.0.0.1: TLS: the remote side presented no certificate"), 1);
+    EXPECT_EQ(
+        lines_with(
+            "rejected a connection from 127.0.0.1: TLS: the remote side presented no certificate"),
+        1);
     EXPECT_EQ(lines_with("'/CN=mallory' was rejected"), 1);
     EXPECT_EQ(lines_with("'/CN=old' was rejected: certificate has expired"), 1);
 }
@@ -251,7 +256,7 @@ TEST_F(FrameServerTlsTest, AHandshakeThatStopsIsClosed) {
     half.send(std::string("\x16\x03\x01\x02\x00\x01\x00", 7));
     EXPECT_EQ(silent.receive_until_closed(), "");
     EXPECT_EQ(half.receive_until_closed(), "");
-    EXPECT_EQ(lines_with("its handshake takes too long"), 1);
+    EXPECT_EQ(lines_with("the handshake timed out"), 1);
     expect_served(done);
 }
 

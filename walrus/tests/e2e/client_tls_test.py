@@ -114,7 +114,7 @@ class ClientTls:
         self.assert_refused(trusts=self.theirs)
         self.assert_refused(trusts=self.ours, shows=self.theirs.issue("mallory"))
         self.until("the reason in the log", lambda: any(
-            "'/CN=mallory' is refused" in server.log() for server in self.servers))
+            "'/CN=mallory' was rejected" in server.log() for server in self.servers))
 
     def test_it_is_turned_on_without_a_stop(self) -> None:
         topic = self.topic()
