@@ -194,6 +194,28 @@ TEST_F(DriverTest, AWindowThatWasSplitIsWrittenAsOneGroupAgain) {
     EXPECT_GE(sent, (kRounds - 2) * kWindow);
 }
 
+// The appends form one commit group, which takes several writes.
+TEST_F(DriverTest, AnAcknowledgedAppendOfALargeCommitGroupCanBeRead) {
+    options_.file_size = options_.ring_size = 32 << 20;
+    options_.limits.max_outstanding_bytes = 16 << 20;
+    if (!open()) GTEST_SKIP();
+    attach();
+    const std::string data(16'000, 'x');
+    const Bytes record = as_bytes(data);
+    Acks acks;
+    std::uint64_t sent = 0;
+    for (const std::uint64_t upto : {1U, 500U, 1'000U}) {
+        for (; sent < upto; ++sent)
+            ASSERT_TRUE(wal_->append_async("log", {&record, 1}, {&Acks::note, &acks}));
+        while (acks.count < sent) {
+            driver_->drive_and_wait();
+            if (acks.count == 0) continue;
+            const Result<RecordBatch> last = wal_->read_at("log", Offset{acks.count - 1}, 1);
+            EXPECT_TRUE(last && !last->empty()) << "offset " << acks.count - 1;
+        }
+    }
+}
+
 TEST_F(DriverTest, OthersAppendAndWaitMeanwhile) {
     if (!open()) GTEST_SKIP();
     attach();

@@ -281,7 +281,11 @@ void Shard::note_pending(TopicState& topic, Lsn end, std::uint64_t group) {
         topic.readable = topic.log_end;
         if (followers_ > 0) follow_.notify_all();
     }
-    if (!pending_.empty() && pending_.back().group == group &&
+    // Appends may share an entry only if one write makes them all durable.  Otherwise the first of
+    // them would be acknowledged before it can be read.
+    const bool is_one_write = end - writer_->durable() <= LogWriter::kMaxPiece;
+    const bool may_share = is_one_write || durability_ != DurabilityClass::kDisk;
+    if (may_share && !pending_.empty() && pending_.back().group == group &&
         pending_.back().topic.get() == &topic) {
         pending_.back().end = end;
         pending_.back().offset = topic.log_end;

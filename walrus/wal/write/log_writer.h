@@ -75,6 +75,9 @@ struct LogWriterStats {
 // Methods that take a lock need it held on mutex(); they may release and retake it.
 class LogWriter {
 public:
+    // A larger commit group is written in several requests, which become durable one by one.
+    static constexpr std::uint64_t kMaxPiece = 1 << 20;
+
     // kDataNow: kBusy where kData waits for room.
     enum class Admission { kData, kDataNow, kControl };
 

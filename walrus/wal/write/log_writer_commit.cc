@@ -10,7 +10,6 @@ namespace walrus::wal {
 namespace {
 
 // One transfer at most.  Larger ones gain nothing; smaller ones keep the queue busy.
-constexpr std::uint64_t kMaxPiece = 1 << 20;
 // Below this a class that does not wait for the disk keeps staging.
 constexpr std::uint64_t kWriteUnit = 1 << 20;
 // A second group is put in flight only when this much is staged: for closed-loop writers every
