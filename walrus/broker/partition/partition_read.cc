@@ -95,10 +95,10 @@ void ClusterPartition::fetch_for(std::weak_ptr<const void> reader, Offset from,
         return answer_fetch(status.error(), done);
     if (from == end) return answer_fetch(Batches{}, done);
     if (answer_from_tail(from, end, max_bytes, done)) return;
-    read_batches(core_, {place_.topic, from, max_bytes, reader},
-                 [self = kept(), reader, done = std::move(done)](Result<Batches> batches) {
-                     if (!reader.expired()) self->answer_fetch(std::move(batches), done);
-                 });
+    read_for_consumer(core_, {place_.topic, from, max_bytes, reader},
+                      [self = kept(), reader, done = std::move(done)](Result<Batches> batches) {
+                          if (!reader.expired()) self->answer_fetch(std::move(batches), done);
+                      });
 }
 
 // Who was replaced and does not know it yet knows an old end, and a client that is told that its

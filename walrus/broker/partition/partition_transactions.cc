@@ -160,7 +160,7 @@ void ClusterPartition::fetch_committed(std::weak_ptr<const void> reader, Offset 
             if (!reader.expired()) done(std::move(fetched));
         });
     };
-    read_batches(core_, {place_.topic, from, max_bytes, reader}, std::move(on_read));
+    read_for_consumer(core_, {place_.topic, from, max_bytes, reader}, std::move(on_read));
 }
 
 void ClusterPartition::add_aborted(Batches batches, FetchCallback done) {

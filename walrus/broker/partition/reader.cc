@@ -158,4 +158,15 @@ void read_batches(Core& core, Reading reading, member::ReadCallback done) {
     try_next(journey);
 }
 
+void read_for_consumer(Core& core, Reading reading, member::ReadCallback done) {
+    auto on_read = [&core, id = reading.topic, from = reading.from,
+                    done = std::move(done)](Result<Batches> batches) {
+        if (batches || batches.error().code != Errc::kOutOfRange) return done(std::move(batches));
+        const cluster::Topic* const partition = core.topic(id);
+        const bool is_retained = partition != nullptr && from >= partition->log_start_offset();
+        done(Error{is_retained ? Errc::kBusy : Errc::kOutOfRange, batches.error().message});
+    };
+    read_batches(core, std::move(reading), std::move(on_read));
+}
+
 }  // namespace walrus::broker

@@ -22,6 +22,10 @@ struct Reading {
 // that has the segment can be reached; kCorruption, kIo: every copy that was tried fails.
 void read_batches(Core& core, Reading reading, member::ReadCallback done);
 
+// Like read_batches(), for a consumer's offset below the high watermark.  A consumer reacts to
+// kOutOfRange by skipping records, so this fails with kBusy instead while the offset is retained.
+void read_for_consumer(Core& core, Reading reading, member::ReadCallback done);
+
 // Such a batch is of no segment of its topic.
 inline bool is_compacted(const member::ReadBatch& batch) {
     return batch.segment == 0;
