@@ -126,7 +126,8 @@ LineEditor::LineEditor(std::string prompt, std::string history_file, Complete co
     el_set(editor, EL_EDITOR, "emacs");
     el_set(editor, EL_HIST, history, parts_->history);
     el_set(editor, EL_GETCFN, &Parts::read_character);
-    el_set(editor, EL_ADDFN, "complete", "Complete the word", &Parts::on_tab);
+    // el_set() would make wide copies of the two strings and never free them.
+    el_wset(editor, EL_ADDFN, L"complete", L"Complete the word", &Parts::on_tab);
     el_set(editor, EL_BIND, "^I", "complete", nullptr);
     el_set(editor, EL_BIND, "^R", "em-inc-search-prev", nullptr);
     el_source(editor, nullptr);  // The user's own ~/.editrc.
