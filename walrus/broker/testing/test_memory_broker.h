@@ -215,6 +215,7 @@ public:
 
     std::vector<std::string> topic_names() const override {
         std::vector<std::string> names;
+        names.reserve(topics_.size());
         for (const auto& [name, topic] : topics_) names.push_back(name);
         return names;
     }

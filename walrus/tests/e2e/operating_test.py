@@ -16,7 +16,7 @@ from pathlib import Path
 
 from lib.server_case import ServerCase
 from lib.waiting import PATIENCE_S, until
-from lib.walrusd_process import ANY_PORTS, Walrusd, clean_environment, run_walrusd
+from lib.walrusd_process import ANY_PORTS, Walrusd, clean_environment, run_walrusd, skip_under_ubsan
 
 
 class Signals(ServerCase):
@@ -107,6 +107,7 @@ class Signals(ServerCase):
         server.end()
 
     def test_connections_without_a_file_wait_and_the_log_says_so_once(self) -> None:
+        skip_under_ubsan()
         server = self.start()
         used = len(os.listdir(f"/proc/{server.process.pid}/fd"))
         resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, (used + 5, used + 5))

@@ -8,7 +8,7 @@ import subprocess
 from lib.filling import fill_with_segments
 from lib.kafka_wire import Wire, batch
 from lib.one_and_three import Served, on_one_and_three, run_tests
-from lib.walrusd_process import PATIENCE_S
+from lib.walrusd_process import PATIENCE_S, skip_under_ubsan
 
 KAFKA_STORAGE_ERROR = 56
 TINY_WAL = ("--ring-size-bytes=1MiB", "--log-file-bytes=1MiB")
@@ -61,6 +61,7 @@ class FileDescriptors(Served):
     flags = TINY_WAL
 
     def test_writes_are_rejected_while_no_file_can_be_opened(self):
+        skip_under_ubsan()
         topic, server = self.topic(), self.servers[0]
         record = batch(b"x" * 50_000)
         with self.wire(topic) as client:

@@ -7,6 +7,7 @@ import signal
 import subprocess
 import tarfile
 import tempfile
+import unittest
 import urllib.request
 from pathlib import Path
 
@@ -22,6 +23,12 @@ def assert_no_sanitizer_report(stderr: str) -> None:
     if found := SANITIZER_REPORT.search(stderr):
         line_start = stderr.rfind("\n", 0, found.start()) + 1
         raise AssertionError(f"walrusd printed a sanitizer report:\n{stderr[line_start:]}")
+
+
+def skip_under_ubsan() -> None:
+    """Skips a test that exhausts file descriptors.  UBSan then reports errors that are false."""
+    if b"__ubsan_handle" in Path(os.environ["WALRUSD"]).read_bytes():
+        raise unittest.SkipTest("UBSan needs free file descriptors")
 
 
 def clean_environment(**more: str) -> dict[str, str]:
