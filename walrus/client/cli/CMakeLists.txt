@@ -1,10 +1,12 @@
 # The verbs, apart from main(), so that tests reach their parts.
 add_library(walrus_client_cli STATIC
-  acl_enforcement.cc acls.cc admin_http.cc backup.cc balance.cc cli.cc cluster.cc
-  cluster_operate.cc cluster_version.cc completion_script.cc completions.cc consume.cc context.cc
-  doctor.cc groups.cc health.cc json_text.cc line_source.cc may_stop.cc offsets.cc print.cc
+  acl_enforcement.cc acls.cc admin_http.cc backup.cc cluster/balance.cc cli.cc cluster/cluster.cc
+  cluster/cluster_operate.cc cluster/cluster_version.cc completion_script.cc completions.cc
+  consume.cc context.cc
+  doctor.cc groups.cc health.cc json_text.cc line_source.cc cluster/may_stop.cc offsets.cc print.cc
   produce.cc quotas.cc record_text.cc repl/line_editor.cc repl/repl.cc repl/repl_session.cc
-  round_trip.cc server_time.cc shared_cursors.cc start_position.cc text_verbs.cc topics.cc trace.cc
+  round_trip.cc server_time.cc shared_cursors.cc start_position.cc text_verbs.cc topics.cc
+  cluster/trace.cc
   users.cc wal.cc)
 walrus_target(walrus_client_cli COLD)
 target_link_libraries(walrus_client_cli
@@ -20,7 +22,7 @@ if(WALRUS_INSTALL)
 endif()
 if(WALRUS_BUILD_TESTS)
   walrus_test(walrus_client_parts_test LABEL unit
-              SOURCES balance_test.cc json_text_test.cc record_text_test.cc
+              SOURCES cluster/balance_test.cc json_text_test.cc record_text_test.cc
                       repl/repl_session_test.cc
                       start_position_test.cc
               DEPS walrus_client_cli)

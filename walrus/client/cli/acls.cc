@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "walrus/client/cli/acl_enforcement.h"
-#include "walrus/client/cli/cluster_request.h"
+#include "walrus/client/cli/cluster/cluster_request.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/verbs.h"
 #include "walrus/protocol/kafka/access_messages.h"

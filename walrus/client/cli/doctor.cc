@@ -12,7 +12,7 @@
 #include "walrus/base/printable.h"
 #include "walrus/base/version.h"
 #include "walrus/client/cli/admin_http.h"
-#include "walrus/client/cli/cluster_version.h"
+#include "walrus/client/cli/cluster/cluster_version.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/round_trip.h"
 #include "walrus/client/cli/server_time.h"

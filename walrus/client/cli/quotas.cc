@@ -8,7 +8,7 @@
 #include <optional>
 #include <set>
 
-#include "walrus/client/cli/cluster_request.h"
+#include "walrus/client/cli/cluster/cluster_request.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/verbs.h"
 #include "walrus/protocol/kafka/user_messages.h"

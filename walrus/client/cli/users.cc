@@ -12,7 +12,7 @@
 #include "walrus/base/bytes.h"
 #include "walrus/base/printable.h"
 #include "walrus/base/random.h"
-#include "walrus/client/cli/cluster_request.h"
+#include "walrus/client/cli/cluster/cluster_request.h"
 #include "walrus/client/cli/line_source.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/quotas.h"

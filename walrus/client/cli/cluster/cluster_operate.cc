@@ -1,6 +1,6 @@
 // add, remove, drain, undrain, transfer, repair, unclean-seal: asked of any node by its admin port,
 // which has them carried out where they can be.
-#include "walrus/client/cli/cluster_operate.h"
+#include "walrus/client/cli/cluster/cluster_operate.h"
 
 #include <fmt/format.h>
 #include <poll.h>
@@ -15,7 +15,7 @@
 
 #include "walrus/base/clock.h"
 #include "walrus/client/cli/admin_http.h"
-#include "walrus/client/cli/balance.h"
+#include "walrus/client/cli/cluster/balance.h"
 #include "walrus/client/cli/print.h"
 
 namespace walrus::client {

@@ -1,4 +1,4 @@
-#include "walrus/client/cli/balance.h"
+#include "walrus/client/cli/cluster/balance.h"
 
 #include <gtest/gtest.h>
 

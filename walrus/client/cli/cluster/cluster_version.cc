@@ -1,4 +1,4 @@
-#include "walrus/client/cli/cluster_version.h"
+#include "walrus/client/cli/cluster/cluster_version.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,5 +1,5 @@
 // "May I stop this node now?", for people and for scripts that restart a cluster.
-#include "walrus/client/cli/may_stop.h"
+#include "walrus/client/cli/cluster/may_stop.h"
 
 #include <fmt/format.h>
 #include <poll.h>

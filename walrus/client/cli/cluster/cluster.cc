@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "walrus/client/cli/admin_http.h"
-#include "walrus/client/cli/cluster_operate.h"
-#include "walrus/client/cli/cluster_version.h"
-#include "walrus/client/cli/may_stop.h"
+#include "walrus/client/cli/cluster/cluster_operate.h"
+#include "walrus/client/cli/cluster/cluster_version.h"
+#include "walrus/client/cli/cluster/may_stop.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/verbs.h"
 
