@@ -57,11 +57,11 @@ inline Result<std::uint64_t> parse_in_range(std::string_view text, std::uint64_t
     return expected(fmt::format("a number from {} to {}{}", min, max, amount_hint(kind)), text);
 }
 
-template <auto Member, std::uint64_t Min, std::uint64_t Max, AmountKind kKind>
+template <auto Member, std::uint64_t Min, std::uint64_t Max, AmountKind Kind>
 Status set_number(Config& config, std::span<const std::string> values) {
     using Number = std::remove_reference_t<decltype(config.*Member)>;
     static_assert(Max <= std::numeric_limits<Number>::max());
-    const auto value = parse_in_range(values.back(), Min, Max, kKind);
+    const auto value = parse_in_range(values.back(), Min, Max, Kind);
     if (!value) return value.error();
     config.*Member = static_cast<Number>(*value);
     return {};
