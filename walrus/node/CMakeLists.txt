@@ -3,7 +3,7 @@ add_subdirectory(kafka)
 add_subdirectory(text)
 
 # Puts things together and answers the admin: what is measured runs in the rooms below.
-walrus_room(node COLD
+walrus_room(node
   SOURCES admin/admin_access.cc admin/admin_documents.cc admin/admin_metrics.cc
           admin/admin_server.cc config/config.cc config/config_check.cc config/config_file.cc
           disk_facts.cc disk_watch.cc config/door_settings.cc admin/exposition.cc
@@ -31,7 +31,7 @@ walrus_room(node COLD
 
 # --- walrusd ---
 add_executable(walrusd main.cc)
-walrus_target(walrusd COLD)  # The rooms do the work.
+walrus_target(walrusd)
 target_link_libraries(walrusd PRIVATE walrus::node CLI11::CLI11 fmt::fmt)
 if(WALRUS_INSTALL)
   include(GNUInstallDirs)
