@@ -41,7 +41,9 @@ if(WALRUS_BUILD_FUZZ)
   target_compile_options(walrus_sanitize INTERFACE -fsanitize=fuzzer-no-link)
 endif()
 
-set(walrus_cold_options $<$<CONFIG:RelWithDebInfo>:${WALRUS_COLD_FLAGS}>)
+# The sanitizer presets (configuration Debug) measure nothing, and optimising instrumented code is
+# slow, so their tests and cold code are not optimised at all.
+set(walrus_cold_options $<$<CONFIG:RelWithDebInfo>:${WALRUS_COLD_FLAGS}> $<$<CONFIG:Debug>:-O0>)
 
 # Half of the compiler's work is reading headers.  WALRUS_UNITY reads a room's for twelve files at
 # once, and what nearly every file includes once for all: `headers` is a target that has it.
