@@ -69,20 +69,28 @@ void Checker::note(AnomalyKind kind, const std::string& example) {
 }
 
 void Checker::observe(Bytes record) {
-    ++verdict_.read;
     RecordIdentity identity;
     const PayloadState state = inspect_payload(record, identity);
     if (state == PayloadState::kDamagedHeader) {
         note(AnomalyKind::kCorrupt,
-             fmt::format("header of the record read as number {}", verdict_.read - 1));
+             fmt::format("header of the record read as number {}", verdict_.read++));
         return;
     }
+    std::uint64_t unused = 0;
+    const bool is_known = identity.writer < writers_.size();
+    observe(identity, state == PayloadState::kIntact,
+            is_known ? writers_[identity.writer].next_in_topic : unused);
+}
+
+void Checker::observe(const RecordIdentity& identity, bool is_intact,
+                      std::uint64_t& next_in_partition) {
+    ++verdict_.read;
     if (identity.run_id != run_id_ || identity.writer >= writers_.size() ||
         identity.sequence >= journal_[identity.writer].sent) {
         note(AnomalyKind::kPhantom, name_record(identity));
         return;
     }
-    if (state == PayloadState::kDamagedBody) note(AnomalyKind::kCorrupt, name_record(identity));
+    if (!is_intact) note(AnomalyKind::kCorrupt, name_record(identity));
 
     WriterState& writer = writers_[identity.writer];
     std::uint64_t& word = writer.seen[identity.sequence / kWordBits];
@@ -92,10 +100,10 @@ void Checker::observe(Bytes record) {
         return;
     }
     word |= bit;
-    if (identity.sequence < writer.next_in_topic) {
+    if (identity.sequence < next_in_partition) {
         note(AnomalyKind::kNonmonotonicPoll, name_record(identity));
     } else {
-        writer.next_in_topic = identity.sequence + 1;
+        next_in_partition = identity.sequence + 1;
     }
     if (journal_[identity.writer].exceptions.empty()) return;
     const Outcome outcome = journal_[identity.writer].outcome_of(identity.sequence);

@@ -24,7 +24,7 @@ enum class AnomalyKind {
     kCorrupt,           // Not the bytes that were written.
     kPhantom,           // Never sent in this run.
     kFailedVisible,     // "G1a": reported as failed, yet there.
-    // The rest are found in histories only (history_checker.h).
+    // The rest are found in histories (history_checker.h), and kPollSkip also in Kafka workloads.
     kInconsistentOffsets,  // Two records at one offset.
     kPollSkip,             // A consumer was led past a record.
     kUnseen,               // Acknowledged and in the log, and a consumer never got it.
@@ -33,7 +33,7 @@ enum class AnomalyKind {
     kOpenVisible,          // Read before its transaction was asked to end (G1b).
     kHalfTransaction,      // Some of its records are there, and some are not.
 };
-inline constexpr std::size_t kAnomalyKinds = 6;  // What a read-back can find: the first of them.
+inline constexpr std::size_t kAnomalyKinds = 8;  // A benchmark's verdict has the first kinds.
 inline constexpr std::size_t kHistoryAnomalyKinds = 11;
 inline constexpr std::size_t kTransactionAnomalyKinds = 13;  // In a history with transactions.
 std::string_view anomaly_name(AnomalyKind kind);
@@ -67,6 +67,11 @@ public:
     void begin_topic();
     // The next record in log order.
     void observe(Bytes record);
+    // Checks the next record of a partition of a Kafka workload.  `next_in_partition` belongs to
+    // the record's producer and partition, starts at 0, and is updated here.
+    void observe(const RecordIdentity& identity, bool is_intact, std::uint64_t& next_in_partition);
+    // Counts an anomaly that the caller found.
+    void note(AnomalyKind kind, const std::string& example);
     // After the last record: looks for what is missing.
     Verdict finish();
 
@@ -75,8 +80,6 @@ private:
         std::vector<std::uint64_t> seen;  // A bit per sequence number.
         std::uint64_t next_in_topic = 0;  // One past the highest seen in this topic.
     };
-
-    void note(AnomalyKind kind, const std::string& example);
 
     const std::uint64_t run_id_;
     const Journal& journal_;

@@ -1,8 +1,9 @@
 walrus_room(harness_driver
   HEADERS driver.h external_cluster.h file_descriptor.h file_driver.h in_short.h node_place.h
-          nodes.h null_driver.h program.h scratch_directory.h settings.h shipped_files.h
+          nodes.h null_driver.h program.h scratch_directory.h secrets.h settings.h shipped_files.h
+          streams.h
   SOURCES driver.cc external_cluster.cc file_descriptor.cc file_driver.cc null_driver.cc program.cc
-          settings.cc shipped_files.cc
+          secrets.cc settings.cc shipped_files.cc
   DEPS         walrus::base
   PRIVATE_DEPS fmt::fmt
   TESTS        settings_test.cc file_driver_test.cc shipped_files_test.cc

@@ -60,6 +60,7 @@ struct Capabilities {
     bool live_read = false;     // Readers also return what is appended after they were made.
     std::uint32_t max_topics = 1;
     std::vector<Durability> durabilities;
+    bool streams = false;  // System::streams() is available.
 };
 
 // Waits for one asynchronous append.  Owned by the caller, who keeps it until done() was called.
@@ -127,6 +128,7 @@ private:
 };
 
 class Nodes;
+class Streams;
 
 // An open system.  producer() and reader() may be called from any thread.
 class System {
@@ -156,6 +158,8 @@ public:
     virtual Settings attachment() { return {}; }
     // What faults act on (nodes.h); null: it has no processes of its own.
     virtual Nodes* nodes() { return nullptr; }
+    // Returns the interface for Kafka workloads (streams.h), or null if the system has none.
+    virtual Streams* streams() { return nullptr; }
     // Closes in an orderly way.  The destructor without stop() may behave like a crash.
     virtual Status stop() = 0;
 };
@@ -179,6 +183,12 @@ public:
     // the system needs is not on this machine; rows go on without it.
     virtual Result<Capabilities> capabilities(const Settings& settings) const = 0;
     virtual Result<std::unique_ptr<System>> open(const OpenRequest& request) const = 0;
+    // Downloads the system for the current user and returns its directory.  An empty `version`
+    // selects the one that the published results use.
+    virtual Result<std::string> fetch(const std::string& /*version*/) const {
+        return Error{Errc::kUnsupported,
+                     "this system is part of the harness and needs no download"};
+    }
 };
 
 // The drivers of this program.  An absent one (library not installed when it was built) is known

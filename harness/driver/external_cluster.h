@@ -23,4 +23,8 @@ Result<std::vector<std::string>> recorded_topics(const std::string& directory);
 // Atomically replaces the record in `directory` with `topics`.
 Status record_topics(const std::string& directory, const std::vector<std::string>& topics);
 
+// The same two functions for consumer groups.
+Result<std::vector<std::string>> recorded_groups(const std::string& directory);
+Status record_groups(const std::string& directory, const std::vector<std::string>& groups);
+
 }  // namespace walrus::harness

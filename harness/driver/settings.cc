@@ -156,6 +156,17 @@ bool SettingsReader::flag(std::string_view name, bool fallback) {
     return fallback;
 }
 
+Settings SettingsReader::with_prefix(std::string_view prefix) {
+    Settings taken;
+    known_.emplace(std::string(prefix) + "*");
+    for (const auto& [name, value] : settings_) {
+        if (!name.starts_with(prefix) || name.size() == prefix.size()) continue;
+        known_.emplace(name);
+        taken[name.substr(prefix.size())] = value;
+    }
+    return taken;
+}
+
 Status SettingsReader::finish() const {
     WALRUS_RETURN_IF_ERROR(first_error_);
     const std::vector<std::string_view> known(known_.begin(), known_.end());

@@ -37,6 +37,8 @@ public:
     std::uint64_t bytes(std::string_view name, std::uint64_t fallback);
     std::uint64_t duration_ns(std::string_view name, std::uint64_t fallback);
     bool flag(std::string_view name, bool fallback);
+    // Takes every setting whose name starts with `prefix`, and returns them without the prefix.
+    Settings with_prefix(std::string_view prefix);
 
     Status finish() const;
 

@@ -98,6 +98,10 @@ PacedClock& machine_clock() {
         return counter;
     }
 #endif
+    return kernel_clock();
+}
+
+PacedClock& kernel_clock() {
     static KernelClock kernel;
     return kernel;
 }

@@ -23,4 +23,7 @@ public:
 // and counted from there; otherwise CLOCK_MONOTONIC.
 PacedClock& machine_clock();
 
+// Returns CLOCK_MONOTONIC.  NTP corrects its rate, so it drifts least between machines.
+PacedClock& kernel_clock();
+
 }  // namespace walrus::harness

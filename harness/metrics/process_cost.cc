@@ -9,6 +9,7 @@
 #include <system_error>
 
 #include "harness/driver/file_descriptor.h"
+#include "walrus/base/text.h"
 
 namespace walrus::harness {
 namespace {
@@ -45,6 +46,25 @@ Result<ProcessCost> observe_process_cost(std::span<const pid_t> pids) {
         cost.cpu_ns += cpu_ns_of(pid);
     }
     return cost;
+}
+
+ProcessTotals observe_process_totals(std::span<const pid_t> pids) {
+    constexpr std::size_t kUserTimeField = 11;  // Counted from the field after the command name.
+    constexpr std::string_view kWritten = "\nwrite_bytes: ";
+    const auto tick_ns = static_cast<std::uint64_t>(1'000'000'000 / ::sysconf(_SC_CLK_TCK));
+    ProcessTotals totals;
+    for (const pid_t pid : pids) {
+        const std::string stat = read_whole_file(fmt::format("/proc/{}/stat", pid)).value_or("");
+        const std::vector<std::string> fields = split_words(stat.substr(stat.rfind(')') + 1));
+        if (fields.size() <= kUserTimeField + 1) continue;
+        totals.cpu_ns += tick_ns * (leading_number(fields[kUserTimeField]) +
+                                    leading_number(fields[kUserTimeField + 1]));
+        const std::string io = read_whole_file(fmt::format("/proc/{}/io", pid)).value_or("");
+        if (const std::size_t at = io.find(kWritten); at != std::string::npos) {
+            totals.written_bytes += leading_number(io.substr(at + kWritten.size()));
+        }
+    }
+    return totals;
 }
 
 }  // namespace walrus::harness

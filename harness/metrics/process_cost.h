@@ -18,4 +18,13 @@ struct ProcessCost {
 // Of all `pids` together, now.  kNotFound: one of them has ended.
 Result<ProcessCost> observe_process_cost(std::span<const pid_t> pids);
 
+// Totals since the processes started, including their threads that have ended.
+struct ProcessTotals {
+    std::uint64_t cpu_ns = 0;         // With a resolution of one clock tick, usually 10 ms.
+    std::uint64_t written_bytes = 0;  // Sent to storage, directly or through the page cache.
+};
+
+// Returns the sum over `pids`.  A process that has ended or is not readable counts as zero.
+ProcessTotals observe_process_totals(std::span<const pid_t> pids);
+
 }  // namespace walrus::harness

@@ -45,6 +45,11 @@ WALRUS_JSON_KEYS(FootprintFigures) {
     io("resident_bytes", v.resident_bytes);
 }
 
+WALRUS_JSON_KEYS(BrokerCost) {
+    io("cpu_ns", v.cpu_ns);
+    io("written_bytes", v.written_bytes);
+}
+
 WALRUS_JSON_KEYS(Repetition) {
     io("round", v.round);
     io("position", v.position);
@@ -235,6 +240,8 @@ WALRUS_JSON_KEYS(WriteFigures) {
     io.later("search", v.search, !v.search.empty());
     io.later("sustained_rate_per_s", v.sustained_rate_per_s, !v.search.empty());
     io.later("footprint", v.footprint, v.footprint.first_ack_ns > 0);
+    io.later("bytes", v.bytes, v.bytes > 0);
+    io.later("broker", v.broker, v.broker.cpu_ns > 0);
 }
 
 WALRUS_JSON_KEYS(ReadFigures) {
@@ -250,6 +257,9 @@ WALRUS_JSON_KEYS(ReadFigures) {
     io("series", v.series);
     io("backlog", v.backlog);
     io.later("memory_state", v.memory_state);
+    io.later("rebalances", v.rebalances, v.rebalances > 0);
+    io.later("redelivered", v.redelivered, v.redelivered > 0);
+    io.later("broker", v.broker, v.broker.cpu_ns > 0);
 }
 
 void to_json(json& document, const FloorResult& floor) {

@@ -188,6 +188,38 @@ void add_load(const SystemResult& system, Line& line) {
     }
     line.read_p50_ns = read_latency.quantile(0.5);
     line.read_p99_ns = read_latency.quantile(0.99);
+    line.read_p999_ns = read_latency.quantile(0.999);
+}
+
+double quotient(std::uint64_t dividend, std::uint64_t divisor) {
+    return divisor == 0 ? 0 : static_cast<double>(dividend) / static_cast<double>(divisor);
+}
+
+// Adds the throughput in bytes, the lag, and what the brokers spent.
+void add_volume(const Row& row, const SystemResult& system, Line& line) {
+    if (row.measure == Measure::kScan || is_time(row.measure)) return;
+    std::vector<double> bytes_per_s;
+    std::vector<double> cpu;
+    std::vector<double> write_factors;
+    for (const Repetition& repetition : system.repetitions) {
+        if (!repetition.measured()) continue;
+        const WriteFigures& write = repetition.write;
+        const ReadFigures& read = repetition.read;
+        const double record_bytes = write.bytes > 0
+                                        ? quotient(write.bytes, write.records)
+                                        : static_cast<double>(mean_payload_bytes(row.workload));
+        bytes_per_s.push_back(figure_of(row, repetition) * record_bytes);
+        // Nanoseconds per byte are seconds per GB.
+        cpu.push_back(reads_backlog(row.measure) ? quotient(read.broker.cpu_ns, read.bytes)
+                                                 : quotient(write.broker.cpu_ns, write.bytes));
+        write_factors.push_back(quotient(write.broker.written_bytes, write.bytes));
+        for (const std::uint64_t lag : read.backlog) {
+            line.max_lag = std::max(line.max_lag, lag / std::max(1u, read.readers));
+        }
+    }
+    line.bytes_per_s = median(bytes_per_s);
+    line.broker_cpu_s_per_gb = median(cpu);
+    line.broker_write_factor = median(write_factors);
 }
 
 // The system's own count; 0: it has none.
@@ -315,6 +347,7 @@ Line summarise_system(const RunResult& result, std::size_t row_index, std::size_
     line.highest = *std::ranges::max_element(figures);
     add_latency(result, system, line, row.row);
     add_load(system, line);
+    add_volume(row.row, system, line);
     if (row.row.measure == Measure::kFootprint) add_footprint(system, line);
     if (row.row.measure == Measure::kScan) line.device_reads = device_reads_of(system);
     add_warnings(system, line);
@@ -353,6 +386,11 @@ bool is_judged_by_latency(const Row& row) {
 }
 
 double figure_of(const Row& row, const Repetition& repetition) {
+    if (row.measure == Measure::kTail && row.workload.stream.enabled()) {
+        // A record counts when every group has it.  Otherwise slow reads would speed up the writes.
+        const std::uint64_t consumed = repetition.read.records / std::max(1u, row.workload.readers);
+        return per_second(std::min(repetition.write.records, consumed), repetition.write.window_ns);
+    }
     switch (row.measure) {
         case Measure::kAppend:
         case Measure::kTail:

@@ -53,6 +53,15 @@ struct Line {
     std::uint64_t read_p50_ns = 0;  // From send to read.
     std::uint64_t read_p99_ns = 0;
     std::uint32_t caught_up = 0;  // Repetitions whose readers caught up.
+    std::uint64_t read_p999_ns = 0;
+    // The highest lag at the end of any interval, in records, averaged over the readers or groups.
+    std::uint64_t max_lag = 0;
+
+    // The median throughput in payload bytes, for rows whose figure is in records per second.
+    double bytes_per_s = 0;
+    // Medians of the repetitions of a Kafka workload.  They are 0 where they are not known.
+    double broker_cpu_s_per_gb = 0;  // Per GB produced, or per GB consumed from a backlog.
+    double broker_write_factor = 0;  // Bytes written to storage per payload byte produced.
 
     // kScan only: bytes read from devices for each byte of payload; 0: not known.
     double device_reads = 0;

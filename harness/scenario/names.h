@@ -16,6 +16,9 @@ inline constexpr std::array kArrivals = {Arrivals::kUniform, Arrivals::kPoisson}
 inline constexpr std::array kMeasures = {Measure::kAppend,  Measure::kScan,     Measure::kRestart,
                                          Measure::kMaxRate, Measure::kTail,     Measure::kCatchUp,
                                          Measure::kDrain,   Measure::kFootprint};
+inline constexpr std::array kKeyDistributions = {KeyDistribution::kUniform, KeyDistribution::kZipf,
+                                                 KeyDistribution::kRoundRobin};
+inline constexpr std::array kPayloadFormats = {PayloadFormat::kLines, PayloadFormat::kWhole};
 inline constexpr std::array kEndings = {Ending::kKill, Ending::kStop, Ending::kKeep};
 
 // The element of `all` called `name`, or null.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "harness/driver/secrets.h"
 #include "harness/driver/settings.h"
 
 namespace walrus::harness {
@@ -15,6 +16,39 @@ constexpr std::uint64_t kQuickLeastNs = 200'000'000;
 constexpr std::uint64_t kQuickWarmupNs = 100'000'000;
 constexpr std::uint64_t kQuickMaxBytes = 256 << 20;
 constexpr std::uint64_t kQuickSearchNs = 400'000'000;  // A step has four intervals at least.
+
+std::string counted(std::uint64_t count, std::string_view noun) {
+    return fmt::format("{} {}{}", format_count(count), noun, count == 1 ? "" : "s");
+}
+
+std::string describe_values(const Workload& workload) {
+    const StreamWorkload& stream = workload.stream;
+    if (!stream.payload_file.empty()) {
+        return "values from " + stream.payload_file.substr(stream.payload_file.rfind('/') + 1);
+    }
+    std::string text = format_count(workload.payload_bytes);
+    if (workload.payload_bytes_max > 0) text += " to " + format_count(workload.payload_bytes_max);
+    if (stream.compressible_percent == 0) return text + " B random values";
+    return fmt::format("{} B values ({} % compressible)", text, stream.compressible_percent);
+}
+
+std::string describe_stream(const Workload& workload) {
+    const StreamWorkload& stream = workload.stream;
+    std::string text = counted(stream.partitions, "partition");
+    if (!stream.topic.empty()) text = fmt::format("topic {} with {}", stream.topic, text);
+    if (workload.topics > 1) text = counted(workload.topics, "topic") + " of " + text;
+    const char* each = stream.clients_per_topic && workload.topics > 1 ? " per topic" : "";
+    text += ", " + counted(workload.writers, "producer") + each;
+    if (workload.readers > 0) {
+        text += fmt::format(", {} of {}{}", counted(workload.readers, "group"),
+                            counted(stream.consumers, "consumer"), each);
+    }
+    text += ", " + describe_values(workload);
+    text += stream.keys == 0 ? ", no keys" : ", " + counted(stream.keys, "key");
+    if (stream.key_distribution == KeyDistribution::kZipf) text += " (skewed)";
+    if (workload.rate_per_s == 0) return text;
+    return fmt::format("{}, {} records/s", text, format_count(workload.rate_per_s));
+}
 
 }  // namespace
 
@@ -63,7 +97,21 @@ std::string_view ending_name(Ending ending) {
     return "unknown";
 }
 
+std::string_view key_distribution_name(KeyDistribution distribution) {
+    switch (distribution) {
+        case KeyDistribution::kUniform: return "uniform";
+        case KeyDistribution::kZipf: return "zipf";
+        case KeyDistribution::kRoundRobin: return "round-robin";
+    }
+    return "unknown";
+}
+
+std::string_view payload_format_name(PayloadFormat format) {
+    return format == PayloadFormat::kLines ? "lines" : "whole";
+}
+
 std::string describe(const Workload& workload) {
+    if (workload.stream.enabled()) return describe_stream(workload);
     std::string text =
         fmt::format("{} writer{}", workload.writers, workload.writers == 1 ? "" : "s");
     if (workload.batch > 1) text += fmt::format(", batches of {}", workload.batch);
@@ -92,6 +140,20 @@ std::uint64_t mean_payload_bytes(const Workload& workload) {
 
 std::uint32_t topics_read(const Workload& workload) {
     return workload.read_topics == 0 ? workload.topics : workload.read_topics;
+}
+
+std::uint64_t producer_count(const Workload& workload) {
+    return std::uint64_t{workload.writers} *
+           (workload.stream.clients_per_topic ? workload.topics : 1);
+}
+
+std::uint64_t group_count(const Workload& workload) {
+    return std::uint64_t{workload.readers} *
+           (workload.stream.clients_per_topic ? workload.topics : 1);
+}
+
+std::uint64_t consumer_count(const Workload& workload) {
+    return group_count(workload) * workload.stream.consumers;
 }
 
 std::uint64_t longest_load_ns(const Row& row) {
@@ -143,6 +205,12 @@ Status check_row_against(const Row& row, const SystemSpec& system, const Driver&
     if (keeps_servers(row) && driver.describe().level != Level::kServer) {
         return Error{Errc::kInvalidArgument,
                      "ending = \"keep\" needs a server; this system is an engine"};
+    }
+    if (row.workload.stream.enabled()) {
+        if (capabilities->streams) return check_supported(*capabilities, row.durability, 1, true);
+        return Error{Errc::kUnsupported,
+                     "the driver does not support partitions, keys or consumer groups; use the "
+                     "driver kafka or walrusd"};
     }
     return check_supported(*capabilities, row.durability, row.workload.topics,
                            row.workload.load == Load::kWindow || row.workload.outstanding > 1,
@@ -201,6 +269,12 @@ Status check_against(const Scenario& scenario, const Registry& registry) {
     }
     if (problems.empty()) return {};
     return Error{Errc::kInvalidArgument, fmt::format("{}", fmt::join(problems, "\n"))};
+}
+
+Scenario without_secrets(Scenario scenario) {
+    for (SystemSpec& system : scenario.systems) system.settings = mask_secrets(system.settings);
+    for (Row& row : scenario.rows) row.settings = mask_secrets(row.settings);
+    return scenario;
 }
 
 void make_quick(Scenario& scenario) {

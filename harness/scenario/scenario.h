@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "harness/driver/driver.h"
+#include "harness/scenario/stream_workload.h"
 #include "walrus/base/result.h"
 
 namespace walrus::harness {
@@ -89,6 +90,7 @@ struct Workload {
     // Stop writing after so much payload; 0: time alone decides.  kCatchUp and kDrain: what is
     // written before the readers begin.
     std::uint64_t max_bytes = 0;
+    StreamWorkload stream;
 
     bool operator==(const Workload&) const = default;
 };
@@ -99,6 +101,10 @@ std::string describe(const Workload& workload);
 std::uint64_t mean_payload_bytes(const Workload& workload);
 // How many of its topics are read.
 std::uint32_t topics_read(const Workload& workload);
+// Return the numbers of clients and groups of a Kafka workload, over all its topics.
+std::uint64_t producer_count(const Workload& workload);
+std::uint64_t group_count(const Workload& workload);
+std::uint64_t consumer_count(const Workload& workload);
 
 struct SystemSpec {
     std::string name;    // Unique in the scenario; what tables call it.
@@ -120,8 +126,9 @@ struct Row {
     Settings settings;  // Of all its systems, on top of their own.
     // kMaxRate: the bound of p99.  Open loop: a send that is later than this is late; 0: a default.
     std::uint64_t p99_ns = 0;
-    std::string baseline;      // Ratios are to this system; "" for none.
-    std::string baseline_row;  // ... in this row; "" for the same row.
+    std::string baseline;             // Ratios are to this system; "" for none.
+    std::string baseline_row;         // ... in this row; "" for the same row.
+    std::vector<std::string> expect;  // Limits for each system's results (expectation.h).
     std::uint64_t line = 0;
 
     bool operator==(const Row&) const = default;
@@ -169,6 +176,9 @@ Status check_present(const SystemSpec& system, const Registry& registry);
 // Checks drivers, their settings and what they can do.  Absent drivers (not in this build) are not
 // problems here: their rows are skipped, loudly, by the runner.
 Status check_against(const Scenario& scenario, const Registry& registry);
+
+// Returns `scenario` with its passwords and keys masked, for a bundle.
+Scenario without_secrets(Scenario scenario);
 
 // Fewer repetitions and shorter windows: to try a scenario out, not to quote its figures.
 void make_quick(Scenario& scenario);

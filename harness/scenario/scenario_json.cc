@@ -41,6 +41,21 @@ WALRUS_JSON_KEYS(Bursts) {
     io("pause_ns", v.pause_ns);
 }
 
+WALRUS_JSON_KEYS(StreamWorkload) {
+    io("partitions", v.partitions);
+    io("topic", v.topic);
+    io("keys", v.keys);
+    named(io, "key_distribution", v.key_distribution, kKeyDistributions, key_distribution_name);
+    io("compressible_percent", v.compressible_percent);
+    io("payload_pool", v.payload_pool);
+    io("payload_file", v.payload_file);
+    named(io, "payload_format", v.payload_format, kPayloadFormats, payload_format_name);
+    io("consumers", v.consumers);
+    io("clients_per_topic", v.clients_per_topic);
+    io("rebalance_every_ns", v.rebalance_every_ns);
+    io("max_lag", v.max_lag);
+}
+
 WALRUS_JSON_KEYS(Workload) {
     named(io, "load", v.load, kLoads, load_name);
     io("writers", v.writers);
@@ -59,6 +74,7 @@ WALRUS_JSON_KEYS(Workload) {
     io.later("read_topics", v.read_topics);
     io.later("cold", v.cold);
     io.later("under_load", v.under_load);
+    io.later("stream", v.stream, v.stream.enabled());
 }
 
 WALRUS_JSON_KEYS(SystemSpec) {
@@ -80,6 +96,7 @@ WALRUS_JSON_KEYS(Row) {
     io("line", v.line);
     io.later("settings", v.settings);
     io.later("p99_ns", v.p99_ns);
+    io.later("expect", v.expect, !v.expect.empty());
 }
 
 WALRUS_JSON_KEYS(Scenario) {

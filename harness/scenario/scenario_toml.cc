@@ -7,10 +7,12 @@
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/settings.h"
+#include "harness/scenario/expectation.h"
 #include "harness/scenario/names.h"
 #include "harness/scenario/omb_yaml.h"
 #include "harness/scenario/scenario.h"
 #include "harness/scenario/scenario_parts.h"
+#include "harness/scenario/stream_toml.h"
 #include "harness/scenario/toml_reader.h"
 #include "harness/scenario/workload_toml.h"
 
@@ -19,8 +21,31 @@ namespace {
 
 constexpr std::uint64_t kMaxRepetitions = 1000;
 
+void check_expectations(const Row& row, TomlTable& table) {
+    for (const std::string& text : row.expect) {
+        const auto expectation = parse_expectation(text);
+        if (!expectation) {
+            table.problem("expect", expectation.error().message);
+        } else if (expectation->needs_consumers() && row.workload.readers == 0) {
+            table.problem("expect", fmt::format("\"{}\" needs a workload with consumers", text));
+        }
+    }
+}
+
+// A kept broker is started once, with the settings of its system alone.
+void check_kept_settings(const Row& row, TomlTable& table) {
+    for (const auto& [name, value] : row.settings) {
+        if (!keeps_servers(row) || (name != "tls" && !name.starts_with("broker."))) continue;
+        table.problem("settings", fmt::format("{} must be set on the [[system]], because ending = "
+                                              "\"keep\" shares its brokers between rows",
+                                              name));
+    }
+}
+
 void check_row(const Row& row, TomlTable& table, const Scenario& scenario) {
     check_workload(row, table);
+    check_expectations(row, table);
+    check_kept_settings(row, table);
     const bool opens_again = row.measure == Measure::kScan || row.measure == Measure::kRestart;
     const bool starts = row.measure == Measure::kFootprint;
     if (keeps_servers(row) && opens_again) {
@@ -101,8 +126,13 @@ void read_row(const toml::table& node, const WorkloadSweep& defaults, Scenario& 
     row.p99_ns = table.duration_ns("p99", 0);
     row.baseline = table.text("baseline", "");
     row.baseline_row = table.text("baseline_row", "");
-    const WorkloadSweep sweep =
-        read_workload(table.table("workload"), "[[row]] workload", defaults, problems);
+    row.expect = table.texts("expect");
+    WorkloadSweep sweep = with_stream_defaults(
+        read_workload(table.table("workload"), "[[row]] workload", defaults, problems));
+    std::string& payload_file = sweep.base.stream.payload_file;
+    payload_file = find_payload_file(payload_file, scenario.path);
+    const bool has_groups = sweep.partitions.front() > 0 && sweep.base.readers > 0;
+    if (has_groups && !table.has("measure")) row.measure = Measure::kTail;
     table.finish();
 
     for (Row& expanded : expand(sweep, row)) {

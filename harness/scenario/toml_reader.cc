@@ -15,6 +15,22 @@ std::string scalar_text(const toml::node& node) {
     return "";
 }
 
+// Adds the values of `table` to `settings`, and joins the names of nested tables with dots.  Adds
+// the names of the values that are neither scalars nor tables to `invalid`.
+void flatten(const toml::table& table, const std::string& prefix, Settings& settings,
+             std::vector<std::string>& invalid) {
+    for (const auto& [key, node] : table) {
+        const std::string name = prefix + std::string(key.str());
+        if (const toml::table* nested = node.as_table()) {
+            flatten(*nested, name + ".", settings, invalid);
+        } else if (node.is_array() || node.is_date() || node.is_time() || node.is_date_time()) {
+            invalid.push_back(name);
+        } else {
+            settings[name] = scalar_text(node);
+        }
+    }
+}
+
 }  // namespace
 
 void Problems::add(std::uint64_t line, std::string_view what) {
@@ -142,13 +158,10 @@ Settings TomlTable::settings(std::string_view key) {
     Settings settings;
     const toml::table* inner = table(key);
     if (inner == nullptr) return settings;
-    for (const auto& [name, node] : *inner) {
-        if (node.is_table() || node.is_array() || node.is_date() || node.is_time() ||
-            node.is_date_time()) {
-            problem(key, fmt::format("{} must be a string, a number, true or false", name.str()));
-            continue;
-        }
-        settings[std::string(name.str())] = scalar_text(node);
+    std::vector<std::string> invalid;
+    flatten(*inner, "", settings, invalid);
+    for (const std::string& name : invalid) {
+        problem(key, fmt::format("{} must be a string, a number, true or false", name));
     }
     return settings;
 }

@@ -50,7 +50,7 @@ public:
     std::vector<std::uint64_t> counts(std::string_view key, std::uint64_t fallback,
                                       std::uint64_t least, std::uint64_t most);
     std::vector<std::string> texts(std::string_view key);
-    // Scalars of an inline table, as text.
+    // Returns the scalars of a table as text.  The names of nested tables are joined with dots.
     Settings settings(std::string_view key);
     // Null when absent.
     const toml::table* table(std::string_view key);

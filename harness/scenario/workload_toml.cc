@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "harness/scenario/stream_toml.h"
+
 namespace walrus::harness {
 namespace {
 
@@ -112,7 +114,8 @@ void check_amounts(const Row& row, TomlTable& table) {
         problem(fmt::format("measure = \"{}\" needs readers (the number of readers)",
                             measure_name(row.measure)));
     }
-    if (!reads_live(row.measure) && workload.readers > 0) {
+    const bool searches_with_groups = workload.stream.enabled() && row.measure == Measure::kMaxRate;
+    if (!reads_live(row.measure) && workload.readers > 0 && !searches_with_groups) {
         problem("readers needs measure = \"tail\", \"catch-up\" or \"drain\"");
     }
     if (workload.under_load && row.measure != Measure::kDrain) {
@@ -159,9 +162,9 @@ WorkloadSweep read_workload(const toml::table* node, const std::string& where,
     swept("batch", sweep.batch, 1, kMaxBatch);
     swept("outstanding", sweep.outstanding, 1, kMaxOutstanding);
     swept("topics", sweep.topics, 1, kMaxTopics);
-    swept("payload_bytes", sweep.payload_bytes, kMinPayloadBytes, kMaxPayloadBytes);
-    base.payload_bytes_max = table.count("payload_bytes_max", base.payload_bytes_max,
-                                         kMinPayloadBytes, kMaxPayloadBytes);
+    swept("payload_bytes", sweep.payload_bytes, 1, kMaxPayloadBytes);
+    base.payload_bytes_max =
+        table.count("payload_bytes_max", base.payload_bytes_max, 1, kMaxPayloadBytes);
     swept("rate_per_s", sweep.rate_per_s, 1, kMaxRatePerS);
     base.arrivals = enumerator(table, "arrivals", base.arrivals, kArrivals, arrivals_name);
     read_bursts(table, base.bursts);
@@ -174,6 +177,7 @@ WorkloadSweep read_workload(const toml::table* node, const std::string& where,
     base.duration_ns = table.duration_ns("duration", base.duration_ns);
     base.max_bytes = table.bytes("max_bytes", base.max_bytes);
     if (base.duration_ns == 0) table.problem("duration", "must be more than 0");
+    read_stream_keys(table, sweep);
     table.finish();
     return sweep;
 }
@@ -189,6 +193,10 @@ std::vector<Row> expand(const WorkloadSweep& sweep, Row row) {
         workload.topics = static_cast<std::uint32_t>(value);
         return fmt::format("{} topic{}", value, value == 1 ? "" : "s");
     });
+    rows = multiply(rows, sweep.partitions, [](Workload& workload, std::uint64_t value) {
+        workload.stream.partitions = static_cast<std::uint32_t>(value);
+        return fmt::format("{} partition{}", value, value == 1 ? "" : "s");
+    });
     rows = multiply(rows, sweep.batch, [](Workload& workload, std::uint64_t value) {
         workload.batch = static_cast<std::uint32_t>(value);
         return fmt::format("batch {}", value);
@@ -199,7 +207,8 @@ std::vector<Row> expand(const WorkloadSweep& sweep, Row row) {
     });
     rows = multiply(rows, sweep.writers, [](Workload& workload, std::uint64_t value) {
         workload.writers = static_cast<std::uint32_t>(value);
-        return fmt::format("{} writer{}", value, value == 1 ? "" : "s");
+        return fmt::format("{} {}{}", value, workload.stream.enabled() ? "producer" : "writer",
+                           value == 1 ? "" : "s");
     });
     return multiply(rows, sweep.outstanding, [](Workload& workload, std::uint64_t value) {
         workload.outstanding = static_cast<std::uint32_t>(value);
@@ -211,6 +220,13 @@ void check_workload(const Row& row, TomlTable& table) {
     check_load(row, table);
     check_amounts(row, table);
     check_reading(row, table);
+    if (row.workload.stream.enabled()) {
+        check_stream_workload(row, table);
+    } else if (row.workload.payload_bytes < kMinPayloadBytes) {
+        table.problem("workload",
+                      fmt::format("payload_bytes: {} is not between {} and {}",
+                                  row.workload.payload_bytes, kMinPayloadBytes, kMaxPayloadBytes));
+    }
 }
 
 }  // namespace walrus::harness

@@ -26,6 +26,10 @@ struct WorkloadSweep {
     std::vector<std::uint64_t> topics = {1};
     std::vector<std::uint64_t> payload_bytes = {Workload{}.payload_bytes};
     std::vector<std::uint64_t> rate_per_s = {0};
+    std::vector<std::uint64_t> partitions = {0};
+    // A table has set the key, so the default of a Kafka workload does not apply.
+    bool has_load = false;
+    bool has_outstanding = false;
 };
 
 // Reads the keys of a workload table, which may be null, on top of `from`.

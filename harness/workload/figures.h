@@ -34,6 +34,13 @@ struct FootprintFigures {
     std::uint64_t resident_bytes = 0;  // At the end.
 };
 
+// What the brokers' processes spent during a measurement.  It is known only for brokers on this
+// machine, and only in Kafka workloads.
+struct BrokerCost {
+    std::uint64_t cpu_ns = 0;  // 0 if it is not known.
+    std::uint64_t written_bytes = 0;
+};
+
 // What the writers saw.
 struct WriteFigures {
     std::uint64_t open_ns = 0;  // Opening the empty directory.
@@ -69,6 +76,10 @@ struct WriteFigures {
     std::vector<SearchStep> search;
     std::uint64_t sustained_rate_per_s = 0;
 
+    // Kafka workloads only.
+    std::uint64_t bytes = 0;  // Keys and values of `records`, before compression.
+    BrokerCost broker;        // During the window.
+
     FootprintFigures footprint;  // Rows that measure it only.
 
     ActivityDelta activity;  // From begin to end of the window.
@@ -96,6 +107,11 @@ struct ReadFigures {
     std::vector<std::uint64_t> series;   // Records read per interval.
     std::vector<std::uint64_t> backlog;  // Records not read yet by all readers, at each one's end.
     std::string memory_state;            // How cold "cold" was; "" where it was not asked for.
+
+    // Kafka workloads only, where a reader is a consumer group and `backlog` is the consumer lag.
+    std::uint64_t rebalances = 0;   // Assignments that consumers received after their first one.
+    std::uint64_t redelivered = 0;  // Records that a group received again after a rebalance.
+    BrokerCost broker;              // During `ns`.
 };
 
 }  // namespace walrus::harness

@@ -1,0 +1,158 @@
+// Streams: the interface for Kafka workloads, which have partitions, keys and consumer groups.
+//
+// A partition is identified by one number, topic * partitions + partition, where `topic` is the
+// position in TopicSet::names.  Every record carries a stamp, which the driver transports beside
+// the key and the value without looking at it.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "harness/driver/driver.h"
+#include "walrus/base/bytes.h"
+#include "walrus/base/result.h"
+
+namespace walrus::harness {
+
+struct TopicPlan {
+    std::uint32_t topics = 1;
+    std::uint32_t partitions = 1;  // Per topic.
+    // The name of a topic that already exists.  If it is set, no topic is created or altered.
+    std::string existing = {};
+    std::uint32_t groups = 0;  // The number of consumer groups to prepare.
+};
+
+// The topics and consumer groups of one load.  It is valid in any process that opens the system.
+struct TopicSet {
+    std::vector<std::string> names = {};
+    std::uint32_t partitions = 1;  // Per topic.
+    // For each partition, the offset at which the load began.  Consumer groups start there.
+    std::vector<std::int64_t> start_offsets = {};
+    std::vector<std::string> groups = {};
+    bool existing = false;   // Other clients may write to the topic too.
+    bool compacted = false;  // The broker may remove records that have a newer one of their key.
+
+    std::uint32_t partition_count() const {
+        return static_cast<std::uint32_t>(names.size()) * partitions;
+    }
+};
+
+// The topics [begin, end) of a TopicSet.
+struct TopicRange {
+    std::uint32_t begin = 0;
+    std::uint32_t end = 0;
+};
+
+// The bytes of all three record types are valid only during the call that passes them.
+struct OutgoingRecord {
+    std::uint32_t topic = 0;
+    Bytes key = {};  // Empty for a record without a key.
+    Bytes value = {};
+    Bytes stamp = {};
+    std::uint64_t token = 0;  // Returned in the delivery report.
+};
+
+struct DeliveryReport {
+    Bytes stamp = {};
+    std::uint64_t token = 0;
+    std::uint64_t bytes = 0;  // Key and value.
+    std::uint32_t partition = 0;
+    std::int64_t offset = -1;  // -1 if the broker did not report it.
+};
+
+struct IncomingRecord {
+    std::uint32_t partition = 0;
+    std::int64_t offset = 0;
+    Bytes key = {};
+    Bytes value = {};
+    Bytes stamp = {};  // Empty if the record has none.
+};
+
+class DeliveryListener {
+public:
+    virtual ~DeliveryListener() = default;
+
+    // Called once for each accepted record, always on the same thread.  A status of kTimeout means
+    // that the record may have been stored; any other error means that it was not.
+    virtual void delivered(const DeliveryReport& report, const Status& status) = 0;
+};
+
+// One producer with its own connections.  The client library chooses each record's partition.
+class StreamProducer {
+public:
+    virtual ~StreamProducer() = default;
+
+    // Queues the record.  Fails with kResourceExhausted if the client's buffer is full, and the
+    // caller then retries.  After any error there is no delivery report for the record.
+    virtual Status send(const OutgoingRecord& record) = 0;
+    // Fails all queued records immediately.  It may be called from any thread.
+    virtual void abandon() = 0;
+};
+
+class ConsumerListener {
+public:
+    virtual ~ConsumerListener() = default;
+
+    virtual void received(const IncomingRecord& record) = 0;
+    // Reports the consumer's complete assignment after a rebalance, which can be empty.
+    virtual void assigned(const std::vector<std::uint32_t>& partitions) = 0;
+    // Reports that a rebalance has begun.  Another call of assigned() ends it.
+    virtual void revoked() = 0;
+};
+
+// One member of a consumer group.  It commits the offsets of the records that it has received.
+// Used by one thread at a time, on which it calls its listener.  The destructor commits and leaves
+// the group.
+class GroupConsumer {
+public:
+    virtual ~GroupConsumer() = default;
+
+    // Delivers the available records, and waits up to `timeout_ms` for the first one.  Errors that
+    // the client retries by itself are not returned.
+    virtual Status poll(std::uint32_t timeout_ms) = 0;
+    // Stops or resumes fetching.  The consumer stays in its group as long as poll() is called.
+    virtual Status set_paused(bool paused) = 0;
+};
+
+// What a client can find out about a topic.
+struct TopicFacts {
+    std::uint32_t partitions = 0;
+    std::uint32_t replication = 0;
+    Durability durability = Durability::kProcess;  // According to the topic's configuration.
+};
+
+struct ScanOutcome {
+    // The broker had already deleted some offsets at or after the start offsets.
+    bool truncated = false;
+};
+
+// producer() and consumer() may be called from any thread.  The TopicSet and the listener must
+// outlive the client that they are given to.
+class Streams {
+public:
+    virtual ~Streams() = default;
+
+    // Describes the topic `existing`.  If the name is empty, describes a new topic with the
+    // cluster's defaults, which System::delete_topics() deletes again.
+    virtual Result<TopicFacts> inspect(const std::string& existing) = 0;
+    // Creates the topics, or looks up the existing one, and prepares the consumer groups.
+    // System::delete_topics() deletes what this call created.
+    virtual Result<TopicSet> open_topics(const TopicPlan& plan) = 0;
+    // Returns the end offset of each partition.
+    virtual Result<std::vector<std::int64_t>> end_offsets(const TopicSet& topics) = 0;
+    virtual Result<std::unique_ptr<StreamProducer>> producer(const TopicSet& topics,
+                                                             TopicRange range,
+                                                             DeliveryListener& listener) = 0;
+    virtual Result<std::unique_ptr<GroupConsumer>> consumer(const TopicSet& topics,
+                                                            TopicRange range,
+                                                            const std::string& group,
+                                                            ConsumerListener& listener) = 0;
+    // Reads every partition from its start offset to its present end, without a consumer group.
+    virtual Result<ScanOutcome> scan(const TopicSet& topics,
+                                     const std::function<void(const IncomingRecord&)>& visit) = 0;
+};
+
+}  // namespace walrus::harness

@@ -1,0 +1,43 @@
+// Expectations: limits such as "p99<20ms" that the results of a row must meet.
+#pragma once
+
+#include <string_view>
+
+#include "walrus/base/result.h"
+
+namespace walrus::harness {
+
+enum class ExpectedMetric {
+    kProduceP50,
+    kProduceP99,
+    kProduceP999,
+    kProduceMax,
+    kEndToEndP50,
+    kEndToEndP99,
+    kEndToEndP999,
+    kRecordsPerSecond,
+    kBytesPerSecond,
+    kLag,
+};
+
+struct Expectation {
+    ExpectedMetric metric = ExpectedMetric::kProduceP99;
+    bool is_upper_limit = true;
+    bool allows_equal = false;
+    double limit = 0;  // In nanoseconds, records per second, bytes per second or records.
+
+    bool is_met_by(double value) const {
+        if (value == limit) return allows_equal;
+        return is_upper_limit == (value < limit);
+    }
+    // Returns true if only a workload with consumers has this metric.
+    bool needs_consumers() const;
+};
+
+// Parses "METRIC<VALUE", with <, <=, > or >=.  Fails with kInvalidArgument and an example.
+Result<Expectation> parse_expectation(std::string_view text);
+
+// Parses a count such as "500", "50k" or "1.5M".  Fails with kInvalidArgument.
+Result<double> parse_count(std::string_view text);
+
+}  // namespace walrus::harness
