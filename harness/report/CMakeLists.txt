@@ -5,11 +5,13 @@ file(READ ${schema} WALRUS_RESULT_SCHEMA)
 configure_file(schema.cc.in schema.cc @ONLY)
 
 walrus_room(harness_report COLD
-  HEADERS bundle.h chart_common.h charts.h compare.h escape.h exports.h figures.h html.h
+  HEADERS bundle.h chart_common.h charts.h compare.h escape.h expectations.h exports.h
+          figures.h html.h
           page_parts.h page_style.h result.h result_json.h schema.h summary.h svg.h table_model.h
           tables.h
   SOURCES bundle.cc chart_common.cc compare.cc compare_text.cc consistency.cc dot_charts.cc
-          escape.cc export_formats.cc exports.cc figures.cc html.cc latency_chart.cc page_parts.cc
+          escape.cc expectations.cc
+          export_formats.cc exports.cc figures.cc html.cc latency_chart.cc page_parts.cc
           page_style.cc result_json.cc summary.cc svg.cc table_model.cc tables.cc time_charts.cc
           ${CMAKE_CURRENT_BINARY_DIR}/schema.cc
   DEPS         walrus::base walrus::harness_check walrus::harness_driver walrus::harness_metrics

@@ -1,0 +1,92 @@
+#include "harness/report/expectations.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "harness/driver/settings.h"
+#include "harness/scenario/expectation.h"
+
+namespace walrus::harness {
+namespace {
+
+struct MeasuredValue {
+    double value = 0;
+    std::string text;
+};
+
+// A latency of 0 means that the histogram is empty.
+std::optional<MeasuredValue> measured_latency(std::uint64_t ns) {
+    if (ns == 0) return std::nullopt;
+    return MeasuredValue{static_cast<double>(ns), format_duration(ns)};
+}
+
+// Returns the line's value of `metric`, or nothing if the row does not measure that metric.
+std::optional<MeasuredValue> measured_value(const Row& row, const Line& line,
+                                            ExpectedMetric metric) {
+    const bool counts_records = line.measure != Measure::kScan && !is_time(line.measure);
+    switch (metric) {
+        case ExpectedMetric::kProduceP50: return measured_latency(line.p50_ns);
+        case ExpectedMetric::kProduceP99: return measured_latency(line.p99_ns);
+        case ExpectedMetric::kProduceP999: return measured_latency(line.p999_ns);
+        case ExpectedMetric::kProduceMax: return measured_latency(line.slowest_ns);
+        case ExpectedMetric::kEndToEndP50: return measured_latency(line.read_p50_ns);
+        case ExpectedMetric::kEndToEndP99: return measured_latency(line.read_p99_ns);
+        case ExpectedMetric::kEndToEndP999: return measured_latency(line.read_p999_ns);
+        case ExpectedMetric::kRecordsPerSecond:
+            if (!counts_records) return std::nullopt;
+            return MeasuredValue{
+                line.figure, format_count(static_cast<std::uint64_t>(line.figure)) + " records/s"};
+        case ExpectedMetric::kBytesPerSecond: {
+            if (is_time(line.measure)) return std::nullopt;
+            const double bytes_per_s = counts_records ? line.bytes_per_s : line.figure;
+            return MeasuredValue{bytes_per_s, fmt::format("{:.2f} MB/s", bytes_per_s / 1e6)};
+        }
+        case ExpectedMetric::kLag:
+            if (row.workload.readers == 0) return std::nullopt;
+            return MeasuredValue{static_cast<double>(line.max_lag),
+                                 format_count(line.max_lag) + " records"};
+    }
+    return std::nullopt;
+}
+
+ExpectationOutcome check_expectation(const Row& row, const Line& line, const std::string& text) {
+    ExpectationOutcome outcome{
+        .row = line.row, .system = line.system, .expectation = text, .measured = "no result"};
+    const auto expectation = parse_expectation(text);
+    if (!expectation) {
+        outcome.measured = expectation.error().message;
+    } else if (line.repetitions > 0 && !line.class_mismatch) {
+        const auto measured = measured_value(row, line, expectation->metric);
+        outcome.measured = measured ? measured->text : "not measured";
+        outcome.met = measured && expectation->is_met_by(measured->value);
+    }
+    return outcome;
+}
+
+}  // namespace
+
+std::vector<ExpectationOutcome> check_expectations(const RunResult& result,
+                                                   const std::vector<Line>& lines) {
+    std::vector<ExpectationOutcome> outcomes;
+    for (const Line& line : lines) {
+        const Row& row = result.rows[line.row_index].row;
+        for (const std::string& text : row.expect) {
+            outcomes.push_back(check_expectation(row, line, text));
+        }
+    }
+    return outcomes;
+}
+
+std::string expectations_summary(const std::vector<ExpectationOutcome>& outcomes) {
+    const auto missed = std::ranges::count(outcomes, false, &ExpectationOutcome::met);
+    if (outcomes.size() == 1) {
+        return missed == 0 ? "the expectation was met" : "the expectation was missed";
+    }
+    if (missed == 0) return fmt::format("all {} expectations were met", outcomes.size());
+    return fmt::format("{} of {} expectations {} missed", missed, outcomes.size(),
+                       missed == 1 ? "was" : "were");
+}
+
+}  // namespace walrus::harness
