@@ -19,6 +19,7 @@ enum class Defect : std::uint8_t {
     kSortedUnsynced,    // Log files are given up for a sorted file that is in caches only.
     kStaleIndex,        // An index is believed whatever file it was made for.
     kDirtyRead,         // Who asks for committed records gets all.
+    kSkipCommitted,     // OffsetFetch returns the committed offset plus one.
 };
 
 #ifdef WALRUS_DEFECTS

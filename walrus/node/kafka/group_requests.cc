@@ -4,6 +4,7 @@
 #include <cctype>
 #include <set>
 
+#include "walrus/base/defect.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/node/kafka/commits.h"
 #include "walrus/node/kafka/requests.h"
@@ -199,6 +200,7 @@ OffsetFetchGroupResponse committed_of(const Context& context, const Asker& asker
             part.error = ErrorCode::kUnstableOffsetCommit;
         if (!found || part.error != ErrorCode::kNone) return;
         part.committed_offset = broker::client_offset(found->offset);
+        if (defect_on(Defect::kSkipCommitted)) ++part.committed_offset;
         part.leader_epoch = found->leader_epoch;
         part.metadata = std::move(found->metadata);
     };

@@ -8,13 +8,14 @@ if(WALRUS_BUILD_TESTS)
   set(wal_sources ${walrus}/wal/write/log_writer_commit.cc)
   set(broker_sources partition.cc partition_read.cc partition_transactions.cc placed_batches.cc)
   list(TRANSFORM broker_sources PREPEND ${walrus}/broker/partition/)
-  foreach(room wal broker)
+  set(node_kafka_sources ${walrus}/node/kafka/group_requests.cc)
+  foreach(room wal broker node_kafka)
     set_source_files_properties(${${room}_sources} TARGET_DIRECTORY walrus_${room}
                                 PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   endforeach()
 
   add_executable(walrusd-mutant mutant_main.cc defects.cc ${walrus}/node/main.cc ${wal_sources}
-                 ${broker_sources})
+                 ${broker_sources} ${node_kafka_sources})
   walrus_target(walrusd-mutant)
   set_target_properties(walrusd-mutant PROPERTIES WALRUS_BATCH_SIZE 0
                         RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/walrus/node)

@@ -40,6 +40,7 @@ constexpr KnownDefect kDefects[] = {
     {"stale-read", server<Defect::kStaleRead>},
     {"silent-flip", server<Defect::kSilentFlip>},
     {"dirty-read", server<Defect::kDirtyRead>},
+    {"skip-committed-offset", server<Defect::kSkipCommitted>},
     {"drop-at-rollover", protocol<Mutant::kRolloverBeforeDrain>},
     {"serve-after-fencing", protocol<Mutant::kServesAfterFence>},
     {"fence-without-read", protocol<Mutant::kFenceWithoutRead>},
