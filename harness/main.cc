@@ -51,7 +51,11 @@ int main(int argc, char** argv) {
     registry.add_absent("rocksdb", "built without RocksDB (librocksdb-dev)");
 #endif
 #ifdef WALRUS_HAVE_RDKAFKA
-    const auto kafka_parts = walrus::compare::find_kafka_parts(std::string(variable("PATH")));
+    std::string cache(variable("XDG_CACHE_HOME"));
+    if (cache.empty() && !variable("HOME").empty())
+        cache = std::string(variable("HOME")) + "/.cache";
+    const auto kafka_parts =
+        walrus::compare::find_kafka_parts(std::string(variable("PATH")), cache);
     registry.add(walrus::compare::make_kafka_driver(kafka_parts));
     registry.add(walrus::compare::make_walrusd_driver(kafka_parts));
 #else

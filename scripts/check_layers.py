@@ -76,7 +76,10 @@ LIBRARIES = {
     "gmock/": ("*_test.cc", "walrus/testing/*", "walrus/simulator/*"),
     "gtest/": ("*_test.cc", "*/test_*", "walrus/testing/*", "walrus/simulator/*"),
     "histedit": ("walrus/client/cli/*",),
-    "httplib": ("walrus/node/*", "walrus/client/cli/*", "compare/kafka/*", "*_test.cc"),
+    "httplib": (
+        *("walrus/node/*", "walrus/client/cli/*", "compare/kafka/*", "harness/worker/*"),
+        "*_test.cc",
+    ),
     "isa-l": ("walrus/base/*",),
     "librdkafka/": ("walrus/client/*", "compare/kafka/*", "*_test.cc"),
     "liburing": ("walrus/env/*",),
@@ -87,7 +90,7 @@ LIBRARIES = {
         *("walrus/node/*", "walrus/client/*", "walrus/wal/tool/*"),
     ),
     "openssl/": (
-        *("harness/report/*", "walrus/net/*", "walrus/protocol/*"),
+        *("harness/report/*", "walrus/net/*", "walrus/protocol/*", "compare/kafka/properties/*"),
         "walrus/node/kafka/sasl_test.cc",
     ),
     "rocksdb/": ("compare/rocksdb/*",),

@@ -1,11 +1,21 @@
+# pom.xml is part of the program, so that an installed harness can download Kafka.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS pom.xml)
+file(READ pom.xml WALRUS_KAFKA_POM)
+configure_file(kafka_pom.cc.in kafka_pom.cc @ONLY)
+
 walrus_room(compare_kafka
-  HEADERS kafka_driver.h kafka_options.h
+  HEADERS kafka_driver.h kafka_options.h properties/client_properties.h
   SOURCES cluster_view.cc kafka_admin.cc kafka_driver.cc kafka_options.cc kafka_producer.cc
           kafka_reader.cc kafka_server.cc rdkafka_handle.cc server_group.cc server_membership.cc
-          server_ports.cc server_process.cc warm_up.cc request_steps.cc
+          server_ports.cc server_process.cc warm_up.cc request_steps.cc connection_check.cc
+          kafka_download.cc kafka_streams.cc run_topics.cc server_certificate.cc
+          properties/client_properties.cc properties/java_properties.cc
+          properties/properties_file.cc properties/truststore.cc streams/group_consumer.cc
+          streams/partition_offsets.cc streams/stream_producer.cc streams/topic_handles.cc
+          ${CMAKE_CURRENT_BINARY_DIR}/kafka_pom.cc
   DEPS         walrus::base walrus::harness_driver
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json walrus::harness_metrics
-               walrus::client PkgConfig::httplib PkgConfig::rdkafka
+               walrus::client OpenSSL::Crypto PkgConfig::httplib PkgConfig::rdkafka
   LABEL        system
   TESTS        kafka_broker_test.cc kafka_driver_test.cc server_process_test.cc
                request_steps_test.cc

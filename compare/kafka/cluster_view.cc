@@ -48,9 +48,11 @@ Result<std::vector<std::uint32_t>> voters_in(const nlohmann::json& cluster) {
 
 }  // namespace
 
-Result<ClusterView> ask_server(const std::string& address, const std::string& topic,
-                               std::uint64_t timeout_ms) {
-    const auto admin = open_admin(address, static_cast<std::uint32_t>(timeout_ms));
+Result<ClusterView> ask_server(KafkaOptions options, const std::string& address,
+                               const std::string& topic, std::uint64_t timeout_ms) {
+    options.address = address;
+    const auto admin =
+        open_admin(admin_properties(options), static_cast<std::uint32_t>(timeout_ms));
     if (!admin) return admin.error();
     const auto cluster = (*admin)->cluster();
     if (!cluster) return Error{cluster.error().code, address + ": " + cluster.error().message};

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "compare/kafka/kafka_options.h"
 #include "walrus/base/result.h"
 
 namespace walrus::compare {
@@ -19,8 +20,8 @@ struct ClusterView {
 };
 
 // Asks the server at `address`, by Kafka's protocol.  kTimeout: no answer in time.
-Result<ClusterView> ask_server(const std::string& address, const std::string& topic,
-                               std::uint64_t timeout_ms);
+Result<ClusterView> ask_server(KafkaOptions options, const std::string& address,
+                               const std::string& topic, std::uint64_t timeout_ms);
 
 // Ids of the members that vote on metadata, as the walrusd with this admin address sees it.
 Result<std::vector<std::uint32_t>> ask_voters(const std::string& host, std::uint16_t admin_port);

@@ -6,6 +6,8 @@
 #include <string_view>
 #include <utility>
 
+#include "compare/kafka/rdkafka_handle.h"
+#include "compare/kafka/wait_until.h"
 #include "harness/metrics/paced_clock.h"
 
 namespace walrus::compare {
@@ -15,6 +17,7 @@ using harness::Settings;
 
 constexpr std::uint64_t kRetryNs = 2'000'000;
 constexpr std::uint64_t kLeadersNs = 30'000'000'000;
+constexpr std::uint64_t kSessionEndNs = 60'000'000'000;
 // Told even where they are Kafka's defaults.
 constexpr std::array<std::string_view, 10> kNotable = {
     "num.io.threads",    "num.network.threads",   "log.flush.interval.messages",
@@ -32,23 +35,51 @@ Result<Settings> told(const Result<std::vector<client::ConfigEntry>>& entries, b
     return config;
 }
 
-}  // namespace
-
-Result<std::unique_ptr<KafkaAdmin>> open_admin(const std::string& address,
-                                               std::uint32_t timeout_ms) {
-    return KafkaAdmin::open(
-        {.bootstrap = address,
-         .timeout_ms = timeout_ms,
-         .properties = {{"reconnect.backoff.ms", "10"}, {"socket.nagle.disable", "true"}},
-         .waits_for_server = true});
+// Fails with kBusy if the group has members.
+Status remove_group(rd_kafka_t& client, rd_kafka_queue_t& queue, const std::string& group) {
+    constexpr int kDeleteGroupMs = 30'000;
+    rd_kafka_DeleteGroup_t* request = rd_kafka_DeleteGroup_new(group.c_str());
+    rd_kafka_DeleteGroups(&client, &request, 1, nullptr, &queue);
+    rd_kafka_DeleteGroup_destroy(request);
+    const client::RdEvent event(rd_kafka_queue_poll(&queue, kDeleteGroupMs));
+    rd_kafka_resp_err_t code =
+        event == nullptr ? RD_KAFKA_RESP_ERR__TIMED_OUT : rd_kafka_event_error(event.get());
+    if (code == RD_KAFKA_RESP_ERR_NO_ERROR) {
+        std::size_t count = 0;
+        const auto* results = rd_kafka_DeleteGroups_result_groups(
+            rd_kafka_event_DeleteGroups_result(event.get()), &count);
+        if (count > 0) code = rd_kafka_error_code(rd_kafka_group_result_error(results[0]));
+    }
+    if (code == RD_KAFKA_RESP_ERR_NO_ERROR || code == RD_KAFKA_RESP_ERR_GROUP_ID_NOT_FOUND) {
+        return {};
+    }
+    return rd_error(code, "delete consumer group " + group);
 }
 
-Status make_topics(KafkaAdmin& admin, const std::vector<std::string>& names, const Settings& config,
-                   std::uint32_t replication) {
+}  // namespace
+
+Result<std::unique_ptr<KafkaAdmin>> open_admin(const Settings& properties,
+                                               std::uint32_t timeout_ms) {
+    return KafkaAdmin::open({.bootstrap = properties.at("bootstrap.servers"),
+                             .timeout_ms = timeout_ms,
+                             .properties = {properties.begin(), properties.end()},
+                             .waits_for_server = true});
+}
+
+Status make_topics(KafkaAdmin& admin, const std::vector<std::string>& names,
+                   const TopicShape& shape) {
+    // Kafka's controller rejects a request for more than 10,000 partitions.
+    const std::size_t per_request = std::max<std::size_t>(1, 2'000 / shape.partitions);
     std::vector<client::NewTopic> topics;
-    for (const std::string& name : names)
-        topics.push_back({name, 1, static_cast<int>(replication), {config.begin(), config.end()}});
-    WALRUS_RETURN_IF_ERROR(admin.create_topics(topics));
+    for (const std::string& name : names) {
+        topics.push_back({name,
+                          static_cast<int>(shape.partitions),
+                          shape.replication == 0 ? -1 : static_cast<int>(shape.replication),
+                          {shape.config.begin(), shape.config.end()}});
+        if (topics.size() < per_request && &name != &names.back()) continue;
+        WALRUS_RETURN_IF_ERROR(admin.create_topics(std::exchange(topics, {})));
+    }
+    const auto has_leader = [](const client::PartitionInfo& one) { return one.leader >= 0; };
     harness::PacedClock& clock = harness::machine_clock();
     const std::uint64_t deadline_ns = clock.monotonic_ns() + kLeadersNs;
     for (;;) {
@@ -56,13 +87,39 @@ Status make_topics(KafkaAdmin& admin, const std::vector<std::string>& names, con
         const auto cluster = admin.cluster();
         if (!cluster) return cluster.error();
         for (const client::TopicInfo& topic : cluster->topics)
-            if (topic.partitions.size() == 1 && topic.partitions[0].leader >= 0)
+            if (topic.partitions.size() == shape.partitions &&
+                std::ranges::all_of(topic.partitions, has_leader))
                 waiting.erase(topic.name);
         if (waiting.empty()) return {};
         if (clock.monotonic_ns() >= deadline_ns)
             return Error{Errc::kTimeout, "topic " + *waiting.begin() + " has no leader after 30 s"};
         clock.wait_until(clock.monotonic_ns() + kRetryNs);
     }
+}
+
+Result<client::TopicInfo> wait_for_topic(KafkaAdmin& admin, const std::string& name) {
+    Result<client::TopicInfo> topic = client::TopicInfo{};
+    wait_until(kLeadersNs, [&] {
+        topic = admin.topic(name);
+        return topic || topic.error().code != Errc::kNotFound;
+    });
+    return topic;
+}
+
+Status remove_groups(const Settings& properties, const std::vector<std::string>& groups) {
+    if (groups.empty()) return {};
+    const auto client = make_rd_handle(RD_KAFKA_PRODUCER, properties);
+    if (!client) return client.error();
+    const RdQueue queue(rd_kafka_queue_new(client->get()));
+    Status status;
+    wait_until(kSessionEndNs, [&] {
+        for (const std::string& group : groups) {
+            status = remove_group(**client, *queue, group);
+            if (!status) break;
+        }
+        return status || status.error().code != Errc::kBusy;
+    });
+    return status;
 }
 
 Status remove_topics(KafkaAdmin& admin, const std::vector<std::string>& names) {
@@ -92,10 +149,10 @@ Result<Settings> told_new_topic_config(KafkaAdmin& admin, const std::string& top
     }
 }
 
-Result<Settings> told_broker_config(KafkaAdmin& admin) {
+Result<Settings> told_broker_config(KafkaAdmin& admin, bool with_defaults) {
     const auto cluster = admin.cluster();
     if (!cluster) return cluster.error();
-    return told(admin.broker_config(cluster->answering), false);
+    return told(admin.broker_config(cluster->answering), with_defaults);
 }
 
 }  // namespace walrus::compare

@@ -8,12 +8,24 @@ namespace walrus::compare {
 
 using client::KafkaAdmin;
 
-Result<std::unique_ptr<KafkaAdmin>> open_admin(const std::string& address,
+// `properties` are those of admin_properties().
+Result<std::unique_ptr<KafkaAdmin>> open_admin(const harness::Settings& properties,
                                                std::uint32_t timeout_ms = 30'000);
 
-// With one partition each; returns when all have a leader.  One that exists is an error.
+struct TopicShape {
+    std::uint32_t partitions = 1;
+    std::uint32_t replication = 0;  // 0 selects the cluster's default.
+    harness::Settings config = {};
+};
+
+// Creates the topics and returns when all partitions have a leader.  An existing topic is an error.
 Status make_topics(KafkaAdmin& admin, const std::vector<std::string>& names,
-                   const harness::Settings& config, std::uint32_t replication);
+                   const TopicShape& shape);
+// Describes a new topic, and waits until the broker that responds has heard of it.
+Result<client::TopicInfo> wait_for_topic(KafkaAdmin& admin, const std::string& name);
+// Deletes consumer groups, and skips those that do not exist.  If a killed client is still a
+// member, it waits for the end of that member's session.
+Status remove_groups(const harness::Settings& properties, const std::vector<std::string>& groups);
 // Topics that do not exist are fine.
 Status remove_topics(KafkaAdmin& admin, const std::vector<std::string>& names);
 
@@ -21,6 +33,6 @@ Result<harness::Settings> told_topic_config(KafkaAdmin& admin, const std::string
 // Waits until the broker that is asked has heard of it.
 Result<harness::Settings> told_new_topic_config(KafkaAdmin& admin, const std::string& topic);
 // Of the broker that answers; what is not Kafka's default and what concerns durability.
-Result<harness::Settings> told_broker_config(KafkaAdmin& admin);
+Result<harness::Settings> told_broker_config(KafkaAdmin& admin, bool with_defaults = false);
 
 }  // namespace walrus::compare

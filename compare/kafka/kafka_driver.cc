@@ -4,22 +4,25 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include "compare/kafka/connection_check.h"
 #include "compare/kafka/kafka_admin.h"
+#include "compare/kafka/kafka_download.h"
 #include "compare/kafka/kafka_producer.h"
 #include "compare/kafka/kafka_reader.h"
 #include "compare/kafka/kafka_server.h"
+#include "compare/kafka/kafka_streams.h"
 #include "compare/kafka/rdkafka_handle.h"
 #include "compare/kafka/request_steps.h"
 #include "compare/kafka/server_group.h"
 #include "compare/kafka/warm_up.h"
-#include "harness/driver/external_cluster.h"
 #include "harness/driver/in_short.h"
 #include "harness/driver/nodes.h"
+#include "harness/driver/secrets.h"
 #include "harness/driver/shipped_files.h"
-#include "walrus/base/crc32c.h"
 #include "walrus/base/version.h"
 
 namespace walrus::compare {
@@ -30,31 +33,12 @@ using harness::Settings;
 
 constexpr std::uint32_t kMaxTopics = 1'000;
 constexpr std::uint64_t kStopMs = 60'000;
-constexpr std::string_view kTopicPrefix = "bench-";
-
-// Returns the prefix of a job's topic names.  It is made from the name of the job's directory,
-// which contains the random id of the run, so no two repetitions or runs share a topic.
-std::string topic_stem(const std::string& directory) {
-    std::string name = std::filesystem::path(directory).filename();
-    for (char& c : name) {
-        const bool fits = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-                          (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
-        if (!fits) c = '_';
-    }
-    // Kafka allows 249 characters.  The checksum covers the run id if that is cut off.
-    constexpr std::size_t kMaxLength = 200;
-    if (name.size() > kMaxLength) {
-        name = fmt::format("{}-{:08x}", name.substr(0, kMaxLength), crc32c(as_bytes(name)));
-    }
-    return fmt::format("{}{}-", kTopicPrefix, name);
-}
 
 struct Parts {
     Brand brand;
     Durability durability;
     KafkaOptions options;
     std::string directory;
-    std::string topic_stem;
 };
 
 class KafkaSystem final : public harness::System,
@@ -67,6 +51,7 @@ public:
     Status open(const harness::OpenRequest& request) {
         KafkaOptions& options = parts_.options;
         if (options.address.empty()) {
+            options.tls_directory = std::filesystem::absolute(request.directory);
             auto group = ServerGroup::start(
                 {.kind = {.brand = parts_.brand, .parts = machine_, .options = options},
                  .directory = request.directory,
@@ -77,11 +62,25 @@ public:
             options.address = group_->addresses();
             options.admins = group_->admins();
         }
-        auto admin = open_admin(options.address);
+        if (is_external()) WALRUS_RETURN_IF_ERROR(check_connection(admin_properties(options)));
+        auto admin = open_admin(admin_properties(options));
         if (!admin) return std::move(admin).error();
         admin_ = std::move(*admin);
+        topics_.emplace(*admin_, options, parts_.directory);
+        streams_.emplace(StreamHost{.admin = *admin_,
+                                    .options = options,
+                                    .topics = *topics_,
+                                    .durability = parts_.durability,
+                                    .create_topics = [this](auto count, auto partitions) {
+                                        return create_topics(count, partitions);
+                                    }});
         const auto cluster = admin_->cluster();
         if (!cluster) return explain(cluster.error());
+        // An external walrusd syncs by default, so its topics need another config than Kafka's.
+        if (is_external() &&
+            described(told_broker_config(*admin_, true)).contains("walrus.durability")) {
+            parts_.brand = Brand::kWalrusd;
+        }
         if (!options.replication_from_cluster) return {};
         options.replication = default_replication(parts_.durability, cluster->brokers.size());
         return {};
@@ -89,15 +88,22 @@ public:
 
     Settings effective_config() override {
         Settings config;
-        add("producer.", producer_live_, config);
-        add("consumer.", consumer_properties(parts_.options), config);
-        add("topic.", described(told_topic_config(*admin_, topic_name(0))), config);
+        const KafkaOptions& options = parts_.options;
+        const bool has_streams = !streams_->first_topic().empty();
+        const Settings producer =
+            has_streams ? stream_producer_properties(options) : producer_properties(options);
+        add("producer.", producer_live_.empty() ? producer : producer_live_, config);
+        add("consumer.",
+            has_streams ? group_consumer_properties(options) : consumer_properties(options),
+            config);
+        const std::string topic = has_streams ? streams_->first_topic() : topic_name(0);
+        add("topic.", described(told_topic_config(*admin_, topic)), config);
         add("broker.", described(told_broker_config(*admin_)), config);
         config["librdkafka"] = rd_kafka_version_str();
         config["started_by"] = is_external() ? "the user" : "the harness";
         if (is_external()) config[harness::kExternalCluster] = parts_.options.address;
         // An external broker can compress records itself, whatever the producer does.
-        if (is_external() || parts_.options.compression != "none")
+        if (is_external() || producer.at("compression.type") != "none")
             config[harness::kMayCompress] = "true";
         if (group_ != nullptr) config["nodes"] = fmt::format("{}", group_->count());
         config["replication"] = fmt::format("{}", parts_.options.replication);
@@ -105,8 +111,8 @@ public:
             config["heap"] = parts_.options.heap_initial + " to " + parts_.options.heap;
         }
         if (!parts_.options.warmed_up.empty()) config["warm_up"] = parts_.options.warmed_up;
-        config[harness::kInShort] = in_short(parts_.brand, parts_.durability, parts_.options);
-        return config;
+        config[harness::kInShort] = in_short(parts_.brand, parts_.durability, options, producer);
+        return harness::mask_secrets(std::move(config));
     }
 
     Settings counters() override {
@@ -126,29 +132,9 @@ public:
     void watch_steps() override { is_watched_ = !ask_traces(parts_.options.admins, false).empty(); }
 
     // Who creates topics is about to write: a server of our own is warmed up first.
-    Status create_topics(std::uint32_t count) override {
-        WALRUS_RETURN_IF_ERROR(explain(warm_up_once()));
-        std::vector<std::string> names;
-        for (std::uint32_t i = topics_; i < count; ++i) names.push_back(topic_name(i));
-        if (names.empty()) return {};
-        if (parts_.durability == Durability::kQuorumDisk && parts_.options.replication < 2) {
-            return Error{Errc::kUnsupported,
-                         fmt::format("durability class quorum-disk needs at least 2 brokers, but "
-                                     "the cluster at {} has 1; use durability = \"disk\"",
-                                     parts_.options.address)};
-        }
-        WALRUS_RETURN_IF_ERROR(explain(create_and_record(names)));
-        topics_ = count;
-        const auto live = told_new_topic_config(*admin_, names.front());
-        if (!live) return explain(live.error());
-        return check_topic_config(parts_.brand, parts_.durability, *live);
-    }
-
-    Status delete_topics() override {
-        const auto names = harness::recorded_topics(parts_.directory);
-        if (!names) return names.error();
-        return explain(remove_topics(*admin_, *names));
-    }
+    Status create_topics(std::uint32_t count) override { return create_topics(count, 1); }
+    Status delete_topics() override { return explain(topics_->remove_all()); }
+    harness::Streams* streams() override { return &*streams_; }
 
     Status use_transactions() override {
         parts_.options.transactional = true;
@@ -162,8 +148,7 @@ public:
             if (!probe) return std::move(probe).error();
             producer_live_ = live_properties(**probe, properties);
         }
-        std::vector<std::string> names;
-        for (std::uint32_t i = 0; i < topics_; ++i) names.push_back(topic_name(i));
+        const std::vector<std::string> names = topics_->names();
         if (parts_.options.transactional)
             properties["transactional.id"] = fmt::format("{}-{}", names.front(), writer);
         return make_kafka_producer(properties, names);
@@ -182,6 +167,7 @@ public:
                              {"replication", fmt::format("{}", parts_.options.replication)}};
         if (!parts_.options.warmed_up.empty()) settings["warmed_up"] = parts_.options.warmed_up;
         if (!parts_.options.admins.empty()) settings["admins"] = parts_.options.admins;
+        if (parts_.options.tls) settings["tls_directory"] = parts_.options.tls_directory;
         if (group_ != nullptr) {
             settings["pid"] = fmt::format("{}", fmt::join(group_->processes(), ","));
         }
@@ -237,9 +223,7 @@ private:
         return config ? *config : Settings{{"unavailable", config.error().message}};
     }
 
-    std::string topic_name(std::uint32_t topic) const {
-        return fmt::format("{}{:06}", parts_.topic_stem, topic);
-    }
+    std::string topic_name(std::uint32_t topic) const { return topics_->name(topic); }
 
     Status warm_up_once() {
         KafkaOptions& options = parts_.options;
@@ -258,31 +242,36 @@ private:
     // across repetitions is also reached by address, but its attachment sets `warmed_up`.
     bool is_external() const { return group_ == nullptr && parts_.options.warmed_up.empty(); }
 
-    // Creates the topics and records their names for delete_topics().  Fails with kAlreadyExists if
-    // one of them exists, and does not record that topic.
-    Status create_and_record(const std::vector<std::string>& names) {
-        const auto cluster = admin_->cluster();
-        if (!cluster) return cluster.error();
-        for (const client::TopicInfo& topic : cluster->topics) {
-            if (!topic.name.starts_with(parts_.topic_stem) ||
-                std::ranges::count(names, topic.name) == 0)
-                continue;
-            return Error{Errc::kAlreadyExists,
-                         fmt::format("cannot create topic '{}': it already exists on {}",
-                                     topic.name, parts_.options.address)};
+    // Creates the topics in the requested durability class, and checks that the broker agrees.
+    Status create_topics(std::uint32_t count, std::uint32_t partitions) {
+        WALRUS_RETURN_IF_ERROR(explain(warm_up_once()));
+        if (count == 0) return {};
+        const KafkaOptions& options = parts_.options;
+        if (parts_.durability == Durability::kQuorumDisk && options.replication < 2) {
+            return Error{Errc::kUnsupported,
+                         fmt::format("durability class quorum-disk needs at least 2 brokers, but "
+                                     "the cluster at {} has 1; use durability = \"disk\"",
+                                     options.address)};
         }
-        const auto earlier = harness::recorded_topics(parts_.directory);
-        if (!earlier) return earlier.error();
-        std::vector<std::string> all = *earlier;
-        all.insert(all.end(), names.begin(), names.end());
-        WALRUS_RETURN_IF_ERROR(harness::record_topics(parts_.directory, all));
-        const Settings config = topic_config(parts_.brand, parts_.durability, parts_.options);
-        Status created = make_topics(*admin_, names, config, parts_.options.replication);
-        if (!created && created.error().code == Errc::kAlreadyExists) {
-            // Another client was faster.  Leaving a topic behind is safer than deleting its topic.
-            WALRUS_RETURN_IF_ERROR(harness::record_topics(parts_.directory, *earlier));
+        WALRUS_RETURN_IF_ERROR(explain(topics_->create(
+            count, {.partitions = partitions,
+                    .replication = options.replication,
+                    .config = topic_config(parts_.brand, parts_.durability, options)})));
+        const auto live = told_new_topic_config(*admin_, topic_name(0));
+        if (!is_external()) {
+            return live ? check_topic_config(parts_.brand, parts_.durability, *live)
+                        : explain(live.error());
         }
-        return created;
+        // Other systems and restricted users may not be able to describe the flush settings.
+        if (!live || !live->contains("flush.messages")) return {};
+        const Durability offered =
+            class_of_acknowledgements(options, class_of_topic(*live, options.replication));
+        if (offered == parts_.durability) return {};
+        return Error{Errc::kUnsupported,
+                     fmt::format("a new topic on {} has durability class {}, but the scenario says "
+                                 "{}; the broker overrides or does not support the topic config",
+                                 options.address, harness::durability_name(offered),
+                                 harness::durability_name(parts_.durability))};
     }
 
     // A failure is explained by the server's end, where that is the reason.
@@ -299,7 +288,8 @@ private:
     std::unique_ptr<ServerGroup> group_;  // Null: the servers are somebody else's.
     std::unique_ptr<KafkaAdmin> admin_;
     Settings producer_live_;
-    std::uint32_t topics_ = 0;
+    std::optional<RunTopics> topics_;
+    std::optional<KafkaStreams> streams_;
     bool is_watched_ = false;
 };
 
@@ -334,26 +324,34 @@ public:
         if (brand_ == Brand::kKafka || options->nodes == 1) {
             durabilities.push_back(Durability::kOsInterval);
         }
+        // With acks=1 or acks=0, an acknowledgement promises less than the topic could.
+        for (Durability& offered : durabilities) {
+            offered = class_of_acknowledgements(*options, offered);
+        }
         return harness::Capabilities{.async_append = true,
                                      .read_back = true,
                                      .live_read = true,
                                      .max_topics = kMaxTopics,
-                                     .durabilities = std::move(durabilities)};
+                                     .durabilities = std::move(durabilities),
+                                     .streams = true};
     }
 
     Result<std::unique_ptr<harness::System>> open(
         const harness::OpenRequest& request) const override {
         auto options = parse_kafka_options(brand_, parts_, request.settings);
         if (!options) return std::move(options).error();
-        auto system =
-            std::make_unique<KafkaSystem>(Parts{.brand = brand_,
-                                                .durability = request.durability,
-                                                .options = std::move(*options),
-                                                .directory = request.directory,
-                                                .topic_stem = topic_stem(request.directory)},
-                                          parts_);
+        auto system = std::make_unique<KafkaSystem>(Parts{.brand = brand_,
+                                                          .durability = request.durability,
+                                                          .options = std::move(*options),
+                                                          .directory = request.directory},
+                                                    parts_);
         WALRUS_RETURN_IF_ERROR(system->open(request));
         return std::unique_ptr<harness::System>(std::move(system));
+    }
+
+    Result<std::string> fetch(const std::string& version) const override {
+        if (brand_ == Brand::kWalrusd) return Driver::fetch(version);
+        return download_kafka(parts_.maven, parts_.download_directory, version);
     }
 
 private:
@@ -363,12 +361,17 @@ private:
 
 }  // namespace
 
-KafkaParts find_kafka_parts(const std::string& path) {
+KafkaParts find_kafka_parts(const std::string& path, const std::string& cache) {
+    const std::string downloads = cache.empty() ? "" : cache + "/walrus/kafka";
+    // A download is the user's explicit choice, so it comes before the jars of the source tree.
+    const bool has_download = !cache.empty() && !kafka_version(downloads + "/libs").empty();
     return {
         .java = find_program("java", path),
-        .libs = WALRUS_KAFKA_LIBS,
+        .libs = has_download ? downloads + "/libs" : WALRUS_KAFKA_LIBS,
         .walrusd = harness::find_shipped_program("walrusd", WALRUS_WALRUSD_PATH, path),
-        .replicas = harness::find_shipped_program("walrus-replicas", WALRUS_REPLICAS_PATH, path)};
+        .replicas = harness::find_shipped_program("walrus-replicas", WALRUS_REPLICAS_PATH, path),
+        .maven = find_program("mvn", path),
+        .download_directory = downloads};
 }
 
 std::unique_ptr<harness::Driver> make_kafka_driver(const KafkaParts& parts) {

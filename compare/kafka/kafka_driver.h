@@ -13,7 +13,8 @@
 namespace walrus::compare {
 
 // What this build has, with Java as found in `path` (directories separated by colons).
-KafkaParts find_kafka_parts(const std::string& path);
+// `cache` is the user's cache directory, where `walrus-harness fetch kafka` puts the jars.
+KafkaParts find_kafka_parts(const std::string& path, const std::string& cache = "");
 
 std::unique_ptr<harness::Driver> make_kafka_driver(const KafkaParts& parts);
 std::unique_ptr<harness::Driver> make_walrusd_driver(const KafkaParts& parts);

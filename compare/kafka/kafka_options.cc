@@ -7,6 +7,7 @@
 #include <charconv>
 #include <string_view>
 
+#include "compare/kafka/server_certificate.h"
 #include "harness/driver/settings.h"
 #include "walrus/base/text.h"
 
@@ -79,6 +80,51 @@ void add_patience(const KafkaOptions& options, Settings& properties) {
     }
 }
 
+void override_with(const Settings& overrides, Settings& properties) {
+    for (const auto& [name, value] : overrides) properties[name] = value;
+}
+
+// Adds what every client needs to reach the brokers, and the user's common properties.
+void add_common(const KafkaOptions& options, Settings& properties) {
+    if (options.tls) {
+        properties["security.protocol"] = "ssl";
+        properties["ssl.ca.location"] = options.tls_directory + kCertificateFile;
+        // librdkafka 2.0 cannot match an IP address against a certificate.
+        properties["ssl.endpoint.identification.algorithm"] = "none";
+    }
+    override_with(options.client.common, properties);
+}
+
+// Returns the value of a producer property that the user has set, or "".
+std::string user_property(const KafkaOptions& options, const std::string& name) {
+    const std::string own = value_of(options.client.producer, name);
+    return own.empty() ? value_of(options.client.common, name) : own;
+}
+
+bool waits_for_all_replicas(const KafkaOptions& options) {
+    const std::string acks = user_property(options, "acks");
+    return acks.empty() || acks == "all" || acks == "-1";
+}
+
+// Reads the settings that pass through to brokers, topics and clients.
+Status read_overrides(harness::SettingsReader& reader, KafkaOptions& options) {
+    options.broker_overrides = reader.with_prefix("broker.");
+    options.topic_overrides = reader.with_prefix("topic.");
+    options.name_prefix = reader.text("name_prefix", "bench-");
+    options.tls = reader.flag("tls", false);
+    options.tls_directory = reader.text("tls_directory", "");
+    auto client = read_client_properties(reader);
+    if (!client) return std::move(client).error();
+    options.client = std::move(*client);
+    const bool is_external = !options.address.empty() && options.warmed_up.empty();
+    if (is_external && (options.tls || !options.broker_overrides.empty())) {
+        return Error{Errc::kInvalidArgument,
+                     "the settings tls and broker.* configure brokers that the harness starts; for "
+                     "the cluster at `address`, set client.security.protocol or client_file"};
+    }
+    return {};
+}
+
 // A name alone is a program of this build, beside walrusd.
 std::string program_path(const std::string& binary, const std::string& walrusd) {
     if (binary.find('/') != std::string::npos) return binary;
@@ -117,6 +163,8 @@ Result<KafkaOptions> parse_kafka_options(Brand brand, const KafkaParts& parts,
     options.warm_up_ns = reader.duration_ns("warm_up", kWarmUpNs);
     options.warmed_up = reader.text("warmed_up", "");
     options.admins = reader.text("admins", "");
+    const Status overrides = read_overrides(reader, options);
+    options.has_linger = settings.contains("linger_ms");
     options.linger_ms = reader.number("linger_ms", 0);
     options.batch_bytes = reader.bytes("batch_bytes", 1'000'000);
     options.batch_records = reader.number("batch_records", 10'000);
@@ -129,6 +177,7 @@ Result<KafkaOptions> parse_kafka_options(Brand brand, const KafkaParts& parts,
     WALRUS_RETURN_IF_ERROR(reader.finish());
     WALRUS_RETURN_IF_ERROR(pids);
     WALRUS_RETURN_IF_ERROR(size);
+    WALRUS_RETURN_IF_ERROR(overrides);
     if (std::ranges::find(kCompressions, options.compression) == kCompressions.end()) {
         return Error{Errc::kInvalidArgument,
                      fmt::format("setting compression: unknown value \"{}\"{}", options.compression,
@@ -151,7 +200,8 @@ Settings producer_properties(const KafkaOptions& options) {
     Settings properties = {
         {"bootstrap.servers", options.address},
         {"acks", "all"},
-        {"enable.idempotence", options.idempotence ? "true" : "false"},
+        {"enable.idempotence",
+         options.idempotence && waits_for_all_replicas(options) ? "true" : "false"},
         {"linger.ms", fmt::format("{}", options.linger_ms)},
         {"batch.size", fmt::format("{}", options.batch_bytes)},
         {"batch.num.messages", fmt::format("{}", options.batch_records)},
@@ -169,6 +219,29 @@ Settings producer_properties(const KafkaOptions& options) {
         properties["request.timeout.ms"] = fmt::format("{}", options.request_timeout_ms);
     }
     add_patience(options, properties);
+    add_common(options, properties);
+    override_with(options.client.producer, properties);
+    return properties;
+}
+
+Settings stream_producer_properties(const KafkaOptions& options) {
+    Settings properties = producer_properties(options);
+    properties.emplace("partitioner", "murmur2_random");
+    properties.emplace("queue.buffering.max.kbytes", "32768");
+    if (!options.has_linger && user_property(options, "linger.ms").empty()) {
+        properties["linger.ms"] = "5";
+    }
+    return properties;
+}
+
+Settings admin_properties(const KafkaOptions& options) {
+    Settings properties = {{"bootstrap.servers", options.address},
+                           {"reconnect.backoff.ms", "10"},
+                           {"socket.nagle.disable", "true"},
+                           {"log_level", "3"}};
+    add_common(options, properties);
+    // The admin client is a producer to librdkafka, but must not ask for a producer id.
+    properties.erase("enable.idempotence");
     return properties;
 }
 
@@ -188,7 +261,41 @@ Settings consumer_properties(const KafkaOptions& options) {
                            {"log_level", "3"}};
     if (options.transactional) properties["enable.partition.eof"] = "true";
     add_patience(options, properties);
+    add_common(options, properties);
+    override_with(options.client.consumer, properties);
+    properties["enable.auto.commit"] = "false";
     return properties;
+}
+
+Settings group_consumer_properties(const KafkaOptions& options) {
+    Settings properties = consumer_properties(options);
+    properties["enable.auto.offset.store"] = "true";
+    properties["enable.auto.commit"] = "true";
+    properties["auto.commit.interval.ms"] = "1000";
+    // After an interrupted run, the group can be deleted only when its members have timed out.
+    properties["session.timeout.ms"] = "10000";
+    // Members learn of a rebalance from a heartbeat, so this shortens the start of a run.
+    properties["heartbeat.interval.ms"] = "500";
+    override_with(options.client.common, properties);
+    override_with(options.client.consumer, properties);
+    return properties;
+}
+
+Durability class_of_topic(const Settings& live, std::uint32_t replication) {
+    const Durability synced = replication > 1 ? Durability::kQuorumDisk : Durability::kDisk;
+    if (const auto own = harness::parse_durability(value_of(live, "walrus.durability"))) {
+        return *own == Durability::kDisk ? synced : *own;
+    }
+    const std::string ms = value_of(live, "flush.ms");
+    if (value_of(live, "flush.messages") == "1" || ms == "0") return synced;
+    return ms.empty() || ms == kNever ? Durability::kProcess : Durability::kOsInterval;
+}
+
+Durability class_of_acknowledgements(const KafkaOptions& options, Durability topic_class) {
+    if (user_property(options, "acks") == "0") return Durability::kNone;
+    const bool lacks_quorum =
+        topic_class == Durability::kQuorumDisk && !waits_for_all_replicas(options);
+    return lacks_quorum ? Durability::kDisk : topic_class;
 }
 
 Settings topic_config(Brand brand, Durability durability, const KafkaOptions& options) {
@@ -215,17 +322,26 @@ Settings topic_config(Brand brand, Durability durability, const KafkaOptions& op
         case Durability::kProcess:
             // Kafka never syncs unless it is told to; Walrus does.
             if (brand == Brand::kKafka) break;
-            config["walrus.durability"] = harness::durability_name(durability);
+            config["walrus.durability"] = "process";
             break;
     }
+    override_with(options.topic_overrides, config);
     return config;
 }
 
-std::string in_short(Brand brand, Durability durability, const KafkaOptions& options) {
-    std::string text =
-        fmt::format("replication factor {}, acks=all, {}idempotent, linger.ms={}",
-                    options.replication, options.idempotence ? "" : "not ", options.linger_ms);
-    if (options.compression != "none") text += ", compression.type=" + options.compression;
+std::string in_short(Brand brand, Durability durability, const KafkaOptions& options,
+                     const Settings& producer) {
+    std::string text = fmt::format("replication factor {}, acks={}, {}idempotent, linger.ms={}",
+                                   options.replication, value_of(producer, "acks"),
+                                   value_of(producer, "enable.idempotence") == "true" ? "" : "not ",
+                                   value_of(producer, "linger.ms"));
+    for (const char* name : {"compression.type", "security.protocol"}) {
+        const std::string value = value_of(producer, name);
+        if (!value.empty() && value != "none") text += fmt::format(", {}={}", name, value);
+    }
+    if (!options.client.ignored.empty()) {
+        text += fmt::format("; ignored properties: {}", fmt::join(options.client.ignored, ", "));
+    }
     const bool synced = durability >= Durability::kDisk;
     if (brand == Brand::kKafka) {
         text += synced ? "; flush.messages=1, which syncs every batch (Kafka's documentation "
@@ -256,7 +372,7 @@ Status check_topic_config(Brand brand, Durability durability, const Settings& li
     }
     if (brand == Brand::kWalrusd) {
         const std::string own = value_of(live, "walrus.durability");
-        if (own == harness::durability_name(durability)) return {};
+        if (own == "process") return {};
         return not_of_class(durability, "walrus.durability", own);
     }
     if (messages != kNever) return not_of_class(durability, "flush.messages", messages);

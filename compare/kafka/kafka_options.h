@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "compare/kafka/properties/client_properties.h"
 #include "harness/driver/driver.h"
 
 namespace walrus::compare {
@@ -35,8 +36,17 @@ struct KafkaOptions {
     // What came of it; "": there was none yet, or the servers are somebody else's.
     std::string warmed_up;
     std::string admins;  // Of walrusd: "host:port" of its admin ports, with spaces between them.
+    harness::Settings broker_overrides;  // The settings broker.*, without that prefix.
+    bool tls = false;
+    std::string tls_directory;  // Holds the certificate (server_certificate.h) if `tls` is set.
+
+    // Topics.
+    std::string name_prefix;            // For the topics and groups that the driver creates.
+    harness::Settings topic_overrides;  // The settings topic.*, without that prefix.
 
     // The client.
+    ClientProperties client;
+    bool has_linger = false;  // The scenario has set linger_ms.
     std::uint64_t linger_ms;
     std::uint64_t batch_bytes;  // Of a message set; the server's own limit is about 1 MB.
     std::uint64_t batch_records;
@@ -60,6 +70,8 @@ struct KafkaParts {
     std::string libs = {};      // Directory of the broker's jars.
     std::string walrusd = {};   // Path of the program.
     std::string replicas = {};  // Of the program that compares what its nodes hold.
+    std::string maven = {};
+    std::string download_directory = {};  // Where `walrus-harness fetch kafka` puts the jars.
 };
 
 // kInvalidArgument: unknown settings and bad values.
@@ -73,13 +85,25 @@ std::uint32_t default_replication(harness::Durability durability, std::size_t br
 // librdkafka's properties.
 harness::Settings producer_properties(const KafkaOptions& options);
 harness::Settings consumer_properties(const KafkaOptions& options);
+harness::Settings admin_properties(const KafkaOptions& options);
+// The properties for Kafka workloads.  Their defaults follow the Java client where they matter.
+harness::Settings stream_producer_properties(const KafkaOptions& options);
+harness::Settings group_consumer_properties(const KafkaOptions& options);
+
+// Returns the durability class that a topic with the configuration `live` offers with acks=all.
+harness::Durability class_of_topic(const harness::Settings& live, std::uint32_t replication);
+// Returns the class that remains of `topic_class` with the producer's value of acks.
+harness::Durability class_of_acknowledgements(const KafkaOptions& options,
+                                              harness::Durability topic_class);
 
 // Configuration of a topic whose acknowledgements are of class `durability`.
 harness::Settings topic_config(Brand brand, harness::Durability durability,
                                const KafkaOptions& options);
 
 // What a reader of their figures has to know, in a line (harness::kInShort).
-std::string in_short(Brand brand, harness::Durability durability, const KafkaOptions& options);
+// `producer` holds the producer's properties.
+std::string in_short(Brand brand, harness::Durability durability, const KafkaOptions& options,
+                     const harness::Settings& producer);
 
 // kUnsupported: `live`, the configuration as the server tells it, is not of class `durability`.
 Status check_topic_config(Brand brand, harness::Durability durability,

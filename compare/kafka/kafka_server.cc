@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "compare/kafka/server_certificate.h"
 #include "harness/driver/file_descriptor.h"
 #include "harness/metrics/paced_clock.h"
 #include "walrus/base/random.h"
@@ -58,7 +59,8 @@ Status format_kafka(const ServerKind& kind, const ServerSpec& spec) {
 
 Result<std::vector<std::string>> kafka_command(const ServerKind& kind, const ServerSpec& spec) {
     const std::string properties = spec.directory + "/server.properties";
-    WALRUS_RETURN_IF_ERROR(harness::write_whole_file(properties, kafka_server_properties(spec)));
+    WALRUS_RETURN_IF_ERROR(harness::write_whole_file(
+        properties, kafka_server_properties(spec) + kafka_server_overrides(kind.options)));
     WALRUS_RETURN_IF_ERROR(
         harness::write_whole_file(spec.directory + "/log4j2.properties", kafka_log4j_properties()));
     std::error_code error;
@@ -102,12 +104,13 @@ Status check_parts(Brand brand, const KafkaParts& parts, const KafkaOptions& opt
     }
     if (parts.java.empty()) {
         return Error{Errc::kUnsupported,
-                     "java was not found (scripts/setup.sh --with-kafka installs it)"};
+                     "java was not found; install Java 17 or newer (scripts/setup.sh --with-kafka "
+                     "does that)"};
     }
     if (!kafka_version(options.libs).empty()) return {};
     return Error{Errc::kUnsupported,
-                 fmt::format("the broker's jars are not in {} (scripts/setup.sh --with-kafka "
-                             "fetches them)",
+                 fmt::format("the broker's jars are not in {}; run 'walrus-harness fetch kafka' or "
+                             "scripts/setup.sh --with-kafka",
                              options.libs)};
 }
 
@@ -155,7 +158,26 @@ std::vector<std::string> walrusd_command(const KafkaOptions& options, const Serv
                                        "--raft-advertise-port", number(spec.doors.controller)});
     }
     // As Kafka has it here: a topic that is gone must not come back as an empty one.
-    command.emplace_back("--auto-create-topics=false");
+    harness::Settings flags = {{"auto-create-topics", "false"}};
+    if (options.tls) {
+        const std::string certificate = options.tls_directory + kCertificateFile;
+        const std::string key = options.tls_directory + kKeyFile;
+        flags.insert({{"client-tls", "required"},
+                      {"client-tls-cert", certificate},
+                      {"client-tls-key", key}});
+        // Kafka replicates through its client listener, so its replication is encrypted too.
+        if (!spec.members.empty()) {
+            flags.insert({{"peer-tls-cert", certificate},
+                          {"peer-tls-key", key},
+                          {"peer-tls-ca", certificate}});
+        }
+    }
+    for (const auto& [setting, value] : options.broker_overrides) {
+        std::string name = setting;
+        std::ranges::replace(name, '_', '-');
+        flags[name] = value;
+    }
+    for (const auto& [name, value] : flags) command.push_back(fmt::format("--{}={}", name, value));
     for (const std::string& flag : entry_flags(spec)) command.push_back(flag);
     command.insert(command.end(), options.arguments.begin(), options.arguments.end());
     return command;
@@ -210,6 +232,7 @@ std::string kafka_server_properties(const ServerSpec& spec) {
         "socket.send.buffer.bytes=-1\n"
         "socket.receive.buffer.bytes=-1\n"
         "auto.create.topics.enable=false\n"
+        "group.initial.rebalance.delay.ms=0\n"
         // Topics of earlier repetitions must not be deleted while a later one is measured.
         "log.segment.delete.delay.ms=0\n",
         fmt::arg("id", spec.id), fmt::arg("voters", fmt::join(voters, ",")),
@@ -217,6 +240,28 @@ std::string kafka_server_properties(const ServerSpec& spec) {
         fmt::arg("clients", spec.address()), fmt::arg("controller", controller),
         fmt::arg("data", spec.data), fmt::arg("replicas", replicas),
         fmt::arg("in_sync", replicas / 2 + 1));
+}
+
+std::string kafka_server_overrides(const KafkaOptions& options) {
+    std::string text;
+    if (options.tls) {
+        // The listener keeps its name, so that the other properties need not change.
+        text = fmt::format(
+            "listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT\n"
+            "inter.broker.listener.name=PLAINTEXT\n"
+            "ssl.keystore.type=PEM\n"
+            "ssl.keystore.location={0}{1}\n"
+            "ssl.truststore.type=PEM\n"
+            "ssl.truststore.location={0}{2}\n",
+            options.tls_directory, kKeyStoreFile, kCertificateFile);
+    }
+    for (const auto& [name, value] : options.broker_overrides) {
+        text += name + "=";
+        for (const char c : value)
+            text += c == '\n' ? "\\n" : c == '\\' ? "\\\\" : std::string(1, c);
+        text += "\n";
+    }
+    return text;
 }
 
 std::string kafka_log4j_properties() {

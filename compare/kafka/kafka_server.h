@@ -25,6 +25,9 @@ std::string server_data_directory(Brand brand, const std::string& directory);
 
 // Text of the broker's configuration files.
 std::string kafka_server_properties(const ServerSpec& spec);
+// Returns the lines for TLS and for the settings broker.*.  They follow, and so override, those of
+// kafka_server_properties().
+std::string kafka_server_overrides(const KafkaOptions& options);
 std::string kafka_log4j_properties();
 // 16 random bytes as Kafka writes them: base64 for URLs, without padding.
 std::string random_kafka_cluster_id();

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "compare/kafka/cluster_view.h"
+#include "compare/kafka/server_certificate.h"
 #include "compare/kafka/wait_until.h"
 #include "harness/driver/file_descriptor.h"
 #include "walrus/base/random.h"
@@ -87,6 +88,11 @@ Status ServerGroup::lay_out(const GroupPlan& plan) {
         fs::create_directories(spec.directory, error);
         servers_.push_back({.spec = std::move(spec), .process = nullptr});
     }
+    if (kind_.options.tls) {
+        std::vector<std::string> hosts;
+        for (const Server& server : servers_) hosts.push_back(server.spec.place.host);
+        WALRUS_RETURN_IF_ERROR(make_server_certificate(kind_.options.tls_directory, hosts));
+    }
     return give_ports();
 }
 
@@ -146,7 +152,7 @@ Status ServerGroup::wait_until_formed() {
 bool ServerGroup::is_formed() {
     return std::ranges::all_of(servers_, [&](const Server& server) {
         const ServerSpec& spec = server.spec;
-        const auto view = ask_server(spec.address(), "", kAskMs);
+        const auto view = ask_server(kind_.options, spec.address(), "", kAskMs);
         if (!view || view->servers.size() != count()) return false;
         if (kind_.brand == Brand::kKafka) return true;
         const auto voters = ask_voters(spec.place.host, spec.ports.admin);
@@ -265,7 +271,7 @@ Result<std::vector<std::uint32_t>> ServerGroup::find_once(Role role, const std::
     Error last{Errc::kTimeout, "no broker is running"};
     for (std::uint32_t i = 0; i < count(); ++i) {
         if (!runs(i)) continue;
-        const auto view = ask_server(servers_[i].spec.address(), topic, kAskMs);
+        const auto view = ask_server(kind_.options, servers_[i].spec.address(), topic, kAskMs);
         if (!view) {
             last = view.error();
             continue;

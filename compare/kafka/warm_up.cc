@@ -93,16 +93,17 @@ public:
 
 private:
     Status prepare() {
-        auto admin = open_admin(options_.address);
+        auto admin = open_admin(admin_properties(options_));
         if (!admin) return std::move(admin).error();
         admin_ = std::move(*admin);
         const std::array classes = {Durability::kProcess, options_.replication > 1
                                                               ? Durability::kQuorumDisk
                                                               : Durability::kDisk};
         for (std::size_t i = 0; i < classes.size(); ++i) {
-            WALRUS_RETURN_IF_ERROR(make_topics(*admin_, {topics_[i]},
-                                               topic_config(brand_, classes[i], options_),
-                                               options_.replication));
+            WALRUS_RETURN_IF_ERROR(
+                make_topics(*admin_, {topics_[i]},
+                            {.replication = options_.replication,
+                             .config = topic_config(brand_, classes[i], options_)}));
         }
         auto producer = make_kafka_producer(producer_properties(options_), topics_);
         if (!producer) return std::move(producer).error();

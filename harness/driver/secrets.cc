@@ -34,9 +34,10 @@ std::string mask_secret_argument(const std::string& word) {
     std::size_t name_begin = 0;
     for (std::size_t equals = word.find('='); equals != std::string::npos;
          equals = word.find('=', name_begin)) {
-        if (is_secret(std::string_view(word).substr(name_begin, equals - name_begin))) {
-            return word.substr(0, equals + 1) + std::string(kMaskedSecret);
-        }
+        std::string_view name = std::string_view(word).substr(name_begin, equals - name_begin);
+        name = name.substr(0, name.find_last_not_of(" \"'") + 1);
+        name.remove_prefix(name.find_last_of(" ,") + 1);
+        if (is_secret(name)) return word.substr(0, equals + 1) + std::string(kMaskedSecret);
         name_begin = equals + 1;
     }
     return word;

@@ -1,0 +1,81 @@
+#include "compare/kafka/connection_check.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "compare/kafka/rdkafka_handle.h"
+
+namespace walrus::compare {
+namespace {
+
+constexpr int kConnectAttemptMs = 250;
+constexpr int kSilentAttempts = 15;  // Their timeouts add up to 30 s.
+constexpr int kFailedAttempts = 8;
+
+struct ConnectionFailure {
+    rd_kafka_resp_err_t code = RD_KAFKA_RESP_ERR_NO_ERROR;
+    std::string reason = "no response within 30 s";
+
+    bool is_final() const {
+        return code == RD_KAFKA_RESP_ERR__AUTHENTICATION || code == RD_KAFKA_RESP_ERR__SSL;
+    }
+};
+
+void on_connection_error(rd_kafka_t*, int code, const char* reason, void* opaque) {
+    auto& failure = *static_cast<ConnectionFailure*>(opaque);
+    if (code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && failure.code != RD_KAFKA_RESP_ERR_NO_ERROR) {
+        return;  // This summary follows the more specific error.
+    }
+    if (!failure.is_final()) failure = {static_cast<rd_kafka_resp_err_t>(code), reason};
+}
+
+const char* connection_hint(const ConnectionFailure& failure) {
+    if (failure.code == RD_KAFKA_RESP_ERR__AUTHENTICATION) {
+        return "check the username, the password and sasl.mechanism";
+    }
+    if (failure.code == RD_KAFKA_RESP_ERR__SSL) {
+        return "check security.protocol and the trusted certificates (ssl.ca.location or "
+               "ssl.truststore.location)";
+    }
+    return "check the address, and whether the listener requires TLS or SASL (security.protocol)";
+}
+
+}  // namespace
+
+Status check_connection(const harness::Settings& properties) {
+    ConnectionFailure failure;
+    client::RdConf conf(rd_kafka_conf_new());
+    for (const auto& [name, value] : properties) {
+        WALRUS_RETURN_IF_ERROR(client::set_conf(conf.get(), name, value));
+    }
+    rd_kafka_conf_set_log_cb(conf.get(), nullptr);
+    rd_kafka_conf_set_error_cb(conf.get(), on_connection_error);
+    rd_kafka_conf_set_opaque(conf.get(), &failure);
+    const auto client = client::new_handle(RD_KAFKA_CONSUMER, std::move(conf));
+    if (!client) return client.error();
+    int attempts_left = kSilentAttempts;
+    while (attempts_left-- > 0 && !failure.is_final()) {
+        // The timeout grows while nothing has failed, so that a distant cluster can respond.
+        const int timeout_ms =
+            kConnectAttemptMs *
+            (failure.code == RD_KAFKA_RESP_ERR_NO_ERROR ? kSilentAttempts - attempts_left : 1);
+        const rd_kafka_metadata_t* metadata = nullptr;
+        if (rd_kafka_metadata(client->get(), 0, nullptr, &metadata, timeout_ms) ==
+            RD_KAFKA_RESP_ERR_NO_ERROR) {
+            rd_kafka_metadata_destroy(metadata);
+            return {};
+        }
+        rd_kafka_poll(client->get(), 0);
+        if (failure.code != RD_KAFKA_RESP_ERR_NO_ERROR) {
+            attempts_left = std::min(attempts_left, kFailedAttempts);
+        }
+    }
+    return Error{Errc::kClosed,
+                 fmt::format("cannot connect to {}: {}; {}", properties.at("bootstrap.servers"),
+                             failure.reason, connection_hint(failure))};
+}
+
+}  // namespace walrus::compare

@@ -1,0 +1,116 @@
+#include "compare/kafka/kafka_streams.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "compare/kafka/streams/stream_clients.h"
+
+namespace walrus::compare {
+
+using harness::TopicSet;
+
+Result<harness::TopicFacts> KafkaStreams::inspect(const std::string& existing) {
+    if (existing.empty()) {
+        const TopicShape cluster_defaults{.config = host_.options.topic_overrides};
+        WALRUS_RETURN_IF_ERROR(host_.topics.create(1, cluster_defaults));
+    }
+    const std::string name = existing.empty() ? host_.topics.name(0) : existing;
+    const auto cluster = host_.admin.cluster();
+    if (!cluster) return cluster.error();
+    // The broker that describes the cluster may not have heard of a new topic yet.
+    const auto topic =
+        existing.empty() ? wait_for_topic(host_.admin, name) : host_.admin.topic(name);
+    if (!topic) return topic.error();
+    if (topic->partitions.empty()) {
+        return Error{Errc::kNotFound, fmt::format("topic '{}' has no partitions", name)};
+    }
+    harness::TopicFacts facts{.partitions = static_cast<std::uint32_t>(topic->partitions.size())};
+    for (const client::PartitionInfo& partition : topic->partitions) {
+        facts.replication =
+            std::max(facts.replication, static_cast<std::uint32_t>(partition.replicas.size()));
+    }
+    // Kafka's default of one replica is rarely changed, although topics are created with three.
+    if (existing.empty() && facts.replication == 1) {
+        facts.replication =
+            default_replication(harness::Durability::kProcess, cluster->brokers.size());
+    }
+    // Without the permission to describe configs, Kafka's default class is assumed.
+    const harness::Settings config =
+        told_new_topic_config(host_.admin, name).value_or(harness::Settings{});
+    facts.durability =
+        class_of_acknowledgements(host_.options, class_of_topic(config, facts.replication));
+    return facts;
+}
+
+Result<TopicSet> KafkaStreams::open_existing(const harness::TopicPlan& plan) {
+    const auto facts = inspect(plan.existing);
+    if (!facts) return facts.error();
+    if (facts->partitions != plan.partitions || facts->durability != host_.durability) {
+        return Error{
+            Errc::kInvalidArgument,
+            fmt::format("topic '{}' has {} partitions and durability class {}, but the scenario "
+                        "says {} and {}; correct the scenario, because the topic is never altered",
+                        plan.existing, facts->partitions,
+                        harness::durability_name(facts->durability), plan.partitions,
+                        harness::durability_name(host_.durability))};
+    }
+    host_.options.replication = facts->replication;
+    TopicSet topics{.names = {plan.existing}, .partitions = plan.partitions, .existing = true};
+    auto ends = end_offsets(topics);
+    if (!ends) return std::move(ends).error();
+    topics.start_offsets = std::move(*ends);
+    return topics;
+}
+
+Result<TopicSet> KafkaStreams::open_topics(const harness::TopicPlan& plan) {
+    TopicSet topics;
+    if (plan.existing.empty()) {
+        WALRUS_RETURN_IF_ERROR(host_.create_topics(plan.topics, plan.partitions));
+        topics = {.names = host_.topics.names(), .partitions = plan.partitions};
+        topics.start_offsets.resize(topics.partition_count());
+    } else {
+        auto existing = open_existing(plan);
+        if (!existing) return existing;
+        topics = std::move(*existing);
+    }
+    first_topic_ = topics.names.front();
+    auto config = told_topic_config(host_.admin, first_topic_).value_or(harness::Settings{});
+    topics.compacted = config["cleanup.policy"].find("compact") != std::string::npos;
+    auto groups = host_.topics.reserve_groups(plan.groups);
+    if (!groups) return std::move(groups).error();
+    topics.groups = std::move(*groups);
+    for (const std::string& group : topics.groups) {
+        if (!topics.existing) break;
+        WALRUS_RETURN_IF_ERROR(
+            commit_start_offsets(consumer_properties(host_.options), topics, group));
+    }
+    return topics;
+}
+
+Result<std::vector<std::int64_t>> KafkaStreams::end_offsets(const TopicSet& topics) {
+    return query_end_offsets(consumer_properties(host_.options), topics);
+}
+
+Result<std::unique_ptr<harness::StreamProducer>> KafkaStreams::producer(
+    const TopicSet& topics, harness::TopicRange range, harness::DeliveryListener& listener) {
+    return make_stream_producer(stream_producer_properties(host_.options), topics, range, listener);
+}
+
+Result<std::unique_ptr<harness::GroupConsumer>> KafkaStreams::consumer(
+    const TopicSet& topics, harness::TopicRange range, const std::string& group,
+    harness::ConsumerListener& listener) {
+    harness::Settings properties = group_consumer_properties(host_.options);
+    properties["group.id"] = group;
+    // If a broker forgets the start offsets, the group must not read the topic's whole history.
+    properties["auto.offset.reset"] = topics.existing ? "latest" : "earliest";
+    return make_group_consumer(properties, topics, range, listener);
+}
+
+Result<harness::ScanOutcome> KafkaStreams::scan(
+    const TopicSet& topics, const std::function<void(const harness::IncomingRecord&)>& visit) {
+    return scan_partitions(consumer_properties(host_.options), topics, visit);
+}
+
+}  // namespace walrus::compare

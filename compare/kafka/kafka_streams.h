@@ -1,0 +1,50 @@
+// KafkaStreams: runs Kafka workloads on any cluster that speaks Kafka's protocol.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "compare/kafka/run_topics.h"
+#include "harness/driver/streams.h"
+
+namespace walrus::compare {
+
+// What KafkaStreams uses of its system.  Everything that is referred to must outlive it.
+struct StreamHost {
+    KafkaAdmin& admin;
+    KafkaOptions& options;
+    RunTopics& topics;
+    harness::Durability durability;
+    // Creates `topics` topics of `partitions` partitions, in the system's durability class.
+    std::function<Status(std::uint32_t topics, std::uint32_t partitions)> create_topics;
+};
+
+class KafkaStreams final : public harness::Streams {
+public:
+    explicit KafkaStreams(StreamHost host) : host_(std::move(host)) {}
+
+    Result<harness::TopicFacts> inspect(const std::string& existing) override;
+    Result<harness::TopicSet> open_topics(const harness::TopicPlan& plan) override;
+    Result<std::vector<std::int64_t>> end_offsets(const harness::TopicSet& topics) override;
+    Result<std::unique_ptr<harness::StreamProducer>> producer(
+        const harness::TopicSet& topics, harness::TopicRange range,
+        harness::DeliveryListener& listener) override;
+    Result<std::unique_ptr<harness::GroupConsumer>> consumer(
+        const harness::TopicSet& topics, harness::TopicRange range, const std::string& group,
+        harness::ConsumerListener& listener) override;
+    Result<harness::ScanOutcome> scan(
+        const harness::TopicSet& topics,
+        const std::function<void(const harness::IncomingRecord&)>& visit) override;
+
+    // Returns the name of the first topic of open_topics(), or "" before that call.
+    const std::string& first_topic() const { return first_topic_; }
+
+private:
+    // Looks up the existing topic, and checks that it is what the scenario says it is.
+    Result<harness::TopicSet> open_existing(const harness::TopicPlan& plan);
+
+    StreamHost host_;
+    std::string first_topic_;
+};
+
+}  // namespace walrus::compare

@@ -1,0 +1,173 @@
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "compare/kafka/rdkafka_handle.h"
+#include "compare/kafka/streams/stream_clients.h"
+#include "compare/kafka/streams/topic_handles.h"
+
+namespace walrus::compare {
+namespace {
+
+// librdkafka retries everything else by itself.
+bool ends_consumer(rd_kafka_resp_err_t code) {
+    switch (code) {
+        case RD_KAFKA_RESP_ERR__FATAL:
+        case RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET:
+        case RD_KAFKA_RESP_ERR__BAD_COMPRESSION:
+        case RD_KAFKA_RESP_ERR__BAD_MSG:
+        case RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED:
+        case RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED:
+        case RD_KAFKA_RESP_ERR_GROUP_MAX_SIZE_REACHED:
+        case RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL:
+        case RD_KAFKA_RESP_ERR_INVALID_GROUP_ID:
+        case RD_KAFKA_RESP_ERR_INVALID_SESSION_TIMEOUT: return true;
+        default: return false;
+    }
+}
+
+class KafkaGroupConsumer final : public harness::GroupConsumer {
+public:
+    explicit KafkaGroupConsumer(harness::ConsumerListener& listener) : listener_(listener) {}
+
+    ~KafkaGroupConsumer() override {
+        if (client_ != nullptr) rd_kafka_consumer_close(client_.get());
+    }
+
+    Status open(const harness::Settings& properties, const harness::TopicSet& topics,
+                harness::TopicRange range) {
+        client::RdConf conf(rd_kafka_conf_new());
+        for (const auto& [name, value] : properties) {
+            WALRUS_RETURN_IF_ERROR(client::set_conf(conf.get(), name, value));
+        }
+        const auto auto_commit = properties.find("enable.auto.commit");
+        commits_manually_ = auto_commit != properties.end() && auto_commit->second == "false";
+        rd_kafka_conf_set_opaque(conf.get(), this);
+        rd_kafka_conf_set_rebalance_cb(conf.get(), &on_rebalance);
+        rd_kafka_conf_set_offset_commit_cb(conf.get(), &on_commit);
+        auto client = client::new_handle(RD_KAFKA_CONSUMER, std::move(conf));
+        if (!client) return std::move(client).error();
+        client_ = std::move(*client);
+        rd_kafka_poll_set_consumer(client_.get());
+        topics_.emplace(*client_, topics, range);
+        group_ = properties.at("group.id");
+        const client::RdPartitions subscription(rd_kafka_topic_partition_list_new(1));
+        for (std::uint32_t topic = range.begin; topic < range.end; ++topic) {
+            rd_kafka_topic_partition_list_add(subscription.get(), topics.names[topic].c_str(),
+                                              RD_KAFKA_PARTITION_UA);
+        }
+        return checked(rd_kafka_subscribe(client_.get(), subscription.get()), "subscribe");
+    }
+
+    Status poll(std::uint32_t timeout_ms) override {
+        for (std::uint32_t count = 0; count < kMaxPollRecords; ++count) {
+            const client::RdMessage message(rd_kafka_consumer_poll(
+                client_.get(), count > 0 ? 0 : static_cast<int>(timeout_ms)));
+            if (message == nullptr) break;
+            if (ends_consumer(message->err)) {
+                return rd_error(message->err, "consumer group " + group_,
+                                rd_kafka_message_errstr(message.get()));
+            }
+            if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) continue;
+            has_uncommitted_ = true;
+            if (const auto record = topics_->record(*message)) listener_.received(*record);
+        }
+        if (commits_manually_ && has_uncommitted_ && !is_committing_) {
+            has_uncommitted_ = false;
+            is_committing_ =
+                rd_kafka_commit(client_.get(), nullptr, 1) == RD_KAFKA_RESP_ERR_NO_ERROR;
+        }
+        return {};
+    }
+
+    Status set_paused(bool paused) override {
+        is_paused_ = paused;
+        const client::RdPartitions partitions = assignment();
+        if (partitions->cnt == 0) return {};
+        if (paused) {
+            return checked(rd_kafka_pause_partitions(client_.get(), partitions.get()), "pause");
+        }
+        WALRUS_RETURN_IF_ERROR(
+            checked(rd_kafka_resume_partitions(client_.get(), partitions.get()), "resume"));
+        // librdkafka 2.0 notices a resumed partition only when its broker thread next wakes up,
+        // which can take a second.  A request to each leader wakes these threads.
+        for (int i = 0; i < partitions->cnt; ++i) partitions->elems[i].offset = RD_KAFKA_OFFSET_END;
+        rd_kafka_offsets_for_times(client_.get(), partitions.get(), kWakeUpMs);
+        return {};
+    }
+
+private:
+    static constexpr std::uint32_t kMaxPollRecords = 500;  // The Java client's default.
+    static constexpr int kWakeUpMs = 1'000;
+
+    Status checked(rd_kafka_resp_err_t code, const std::string& action) const {
+        if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
+        return rd_error(code, action + " in consumer group " + group_);
+    }
+
+    client::RdPartitions assignment() const {
+        rd_kafka_topic_partition_list_t* list = nullptr;
+        rd_kafka_assignment(client_.get(), &list);
+        return client::RdPartitions(list != nullptr ? list : rd_kafka_topic_partition_list_new(0));
+    }
+
+    void rebalance(bool assigns, rd_kafka_topic_partition_list_t* partitions) {
+        rd_kafka_t* client = client_.get();
+        const char* protocol = rd_kafka_rebalance_protocol(client);
+        const bool is_cooperative =
+            protocol != nullptr && std::string_view(protocol) == "COOPERATIVE";
+        if (!assigns && commits_manually_) rd_kafka_commit(client, nullptr, 0);
+        // A pause would outlast the assignment, and apply again if the partition comes back.
+        if (!assigns && is_paused_) rd_kafka_resume_partitions(client, partitions);
+        if (is_cooperative) {
+            const client::RdError ignored(assigns
+                                              ? rd_kafka_incremental_assign(client, partitions)
+                                              : rd_kafka_incremental_unassign(client, partitions));
+        } else {
+            rd_kafka_assign(client, assigns ? partitions : nullptr);
+        }
+        if (!assigns) return listener_.revoked();
+        if (is_paused_) rd_kafka_pause_partitions(client, partitions);
+        const client::RdPartitions all = assignment();
+        std::vector<std::uint32_t> numbers;
+        for (int i = 0; i < all->cnt; ++i) {
+            const RdTopic topic(rd_kafka_topic_new(client, all->elems[i].topic, nullptr));
+            const auto number = topics_->number(topic.get(), all->elems[i].partition);
+            if (number) numbers.push_back(*number);
+        }
+        listener_.assigned(numbers);
+    }
+
+    static void on_rebalance(rd_kafka_t*, rd_kafka_resp_err_t event,
+                             rd_kafka_topic_partition_list_t* partitions, void* opaque) {
+        static_cast<KafkaGroupConsumer*>(opaque)->rebalance(
+            event == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS, partitions);
+    }
+
+    // A failed commit needs no handling, because the next commit includes its offsets.
+    static void on_commit(rd_kafka_t*, rd_kafka_resp_err_t, rd_kafka_topic_partition_list_t*,
+                          void* opaque) {
+        static_cast<KafkaGroupConsumer*>(opaque)->is_committing_ = false;
+    }
+
+    harness::ConsumerListener& listener_;
+    RdHandle client_;
+    std::optional<TopicHandles> topics_;
+    std::string group_;
+    bool commits_manually_ = false;
+    bool has_uncommitted_ = false;
+    bool is_committing_ = false;
+    bool is_paused_ = false;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<harness::GroupConsumer>> make_group_consumer(
+    const harness::Settings& properties, const harness::TopicSet& topics, harness::TopicRange range,
+    harness::ConsumerListener& listener) {
+    auto consumer = std::make_unique<KafkaGroupConsumer>(listener);
+    WALRUS_RETURN_IF_ERROR(consumer->open(properties, topics, range));
+    return std::unique_ptr<harness::GroupConsumer>(std::move(consumer));
+}
+
+}  // namespace walrus::compare
