@@ -11,6 +11,7 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/settings.h"
 #include "harness/report/bundle.h"
+#include "harness/report/charts.h"
 #include "harness/report/compare.h"
 #include "harness/report/exports.h"
 #include "harness/report/figures.h"
@@ -27,6 +28,7 @@ Examples:
   walrus-harness report BUNDLE                                 tables for the terminal
   walrus-harness report --format md BUNDLE >comment.md         for a pull request
   walrus-harness report --format hgrm --out histograms BUNDLE  one file per row and system
+  walrus-harness report --format svg --out chart.svg BUNDLE... which system was faster
   walrus-harness report --write BUNDLE                         regenerate the bundle's reports
   walrus-harness report --format help                          all formats)";
 
@@ -72,12 +74,13 @@ std::string list_formats() {
     for (const ExportFormat format : kExportFormats) {
         rows.push_back({std::string(export_name(format)), std::string(export_summary(format))});
     }
+    rows.push_back({"svg", "the chart of which system was faster, for one or more bundles"});
     rows.push_back({"schema", "the JSON Schema of result.json"});
     return align_columns(rows, 2);
 }
 
 std::vector<std::string> format_names() {
-    std::vector<std::string> names = {"help", "schema"};
+    std::vector<std::string> names = {"help", "schema", "svg"};
     for (const TextFormat& format : kTextFormats) names.emplace_back(format.name);
     for (const ExportFormat format : kExportFormats) names.emplace_back(export_name(format));
     return names;
@@ -119,6 +122,28 @@ std::vector<ExportFile> render(const std::string& format, const RunResult& resul
     return {};
 }
 
+// Writes one chart for all of `bundles`.  Fails if a bundle cannot be read or no row has a ratio.
+ExitCode report_chart(const std::vector<std::string>& bundles, const std::string& out) {
+    std::vector<RunResult> results;
+    for (const std::string& bundle : bundles) {
+        auto result = read_bundle(bundle);
+        if (!result) {
+            complain(result.error());
+            return result.error().code == Errc::kNotFound ? ExitCode::kUsage : ExitCode::kFailure;
+        }
+        results.push_back(std::move(*result));
+    }
+    const std::string chart = winner_svg(results);
+    const Status status =
+        chart.empty() ? Error{Errc::kNotFound,
+                              "cannot draw which system was faster: no row compares a system with "
+                              "a baseline; use --format html for the other charts"}
+                      : deliver({{"chart.svg", chart}}, out);
+    if (status) return ExitCode::kOk;
+    complain(status.error());
+    return ExitCode::kFailure;
+}
+
 // "5%", "0.05".
 std::string share_problem(const std::string& text, double& share) {
     char* end = nullptr;
@@ -135,6 +160,7 @@ std::string share_problem(const std::string& text, double& share) {
 struct BundleCommands::Arguments {
     Prover* prover = nullptr;
     std::string bundle;
+    std::vector<std::string> more_bundles;
     std::string format = "text";
     std::string out;
     bool write = false;
@@ -161,6 +187,8 @@ BundleCommands::BundleCommands(CLI::App& app, Prover* prover)
     a.report = app.add_subcommand("report", "Print or export the results of a bundle");
     a.report->footer(kReportExamples);
     a.report->add_option("bundle", a.bundle, "Bundle directory");
+    a.report->add_option("more-bundles", a.more_bundles,
+                         "More bundle directories, for --format svg");
     a.report
         ->add_option("--format", a.format,
                      "Output format (default: text). Use `help` to list the formats")
@@ -213,6 +241,15 @@ ExitCode BundleCommands::Arguments::run_report(Output output) const {
     }
     if (bundle.empty()) {
         complain({Errc::kInvalidArgument, "report: a bundle directory is required"});
+        return ExitCode::kUsage;
+    }
+    if (format == "svg" && !write && output != Output::kJson) {
+        std::vector<std::string> bundles = more_bundles;
+        bundles.insert(bundles.begin(), bundle);
+        return report_chart(bundles, out);
+    }
+    if (!more_bundles.empty()) {
+        complain({Errc::kInvalidArgument, "report: only --format svg takes several bundles"});
         return ExitCode::kUsage;
     }
     if (prover != nullptr && prover->is_bundle(bundle)) return prover->judge(bundle, "", output);

@@ -5,21 +5,21 @@ file(READ ${schema} WALRUS_RESULT_SCHEMA)
 configure_file(schema.cc.in schema.cc @ONLY)
 
 walrus_room(harness_report COLD
-  HEADERS bundle.h chart_common.h charts.h compare.h escape.h expectations.h exports.h
-          figures.h html.h
-          page_parts.h page_style.h result.h result_json.h schema.h summary.h svg.h table_model.h
-          tables.h
-  SOURCES bundle.cc chart_common.cc compare.cc compare_text.cc consistency.cc dot_charts.cc
-          escape.cc expectations.cc
-          export_formats.cc exports.cc figures.cc html.cc latency_chart.cc page_parts.cc
-          page_style.cc result_json.cc summary.cc svg.cc table_model.cc tables.cc time_charts.cc
+  HEADERS bundle.h chart_common.h charts.h compare.h escape.h expectations.h exports.h figures.h
+          html.h page_parts.h page_style.h result.h result_json.h schema.h summary.h svg.h
+          table_model.h tables.h
+  SOURCES bundle.cc chart_common.cc charts/dot_charts.cc charts/latency_chart.cc
+          charts/load_chart.cc charts/time_charts.cc charts/winner_chart.cc compare.cc
+          compare_text.cc consistency.cc escape.cc expectations.cc export_formats.cc exports.cc
+          figures.cc html.cc page_overview.cc page_parts.cc page_style.cc result_json.cc
+          stream_table.cc summary.cc svg.cc table_model.cc tables.cc
           ${CMAKE_CURRENT_BINARY_DIR}/schema.cc
   DEPS         walrus::base walrus::harness_check walrus::harness_driver walrus::harness_metrics
                walrus::harness_scenario walrus::harness_stats walrus::harness_workload
                nlohmann_json::nlohmann_json
   PRIVATE_DEPS fmt::fmt OpenSSL::Crypto
   TESTS        bundle_test.cc compare_test.cc escape_test.cc exports_test.cc page_test.cc
-               report_test.cc sample_result.cc
+               report_test.cc sample_result.cc stream_report_test.cc
   TEST_DEPS    walrus::testing
 )
 if(WALRUS_BUILD_TESTS)

@@ -34,7 +34,7 @@ LOOK = """
       return b.width == 0 || b.x < -1 || b.y < -1 || b.x + b.width > view.width + 1 ||
              b.y + b.height > view.height + 1;
     }).map(text => text.textContent);
-    const drawn = [...svg.querySelectorAll('path.curve, path.symbol')].filter(path => {
+    const drawn = [...svg.querySelectorAll('path.curve, path.symbol, path.bar')].filter(path => {
       const b = path.getBBox();
       return b.width + b.height > 0 && getComputedStyle(path).stroke != 'none';
     });
@@ -43,11 +43,14 @@ LOOK = """
       return b.left < f.left || b.right > Math.min(f.right, innerWidth);
     });
     return {title: figure.querySelector('figcaption').textContent, size: box(svg),
+            top: svg.getBoundingClientRect().top,
             drawn: drawn.length, outside: outside.length, cut};
   });
   const body = getComputedStyle(document.body);
   return {charts, background: body.backgroundColor, ink: body.color,
           widest: document.scrollingElement.scrollWidth, width: innerWidth,
+          hidden: [...document.querySelectorAll('.results td')].filter(
+            cell => cell.getBoundingClientRect().right > innerWidth).length,
           rows: document.querySelectorAll('tbody tr').length,
           traceable: document.querySelectorAll('td[data-figure][data-source][title]').length,
           titled: document.querySelectorAll('svg .symbol > title').length};
@@ -172,8 +175,8 @@ class PageTest(unittest.TestCase):
     def check_drawn(self, seen: dict):
         appends = [row for row in self.result["rows"] if row["row"]["measure"] == "append"]
         self.assertGreaterEqual(len(seen["charts"]), 2 * len(appends))
+        self.assertLess(seen["charts"][0]["top"], 500, "the first chart is on the first screen")
         for chart in seen["charts"]:
-            self.assertIn("class ", chart["title"])
             self.assertGreater(chart["drawn"], 0, chart["title"])
             self.assertGreater(chart["size"][0], 200, chart["title"])
             self.assertGreater(chart["size"][1], 40, chart["title"])
@@ -205,6 +208,7 @@ class PageTest(unittest.TestCase):
         seen = self.look("light", 390)
         self.check_drawn(seen)
         self.assertLessEqual(seen["widest"], seen["width"])
+        self.assertEqual(seen["hidden"], 0, "verdicts and latencies must be on the screen")
 
 
 if __name__ == "__main__":

@@ -193,8 +193,8 @@ private:
             }
             json& figures = line.at("figures");
             const json& old_figures = old.contains("figures") ? old.at("figures") : none;
-            for (const char* added :
-                 {"slowest_ns", "p50_ratio", "p50_ratio_low", "p50_ratio_high"}) {
+            for (const char* added : {"slowest_ns", "p50_ratio", "p50_ratio_low", "p50_ratio_high",
+                                      "bytes_per_s", "window_ns"}) {
                 if (!old_figures.contains(added)) figures.erase(added);
             }
             for (const char* ratio : {"ratio", "ratio_low", "ratio_high"}) {

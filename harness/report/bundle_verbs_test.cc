@@ -86,6 +86,27 @@ TEST_F(BundleCommandsTest, EveryFormatThatIsListedWorks) {
     EXPECT_EQ(run("report " + path("old") + " --format xls").exit_code, 2);
 }
 
+TEST_F(BundleCommandsTest, OneChartShowsTheRowsOfSeveralBundles) {
+    write_bundle("brokers", sample_stream_result(6, true));
+    const Outcome chart = run("report --format svg " + path("old") + " " + path("brokers"));
+    EXPECT_EQ(chart.exit_code, 0);
+    EXPECT_THAT(chart.output, StartsWith("<svg xmlns="));
+    EXPECT_THAT(chart.output, HasSubstr("fast vs slow"));
+    EXPECT_THAT(chart.output, HasSubstr("ours vs theirs"));
+    EXPECT_EQ(run("report " + path("old") + " " + path("brokers")).exit_code, 2);
+    write_bundle("alone", sample_stream_result(1, false));
+    const Outcome alone = run("report --format svg " + path("alone"));
+    EXPECT_EQ(alone.exit_code, 1);
+    EXPECT_THAT(alone.output, HasSubstr("no row compares a system with a baseline"));
+}
+
+TEST_F(BundleCommandsTest, TheReportOfAKafkaWorkloadVerifies) {
+    write_bundle("brokers", sample_stream_result(6, true));
+    ASSERT_EQ(run("report --write " + path("brokers")).exit_code, 0);
+    const Outcome verified = run("verify " + path("brokers"));
+    EXPECT_EQ(verified.exit_code, 0) << verified.output;
+}
+
 TEST_F(BundleCommandsTest, SeveralFilesNeedADirectory) {
     const Outcome outcome = run("report " + path("old") + " --format hgrm");
     EXPECT_EQ(outcome.exit_code, 2);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "harness/driver/in_short.h"
 #include "harness/report/figures.h"
 
 namespace walrus::harness {
@@ -31,6 +32,26 @@ std::string chart_figure(const std::string& title, const std::string& detail,
 
 std::string class_title(const std::string& what, Durability durability) {
     return fmt::format("{} \u00b7 durability class {}", what, durability_name(durability));
+}
+
+std::string line_title(const std::string& what, const Line& line) {
+    return line.derived_class == kClassNotVerifiable ? what : class_title(what, line.durability);
+}
+
+std::string wide_chart(const std::string& charts) {
+    return charts.empty() ? "" : "<div class=\"wide\">\n" + charts + "</div>\n";
+}
+
+std::string chart_panels(const std::string& charts) {
+    return charts.empty() ? "" : "<div class=\"panels\">\n" + charts + "</div>\n";
+}
+
+std::string row_charts(const RunResult& result, std::vector<const Line*> row) {
+    std::erase_if(row, [](const Line* line) { return !has_results(*line); });
+    if (row.empty()) return "";
+    return search_chart(result, row) + throughput_chart(result, row) +
+           end_to_end_chart(result, row) + latency_chart(result, row) +
+           latency_over_time_chart(result, row) + lag_chart(result, row);
 }
 
 Mark mark_of(const RunResult& result, const Line& line, const std::string& name,

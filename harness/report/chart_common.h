@@ -22,6 +22,11 @@ std::string chart_figure(const std::string& title, const std::string& detail,
                          const std::string& svg);
 // "Latency by percentile \u00b7 class disk".
 std::string class_title(const std::string& what, Durability durability);
+// Returns class_title() for the line, or `what` alone if its durability cannot be verified.
+std::string line_title(const std::string& what, const Line& line);
+// Return `charts` in the full width of the page, or side by side.  Both return "" for "".
+std::string wide_chart(const std::string& charts);
+std::string chart_panels(const std::string& charts);
 // The mark of a figure of the line; without places when `name` is no figure of it.
 Mark mark_of(const RunResult& result, const Line& line, const std::string& name,
              const std::string& title);

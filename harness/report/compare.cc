@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <set>
 
 #include "harness/report/table_model.h"
 #include "harness/stats/rank_test.h"
@@ -24,11 +25,16 @@ std::string name_of(const RunResult& result) {
                        result.revision);
 }
 
-std::vector<double> p99s(const SystemResult& system) {
+// Returns the p99 of each repetition.  For a Kafka workload with consumers, it is the end-to-end
+// latency, which the ratio of a row with a fixed rate compares.
+std::vector<double> p99s(const Line& line, const SystemResult& system) {
+    const bool is_end_to_end = line.stream.enabled && line.measure == Measure::kTail;
     std::vector<double> values;
     for (const Repetition& repetition : system.repetitions) {
         if (!repetition.measured()) continue;
-        values.push_back(static_cast<double>(repetition.write.latency_ns.quantile(0.99)));
+        const Histogram& latency_ns =
+            is_end_to_end ? repetition.read.latency_ns : repetition.write.latency_ns;
+        values.push_back(static_cast<double>(latency_ns.quantile(0.99)));
     }
     return values;
 }
@@ -155,6 +161,31 @@ private:
                                 : "the workload parameters, the measure or the ending differ",
                    "--allow-unlike-workloads");
         }
+        if (old.stream.replication != now.stream.replication) {
+            unlike(rules.allow_unlike_workloads,
+                   fmt::format("replication factor {}, was {}", now.stream.replication,
+                               old.stream.replication),
+                   "--allow-unlike-workloads");
+        }
+        if (now.stream.enabled) remark_on_settings(line, old_row, new_row);
+    }
+
+    // Names the settings that differ.  They do not prevent the comparison, because a change of
+    // settings is often its purpose.
+    void remark_on_settings(const ComparedLine& line, const Row& old_row, const Row& new_row) {
+        const auto settings_in = [&](const RunResult& result, const Row& row) {
+            const SystemSpec* system = result.scenario.find_system(line.system);
+            return merged_settings(system == nullptr ? Settings{} : system->settings, row.settings);
+        };
+        std::vector<std::pair<std::string, std::string>> differing;
+        std::ranges::set_symmetric_difference(settings_in(before_, old_row),
+                                              settings_in(after_, new_row),
+                                              std::back_inserter(differing));
+        std::set<std::string> names;
+        for (const auto& [name, value] : differing) names.insert(name);
+        if (names.empty()) return;
+        comparison_.remarks.push_back(fmt::format("{} / {}: these settings differ: {}", line.row,
+                                                  line.system, fmt::join(names, ", ")));
     }
 
     void compare(const Match& match) {
@@ -176,8 +207,8 @@ private:
         line.after = now.figure;
         line.ratio = unpaired_ratio(news, olds, after_.scenario.seed);
         line.rank_p = mann_whitney_p(news, olds);
-        line.p99_before = median(p99s(old_system));
-        line.p99_after = median(p99s(new_system));
+        line.p99_before = median(p99s(old, old_system));
+        line.p99_after = median(p99s(now, new_system));
         line.judgement = judge(line.ratio);
         if (now.is_baseline) line.gate = Gate::kReference;
         comparison_.anomalies += now.anomalies;

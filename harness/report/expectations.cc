@@ -57,7 +57,7 @@ ExpectationOutcome check_expectation(const Row& row, const Line& line, const std
     const auto expectation = parse_expectation(text);
     if (!expectation) {
         outcome.measured = expectation.error().message;
-    } else if (line.repetitions > 0 && !line.class_mismatch) {
+    } else if (has_results(line)) {
         const auto measured = measured_value(row, line, expectation->metric);
         outcome.measured = measured ? measured->text : "not measured";
         outcome.met = measured && expectation->is_met_by(measured->value);

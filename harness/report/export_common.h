@@ -8,8 +8,6 @@
 
 namespace walrus::harness {
 
-// The line may be quoted: measured, and its class is believed.
-bool quotable(const Line& line);
 // "disk/closed loop, 1 writer/walrus".
 std::string export_line_name(const Line& line);
 // The same as a file name: letters, digits, '-' and '.'.

@@ -64,16 +64,17 @@ std::vector<double> median_rates(const SystemResult& system, Figures Repetition:
     return medians;
 }
 
-// One of the latency series, in milliseconds: medians over the repetitions that count.
-std::vector<double> median_series(const SystemResult& system,
-                                  std::vector<std::uint64_t> WriteFigures::*series) {
+// Returns the median of each interval of a series over the repetitions that count, in `unit`.
+template <class Figures>
+std::vector<double> median_series(const SystemResult& system, Figures Repetition::*part,
+                                  std::vector<std::uint64_t> Figures::*series, double unit) {
     std::vector<std::vector<double>> intervals;
     for (const Repetition& repetition : system.repetitions) {
         if (!repetition.measured()) continue;
-        const auto& values = repetition.write.*series;
+        const auto& values = repetition.*part.*series;
         if (intervals.size() < values.size()) intervals.resize(values.size());
         for (std::size_t i = 0; i < values.size(); ++i) {
-            intervals[i].push_back(ms(static_cast<double>(values[i])));
+            intervals[i].push_back(static_cast<double>(values[i]) / unit);
         }
     }
     std::vector<double> medians;
@@ -134,7 +135,7 @@ json benchmark_entry(const Line& line, const Row& row, const Repetition& repetit
                   {"per_family_instance_index", line.system_index},
                   {"repetitions", line.repetitions},
                   {"repetition_index", index},
-                  {"threads", row.workload.writers},
+                  {"threads", producer_count(row.workload)},
                   {"iterations", write.records},
                   {"time_unit", "ns"},
                   {"label", fmt::format("class {}", durability_name(line.durability))}};
@@ -158,12 +159,26 @@ json benchmark_entry(const Line& line, const Row& row, const Repetition& repetit
     // Time per record, so that less is better as everywhere in that format.
     set_time(figure > 0 ? kNsPerSecond / figure : 0, records > 0 ? cpu_us * 1000 / records : 0);
     entry["items_per_second"] = figure;
-    entry["bytes_per_second"] = figure * static_cast<double>(mean_payload_bytes(row.workload));
+    const double record_bytes = write.bytes > 0 && records > 0
+                                    ? static_cast<double>(write.bytes) / records
+                                    : static_cast<double>(mean_payload_bytes(row.workload));
+    entry["bytes_per_second"] = figure * record_bytes;
+    if (line.stream.enabled && repetition.read.latency_ns.count() > 0) {
+        entry["end_to_end_p50_ns"] = repetition.read.latency_ns.quantile(0.5);
+        entry["end_to_end_p99_ns"] = repetition.read.latency_ns.quantile(0.99);
+    }
     if (has_append_latency(line.measure)) {
         entry["p50_ns"] = write.latency_ns.quantile(0.5);
         entry["p99_ns"] = write.latency_ns.quantile(0.99);
     }
     return entry;
+}
+
+// Returns the mean size of a record.  It is measured if the values come from a file.
+std::uint64_t message_size(const Workload& workload, const Line& line) {
+    if (workload.stream.payload_file.empty() || line.figure == 0)
+        return mean_payload_bytes(workload);
+    return static_cast<std::uint64_t>(std::llround(line.bytes_per_s / line.figure));
 }
 
 std::uint64_t fact_number(const RunResult& result, const char* name) {
@@ -179,21 +194,32 @@ std::string export_open_messaging(const RunResult& result, const Line& line) {
     ordered_json document = {
         {"workload", fmt::format("{} (class {})", line.row, durability_name(line.durability))},
         {"driver", line.system},
-        {"messageSize", mean_payload_bytes(workload)},
+        {"messageSize", message_size(workload, line)},
         {"topics", workload.topics},
-        {"partitions", 1},
-        {"producersPerTopic", std::max(1U, workload.writers / std::max(1U, workload.topics))},
-        {"consumersPerTopic", workload.readers},
-        {"publishRate", median_rates(system, &Repetition::write)}};
-    const std::size_t intervals = document["publishRate"].size();
-    const std::vector<double> none(intervals, 0);
-    document["publishErrorRate"] = none;
+        {"partitions", std::max(1U, workload.stream.partitions)},
+        {"producersPerTopic",
+         std::max<std::uint64_t>(1, producer_count(workload) / std::max(1U, workload.topics))},
+        {"consumersPerTopic", workload.readers * workload.stream.consumers}};
     const std::vector<double> read = median_rates(system, &Repetition::read);
-    document["consumeRate"] = read.empty() ? none : read;
-    document["backlog"] = none;
-    document["publishLatency50pct"] = median_series(system, &WriteFigures::series_p50_ns);
-    document["publishLatency99pct"] = median_series(system, &WriteFigures::series_p99_ns);
-    document["publishLatencyMax"] = median_series(system, &WriteFigures::series_max_ns);
+    std::vector<double> published = median_rates(system, &Repetition::write);
+    if (published.empty()) published.resize(read.size());
+    const std::size_t intervals = published.size();
+    const std::vector<double> none(intervals, 0);
+    const auto or_none = [&](const std::vector<double>& values) {
+        return values.empty() ? none : values;
+    };
+    const auto latencies = [&](std::vector<std::uint64_t> WriteFigures::*series) {
+        const auto values = median_series(system, &Repetition::write, series, kNsPerMs);
+        return line.stream.enabled ? or_none(values) : values;
+    };
+    document["publishRate"] = published;
+    document["publishErrorRate"] = none;
+    document["consumeRate"] = or_none(read);
+    document["backlog"] =
+        or_none(median_series(system, &Repetition::read, &ReadFigures::backlog, 1));
+    document["publishLatency50pct"] = latencies(&WriteFigures::series_p50_ns);
+    document["publishLatency99pct"] = latencies(&WriteFigures::series_p99_ns);
+    document["publishLatencyMax"] = latencies(&WriteFigures::series_max_ns);
     // What OpenMessaging's charts look for, also when there is nothing to show.
     document["aggregatedPublishDelayLatencyQuantiles"] = ordered_json::object();
     document["aggregatedEndToEndLatencyQuantiles"] = ordered_json::object();
@@ -216,7 +242,7 @@ std::string export_open_messaging(const RunResult& result, const Line& line) {
 std::string export_google_benchmark(const RunResult& result, const std::vector<Line>& lines) {
     json entries = json::array();
     for (const Line& line : lines) {
-        if (!quotable(line)) continue;
+        if (!has_results(line)) continue;
         std::uint32_t index = 0;
         for (const Repetition& repetition : system_of(result, line).repetitions) {
             if (!repetition.measured()) continue;

@@ -32,7 +32,7 @@ json github_entry(const std::string& name, const char* unit, double value, const
 json github_bigger(const std::vector<Line>& lines) {
     json entries = json::array();
     for (const Line& line : lines) {
-        if (!quotable(line) || is_time(line.measure)) continue;
+        if (!has_results(line) || is_time(line.measure)) continue;
         json entry =
             github_entry(export_line_name(line),
                          line.measure == Measure::kScan ? "B/s" : "records/s", line.figure, line);
@@ -45,7 +45,7 @@ json github_bigger(const std::vector<Line>& lines) {
 json github_smaller(const std::vector<Line>& lines) {
     json entries = json::array();
     for (const Line& line : lines) {
-        if (!quotable(line)) continue;
+        if (!has_results(line)) continue;
         const std::string name = export_line_name(line);
         if (is_time(line.measure)) {
             json entry = github_entry(fmt::format("{} {}", name, measure_name(line.measure)), "s",
@@ -57,6 +57,15 @@ json github_smaller(const std::vector<Line>& lines) {
             entries.push_back(github_entry(name + " p99", "ns", double(line.p99_ns), line));
             entries.push_back(github_entry(name + " p99.9", "ns", double(line.p999_ns), line));
         }
+        if (!line.stream.enabled) continue;
+        const auto add_known = [&](const char* what, const char* unit, auto value) {
+            if (value == 0) return;
+            entries.push_back(github_entry(name + what, unit, static_cast<double>(value), line));
+        };
+        add_known(" end-to-end p50", "ns", line.read_p50_ns);
+        add_known(" end-to-end p99", "ns", line.read_p99_ns);
+        add_known(" end-to-end p99.9", "ns", line.read_p999_ns);
+        add_known(" broker CPU", "s/GB", line.broker_cpu_s_per_gb);
     }
     return entries;
 }
@@ -65,7 +74,7 @@ json github_smaller(const std::vector<Line>& lines) {
 json bencher(const std::vector<Line>& lines) {
     json document = json::object();
     for (const Line& line : lines) {
-        if (!quotable(line)) continue;
+        if (!has_results(line)) continue;
         json& entry = document[export_line_name(line)];
         if (is_time(line.measure)) {
             entry["latency"] = {{"value", line.figure * kNsPerSecond},
@@ -78,6 +87,16 @@ json bencher(const std::vector<Line>& lines) {
         if (has_append_latency(line.measure)) {
             entry["latency"] = {{"value", double(line.p50_ns)}};
             entry["latency-p99"] = {{"value", double(line.p99_ns)}};
+        }
+        if (!line.stream.enabled) continue;
+        entry["bytes-per-second"] = {{"value", line.bytes_per_s}};
+        if (line.stream.groups > 0) entry["consumer-lag"] = {{"value", line.max_lag}};
+        if (line.read_p99_ns > 0) {
+            entry["end-to-end-latency"] = {{"value", line.read_p50_ns}};
+            entry["end-to-end-latency-p99"] = {{"value", line.read_p99_ns}};
+        }
+        if (line.broker_cpu_s_per_gb > 0) {
+            entry["broker-cpu-seconds-per-gb"] = {{"value", line.broker_cpu_s_per_gb}};
         }
     }
     return document;
@@ -96,7 +115,7 @@ std::string csv(const std::vector<Line>& lines) {
     for (const std::string& name : names) text += "," + name;
     text += "\n";
     for (const Line& line : lines) {
-        if (!quotable(line)) continue;
+        if (!has_results(line)) continue;
         text += fmt::format("{},{},{},{},{}", durability_name(line.durability), csv_text(line.row),
                             csv_text(line.system), measure_name(line.measure), verdict_text(line));
         const std::vector<Figure> figures = figures_of(line);
@@ -110,10 +129,6 @@ std::string csv(const std::vector<Line>& lines) {
 }
 
 }  // namespace
-
-bool quotable(const Line& line) {
-    return line.repetitions > 0 && !line.class_mismatch;
-}
 
 std::string export_line_name(const Line& line) {
     return fmt::format("{}/{}/{}", durability_name(line.durability), line.row, line.system);
@@ -173,7 +188,9 @@ std::vector<ExportFile> export_result(ExportFormat format, const RunResult& resu
     const auto each_line = [&](std::string_view extension, auto text_of) {
         std::vector<ExportFile> files;
         for (const Line& line : lines) {
-            if (!quotable(line) || !has_append_latency(line.measure)) continue;
+            // OpenMessaging's format also holds the consume rate and the backlog of a drain.
+            const bool drains = line.stream.enabled && format == ExportFormat::kOpenMessaging;
+            if (!has_results(line) || !(has_append_latency(line.measure) || drains)) continue;
             files.push_back({export_file_name(line, extension), text_of(line)});
         }
         return files;
@@ -182,10 +199,17 @@ std::vector<ExportFile> export_result(ExportFormat format, const RunResult& resu
         case ExportFormat::kOpenMessaging:
             return each_line("json",
                              [&](const Line& line) { return export_open_messaging(result, line); });
-        case ExportFormat::kHdr:
-            return each_line("hgrm", [&](const Line& line) {
+        case ExportFormat::kHdr: {
+            std::vector<ExportFile> files = each_line("hgrm", [&](const Line& line) {
                 return export_hdr(merged_latency(system_of(result, line)));
             });
+            for (const Line& line : lines) {
+                if (!has_results(line) || !line.stream.enabled || line.read_p99_ns == 0) continue;
+                files.push_back({export_file_name(line, "end-to-end.hgrm"),
+                                 export_hdr(merged_end_to_end_latency(system_of(result, line)))});
+            }
+            return files;
+        }
         case ExportFormat::kGoogleBenchmark:
             return {{"gbench.json", export_google_benchmark(result, lines)}};
         case ExportFormat::kGithubBigger:

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "harness/driver/in_short.h"
+#include "harness/report/expectations.h"
 
 namespace walrus::harness {
 namespace {
@@ -50,23 +51,29 @@ json line_json(const RunResult& result, const Line& line) {
     for (const Repetition& repetition : row.systems[line.system_index].repetitions) {
         each.push_back(repetition.measured() ? json(figure_of(row.row, repetition)) : json());
     }
-    return {{"row", line.row},
-            {"system", line.system},
-            {"measure", measure_name(line.measure)},
-            {"workload", line.workload},
-            {"declared_class", durability_name(line.durability)},
-            {"derived_class", line.derived_class},
-            {"withheld", line.class_mismatch},
-            {"skipped", line.skipped},
-            {"baseline", line.baseline},
-            {"is_baseline", line.is_baseline},
-            {"verdict", judgement_name(line.judgement)},
-            {"p50_verdict", judgement_name(line.p50_judgement)},
-            {"no_verdict", line.no_verdict},
-            {"anomalies", line.anomaly_summary},
-            {"warnings", line.warnings},
-            {"figures", to_json_object(figures_of(line))},
-            {"each_repetition", each}};
+    json document = {{"row", line.row},
+                     {"system", line.system},
+                     {"measure", measure_name(line.measure)},
+                     {"workload", line.workload},
+                     {"declared_class", durability_name(line.durability)},
+                     {"derived_class", line.derived_class},
+                     {"withheld", line.class_mismatch},
+                     {"skipped", line.skipped},
+                     {"baseline", line.baseline},
+                     {"is_baseline", line.is_baseline},
+                     {"verdict", judgement_name(line.judgement)},
+                     {"p50_verdict", judgement_name(line.p50_judgement)},
+                     {"no_verdict", line.no_verdict},
+                     {"anomalies", line.anomaly_summary},
+                     {"warnings", line.warnings},
+                     {"figures", to_json_object(figures_of(line))},
+                     {"each_repetition", each}};
+    for (const ExpectationOutcome& outcome : check_expectations(result, {line})) {
+        document["expectations"].push_back({{"expectation", outcome.expectation},
+                                            {"measured", outcome.measured},
+                                            {"met", outcome.met}});
+    }
+    return document;
 }
 
 bool same_number(const json& a, const json& b) {
@@ -125,6 +132,47 @@ void add_disk_figures(const Line& line, const std::string& each, std::vector<Fig
     figures.push_back({"p50_over_floor", line.p50_over_floor, "x", each + "/write/latency_ns"});
     figures.push_back({"floor_p50_ns", double(line.floor_p50_ns), "ns",
                        line.own_floor ? each + "/floor" : "/floor"});
+}
+
+// Appends the figures that only Kafka workloads have.  `each` is as in add_disk_figures().
+void add_stream_figures(const Line& line, const std::string& each, std::vector<Figure>& figures) {
+    const auto add = [&](const char* name, auto value, const char* unit, std::string source) {
+        figures.push_back({name, static_cast<double>(value), unit, std::move(source)});
+    };
+    const StreamSummary& stream = line.stream;
+    const std::string workload = fmt::format("/rows/{}/row/workload", line.row_index);
+    add("partitions", stream.partitions, "", workload + "/stream/partitions");
+    add("producers", stream.producers, "", workload + "/writers");
+    add("groups", stream.groups, "", workload + "/readers");
+    add("consumers", stream.consumers, "", workload + "/stream/consumers");
+    if (stream.replication > 0) {
+        add("replication", stream.replication, "", each + "/write/effective_config/replication");
+    }
+    if (line.measure == Measure::kTail) {
+        add("read_p999_ns", line.read_p999_ns, "ns", each + "/read/latency_ns");
+    }
+    if (stream.groups > 0) {
+        add("max_lag", line.max_lag, "records", each + "/read/backlog");
+        add("rebalances", stream.rebalances, "", each + "/read");
+        add("redelivered", stream.redelivered, "records", each + "/read");
+    }
+    if (line.broker_cpu_s_per_gb > 0) {
+        add("broker_cpu_s_per_gb", line.broker_cpu_s_per_gb, "s/GB",
+            each + (reads_backlog(line.measure) ? "/read" : "/write") + "/broker/cpu_ns");
+    }
+    if (line.broker_write_factor > 0) {
+        add("broker_write_factor", line.broker_write_factor, "",
+            each + "/write/broker/written_bytes");
+    }
+}
+
+// Appends the throughput in bytes, the window, and the figures of a Kafka workload.
+void add_volume_figures(const Line& line, const std::string& each, std::vector<Figure>& figures) {
+    if (line.measure == Measure::kScan || is_time(line.measure)) return;
+    figures.push_back({"bytes_per_s", line.bytes_per_s, "B/s", each + figure_source(line.measure)});
+    figures.push_back({"window_ns", static_cast<double>(line.window_ns), "ns",
+                       each + (reads_backlog(line.measure) ? "/read/ns" : "/write/window_ns")});
+    if (line.stream.enabled) add_stream_figures(line, each, figures);
 }
 
 }  // namespace
@@ -191,6 +239,7 @@ std::vector<Figure> figures_of(const Line& line) {
     if (has_append_latency(line.measure))
         add("slowest_ns", double(line.slowest_ns), "ns", "/write/latency_ns");
     if (line.p50_ratio.valid()) add_ratio("p50_ratio", line.p50_ratio, latency);
+    add_volume_figures(line, each, figures);
     return figures;
 }
 

@@ -4,10 +4,12 @@
 
 #include <algorithm>
 #include <map>
+#include <numeric>
+#include <utility>
 
-#include "harness/driver/settings.h"
-#include "harness/report/charts.h"
+#include "harness/report/chart_common.h"
 #include "harness/report/figures.h"
+#include "harness/report/page_overview.h"
 #include "harness/report/page_parts.h"
 #include "harness/report/svg.h"
 #include "harness/report/table_model.h"
@@ -15,88 +17,11 @@
 namespace walrus::harness {
 namespace {
 
-std::string host_value(const RunResult& result, const std::string& name) {
-    const auto found = result.host.find(name);
-    return found == result.host.end() ? "unknown" : found->second;
-}
-
-std::string legend(const RunResult& result) {
-    std::string text = "<ul class=\"legend\">\n";
-    for (const SystemSpec& system : result.scenario.systems) {
-        const std::size_t style = style_of(result, system.name);
-        Svg svg(34, 12, system.name);
-        svg.line({1, 6}, {33, 6}, "curve " + system_class(style));
-        svg.symbol({17, 6}, style, {});
-        text += "<li>" + svg.finish() + escape_xml(system.name) + "</li>\n";
-    }
-    return text + "</ul>\n";
-}
-
-// Returns the length of the measurement window, as "1.00 s" or "800 ms to 2.00 s".  Returns "" if
-// every row ends by size.
-std::string window_text(const RunResult& result) {
-    std::vector<std::uint64_t> durations;
-    for (const RowResult& row : result.rows) {
-        if (row.row.workload.max_bytes == 0) durations.push_back(row.row.workload.duration_ns);
-    }
-    if (durations.empty()) return "";
-    const auto [shortest, longest] = std::ranges::minmax(durations);
-    if (shortest == longest) return format_duration(shortest);
-    return fmt::format("{} to {}", format_duration(shortest), format_duration(longest));
-}
-
-std::string head(const RunResult& result, const std::vector<Line>& lines) {
-    std::uint64_t checked = 0;
-    std::uint64_t anomalies = 0;
-    std::uint32_t repetitions = 0;
-    std::uint32_t unusable = 0;
-    for (const Line& line : lines) {
-        checked += line.records_checked;
-        anomalies += line.anomalies;
-        repetitions += line.repetitions;
-        unusable += line.failed + line.rejected;
-    }
-    std::string text = fmt::format(
-        "<header>\n<div class=\"eyebrow\">walrus-harness report</div>\n<h1>{}</h1>\n"
-        "<p class=\"muted\">{} \u00b7 {} \u00b7 {} \u00b7 {} on {} \u00b7 seed {} \u00b7 revision "
-        "<code>{}</code></p>\n",
-        escape_xml(result.scenario.title), escape_xml(result.started_at),
-        escape_xml(host_value(result, "cpu_model") + ", " + host_value(result, "cpu_count") +
-                   " CPUs"),
-        escape_xml(host_value(result, "kernel")), escape_xml(host_value(result, "file_system")),
-        escape_xml(host_value(result, "device")), result.scenario.seed,
-        escape_xml(result.revision));
-    if (anomalies > 0) {
-        text += notice(
-            "SAFETY VIOLATION: acknowledged records were lost or corrupted; see the notes below "
-            "the tables.",
-            true);
-    }
-    if (!result.complete) {
-        text += notice("INCOMPLETE: the run did not finish; there are no verdicts.", true);
-    }
-    if (result.quick)
-        text += notice("--quick: short windows; the results are indicative only.", false);
-    text += "<ul class=\"headlines\">\n";
-    for (const std::string& headline : headlines(lines)) {
-        text += "<li>" + escape_xml(with_signs(headline)) + "</li>\n";
-    }
-    text += "</ul>\n<ul class=\"facts\">\n";
-    text += fact_tile(format_count(result.rows.size()), "workloads");
-    if (const std::string window = window_text(result); !window.empty()) {
-        text += fact_tile(window, "measured per repetition");
-    }
-    text += fact_tile(format_count(repetitions), "repetitions used");
-    text += fact_tile(format_count(unusable), "failed, or discarded as noisy");
-    text += fact_tile(format_count(checked), "acknowledged records read back");
-    text += fact_tile(format_count(anomalies), "records lost, corrupt or duplicated");
-    return text + "</ul>\n" + legend(result) + "</header>\n";
-}
-
 // One <td> to a line of text, so that a changed number is found by its line.
 std::string cell_html(const RunResult& result, const Line& line, const Cell& cell,
                       const Column& column) {
     std::string classes = column.left ? "left" : "";
+    if (column.compares) classes += " compares";
     if (cell.figure == "figure") classes += " figure";
     if (column.title == "verdict") {
         // A shorter tail and a longer median are neither.
@@ -124,24 +49,48 @@ std::string cell_html(const RunResult& result, const Line& line, const Cell& cel
             ? fmt::format("<span class=\"swatch\" style=\"background:var(--{})\"></span>",
                           system_class(style_of(result, line.system)))
             : "";
-    return fmt::format("<td class=\"{}\"{}>{}{}</td>\n", classes, attributes, swatch,
+    return fmt::format("<td class=\"{}\" data-label=\"{}\"{}>{}{}</td>\n", classes,
+                       escape_xml(column.full_title()), attributes, swatch,
                        escape_xml(with_signs(cell.text)));
 }
 
-std::string table_html(const RunResult& result, const Table& table) {
-    std::string text = "<div class=\"card\"><table>\n<thead><tr>\n";
-    for (const Column& column : table.columns) {
-        text += fmt::format("<th class=\"{}\">{}</th>\n", column.left ? "left" : "",
-                            escape_xml(column.title));
+// Returns the indexes of the columns in the order of the page, where the verdict comes second so
+// that it is visible without scrolling.
+std::vector<std::size_t> column_order(const Table& table) {
+    std::vector<std::size_t> order(table.columns.size());
+    std::iota(order.begin(), order.end(), 0);
+    if (table.compares()) std::rotate(order.begin() + 1, order.end() - 1, order.end());
+    return order;
+}
+
+std::string table_head_html(const Table& table, const std::vector<std::size_t>& order) {
+    std::string groups;
+    std::string titles;
+    std::size_t span = 0;
+    for (std::size_t i = 0; i < order.size(); ++i) {
+        const Column& column = table.columns[order[i]];
+        titles += fmt::format("<th class=\"{}\">{}</th>\n", column.left ? "left" : "",
+                              escape_xml(column.title));
+        ++span;
+        if (i + 1 < order.size() && table.columns[order[i + 1]].group == column.group) continue;
+        groups += fmt::format("<th colspan=\"{}\">{}</th>\n", std::exchange(span, 0),
+                              escape_xml(column.group));
     }
-    text += "</tr></thead>\n<tbody>\n";
+    return fmt::format("<thead>{}<tr>\n{}</tr></thead>\n",
+                       table.is_stream ? "<tr class=\"groups\">\n" + groups + "</tr>" : "", titles);
+}
+
+std::string table_html(const RunResult& result, const Table& table) {
+    const std::vector<std::size_t> order = column_order(table);
+    std::string text = "<div class=\"card\"><table class=\"results\">\n" +
+                       table_head_html(table, order) + "<tbody>\n";
     for (const TableLine& line : table.lines) {
         if (!line.heading.empty()) {
             text += fmt::format("<tr class=\"row-head\"><td colspan=\"{}\">{}</td></tr>\n",
                                 table.columns.size(), escape_xml(line.heading));
         }
         text += "<tr>\n";
-        for (std::size_t i = 0; i < table.columns.size(); ++i) {
+        for (const std::size_t i : order) {
             const Cell cell = i < line.cells.size() ? line.cells[i] : Cell{};
             text += cell_html(result, *line.line, cell, table.columns[i]);
         }
@@ -152,11 +101,12 @@ std::string table_html(const RunResult& result, const Table& table) {
 
 std::string setups_html(const Table& table) {
     if (table.settings.empty()) return "";
-    std::string text = "<ul class=\"setups\">\n";
+    std::string text =
+        "<details><summary>Settings of each system</summary>\n<ul class=\"setups\">\n";
     for (const std::string& setting : table.settings) {
         text += fmt::format("<li>{}</li>\n", escape_xml(with_signs(setting)));
     }
-    return text + "</ul>\n";
+    return text + "</ul></details>\n";
 }
 
 std::string remarks_html(const Table& table) {
@@ -169,41 +119,50 @@ std::string remarks_html(const Table& table) {
     return text + "</ul>\n";
 }
 
-// The charts of each row of the table, in its order.
-std::string panels(const RunResult& result, const Table& table) {
-    std::string text;
-    std::vector<const Line*> row;
-    const auto flush_row = [&] {
-        if (row.empty()) return;
-        text += search_chart(result, row) + latency_chart(result, row);
-        text += throughput_chart(result, row) + latency_over_time_chart(result, row);
-        row.clear();
-    };
-    for (const TableLine& line : table.lines) {
-        if (!line.heading.empty()) flush_row();
-        if (line.line->repetitions > 0) row.push_back(line.line);
+// Returns the lines of the table, grouped by row.
+std::vector<std::vector<const Line*>> lines_by_row(const Table& table) {
+    std::vector<std::vector<const Line*>> rows;
+    for (const TableLine& entry : table.lines) {
+        if (rows.empty() || rows.back().front()->row_index != entry.line->row_index) {
+            rows.emplace_back();
+        }
+        rows.back().push_back(entry.line);
     }
-    flush_row();
-    return text.empty() ? "" : "<div class=\"panels\">\n" + text + "</div>\n";
+    return rows;
 }
 
-std::string section(const RunResult& result, const Table& table) {
-    std::string text = fmt::format(
-        "<section class=\"class\" data-class=\"{0}\">\n<div class=\"banner\"><h2>{1}</h2><span "
-        "class=\"pill\">durability class {0}</span><span>{2}</span></div>\n",
-        durability_name(table.durability), table.title(),
-        escape_xml(durability_meaning(table.durability)));
-    if (!table.floor.empty()) {
-        text += fmt::format(
-            "<p class=\"muted\" data-figure=\"/floor\" data-source=\"/floor\">{}"
-            "</p>\n",
-            escape_xml(with_signs(table.floor)));
+std::string section_banner(const Table& table) {
+    std::string text = fmt::format("<div class=\"banner\"><h2>{}</h2>", table.title());
+    if (!table.is_stream) {
+        text += fmt::format("<span class=\"pill\">durability class {}</span><span>{}</span>",
+                            durability_name(table.durability),
+                            escape_xml(durability_meaning(table.durability)));
     }
-    text += table_html(result, table) + setups_html(table) + remarks_html(table);
-    for (const std::string& chart : {ratio_chart(result, table), flush_chart(result, table)}) {
-        if (!chart.empty()) text += "<div class=\"wide\">\n" + chart + "</div>\n";
+    text += "</div>\n";
+    for (const std::string& fact : table.facts) {
+        text += "<p class=\"muted\">" + escape_xml(fact) + "</p>\n";
     }
-    return text + panels(result, table) + "</section>\n";
+    if (table.floor.empty()) return text;
+    return text +
+           fmt::format("<p class=\"muted\" data-figure=\"/floor\" data-source=\"/floor\">{}</p>\n",
+                       escape_xml(with_signs(table.floor)));
+}
+
+std::string section(const RunResult& result, const Table& table, bool with_row_charts) {
+    std::string charts;
+    // The first chart of the page has one ratio per row.  More ratios need a chart here.
+    bool has_more_ratios = false;
+    for (const std::vector<const Line*>& row : lines_by_row(table)) {
+        if (with_row_charts) charts += row_charts(result, row);
+        const auto ratios =
+            std::ranges::count_if(row, [](const Line* line) { return line->ratio.valid(); });
+        has_more_ratios = has_more_ratios || ratios > 1;
+    }
+    return fmt::format("<section class=\"class\" data-class=\"{}\">\n",
+                       durability_name(table.durability)) +
+           section_banner(table) + table_html(result, table) + remarks_html(table) +
+           setups_html(table) + wide_chart(has_more_ratios ? ratio_chart(result, table) : "") +
+           wide_chart(flush_chart(result, table)) + chart_panels(charts) + "</section>\n";
 }
 
 std::string settings_html(const std::string& title, const Settings& settings,
@@ -241,9 +200,26 @@ std::string configurations(const RunResult& result) {
     return text;
 }
 
+constexpr const char* kGlossary = R"(<details><summary>Terms on this page</summary><dl>
+<dt>durability class</dt><dd>What an acknowledged record survives. With class <code>process</code>,
+it survives a crash of the process, but not a power cut. With class <code>disk</code>, it was synced
+to disk before the acknowledgement. Systems are compared only within one class.</dd>
+<dt>measurement window</dt><dd>The time that counts in one repetition, after the warm-up.</dd>
+<dt>produce latency</dt><dd>The time from sending a record to its acknowledgement.</dd>
+<dt>end-to-end latency</dt><dd>The time from sending a record until a consumer receives it.</dd>
+<dt>ratio</dt><dd>How many times better a system is than the baseline. Below 1, it is worse.</dd>
+<dt>min/max</dt><dd>The lowest and the highest repetition, relative to the median.</dd>
+<dt>p50/disk sync</dt><dd>The median latency divided by the time of one synced write on the same
+disk. A system that syncs cannot be much below 1.</dd>
+<dt>flushes/append</dt><dd>Disk cache flushes per append, as counted by the kernel.</dd>
+</dl></details>
+)";
+
 std::string foot(const RunResult& result, const std::vector<Line>& lines) {
     std::string text =
-        "<section class=\"class\">\n<div class=\"banner\"><h2>Host and configuration</h2></div>\n";
+        "<section class=\"class\">\n<div class=\"banner\"><h2>Terms, host and "
+        "configuration</h2></div>\n";
+    text += kGlossary;
     text += settings_html("Machine", result.host, "/host") + configurations(result);
     text += "</section>\n<footer>\n";
     for (const std::string& sentence : closing_sentences(result, lines)) {
@@ -262,8 +238,11 @@ std::string render_html(const RunResult& result, const std::vector<Line>& lines)
     std::string text =
         page_begin(result.scenario.title,
                    fmt::format("<meta name=\"walrus-page-format\" content=\"{}\">\n", kPageFormat));
-    text += head(result, lines);
-    for (const Table& table : make_tables(result, lines)) text += section(result, table);
+    const PageOverview overview = page_overview(result, lines);
+    text += overview.html;
+    for (const Table& table : make_tables(result, lines)) {
+        text += section(result, table, !overview.has_row_charts);
+    }
     return text + foot(result, lines) + page_end();
 }
 

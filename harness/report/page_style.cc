@@ -5,7 +5,7 @@ namespace {
 
 // The colours of systems are those of Okabe and Ito, made darker for light pages and lighter for
 // dark ones: they stay apart for colour-blind readers, and symbols tell systems apart as well.
-constexpr std::string_view kStyle = R"css(
+constexpr std::string_view kColours = R"css(
 :root {
   color-scheme: light dark;
   --page: #f6f7f8; --card: #ffffff; --ink: #16202a; --muted: #5a6874; --rule: #dfe4e8;
@@ -23,6 +23,9 @@ constexpr std::string_view kStyle = R"css(
     --s4: #aaa0ff; --s5: #e3c04a; --s6: #7fd3ee; --s7: #a9b4be;
   }
 }
+)css";
+
+constexpr std::string_view kStyle = R"css(
 * { box-sizing: border-box; }
 body {
   margin: 0; background: var(--page); color: var(--ink);
@@ -76,7 +79,8 @@ td .swatch { display: inline-block; width: 9px; height: 9px; border-radius: 50%;
 .faster { color: var(--good); font-weight: 600; }
 .slower { color: var(--bad); font-weight: 600; }
 .quiet { color: var(--muted); }
-ul.headlines { margin: 14px 0 4px; padding-left: 20px; font-weight: 600; }
+ul.headlines { margin: 10px 0 4px; padding: 0; list-style: none; font-size: 17px;
+  font-weight: 600; }
 ul.setups { margin: 8px 0; padding-left: 20px; color: var(--muted); font-size: 13.5px; }
 ul.remarks { margin: 8px 0; padding-left: 20px; color: var(--muted); font-size: 13.5px; }
 ul.remarks li.alarm { color: var(--alarm-ink); font-weight: 600; }
@@ -120,12 +124,75 @@ footer { margin-top: 40px; color: var(--muted); font-size: 13.5px; }
 @media (max-width: 760px) { .wide svg.broad { display: none; }
   .wide svg.narrow { display: block; } }
 @media (max-width: 640px) { main { padding: 24px 14px 40px; } h1 { font-size: 24px; } }
+.overview h1, .overview li, ul.remarks, ul.setups, footer, summary { overflow-wrap: anywhere; }
+.overview figcaption:last-child { margin: 8px 0 4px; }
+.expectations { border: 0; }
+.expectations ul { margin: 0; padding: 0 0 12px 20px; }
+.expectations.met { color: var(--good); border: 1px solid var(--good); }
+.expectations.missed { background: var(--alarm-bg); color: var(--alarm-ink); }
+dt { font-weight: 600; } dd { margin: 0 0 8px; color: var(--muted); }
+svg .median { stroke-dasharray: 5 5; stroke-width: 1.5; }
+svg .point { font-size: 11px; paint-order: stroke; stroke: var(--card); stroke-width: 3; }
+.results th, .results td { padding-left: 7px; padding-right: 7px; }
+.results th { white-space: normal; vertical-align: bottom; }
+.results td { font-size: 13.5px; }
+.results td:first-child, .results th:first-child { padding-left: 14px; }
+.results .groups th { text-align: center; border-bottom: 0; padding-bottom: 0; }
+.results .groups th:not(:empty) { box-shadow: 0 7px 0 -6px var(--muted); }
+/* On a narrow screen, each line of a table becomes a block of labelled values. */
+@media (max-width: 760px) {
+  .overview h1 { font-size: 20px; }
+  ul.headlines { font-size: 15px; }
+  .panels .chart, .overview .chart { padding: 12px 10px 8px; }
+  .panels svg .tick, .panels svg .axis, .panels svg .point { font-size: 12px; }
+  .results, .results tbody { display: block; }
+  .results thead, .results td:empty { display: none; }
+  .results tr { display: grid; grid-template-columns: repeat(3, 1fr); align-items: end;
+    padding: 6px 12px; border-top: 1px solid var(--grid); }
+  .results tr td, .results tr td:first-child { padding: 3px 4px 3px 0; text-align: left;
+    white-space: normal; overflow-wrap: anywhere; }
+  .results td:first-child { order: -2; font-weight: 650; }
+  .results td.compares { order: -1; }
+  .results td[data-label]::before { content: attr(data-label); display: block;
+    color: var(--muted); font-size: 11.5px; font-weight: 400; line-height: 1.25; }
+  .results tr.row-head td { grid-column: 1 / -1; border: 0; }
+}
+)css";
+
+// The chart of who won, on the page and as a file of its own.
+constexpr std::string_view kWinnerStyle = R"css(
+svg .pair { font-size: 15px; font-weight: 650; }
+svg .side { font-size: 12px; font-weight: 600; }
+svg .note { fill: var(--muted); font-size: 11.5px; }
+svg .outcome { font-size: 13px; font-weight: 650; }
+svg path.bar { stroke-width: 20; stroke-linecap: butt; }
+svg path.unjudged { opacity: 0.45; }
+svg path.win { stroke: var(--good); } svg text.win { fill: var(--good); }
+svg path.loss { stroke: var(--bad); } svg text.loss { fill: var(--bad); }
+svg path.tie { stroke: var(--muted); opacity: 0.45; } svg text.tie { fill: var(--muted); }
+svg .zero { stroke: var(--muted); stroke-width: 1; }
+svg .whisker { stroke: var(--ink); stroke-width: 1.5; }
+)css";
+
+constexpr std::string_view kStandaloneStyle = R"css(
+:root { color-scheme: normal; }
+.backdrop { fill: var(--card); }
+text { font-family: system-ui, "Segoe UI", Helvetica, Arial, sans-serif; fill: var(--ink); }
+path { fill: none; }
+.grid { stroke: var(--rule); }
+.row-name { font-size: 12.5px; font-weight: 650; }
+.value { font-size: 12px; }
 )css";
 
 }  // namespace
 
 std::string_view page_style() {
-    return kStyle;
+    static const std::string kAll = std::string(kColours).append(kStyle).append(kWinnerStyle);
+    return kAll;
+}
+
+std::string standalone_chart_style() {
+    return std::string(kColours).append(kStandaloneStyle).append(kWinnerStyle);
 }
 
 }  // namespace walrus::harness

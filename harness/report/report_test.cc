@@ -302,8 +302,8 @@ TEST(Tables, MarkdownHasATablePerClassAndEscapesWhatIsMarkup) {
     result.rows[0].row.name = "a | b * c";
     const std::string text = render_markdown(result, summarise(result));
     EXPECT_THAT(text, HasSubstr("### Appends, durability class disk: "));
-    EXPECT_THAT(text, HasSubstr("| workload | system | records/s |"));
-    EXPECT_THAT(text, HasSubstr("| a \\| b \\* c | fast | 2,040 |"));
+    EXPECT_THAT(text, HasSubstr("| workload | system | records/s | MB/s |"));
+    EXPECT_THAT(text, HasSubstr("| a \\| b \\* c | fast | 2,040 | 1.63 |"));
     EXPECT_THAT(text, HasSubstr("| 2.00x \\[2.00-2.00\\] | faster |"));
 }
 

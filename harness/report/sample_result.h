@@ -13,4 +13,10 @@ Repetition sample_repetition(std::uint32_t round, std::uint64_t records, std::ui
 // One row in class disk: "fast" makes twice the appends of "slow", the baseline; a flush each.
 RunResult sample_result(std::uint32_t rounds = 3);
 
+// A Kafka workload with 16 partitions and one group of two consumers, at 1,000 records/s, at 5,000
+// records/s and at the maximum rate.  Records have 1,000 bytes.  "ours" reaches 9,000 records/s.
+// With `compared`, the baseline "theirs" reaches 3,000 records/s, at half the latency while it
+// keeps up.
+RunResult sample_stream_result(std::uint32_t rounds, bool compared);
+
 }  // namespace walrus::harness

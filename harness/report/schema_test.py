@@ -38,6 +38,21 @@ durability = "process"
 systems = ["sut"]
 workload = {max_bytes = "1MiB"}
 """
+KAFKA_SCENARIO = """
+name = "kafka"
+repetitions = 1
+[[system]]
+name = "sut"
+driver = "walrusd"
+settings = {warm_up = "0s"}
+[[row]]
+name = "groups"
+measure = "tail"
+durability = "process"
+systems = ["sut"]
+expect = ["rate>1"]
+workload = {partitions = 4, keys = 10, groups = 1, rate_per_s = 500, duration = "400ms"}
+"""
 
 harness = project = Path()
 
@@ -66,10 +81,10 @@ class SchemaTest(unittest.TestCase):
         errors = self.validator.iter_errors(document)
         return [f"{error.json_path}: {error.message[:200]}" for error in errors]
 
-    def fresh_result(self) -> dict:
+    def fresh_result(self, text: str = SCENARIO) -> dict:
         with tempfile.TemporaryDirectory() as folder:
             scenario = Path(folder) / "tiny.toml"
-            scenario.write_text(SCENARIO)
+            scenario.write_text(text)
             bundle = Path(folder) / "bundle"
             command = [harness, "run", "--quiet", "--no-gate", "--out", bundle, scenario]
             done = subprocess.run(command, capture_output=True, text=True)
@@ -99,6 +114,13 @@ class SchemaTest(unittest.TestCase):
         broken = copy.deepcopy(result)
         del broken["rows"][0]["systems"][0]["repetitions"][0]["read_back"]
         self.assertTrue(self.problems(broken), "checked, but nothing says what was found")
+
+    def test_the_result_of_a_kafka_workload_is_valid(self):
+        result = self.fresh_result(KAFKA_SCENARIO)
+        if skipped := result["rows"][0]["systems"][0]["skipped"]:
+            self.skipTest(skipped)
+        self.assertEqual(self.problems(result), [])
+        self.assertEqual(result["rows"][0]["row"]["workload"]["stream"]["partitions"], 4)
 
     def test_the_program_prints_this_schema(self):
         printed = subprocess.check_output([harness, "report", "--format", "schema"], text=True)

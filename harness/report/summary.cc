@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <map>
 
 #include "harness/driver/in_short.h"
@@ -13,6 +14,8 @@ namespace {
 
 // Window edges may cut a flush off its appends.
 constexpr double kFlushTolerance = 0.9;
+// An offered rate counts as reached if the throughput is at most this share below it.
+constexpr double kRateTolerance = 0.05;
 
 double per_second(std::uint64_t amount, std::uint64_t ns) {
     return ns == 0 ? 0 : static_cast<double>(amount) * kNsPerSecond / static_cast<double>(ns);
@@ -74,7 +77,7 @@ void derive_class(const RunResult& result, const Row& row, std::uint64_t appends
         line.derived_class = "unknown (no device is visible)";
         return;
     }
-    const double in_flight = static_cast<double>(workload.writers) * workload.outstanding;
+    const double in_flight = static_cast<double>(producer_count(workload)) * workload.outstanding;
     const bool enough =
         static_cast<double>(syncs) * in_flight >= kFlushTolerance * static_cast<double>(appends);
     const bool intact = line.records_checked > 0 && line.anomalies == 0;
@@ -222,6 +225,57 @@ void add_volume(const Row& row, const SystemResult& system, Line& line) {
     line.broker_write_factor = median(write_factors);
 }
 
+// Adds the length of the window, and whether the offered rate was reached within it.
+void add_window(const Row& row, const SystemResult& system, Line& line) {
+    if (row.measure == Measure::kScan || is_time(row.measure)) return;
+    std::vector<double> windows;
+    for (const Repetition& repetition : system.repetitions) {
+        if (!repetition.measured()) continue;
+        windows.push_back(static_cast<double>(
+            reads_backlog(row.measure) ? repetition.read.ns : repetition.write.window_ns));
+    }
+    line.window_ns = static_cast<std::uint64_t>(median(windows));
+    if (!is_judged_by_latency(row)) return;
+    const double seconds = static_cast<double>(line.window_ns) / kNsPerSecond;
+    const double due = static_cast<double>(line.offered_per_s) * seconds;
+    // Poisson arrivals fall short by chance, by up to three standard deviations.
+    const double chance =
+        row.workload.arrivals == Arrivals::kPoisson ? 3 * std::sqrt(due * row.workload.batch) : 0;
+    line.missed_rate = line.figure * seconds < due - std::max(due * kRateTolerance, chance);
+}
+
+StreamSummary summarise_stream(const Workload& workload, const SystemResult& system) {
+    if (!workload.stream.enabled()) return {};
+    StreamSummary stream{.enabled = true,
+                         .partitions = workload.stream.partitions,
+                         .producers = producer_count(workload),
+                         .groups = group_count(workload),
+                         .consumers = consumer_count(workload)};
+    for (const Repetition& repetition : system.repetitions) {
+        if (!repetition.measured()) continue;
+        const Settings& config = repetition.write.effective_config;
+        const auto replication = config.find("replication");
+        if (replication != config.end()) stream.replication = leading_number(replication->second);
+        stream.rebalances += repetition.read.rebalances;
+        stream.redelivered += repetition.read.redelivered;
+    }
+    return stream;
+}
+
+// Returns the workload without the values that a sweep over rates changes.
+Workload without_rate(Workload workload) {
+    if (workload.load == Load::kWindow || workload.load == Load::kOpen) {
+        workload.load = Load::kOpen;
+        workload.outstanding = 0;
+    }
+    workload.rate_per_s = 0;
+    workload.arrivals = Arrivals::kUniform;
+    workload.warmup_ns = 0;
+    workload.duration_ns = 0;
+    workload.stream.max_lag = 0;
+    return workload;
+}
+
 // The system's own count; 0: it has none.
 std::uint64_t installed_bytes(const WriteFigures& write) {
     const auto found = write.counters.find("installed_bytes");
@@ -334,6 +388,7 @@ Line summarise_system(const RunResult& result, std::size_t row_index, std::size_
     line.system = system.system;
     line.level = system.level;
     line.skipped = system.skipped;
+    line.stream = summarise_stream(row.row.workload, system);
     if (!system.skipped.empty()) return line;
     add_checks(system, line);
 
@@ -348,6 +403,7 @@ Line summarise_system(const RunResult& result, std::size_t row_index, std::size_
     add_latency(result, system, line, row.row);
     add_load(system, line);
     add_volume(row.row, system, line);
+    add_window(row.row, system, line);
     if (row.row.measure == Measure::kFootprint) add_footprint(system, line);
     if (row.row.measure == Measure::kScan) line.device_reads = device_reads_of(system);
     add_warnings(system, line);
@@ -385,6 +441,14 @@ bool is_judged_by_latency(const Row& row) {
            (row.measure == Measure::kAppend || row.measure == Measure::kTail);
 }
 
+bool differ_only_in_rate(const Row& a, const Row& b) {
+    const auto measure = [](const Row& row) {
+        return row.measure == Measure::kMaxRate ? Measure::kAppend : row.measure;
+    };
+    return measure(a) == measure(b) && a.durability == b.durability && a.settings == b.settings &&
+           without_rate(a.workload) == without_rate(b.workload);
+}
+
 double figure_of(const Row& row, const Repetition& repetition) {
     if (row.measure == Measure::kTail && row.workload.stream.enabled()) {
         // A record counts when every group has it.  Otherwise slow reads would speed up the writes.
@@ -412,6 +476,14 @@ Histogram merged_latency(const SystemResult& system) {
     Histogram merged;
     for (const Repetition& repetition : system.repetitions) {
         if (repetition.measured()) merged.merge(repetition.write.latency_ns);
+    }
+    return merged;
+}
+
+Histogram merged_end_to_end_latency(const SystemResult& system) {
+    Histogram merged;
+    for (const Repetition& repetition : system.repetitions) {
+        if (repetition.measured()) merged.merge(repetition.read.latency_ns);
     }
     return merged;
 }

@@ -11,6 +11,18 @@
 
 namespace walrus::harness {
 
+// What only the line of a Kafka workload has.
+struct StreamSummary {
+    bool enabled = false;
+    std::uint32_t partitions = 0;  // Per topic.
+    std::uint64_t producers = 0;   // Over all topics, like `groups` and `consumers`.
+    std::uint64_t groups = 0;
+    std::uint64_t consumers = 0;
+    std::uint64_t replication = 0;  // 0 if the driver did not report it.
+    std::uint64_t rebalances = 0;   // The sum over the repetitions, like `redelivered`.
+    std::uint64_t redelivered = 0;
+};
+
 // One line of a table: a system in a row.
 struct Line {
     std::string row;
@@ -63,6 +75,12 @@ struct Line {
     double broker_cpu_s_per_gb = 0;  // Per GB produced, or per GB consumed from a backlog.
     double broker_write_factor = 0;  // Bytes written to storage per payload byte produced.
 
+    StreamSummary stream;
+
+    // The median length of the measurement, or 0 for scans, restarts and footprints.
+    std::uint64_t window_ns = 0;
+    bool missed_rate = false;  // The throughput stayed more than 5 % below the offered rate.
+
     // kScan only: bytes read from devices for each byte of payload; 0: not known.
     double device_reads = 0;
 
@@ -102,10 +120,19 @@ bool is_time(Measure measure);
 bool reads_backlog(Measure measure);
 // The rate is given, so systems differ in how long their appends take (kTail: until they are read).
 bool is_judged_by_latency(const Row& row);
+// Returns true if the rows are the same apart from their rate and their window.  A row that sends
+// as fast as it can matches a row with a fixed rate.
+bool differ_only_in_rate(const Row& a, const Row& b);
+// Returns true if the line has results that may be quoted.
+inline bool has_results(const Line& line) {
+    return line.repetitions > 0 && !line.class_mismatch;
+}
 // The figure of one repetition, as in Line::figure.
 double figure_of(const Row& row, const Repetition& repetition);
 // The append latencies of all repetitions that count.
 Histogram merged_latency(const SystemResult& system);
+// Returns the end-to-end latencies of all repetitions that count.
+Histogram merged_end_to_end_latency(const SystemResult& system);
 // What all repetitions that count are judged by, larger is better: a time is turned into 1/time.
 std::vector<double> goodnesses(const Row& row, const SystemResult& system);
 

@@ -9,6 +9,7 @@
 
 #include "harness/driver/in_short.h"
 #include "harness/driver/settings.h"
+#include "harness/report/stream_table.h"
 
 namespace walrus::harness {
 namespace {
@@ -79,6 +80,7 @@ std::vector<Column> columns_of(const Table& table) {
     const auto add = [&](const std::string& title) { columns.push_back({title, false}); };
     if (table.open_loop) add("offered/s");
     add(figure);
+    if (measure != Measure::kScan && !is_time(measure)) add("MB/s");
     add("min/max");
     if (has_append_latency(measure)) {
         for (const char* title : {"p50", "p99", "p99.9", "slowest"}) add(title);
@@ -98,13 +100,6 @@ std::vector<Column> columns_of(const Table& table) {
     if (measure == Measure::kFootprint) {
         for (const char* title : {"memory (RSS)", "idle CPU", "installed size"}) add(title);
     }
-    const std::string interval = " " + interval_name(table.lines);
-    if (table.by_latency()) add("p50 ratio" + interval);
-    add((measure == Measure::kScan ? "ratio to plain reads"
-         : table.by_latency()      ? "p99 ratio"
-                                   : "ratio") +
-        interval);
-    columns.push_back({"verdict", true});
     return columns;
 }
 
@@ -164,17 +159,40 @@ std::vector<Cell> cells_of(const Line& line, const Table& table) {
     }
     cells.push_back(withheld ? word("withheld")
                              : Cell{figure_text(line.measure, line.figure), "figure"});
+    if (line.measure != Measure::kScan && !is_time(line.measure)) {
+        cells.push_back(withheld ? word("")
+                                 : Cell{short_number(line.bytes_per_s / 1e6), "bytes_per_s"});
+    }
     cells.push_back(withheld ? word("") : Cell{spread_text(line), "lowest"});
     add_latency_cells(line, table, cells);
-    const auto add_ratio = [&](const Ratio& ratio, const char* figure) {
-        cells.push_back(line.is_baseline             ? word("1 (base)")
-                        : withheld || !ratio.valid() ? word("")
-                                                     : Cell{ratio_text(ratio), figure});
-    };
-    if (table.by_latency()) add_ratio(line.p50_ratio, "p50_ratio");
-    add_ratio(line.ratio, "ratio");
-    cells.push_back(word(verdict_text(line)));
     return cells;
+}
+
+// Appends the columns of the ratios and the verdict, and their cells.
+void add_comparison(Table& table) {
+    const std::string interval = " " + interval_name(table.lines);
+    // A table of a Kafka workload can hold both fixed rates and the maximum rate.
+    const bool has_p50 = table.by_latency();
+    const char* title = table.measure == Measure::kScan ? "ratio to plain reads"
+                        : has_p50 && !table.is_stream   ? "p99 ratio"
+                        : has_p50                       ? "p99 or rate ratio"
+                                                        : "ratio";
+    const std::size_t figure_columns = table.columns.size();
+    if (has_p50) table.columns.push_back({.title = "p50 ratio" + interval, .compares = true});
+    table.columns.push_back({.title = title + interval, .compares = true});
+    table.columns.push_back({.title = "verdict", .left = true, .compares = true});
+    for (TableLine& entry : table.lines) {
+        if (entry.cells.size() < figure_columns) continue;
+        const Line& line = *entry.line;
+        const auto add_ratio = [&](const Ratio& ratio, const char* figure) {
+            const bool is_known = ratio.valid() && !line.class_mismatch;
+            entry.cells.push_back(is_known ? Cell{ratio_text(ratio), figure}
+                                           : Cell{line.is_baseline ? "1 (base)" : "", ""});
+        };
+        if (has_p50) add_ratio(line.p50_ratio, "p50_ratio");
+        add_ratio(line.ratio, "ratio");
+        entry.cells.push_back({verdict_text(line), ""});
+    }
 }
 
 std::string floor_text(const FloorResult& floor) {
@@ -218,7 +236,7 @@ std::vector<std::string> verdict_remarks(const std::vector<TableLine>& lines) {
     std::map<std::string, std::vector<std::string>> by_reason;
     for (const TableLine& table_line : lines) {
         const Line& line = *table_line.line;
-        if (!line.no_verdict.empty() && line.repetitions > 0) {
+        if (!line.no_verdict.empty() && line.repetitions > 0 && !line.baseline.empty()) {
             by_reason[line.no_verdict].push_back(line.row + " / " + line.system);
         }
     }
@@ -283,6 +301,16 @@ std::vector<std::string> remarks_of(const std::vector<TableLine>& lines) {
                 "syncing is not verifiable from here, because the disks of an external cluster are "
                 "not visible; the topic configuration was checked instead");
         }
+        if (line.missed_rate && !line.class_mismatch) {
+            remark(fmt::format("offered rate not reached: {} of {} records/s",
+                               figure_text(line.measure, line.figure),
+                               format_count(line.offered_per_s)));
+        }
+        if (line.stream.rebalances > 0) {
+            remark(fmt::format("consumers were reassigned {} times and received {} records again",
+                               format_count(line.stream.rebalances),
+                               format_count(line.stream.redelivered)));
+        }
         if (line.class_mismatch) {
             remark(
                 fmt::format("result withheld: the row declares durability class {}, but the "
@@ -296,6 +324,65 @@ std::vector<std::string> remarks_of(const std::vector<TableLine>& lines) {
     return remarks;
 }
 
+bool belongs_in(const Table& table, const RunResult& result, const Line& line) {
+    if (table.level != line.level || table.durability != line.durability ||
+        table.measure != line.measure || table.is_stream != line.stream.enabled) {
+        return false;
+    }
+    const Row& row = result.rows[line.row_index].row;
+    if (!table.is_stream) return table.open_loop == (row.workload.load == Load::kOpen);
+    const Row& first = result.rows[table.lines.front().line->row_index].row;
+    return differ_only_in_rate(first, row) && first.systems == row.systems;
+}
+
+// Sets the columns and cells of a table that is not about a Kafka workload.
+void fill_append_table(const RunResult& result, Table& table) {
+    table.columns = columns_of(table);
+    for (TableLine& entry : table.lines) {
+        entry.cells = cells_of(*entry.line, table);
+        if (table.synced() && has_append_latency(table.measure) &&
+            entry.line->derived_class != kClassNotVerifiable) {
+            table.floor = floor_text(result.floor);
+        }
+    }
+}
+
+std::string times_text(double ratio) {
+    return ratio >= 10 ? fmt::format("{:.0f}x", ratio) : fmt::format("{:.2g}x", ratio);
+}
+
+// Returns the sentences that explain how the results and the ratios were computed.
+std::vector<std::string> method_sentences(const RunResult& result, const std::vector<Line>& lines) {
+    const Scenario& scenario = result.scenario;
+    const std::string window = window_text(pointers_to(lines));
+    const std::string length = window.empty() ? "" : " of " + window;
+    std::vector<std::string> sentences = {
+        scenario.repetitions == 1
+            ? fmt::format("Each result comes from one measurement{}. The seed is {}.", length,
+                          scenario.seed)
+            : fmt::format("Results are medians of up to {} {}repetitions{}. The seed is {}.",
+                          scenario.repetitions, scenario.systems.size() > 1 ? "interleaved " : "",
+                          length, scenario.seed)};
+    if (std::ranges::none_of(lines, [](const Line& line) { return line.ratio.valid(); })) {
+        return sentences;
+    }
+    sentences.emplace_back(
+        "A ratio says how many times better a system is than the baseline, as the median over "
+        "paired rounds.");
+    sentences.emplace_back(
+        std::ranges::any_of(lines, [](const Line& line) { return is_range(line.ratio); })
+            ? "Brackets hold a 95 % confidence interval, or the full range below 6 rounds (93.75 % "
+              "confidence for 5)."
+            : "Brackets hold a 95 % confidence interval.");
+    if (std::ranges::any_of(lines,
+                            [](const Line& line) { return line.judgement != Judgement::kNone; })) {
+        sentences.emplace_back(
+            "\"faster\" and \"slower\" need the whole interval beyond 2 %. \"no difference\" needs "
+            "it within 10 %.");
+    }
+    return sentences;
+}
+
 }  // namespace
 
 std::string figure_text(Measure measure, double figure) {
@@ -307,11 +394,36 @@ std::string figure_text(Measure measure, double figure) {
     return format_count(static_cast<std::uint64_t>(figure));
 }
 
+std::string short_number(double value) {
+    if (value >= 99.95) return format_count(static_cast<std::uint64_t>(std::llround(value)));
+    if (value >= 9.995) return fmt::format("{:.1f}", value);
+    return value >= 0.1 ? fmt::format("{:.2f}", value) : fmt::format("{:.2g}", value);
+}
+
+std::string window_text(const std::vector<const Line*>& lines) {
+    std::vector<std::uint64_t> windows;
+    for (const Line* line : lines) {
+        if (line->window_ns > 0) windows.push_back(line->window_ns);
+    }
+    if (windows.empty()) return "";
+    const std::string shortest = format_duration(std::ranges::min(windows));
+    const std::string longest = format_duration(std::ranges::max(windows));
+    return shortest == longest ? shortest : shortest + " to " + longest;
+}
+
+std::vector<const Line*> pointers_to(const std::vector<Line>& lines) {
+    std::vector<const Line*> pointers;
+    pointers.reserve(lines.size());
+    for (const Line& line : lines) pointers.push_back(&line);
+    return pointers;
+}
+
 std::string ratio_text(const Ratio& ratio) {
     // Two decimals, or two digits where two decimals would say nothing.
     const auto number = [](double value) {
         return value >= 0.1 ? fmt::format("{:.2f}", value) : fmt::format("{:.2g}", value);
     };
+    if (ratio.pairs == 1) return number(ratio.value) + "x";
     return fmt::format("{}x [{}-{}]", number(ratio.value), number(ratio.low), number(ratio.high));
 }
 
@@ -335,7 +447,14 @@ bool Table::by_latency() const {
     return open_loop && (measure == Measure::kAppend || measure == Measure::kTail);
 }
 
+bool Table::compares() const {
+    return std::ranges::any_of(lines, [](const TableLine& entry) {
+        return !entry.line->baseline.empty() && !entry.line->is_baseline;
+    });
+}
+
 std::string_view Table::title() const {
+    if (is_stream) return stream_title(measure);
     switch (measure) {
         case Measure::kAppend: return open_loop ? "Appends at a fixed rate" : "Appends";
         case Measure::kScan: return "Cold sequential reads";
@@ -350,6 +469,7 @@ std::string_view Table::title() const {
 }
 
 std::string Table::banner() const {
+    if (is_stream) return std::string(title());
     // Engines are what a table is about unless it says otherwise.
     return fmt::format("{}{}, durability class {}: {}", level == Level::kServer ? "Brokers: " : "",
                        title(), durability_name(durability), durability_meaning(durability));
@@ -358,33 +478,30 @@ std::string Table::banner() const {
 std::vector<Table> make_tables(const RunResult& result, const std::vector<Line>& lines) {
     std::vector<Table> tables;
     for (const Line& line : lines) {
-        const bool open = result.rows[line.row_index].row.workload.load == Load::kOpen;
-        auto table = std::ranges::find_if(tables, [&](const Table& t) {
-            return t.level == line.level && t.durability == line.durability &&
-                   t.measure == line.measure && t.open_loop == open;
-        });
+        const Row& row = result.rows[line.row_index].row;
+        auto table = std::ranges::find_if(
+            tables, [&](const Table& known) { return belongs_in(known, result, line); });
         if (table == tables.end()) {
             Table& added = tables.emplace_back();
             added.level = line.level;
             added.durability = line.durability;
             added.measure = line.measure;
-            added.open_loop = open;
+            added.is_stream = line.stream.enabled;
             table = std::prev(tables.end());
         }
-        if (table->synced() && has_append_latency(line.measure) &&
-            line.derived_class != kClassNotVerifiable) {
-            table->floor = floor_text(result.floor);
-        }
+        table->open_loop = table->open_loop || row.workload.load == Load::kOpen;
         std::string heading;
         if (table->lines.empty() || table->lines.back().line->row != line.row) {
             heading = line.row;
-            const bool elsewhere = !result.rows[line.row_index].row.baseline_row.empty();
-            if (elsewhere && !line.baseline.empty()) heading += ", against " + line.baseline;
+            if (!row.baseline_row.empty() && !line.baseline.empty()) {
+                heading += ", against " + line.baseline;
+            }
         }
-        table->lines.push_back({&line, cells_of(line, *table), heading});
+        table->lines.push_back({&line, {}, heading});
     }
     for (Table& table : tables) {
-        table.columns = columns_of(table);
+        (table.is_stream ? fill_stream_table : fill_append_table)(result, table);
+        if (table.compares()) add_comparison(table);
         table.settings = settings_of(result, table.lines);
         table.remarks = remarks_of(table.lines);
         for (const TableLine& each : table.lines) add_steps(result, *each.line, table.remarks);
@@ -399,7 +516,7 @@ std::vector<std::string> headlines(const std::vector<Line>& lines) {
     };
     std::vector<Duel> duels;
     for (const Line& line : lines) {
-        if (line.judgement == Judgement::kNone || line.baseline == "plain reads") continue;
+        if (!line.ratio.valid() || line.class_mismatch || line.baseline == "plain reads") continue;
         const std::string baseline = line.baseline.substr(0, line.baseline.find(" in "));
         const std::string systems = fmt::format("{} against {}", line.system, baseline);
         auto duel = std::ranges::find(duels, systems, &Duel::systems);
@@ -412,14 +529,15 @@ std::vector<std::string> headlines(const std::vector<Line>& lines) {
     std::vector<std::string> texts;
     for (const Duel& duel : duels) {
         std::vector<std::string> parts;
-        for (const char* verdict : {"faster", "slower", "mixed", "no difference", "unclear"}) {
+        for (const char* verdict :
+             {"faster", "slower", "mixed", "no difference", "unclear", "no verdict"}) {
             const auto found = duel.ratios.find(verdict);
             if (found == duel.ratios.end()) continue;
             const auto [low, high] = std::ranges::minmax(found->second);
             const std::size_t rows = found->second.size();
-            parts.push_back(fmt::format("{} in {} row{} ({:.2g}x{})", verdict, rows,
-                                        rows == 1 ? "" : "s", low,
-                                        rows == 1 ? "" : fmt::format(" to {:.2g}x", high)));
+            parts.push_back(fmt::format("{} in {} row{} ({}{})", verdict, rows,
+                                        rows == 1 ? "" : "s", times_text(low),
+                                        rows == 1 ? "" : " to " + times_text(high)));
         }
         texts.push_back(fmt::format("{}: {}", duel.systems, fmt::join(parts, ", ")));
     }
@@ -430,22 +548,12 @@ std::vector<std::string> closing_sentences(const RunResult& result,
                                            const std::vector<Line>& lines) {
     std::uint64_t checked = 0;
     for (const Line& line : lines) checked += line.records_checked;
-    const bool ranges =
-        std::ranges::any_of(lines, [](const Line& line) { return is_range(line.ratio); });
-    const char* interval = ranges ? "a 95 % confidence interval, or the full range if there are "
-                                    "fewer than 6 rounds (93.75 % confidence for 5)"
-                                  : "a 95 % confidence interval";
-    std::vector<std::string> sentences = {
-        fmt::format("Results are medians of up to {} interleaved repetitions, each with a new "
-                    "process and directory. The seed is {}.",
-                    result.scenario.repetitions, result.scenario.seed),
-        fmt::format(
-            "Ratios are medians over paired rounds, with {}. \"faster\" and \"slower\" mean that "
-            "the whole interval is beyond 2 %. \"no difference\" means that it is within 10 %.",
-            interval),
-        fmt::format("{} acknowledged records were read back by another process after the writer "
-                    "was stopped.",
-                    format_count(checked))};
+    std::vector<std::string> sentences = stream_definitions(lines);
+    std::ranges::move(method_sentences(result, lines), std::back_inserter(sentences));
+    sentences.push_back(fmt::format(
+        "{} acknowledged records were read back and checked for loss, duplicates, order and "
+        "corruption.",
+        format_count(checked)));
     if (result.quick) sentences.push_back("--quick: short windows, indicative only.");
     if (!result.complete) {
         sentences.push_back("INCOMPLETE: the run did not finish; no verdict.");

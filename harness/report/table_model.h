@@ -11,7 +11,12 @@ namespace walrus::harness {
 
 struct Column {
     std::string title;
-    bool left = false;  // Aligned to the left.
+    bool left = false;       // Aligned to the left.
+    std::string group = {};  // A heading that neighbouring columns share, such as "broker".
+    bool compares = false;   // The column holds a ratio or a verdict.
+
+    // Returns the title with its group, such as "produce latency p99".
+    std::string full_title() const { return group.empty() ? title : group + " " + title; }
 };
 
 struct Cell {
@@ -28,12 +33,14 @@ struct TableLine {
 };
 
 // One table: one level, one durability class and one measure, never mixed.  Points into the lines
-// it was made from.
+// it was made from.  The rows of a table of a Kafka workload differ only in their rate.
 struct Table {
     Level level = Level::kEngine;
     Durability durability = Durability::kDisk;
     Measure measure = Measure::kAppend;
-    bool open_loop = false;  // Some line was offered a fixed rate.
+    bool open_loop = false;          // Some line was offered a fixed rate.
+    bool is_stream = false;          // The rows are Kafka workloads.
+    std::vector<std::string> facts;  // What was measured and how, for a Kafka workload.
     std::vector<Column> columns;
     std::vector<TableLine> lines;
     std::string floor;                  // Of the device, as text; only for synced appends.
@@ -47,6 +54,8 @@ struct Table {
     bool synced() const { return durability >= Durability::kDisk; }
     // Its rate is given: ratios are those of latencies.
     bool by_latency() const;
+    // Returns true if some line has a baseline other than itself.
+    bool compares() const;
 };
 
 // `lines` must outlive the tables.
@@ -60,7 +69,14 @@ std::vector<std::string> closing_sentences(const RunResult& result, const std::v
 
 // "2,866,538", "1.42" (GB/s), "131 ms".
 std::string figure_text(Measure measure, double figure);
-// "11.69x [9.92-13.93]".
+// Returns a number with about three significant digits, such as "1,234", "52.1" or "0.25".
+std::string short_number(double value);
+// Returns the lengths of the lines' windows, as "30.0 s" or "800 ms to 2.00 s", or "" if no line
+// has a window.
+std::string window_text(const std::vector<const Line*>& lines);
+// Returns the address of each line.
+std::vector<const Line*> pointers_to(const std::vector<Line>& lines);
+// "11.69x [9.92-13.93]".  The ratio of a single round has no range.
 std::string ratio_text(const Ratio& ratio);
 // "0.11", "0.0031", "0".
 std::string flush_text(double flushes_per_append);

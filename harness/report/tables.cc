@@ -3,8 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "harness/report/escape.h"
+#include "harness/report/expectations.h"
+#include "harness/report/stream_table.h"
 #include "harness/report/table_model.h"
 
 namespace walrus::harness {
@@ -41,15 +44,16 @@ std::string table_text(const Table& table) {
 }
 
 std::string markdown_table(const Table& table) {
-    std::string text = "| workload |";
-    std::string rule = "|:--|";
+    const bool has_headings = !table.lines.front().heading.empty();
+    std::string text = has_headings ? "| workload |" : "|";
+    std::string rule = has_headings ? "|:--|" : "|";
     for (const Column& column : table.columns) {
-        text += " " + markdown_text(column.title) + " |";
+        text += " " + markdown_text(column.full_title()) + " |";
         rule += column.left ? ":--|" : "--:|";
     }
     text += "\n" + rule + "\n";
     for (const TableLine& line : table.lines) {
-        text += "| " + markdown_text(line.heading) + " |";
+        text += has_headings ? "| " + markdown_text(line.heading) + " |" : "|";
         for (std::size_t i = 0; i < table.columns.size(); ++i) {
             text += " " + (i < line.cells.size() ? markdown_text(line.cells[i].text) : "") + " |";
         }
@@ -58,7 +62,131 @@ std::string markdown_table(const Table& table) {
     return text;
 }
 
+constexpr std::size_t kTerminalColumns = 110;
+
+// Returns `text` as lines that fit the terminal.  The first line starts with `prefix`.
+std::string paragraph(std::string prefix, const std::string& text) {
+    std::string lines;
+    for (const std::string& line : wrap_words(text, kTerminalColumns - prefix.size())) {
+        lines += prefix + line + "\n";
+        prefix.assign(prefix.size(), ' ');
+    }
+    return lines;
+}
+
+// Returns the width of each column that the terminal shows of a Kafka workload.  The ratios and
+// the verdict would not fit, so they get a line of their own.
+std::vector<std::size_t> stream_widths(const Table& table) {
+    std::vector<std::size_t> widths;
+    std::size_t group_width = 0;
+    for (std::size_t i = 0; i < table.columns.size() && !table.columns[i].compares; ++i) {
+        const Column& column = table.columns[i];
+        std::size_t width = column.title.size();
+        for (const TableLine& line : table.lines) {
+            if (i < line.cells.size()) width = std::max(width, line.cells[i].text.size());
+        }
+        if (i == 0 || table.columns[i - 1].group != column.group) group_width = 0;
+        const bool ends_group =
+            i + 1 == table.columns.size() || table.columns[i + 1].group != column.group;
+        if (ends_group && group_width + width < column.group.size()) {
+            width = column.group.size() - group_width;
+        }
+        group_width += width + 2;
+        widths.push_back(width);
+    }
+    // A system name that is too long gets a line of its own.
+    std::size_t others = 2;
+    for (std::size_t i = 1; i < widths.size(); ++i) others += widths[i] + 2;
+    const std::size_t space = kTerminalColumns - std::min(kTerminalColumns, others);
+    if (table.columns[0].left && widths[0] > space) widths[0] = table.columns[0].title.size();
+    return widths;
+}
+
+// Returns the line above the column titles, with each group's heading centred over its columns.
+std::string group_headings(const Table& table, const std::vector<std::size_t>& widths) {
+    std::string text;
+    for (std::size_t i = 0; i < widths.size();) {
+        const std::string& group = table.columns[i].group;
+        std::size_t width = widths[i];
+        for (++i; i < widths.size() && table.columns[i].group == group; ++i) width += widths[i] + 2;
+        const bool is_ruled = !group.empty() && width >= group.size() + 4;
+        text += is_ruled ? fmt::format("  {:-^{}}", " " + group + " ", width)
+                         : fmt::format("  {:>{}}", group, width);
+    }
+    text.erase(text.find_last_not_of(' ') + 1);
+    return text + "\n";
+}
+
+std::string stream_table_text(const Table& table) {
+    const std::vector<std::size_t> widths = stream_widths(table);
+    const auto laid_out = [&](const std::vector<Cell>& cells) {
+        std::string text;
+        for (std::size_t i = 0; i < std::min(cells.size(), widths.size()); ++i) {
+            const std::string& cell = cells[i].text;
+            text += table.columns[i].left ? fmt::format("  {:<{}}", cell, widths[i])
+                                          : fmt::format("  {:>{}}", cell, widths[i]);
+            if (cell.size() > widths[i]) text += "\n" + std::string(widths[i] + 2, ' ');
+        }
+        text.erase(text.find_last_not_of(' ') + 1);
+        return text + "\n";
+    };
+    std::vector<Cell> titles;
+    for (const Column& column : table.columns) titles.push_back({column.title, ""});
+    std::string text;
+    for (const std::string& fact : table.facts) text += paragraph("", fact);
+    text += "\n" + group_headings(table, widths) + laid_out(titles);
+    std::string comparisons;
+    for (const TableLine& line : table.lines) {
+        if (!line.heading.empty()) text += std::exchange(comparisons, "") + line.heading + "\n";
+        text += laid_out(line.cells);
+        const std::string comparison = stream_comparison(*line.line);
+        if (!comparison.empty()) comparisons += paragraph("  > ", comparison);
+    }
+    return text + comparisons + "\n";
+}
+
+std::string expectations_text(const std::vector<ExpectationOutcome>& outcomes) {
+    if (outcomes.empty()) return "";
+    std::vector<std::vector<std::string>> rows;
+    rows.reserve(outcomes.size());
+    for (const ExpectationOutcome& outcome : outcomes) {
+        rows.push_back({outcome.met ? "met" : "MISSED", " " + outcome.expectation,
+                        " " + outcome.measured, " " + outcome.row + " / " + outcome.system});
+    }
+    return fmt::format("\nExpectations: {}\n{}", expectations_summary(outcomes),
+                       align_columns(rows, rows.front().size()));
+}
+
+std::string expectations_markdown(const std::vector<ExpectationOutcome>& outcomes) {
+    if (outcomes.empty()) return "";
+    std::string text = fmt::format(
+        "\n### Expectations: {}\n\n| outcome | expectation | measured | workload | system |\n"
+        "|:--|:--|--:|:--|:--|\n",
+        expectations_summary(outcomes));
+    for (const ExpectationOutcome& outcome : outcomes) {
+        text += fmt::format("| {} | {} | {} | {} | {} |\n", outcome.met ? "met" : "**missed**",
+                            markdown_text(outcome.expectation), markdown_text(outcome.measured),
+                            markdown_text(outcome.row), markdown_text(outcome.system));
+    }
+    return text;
+}
+
 }  // namespace
+
+std::vector<std::string> wrap_words(std::string_view text, std::size_t width) {
+    std::vector<std::string> lines;
+    while (text.size() > width) {
+        std::size_t end = text.rfind(' ', width);
+        const bool splits_word = end == std::string_view::npos || end == 0;
+        if (splits_word) end = width;
+        // A continuation byte of UTF-8 stays with the start of its character.
+        while (end > 1 && (static_cast<unsigned char>(text[end]) & 0xC0U) == 0x80U) --end;
+        lines.emplace_back(text.substr(0, end));
+        text.remove_prefix(splits_word ? end : end + 1);
+    }
+    if (!text.empty()) lines.emplace_back(text);
+    return lines;
+}
 
 std::string align_columns(const std::vector<std::vector<std::string>>& rows,
                           std::size_t left_columns) {
@@ -87,11 +215,13 @@ std::string render_tables(const RunResult& result, const std::vector<Line>& line
         const std::string banner = table.banner();
         text += fmt::format("\n{}\n{}\n", banner, std::string(banner.size(), '='));
         if (!table.floor.empty()) text += table.floor + "\n";
-        text += table_text(table);
-        for (const std::string& setting : table.settings) text += "  = " + setting + "\n";
+        text += table.is_stream ? stream_table_text(table) : table_text(table);
+        for (const std::string& setting : table.settings) {
+            text += table.is_stream ? paragraph("  = ", setting) : "  = " + setting + "\n";
+        }
         for (const std::string& remark : table.remarks) text += "  ! " + remark + "\n";
     }
-    text += "\n";
+    text += expectations_text(check_expectations(result, lines)) + "\n";
     for (const std::string& sentence : closing_sentences(result, lines)) text += sentence + "\n";
     return text;
 }
@@ -104,6 +234,7 @@ std::string render_markdown(const RunResult& result, const std::vector<Line>& li
     for (const Table& table : make_tables(result, lines)) {
         text += fmt::format("\n### {}\n\n", table.banner());
         if (!table.floor.empty()) text += table.floor + "\n\n";
+        for (const std::string& fact : table.facts) text += markdown_text(fact) + "\n\n";
         text += markdown_table(table);
         if (!table.settings.empty() || !table.remarks.empty()) text += "\n";
         for (const std::string& setting : table.settings) {
@@ -113,7 +244,7 @@ std::string render_markdown(const RunResult& result, const std::vector<Line>& li
             text += "- :warning: " + markdown_text(remark) + "\n";
         }
     }
-    text += "\n";
+    text += expectations_markdown(check_expectations(result, lines)) + "\n";
     for (const std::string& sentence : closing_sentences(result, lines)) {
         text += markdown_text(sentence) + "\n";
     }

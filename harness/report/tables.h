@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "harness/report/summary.h"
@@ -13,6 +14,10 @@ std::string render_tables(const RunResult& result, const std::vector<Line>& line
 
 // GitHub-flavoured Markdown, fit for a pull request comment.
 std::string render_markdown(const RunResult& result, const std::vector<Line>& lines);
+
+// Splits `text` into lines of at most `width` bytes, at spaces where possible.  `width` is
+// positive.
+std::vector<std::string> wrap_words(std::string_view text, std::size_t width);
 
 // Columns padded to their widest cell; the first `left_columns` to the left, the rest to the right.
 std::string align_columns(const std::vector<std::vector<std::string>>& rows,

@@ -154,7 +154,9 @@ void TrendCollector::add_line(const std::string& bundle, const RunResult& result
                              .by_latency = is_judged_by_latency(row),
                              .lines = {}};
     }
-    TrendLine& trend = found->second.systems[system_key(result, line.system)];
+    // The replication factor can come from the cluster, and is then in no setting.
+    TrendLine& trend = found->second.systems[fmt::format("{}\n{}", system_key(result, line.system),
+                                                         line.stream.replication)];
     trend.system = line.system;
     trend.points.push_back(point);
 }

@@ -51,6 +51,27 @@ RunResult night(int day, double share, Random& random) {
     return result;
 }
 
+TEST(TrendTest, KafkaWorkloadsShareALineOnlyWithEqualPartitionsAndReplication) {
+    SeededRandom random(testing::test_seed());
+    TrendCollector collector;
+    int day = 0;
+    for (const auto& [partitions, replication] :
+         {std::pair{16U, "3"}, {16U, "3"}, {16U, "1"}, {100U, "3"}}) {
+        RunResult result = night(++day, 1, random);
+        result.rows[0].row.workload.stream.partitions = partitions;
+        result.rows[0].systems.resize(1);
+        for (Repetition& repetition : result.rows[0].systems[0].repetitions) {
+            repetition.write.effective_config["replication"] = replication;
+        }
+        collector.add(fmt::format("bundles/{}", day), result);
+    }
+    const Trends trends = collector.finish();
+    ASSERT_EQ(trends.rows.size(), 2U);
+    ASSERT_EQ(trends.rows[0].lines.size(), 2U);
+    EXPECT_EQ(trends.rows[0].lines[0].points.size(), 1U);
+    EXPECT_EQ(trends.rows[0].lines[1].points.size(), 2U);
+}
+
 // Nights from the first on, with a loss of a quarter from `first_slow` on.
 Trends nights(int count, int first_slow) {
     SeededRandom random(testing::test_seed());

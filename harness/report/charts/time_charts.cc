@@ -26,15 +26,17 @@ struct Series {
 struct Subject {
     const char* title = "";
     const char* source = "";  // Below a repetition.
-    Values (*values_of)(const WriteFigures&) = nullptr;
+    Values (*values_of)(const Repetition&) = nullptr;
     std::string (*text_of)(double) = nullptr;
-    bool duration = false;  // Nanoseconds on a logarithmic axis; otherwise counts from 0.
+    bool duration = false;    // Nanoseconds on a logarithmic axis; otherwise counts from 0.
+    bool of_readers = false;  // The intervals are those of the readers.
 
     // Nothing has a latency while nothing is acknowledged.
     bool is_gap(double value) const { return duration && value == 0; }
 };
 
-Values rates_of(const WriteFigures& write) {
+Values rates_of(const Repetition& repetition) {
+    const WriteFigures& write = repetition.write;
     Values values;
     for (const std::uint64_t records : write.series) {
         values.push_back(static_cast<double>(records) * kNsPerSecond /
@@ -43,7 +45,20 @@ Values rates_of(const WriteFigures& write) {
     return values;
 }
 
-Values p99s_of(const WriteFigures& write) {
+Values lags_of(const Repetition& repetition) {
+    Values values;
+    for (const std::uint64_t lag : repetition.read.backlog) {
+        values.push_back(static_cast<double>(lag) / std::max(1U, repetition.read.readers));
+    }
+    return values;
+}
+
+std::string lag_text(double records) {
+    return format_count(static_cast<std::uint64_t>(records)) + " records behind";
+}
+
+Values p99s_of(const Repetition& repetition) {
+    const WriteFigures& write = repetition.write;
     return {write.series_p99_ns.begin(), write.series_p99_ns.end()};
 }
 
@@ -60,21 +75,28 @@ constexpr Subject kThroughput = {.title = "Records per second",
                                  .values_of = rates_of,
                                  .text_of = rate_text,
                                  .duration = false};
-constexpr Subject kLatency = {.title = "p99 over time",
+constexpr Subject kLatency = {.title = "Produce p99 over time",
                               .source = "/write/series_p99_ns/",
                               .values_of = p99s_of,
                               .text_of = p99_text,
                               .duration = true};
 
+constexpr Subject kConsumerLag = {.title = "Consumer lag per group, in records",
+                                  .source = "/read/backlog/",
+                                  .values_of = lags_of,
+                                  .text_of = lag_text,
+                                  .of_readers = true};
+
 Series series_of(const RunResult& result, const Line& line, const Subject& subject) {
     Series series;
     series.line = &line;
     for (const Repetition& repetition : system_result(result, line).repetitions) {
-        const WriteFigures& write = repetition.write;
-        if (!repetition.measured() || write.series_interval_ns == 0) continue;
-        Values values = subject.values_of(write);
+        const std::uint64_t interval_ns = subject.of_readers ? repetition.read.series_interval_ns
+                                                             : repetition.write.series_interval_ns;
+        if (!repetition.measured() || interval_ns == 0) continue;
+        Values values = subject.values_of(repetition);
         if (values.empty()) continue;
-        series.interval_s = static_cast<double>(write.series_interval_ns) / kNsPerSecond;
+        series.interval_s = static_cast<double>(interval_ns) / kNsPerSecond;
         series.repetitions.push_back(std::move(values));
     }
     std::size_t intervals = 0;
@@ -165,7 +187,7 @@ std::string time_chart(const RunResult& result, const std::vector<const Line*>& 
     }
     draw_panel_frame(svg, "seconds since the measurement started");
     for (const Series& series : systems) draw_series(result, series, subject, axes, svg);
-    return chart_figure(class_title(subject.title, first.durability), first.row, svg.finish());
+    return chart_figure(line_title(subject.title, first), first.row, svg.finish());
 }
 
 // --- the steps of a search ---
@@ -223,6 +245,10 @@ std::string latency_over_time_chart(const RunResult& result, const std::vector<c
     return time_chart(result, row, kLatency);
 }
 
+std::string lag_chart(const RunResult& result, const std::vector<const Line*>& row) {
+    return row.front()->stream.enabled ? time_chart(result, row, kConsumerLag) : "";
+}
+
 std::string search_chart(const RunResult& result, const std::vector<const Line*>& row) {
     const std::vector<Step> steps = steps_of(result, row);
     if (steps.empty()) return "";
@@ -253,8 +279,8 @@ std::string search_chart(const RunResult& result, const std::vector<const Line*>
     }
     draw_panel_frame(svg, "offered records per second; \u00d7: not sustained");
     for (const Step& step : steps) draw_step(result, step, axes, svg);
-    return chart_figure(class_title("p99 at the rates that were tried", first.durability),
-                        first.row, svg.finish());
+    return chart_figure(line_title("p99 at the rates that were tried", first), first.row,
+                        svg.finish());
 }
 
 }  // namespace walrus::harness

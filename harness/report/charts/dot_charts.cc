@@ -77,10 +77,7 @@ Scale dot_scale(const DotChart& chart, const DotLayout& layout) {
 }
 
 std::string tick_text(double value) {
-    if (value >= 1) return fmt::format("{:g}", value);
-    const double inverse = 1 / value;
-    return value >= 0.1 ? fmt::format("{:g}", value)
-                        : "1/" + format_count(static_cast<std::uint64_t>(inverse + 0.5));
+    return fmt::format("{:g}", value);
 }
 
 void draw_dot_axis(const DotChart& chart, const Scale& x, double bottom, Svg& svg) {
@@ -169,8 +166,24 @@ std::string ratio_chart(const RunResult& result, const Table& table) {
     return draw(chart, result);
 }
 
+std::string volume_chart(const RunResult& result, const std::vector<Line>& lines) {
+    DotChart chart;
+    chart.title = "Throughput";
+    chart.detail = "median of the repetitions, with the lowest and the highest";
+    chart.axis = "MB/s (logarithmic)";
+    for (const Line& line : lines) {
+        if (!has_results(line) || line.bytes_per_s == 0 || line.figure == 0) continue;
+        const double mb_per_s = line.bytes_per_s / 1e6;
+        const std::string text = short_number(mb_per_s) + " MB/s";
+        chart.dots.push_back({&line, mb_per_s, mb_per_s * line.lowest / line.figure,
+                              mb_per_s * line.highest / line.figure, text,
+                              mark_of(result, line, "bytes_per_s", line_title(text, line))});
+    }
+    return draw(chart, result);
+}
+
 std::string flush_chart(const RunResult& result, const Table& table) {
-    if (!has_append_latency(table.measure)) return "";
+    if (!has_append_latency(table.measure) || table.is_stream) return "";
     DotChart chart;
     chart.title = class_title("Disk flushes per record", table.durability);
     chart.detail =

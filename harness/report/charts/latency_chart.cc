@@ -30,6 +30,7 @@ constexpr Percentile kPercentiles[] = {{0.5, "p50", "p50_ns"},    {0.9, "p90", "
 struct LatencyPlot {
     Scale x;
     Scale y;
+    bool is_end_to_end = false;
 };
 
 void draw_latency_of(const RunResult& result, const Line& line, const Histogram& latency,
@@ -49,8 +50,12 @@ void draw_latency_of(const RunResult& result, const Line& line, const Histogram&
         if (nines(q) > last) continue;
         const std::string text = fmt::format("{} {}: {}", line.system, name,
                                              with_signs(format_duration(latency.quantile(q))));
-        Mark mark = mark_of(result, line, figure, text);
-        if (mark.source.empty()) mark.source = repetition_source(line, "/write/latency_ns");
+        const std::string prefix = plot.is_end_to_end ? "read_" : "";
+        Mark mark = mark_of(result, line, prefix + figure, text);
+        if (mark.source.empty()) {
+            mark.source = repetition_source(
+                line, plot.is_end_to_end ? "/read/latency_ns" : "/write/latency_ns");
+        }
         svg.symbol(at(nines(q)), style, mark);
     }
 }
@@ -75,14 +80,14 @@ void draw_latency_axes(const LatencyPlot& plot, const RunResult& result, bool sy
                   .figure = "/floor",
                   .source = "/floor"});
     }
-    draw_panel_frame(svg, "percentile of all appends");
+    draw_panel_frame(svg, "percentile");
 }
 
-}  // namespace
-
-std::string latency_chart(const RunResult& result, const std::vector<const Line*>& row) {
+std::string percentile_chart(const RunResult& result, const std::vector<const Line*>& row,
+                             bool is_end_to_end) {
     std::vector<std::pair<const Line*, Histogram>> systems;
     LatencyPlot plot;
+    plot.is_end_to_end = is_end_to_end;
     plot.x = {.low = 0, .high = 1, .from = kPanelLeft, .to = kPanelRight};
     plot.y = {.low = std::numeric_limits<double>::max(),
               .high = 1,
@@ -90,7 +95,9 @@ std::string latency_chart(const RunResult& result, const std::vector<const Line*
               .to = kPanelTop,
               .logarithmic = true};
     for (const Line* line : row) {
-        Histogram latency = merged_latency(system_result(result, *line));
+        const SystemResult& system = system_result(result, *line);
+        Histogram latency =
+            is_end_to_end ? merged_end_to_end_latency(system) : merged_latency(system);
         if (latency.count() < 2) continue;
         plot.x.high = std::max(plot.x.high, nines(1 - 1 / static_cast<double>(latency.count())));
         plot.y.low = std::min(plot.y.low, std::max(1.0, 0.8 * static_cast<double>(latency.min())));
@@ -99,13 +106,26 @@ std::string latency_chart(const RunResult& result, const std::vector<const Line*
     }
     if (systems.empty() || !has_append_latency(row.front()->measure)) return "";
     const Line& first = *systems.front().first;
-    const bool synced =
-        first.durability >= Durability::kDisk && first.derived_class != kClassNotVerifiable;
-    Svg svg(kPanelWidth, kPanelHeight, "Latency by percentile: " + first.row);
+    const bool synced = first.durability >= Durability::kDisk &&
+                        first.derived_class != kClassNotVerifiable && !first.stream.enabled &&
+                        !is_end_to_end;
+    const std::string title = is_end_to_end          ? "End-to-end latency by percentile"
+                              : first.stream.enabled ? "Produce latency by percentile"
+                                                     : "Latency by percentile";
+    Svg svg(kPanelWidth, kPanelHeight, title + ": " + first.row);
     draw_latency_axes(plot, result, synced, svg);
     for (const auto& [line, latency] : systems) draw_latency_of(result, *line, latency, plot, svg);
-    return chart_figure(class_title("Latency by percentile", first.durability), first.row,
-                        svg.finish());
+    return chart_figure(line_title(title, first), first.row, svg.finish());
+}
+
+}  // namespace
+
+std::string latency_chart(const RunResult& result, const std::vector<const Line*>& row) {
+    return percentile_chart(result, row, false);
+}
+
+std::string end_to_end_chart(const RunResult& result, const std::vector<const Line*>& row) {
+    return row.front()->measure == Measure::kTail ? percentile_chart(result, row, true) : "";
 }
 
 }  // namespace walrus::harness

@@ -1,0 +1,313 @@
+// The chart of who won: one bar per row, to the right for a win and to the left for a loss.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+#include <set>
+
+#include "harness/driver/in_short.h"
+#include "harness/driver/settings.h"
+#include "harness/report/chart_common.h"
+#include "harness/report/page_style.h"
+#include "harness/report/tables.h"
+
+namespace walrus::harness {
+namespace {
+
+// One comparison of a row's subject with its baseline.
+struct WinnerBar {
+    std::string subject;
+    std::string baseline;
+    std::string name;        // The row and the metric.
+    std::string values;      // The results of both systems.
+    std::string conditions;  // The window, the durability and the replication factor.
+    Ratio ratio;
+    Judgement judgement = Judgement::kNone;
+    Mark mark;
+};
+
+struct WinnerLayout {
+    std::string_view classes;
+    double width;
+    std::size_t name_bytes;  // The lengths at which the texts wrap.
+    std::size_t detail_bytes;
+    double centre;       // The position of the ratio 1.
+    double longest_bar;  // Its label needs 100 more.
+    bool is_stacked;     // Each bar is below its text instead of beside it.
+};
+constexpr WinnerLayout kWinnerBroad = {"broad", 980, 58, 72, 740, 135, false};
+constexpr WinnerLayout kWinnerNarrow = {"narrow", 350, 41, 50, 175, 76, true};
+
+constexpr double kWinnerTextLine = 15;
+constexpr double kWinnerBarHeight = 30;
+
+// Returns the durability in words that need no definition.
+std::string_view durability_in_short(const Line& line) {
+    if (line.derived_class == kClassNotVerifiable) return "durability not verifiable";
+    switch (line.durability) {
+        case Durability::kNone: return "in memory";
+        case Durability::kProcess: return "no fsync";
+        case Durability::kOsInterval: return "periodic fsync";
+        case Durability::kDisk: return "fsync before ack";
+        case Durability::kQuorumDisk: return "quorum fsync before ack";
+    }
+    return "";
+}
+
+// Returns the line that `line` is compared with, or null if the baseline is not a system.
+const Line* baseline_line(const RunResult& result, const std::vector<Line>& lines,
+                          const Line& line) {
+    if (line.measure == Measure::kScan) return nullptr;
+    const Row& row = result.rows[line.row_index].row;
+    const std::string& row_name = row.baseline_row.empty() ? row.name : row.baseline_row;
+    const auto found = std::ranges::find_if(lines, [&](const Line& other) {
+        return other.row == row_name && other.system == row.baseline;
+    });
+    return found == lines.end() ? nullptr : &*found;
+}
+
+std::string winner_conditions(const std::vector<Line>& lines, const Line& line, const Line* base) {
+    std::vector<std::string> parts;
+    if (line.window_ns > 0) parts.push_back(format_duration(line.window_ns) + " window");
+    parts.emplace_back(durability_in_short(line));
+    const std::uint64_t replication = line.stream.replication;
+    if (base != nullptr && base->stream.replication != replication) {
+        parts.push_back(
+            fmt::format("replication factor {} vs {}", replication, base->stream.replication));
+    } else if (replication > 0) {
+        parts.push_back(fmt::format("replication factor {}", replication));
+    }
+    const Line* best = &line;
+    for (const Line& other : lines) {
+        const bool is_in_row = other.row_index == line.row_index;
+        if ((is_in_row || &other == base) && other.missed_rate) {
+            parts.push_back(other.system + " did not reach the offered rate");
+        }
+        if (is_in_row && other.judgement == Judgement::kFaster &&
+            other.ratio.value > best->ratio.value) {
+            best = &other;
+        }
+    }
+    if (best != &line) parts.push_back("fastest in this row: " + best->system);
+    return fmt::format("{}", fmt::join(parts, ", "));
+}
+
+std::string winner_values(const Line& line, const Line* base) {
+    const std::string ours = figure_text(line.measure, line.figure);
+    if (base == nullptr) return ours + " GB/s";
+    const std::string both = ours + " vs " + figure_text(base->measure, base->figure);
+    if (is_time(line.measure)) return both;
+    return fmt::format("{} vs {} MB/s, {} records/s", short_number(line.bytes_per_s / 1e6),
+                       short_number(base->bytes_per_s / 1e6), both);
+}
+
+// Appends the bars of one row: its throughput or its time, or two latencies at a fixed rate.
+void add_winner_bars(const RunResult& result, const std::vector<Line>& lines, const Line& line,
+                     std::vector<WinnerBar>& bars) {
+    const Line* base = baseline_line(result, lines, line);
+    const auto add = [&](const std::string& metric, std::string values, bool is_median) {
+        const Ratio& ratio = is_median ? line.p50_ratio : line.ratio;
+        const std::string title = fmt::format("{} against {}: {}, {} rounds", line.system,
+                                              line.baseline, ratio_text(ratio), ratio.pairs);
+        bars.push_back({.subject = line.system,
+                        .baseline = base == nullptr ? line.baseline : base->system,
+                        .name = line.row + metric,
+                        .values = with_signs(std::move(values)),
+                        .conditions = winner_conditions(lines, line, base),
+                        .ratio = ratio,
+                        .judgement = is_median ? line.p50_judgement : line.judgement,
+                        .mark = mark_of(result, line, is_median ? "p50_ratio" : "ratio", title)});
+    };
+    if (!line.p50_ratio.valid() || base == nullptr)
+        return add("", winner_values(line, base), false);
+    const bool is_end_to_end = line.measure == Measure::kTail;
+    const auto latencies = [&](std::uint64_t Line::*ns) {
+        return fmt::format("{} vs {} {} at {} MB/s", format_duration(line.*ns),
+                           format_duration(base->*ns), is_end_to_end ? "end to end" : "to the ack",
+                           short_number(line.bytes_per_s / 1e6));
+    };
+    add(": p50 latency", latencies(is_end_to_end ? &Line::read_p50_ns : &Line::p50_ns), true);
+    add(": p99 latency", latencies(is_end_to_end ? &Line::read_p99_ns : &Line::p99_ns), false);
+}
+
+// Returns the bars grouped by the pair of systems, in the order in which the pairs first appear.
+std::vector<WinnerBar> winner_bars(std::span<const RunResult> results) {
+    std::vector<WinnerBar> bars;
+    for (const RunResult& result : results) {
+        const std::vector<Line> lines = summarise(result);
+        std::set<std::size_t> rows;
+        for (const Line& line : lines) {
+            if (!line.ratio.valid() || line.class_mismatch) continue;
+            if (rows.insert(line.row_index).second) add_winner_bars(result, lines, line, bars);
+        }
+    }
+    for (auto next = bars.begin(); next != bars.end();) {
+        const WinnerBar first = *next;
+        next = std::stable_partition(next, bars.end(), [&](const WinnerBar& bar) {
+            return bar.subject == first.subject && bar.baseline == first.baseline;
+        });
+    }
+    return bars;
+}
+
+// Draws bars from top to bottom.  The height is known only afterwards, so a chart is drawn twice.
+class WinnerDrawing {
+public:
+    WinnerDrawing(const std::vector<WinnerBar>& bars, const WinnerLayout& layout, Svg& svg)
+        : bars_(bars), layout_(layout), svg_(svg) {
+        // Wins and losses share one scale, so that 3x slower is as long as 3x faster.
+        double largest = 2;
+        for (const WinnerBar& bar : bars) {
+            largest = std::max({largest, bar.ratio.value, 1 / bar.ratio.value});
+        }
+        x_ = {.low = 1 / largest,
+              .high = largest,
+              .from = layout.centre - layout.longest_bar,
+              .to = layout.centre + layout.longest_bar,
+              .logarithmic = true};
+    }
+
+    // Draws the bars and then the notes, and returns the height of the drawing.
+    double draw(const std::vector<std::string>& notes) {
+        const WinnerBar* previous = nullptr;
+        for (const WinnerBar& bar : bars_) {
+            if (previous == nullptr || previous->subject != bar.subject ||
+                previous->baseline != bar.baseline) {
+                y_ += previous == nullptr ? 0 : kWinnerTextLine;
+                draw_heading(bar);
+            }
+            draw_bar(bar);
+            previous = &bar;
+        }
+        for (const std::string& note : notes) write(note, 2 * layout_.detail_bytes, "note");
+        return y_ + 6;
+    }
+
+private:
+    // Writes wrapped text at the left edge and moves down.
+    void write(const std::string& text, std::size_t bytes, std::string_view classes) {
+        for (const std::string& line : wrap_words(text, bytes)) {
+            y_ += kWinnerTextLine;
+            svg_.text({0, y_}, "start", classes, line);
+        }
+    }
+
+    // Writes the names of both systems and the meaning of each direction.
+    void draw_heading(const WinnerBar& bar) {
+        write(bar.subject + " vs " + bar.baseline, layout_.name_bytes * 5 / 6, "pair");
+        if (layout_.is_stacked) y_ += kWinnerTextLine + 4;
+        constexpr std::size_t kLongestName = 14;
+        const std::string name = bar.subject.size() <= kLongestName ? bar.subject + " " : "";
+        svg_.text({layout_.centre - 8, y_}, "end", "side loss", "\u2190 " + name + "slower");
+        svg_.text({layout_.centre + 8, y_}, "start", "side win", name + "faster \u2192");
+        y_ += 8;
+    }
+
+    // Draws the texts of one comparison and its bar.
+    void draw_bar(const WinnerBar& bar) {
+        const double top = y_;
+        svg_.line({0, top}, {layout_.width, top}, "grid");
+        y_ += 2;
+        write(bar.name, layout_.name_bytes, "row-name");
+        write(bar.values, layout_.detail_bytes, "value");
+        write(bar.conditions, layout_.detail_bytes, "note");
+        const double bar_top = layout_.is_stacked ? y_ + 6 : top;
+        y_ += layout_.is_stacked ? kWinnerBarHeight + 12 : 8;
+        const double middle = (bar_top + y_) / 2;
+        const bool is_ahead = bar.ratio.value >= 1;
+        const bool is_decided =
+            bar.judgement == Judgement::kFaster || bar.judgement == Judgement::kSlower;
+        const bool is_unjudged = bar.judgement == Judgement::kNone;
+        std::string colour = is_ahead ? "win" : "loss";
+        if (!is_decided && !is_unjudged) colour = "tie";
+        const double end = x_.at(bar.ratio.value);
+        svg_.line({layout_.centre, middle}, {end, middle},
+                  "bar " + colour + (is_unjudged ? " unjudged" : ""));
+        svg_.line({layout_.centre, bar_top}, {layout_.centre, y_}, "zero");
+        const double low = x_.at(bar.ratio.low);
+        const double high = x_.at(bar.ratio.high);
+        if (high > low) svg_.line({low, middle}, {high, middle}, "whisker");
+        const double label_x = is_ahead ? high + 6 : low - 6;
+        const std::string_view anchor = is_ahead ? "start" : "end";
+        const double times = is_ahead ? bar.ratio.value : 1 / bar.ratio.value;
+        const int decimals = times >= 9.95 ? 0 : times >= 1.095 ? 1 : 2;
+        svg_.text({label_x, middle + (is_decided ? 4 : -2)}, anchor, "outcome " + colour,
+                  fmt::format("{:.{}f}\u00d7 {}", times, decimals, is_ahead ? "faster" : "slower"),
+                  bar.mark);
+        if (is_decided) return;
+        svg_.text({label_x, middle + 11}, anchor, "note",
+                  std::string(judgement_name(bar.judgement)));
+    }
+
+    const std::vector<WinnerBar>& bars_;
+    const WinnerLayout& layout_;
+    Svg& svg_;
+    Scale x_;
+    double y_ = 0;
+};
+
+constexpr const char* kWinnerTitle = "Which system was faster";
+constexpr const char* kWinnerScale =
+    "Bars show the ratio on a logarithmic scale. Thin lines show its 95 % interval, or its range "
+    "below 6 rounds.";
+
+double winner_height(const std::vector<WinnerBar>& bars, const WinnerLayout& layout,
+                     const std::vector<std::string>& notes) {
+    Svg discarded(layout.width, 0, "");
+    return WinnerDrawing(bars, layout, discarded).draw(notes);
+}
+
+// Returns where the results come from, and any reason not to quote them.
+std::string provenance(const RunResult& result) {
+    const auto fact = [&](const char* name) {
+        const auto found = result.host.find(name);
+        return found == result.host.end() ? std::string("unknown") : found->second;
+    };
+    const bool has_anomalies =
+        std::ranges::any_of(summarise(result), [](const Line& line) { return line.anomalies > 0; });
+    return fmt::format("{}: {} rounds on {} CPUs ({}), revision {}{}{}{}", result.scenario.name,
+                       result.scenario.repetitions, fact("cpu_count"), fact("cpu_model"),
+                       result.revision, result.quick ? ", --quick (indicative only)" : "",
+                       result.complete ? "" : ", INCOMPLETE",
+                       has_anomalies ? ", SAFETY VIOLATION" : "");
+}
+
+}  // namespace
+
+std::string winner_chart(const RunResult& result) {
+    const std::vector<WinnerBar> bars = winner_bars({&result, 1});
+    if (bars.empty()) return "";
+    std::string drawings;
+    for (const WinnerLayout& layout : {kWinnerBroad, kWinnerNarrow}) {
+        Svg svg(layout.width, winner_height(bars, layout, {}), kWinnerTitle, layout.classes);
+        WinnerDrawing(bars, layout, svg).draw({});
+        drawings += svg.finish();
+    }
+    return fmt::format(
+        "<figure class=\"chart\">\n{}<figcaption><span>{}</span></figcaption>\n</figure>\n",
+        drawings, kWinnerScale);
+}
+
+std::string winner_svg(std::span<const RunResult> results) {
+    std::vector<WinnerBar> bars = winner_bars(results);
+    if (bars.empty()) return "";
+    // Pointers into one bundle's files would be ambiguous here.
+    for (WinnerBar& bar : bars)
+        bar.mark = {.title = bar.mark.title.substr(0, bar.mark.title.find('\n'))};
+    std::vector<std::string> notes = {kWinnerScale};
+    for (const RunResult& result : results) notes.push_back(provenance(result));
+    const double height = winner_height(bars, kWinnerBroad, notes);
+    Svg svg(kWinnerBroad.width, height, kWinnerTitle);
+    WinnerDrawing(bars, kWinnerBroad, svg).draw(notes);
+    // The drawing brings its own background, so it is readable on a page of any colour.
+    constexpr double kMargin = 16;
+    return fmt::format(
+        "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{0}\" height=\"{1}\" "
+        "viewBox=\"0 0 {0} {1}\">\n<style>{2}</style>\n"
+        "<rect class=\"backdrop\" width=\"{0}\" height=\"{1}\" rx=\"10\"/>\n"
+        "<svg x=\"{3}\" y=\"{3}\" width=\"{4}\" height=\"{5}\">\n{6}</svg>\n</svg>\n",
+        kWinnerBroad.width + 2 * kMargin, height + 2 * kMargin, standalone_chart_style(), kMargin,
+        kWinnerBroad.width, height, svg.finish());
+}
+
+}  // namespace walrus::harness

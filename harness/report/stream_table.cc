@@ -1,0 +1,208 @@
+#include "harness/report/stream_table.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "harness/driver/in_short.h"
+#include "harness/driver/settings.h"
+
+namespace walrus::harness {
+namespace {
+
+struct StreamCell {
+    Column column;
+    Cell cell;
+};
+
+// Returns every column after the first one, each with its cell of `line`.
+std::vector<StreamCell> stream_cells(const Line& line) {
+    std::vector<StreamCell> cells;
+    const auto add = [&](const char* group, const char* title, Cell cell) {
+        cells.push_back({{.title = title, .group = group}, std::move(cell)});
+    };
+    const auto latency = [](std::uint64_t ns, const char* figure) {
+        return ns == 0 ? Cell{"-", ""} : Cell{format_duration(ns), figure};
+    };
+    const auto cost = [](double value, const char* figure) {
+        return value == 0 ? Cell{"-", ""} : Cell{short_number(value), figure};
+    };
+    const bool is_backlog = reads_backlog(line.measure);
+    const char* rate_group = is_backlog ? "consumed" : "";
+    add(rate_group, "records/s", {figure_text(line.measure, line.figure), "figure"});
+    add(rate_group, "MB/s", {short_number(line.bytes_per_s / 1e6), "bytes_per_s"});
+    if (is_backlog) {
+        add("backlog", "read in", latency(line.window_ns, "window_ns"));
+        add("backlog", "caught up",
+            {fmt::format("{} of {}", line.caught_up, line.repetitions), "caught_up"});
+    } else {
+        add("produce latency", "p50", latency(line.p50_ns, "p50_ns"));
+        add("produce latency", "p99", latency(line.p99_ns, "p99_ns"));
+        add("produce latency", "p99.9", latency(line.p999_ns, "p999_ns"));
+    }
+    if (line.measure == Measure::kTail) {
+        add("end-to-end latency", "p50", latency(line.read_p50_ns, "read_p50_ns"));
+        add("end-to-end latency", "p99", latency(line.read_p99_ns, "read_p99_ns"));
+        add("end-to-end latency", "p99.9", latency(line.read_p999_ns, "read_p999_ns"));
+        add("consumer", "lag", {format_count(line.max_lag), "max_lag"});
+    } else if (!is_backlog) {
+        add("produce latency", "max", latency(line.slowest_ns, "slowest_ns"));
+    }
+    add("broker", "CPU s/GB", cost(line.broker_cpu_s_per_gb, "broker_cpu_s_per_gb"));
+    if (!is_backlog)
+        add("broker", "disk B/B", cost(line.broker_write_factor, "broker_write_factor"));
+    return cells;
+}
+
+const Workload& workload_of(const RunResult& result, const Line& line) {
+    return result.rows[line.row_index].row.workload;
+}
+
+// Returns true if the offered rate alone identifies each line of the table.
+bool is_rate_sweep(const RunResult& result, const Table& table) {
+    std::set<std::uint64_t> rates;
+    for (const TableLine& entry : table.lines) {
+        const bool is_new = rates.insert(workload_of(result, *entry.line).rate_per_s).second;
+        if (!is_new || entry.line->system != table.lines.front().line->system) return false;
+    }
+    return table.lines.size() > 1 && !table.compares() && !reads_backlog(table.measure);
+}
+
+// Returns "replication factor 3", with the system names if the factors differ.
+std::string replication_text(const Table& table) {
+    std::set<std::uint64_t> factors;
+    std::set<std::string> by_system;
+    for (const TableLine& entry : table.lines) {
+        const Line& line = *entry.line;
+        if (line.stream.replication == 0) continue;
+        factors.insert(line.stream.replication);
+        by_system.insert(fmt::format("{} on {}", line.stream.replication, line.system));
+    }
+    if (factors.empty()) return "replication factor unknown";
+    if (factors.size() == 1) return fmt::format("replication factor {}", *factors.begin());
+    return fmt::format("replication factor {}", fmt::join(by_system, " and "));
+}
+
+// Returns what an acknowledgement means.  Nothing is claimed about an external cluster.
+std::string durability_text(const Table& table) {
+    std::set<std::string> external;
+    bool has_local = false;
+    for (const TableLine& entry : table.lines) {
+        if (entry.line->derived_class == kClassNotVerifiable) {
+            external.insert(entry.line->system);
+        } else if (entry.line->repetitions > 0) {
+            has_local = true;
+        }
+    }
+    const std::string_view name = durability_name(table.durability);
+    if (!external.empty() && !has_local) {
+        return "Durability: not verifiable from here, because the brokers' disks are not visible";
+    }
+    const std::string text = fmt::format("Durability: {} (durability class {})",
+                                         durability_meaning(table.durability), name);
+    if (external.empty()) return text;
+    return fmt::format("{}; not verifiable from here for {}", text, fmt::join(external, " and "));
+}
+
+std::vector<std::string> stream_facts(const RunResult& result, const Table& table) {
+    const Line& first = *table.lines.front().line;
+    Workload shape = workload_of(result, first);
+    shape.rate_per_s = 0;
+    std::string setup = replication_text(table);
+    if (is_rate_sweep(result, table)) setup = first.system + ", " + setup;
+    std::vector<const Line*> lines;
+    lines.reserve(table.lines.size());
+    for (const TableLine& entry : table.lines) lines.push_back(entry.line);
+    if (reads_backlog(table.measure)) {
+        setup += ", backlog of " + format_bytes(shape.max_bytes);
+    } else if (const std::string window = window_text(lines); !window.empty()) {
+        setup += ", measurement window " + window;
+    }
+    return {"Workload:   " + describe(shape), "Setup:      " + setup, durability_text(table)};
+}
+
+// Returns the row's heading with its offered rate, unless the heading already has that rate.
+std::string with_offered_rate(const std::string& heading, std::uint64_t rate_per_s) {
+    const std::string rate = format_count(rate_per_s);
+    if (heading.empty() || rate_per_s == 0 || heading.find(rate) != std::string::npos) {
+        return heading;
+    }
+    return fmt::format("{} ({} records/s offered)", heading, rate);
+}
+
+}  // namespace
+
+std::string_view stream_title(Measure measure) {
+    if (measure == Measure::kTail) return "Produce and consume";
+    if (measure == Measure::kMaxRate) return "Highest sustained produce rate";
+    if (measure == Measure::kCatchUp) return "Catch up with the producers";
+    return measure == Measure::kDrain ? "Consume a backlog" : "Produce";
+}
+
+void fill_stream_table(const RunResult& result, Table& table) {
+    const bool is_sweep = is_rate_sweep(result, table);
+    table.facts = stream_facts(result, table);
+    table.columns = {{.title = is_sweep ? "offered/s" : "system", .left = !is_sweep}};
+    for (StreamCell& each : stream_cells(*table.lines.front().line)) {
+        table.columns.push_back(std::move(each.column));
+    }
+    for (TableLine& entry : table.lines) {
+        const Line& line = *entry.line;
+        const std::uint64_t rate = workload_of(result, line).rate_per_s;
+        entry.heading = is_sweep ? "" : with_offered_rate(entry.heading, rate);
+        const std::string offered = rate == 0 ? "max" : format_count(rate);
+        entry.cells = {{is_sweep ? offered : line.system, ""}};
+        if (has_results(line)) {
+            for (StreamCell& each : stream_cells(line)) entry.cells.push_back(std::move(each.cell));
+        } else if (line.class_mismatch) {
+            entry.cells.push_back({"withheld", ""});
+        } else if (!line.skipped.empty()) {
+            entry.cells.push_back({"skipped", ""});
+        } else {
+            entry.cells.push_back({line.rejected > 0 ? "rejected" : "failed", ""});
+        }
+    }
+}
+
+std::string stream_comparison(const Line& line) {
+    if (!line.ratio.valid() || line.class_mismatch) return "";
+    const auto judged = [](const Ratio& ratio, Judgement judgement) {
+        if (judgement == Judgement::kNone) return ratio_text(ratio);
+        return fmt::format("{} {}", ratio_text(ratio), judgement_name(judgement));
+    };
+    const std::string systems = fmt::format("{} against {}", line.system, line.baseline);
+    if (!line.p50_ratio.valid()) {
+        return fmt::format("{}: throughput {}", systems, judged(line.ratio, line.judgement));
+    }
+    return fmt::format(
+        "{}: {} p50 {}, p99 {}", systems, line.measure == Measure::kTail ? "end-to-end" : "produce",
+        judged(line.p50_ratio, line.p50_judgement), judged(line.ratio, line.judgement));
+}
+
+std::vector<std::string> stream_definitions(const std::vector<Line>& lines) {
+    bool has_stream = false;
+    bool has_tail = false;
+    bool has_rate = false;
+    for (const Line& line : lines) {
+        if (!line.stream.enabled || !has_results(line)) continue;
+        has_stream = true;
+        has_tail = has_tail || line.measure == Measure::kTail;
+        has_rate = has_rate || line.offered_per_s > 0;
+    }
+    if (!has_stream) return {};
+    std::vector<std::string> sentences = {"MB/s counts keys and values before compression."};
+    if (has_rate)
+        sentences.back() += " At a fixed rate, latency starts at the scheduled send time.";
+    if (has_tail) {
+        sentences.emplace_back(
+            "records/s counts records that every group consumed. Consumer lag is the peak per "
+            "group, in records.");
+    }
+    sentences.emplace_back(
+        "CPU s/GB is the brokers' CPU time per GB, and disk B/B the bytes they write per byte "
+        "(\"-\" if unknown).");
+    return sentences;
+}
+
+}  // namespace walrus::harness
