@@ -7,6 +7,7 @@
 #include <system_error>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/driver/secrets.h"
 #include "harness/report/bundle.h"
 #include "harness/scenario/scenario_json.h"
 
@@ -33,9 +34,10 @@ KnownErrors known_errors_from(const nlohmann::json& row) {
 }  // namespace
 
 std::string workload_key(const GateRow& row) {
+    // Even a hash of a password could be used to guess the password.
     const nlohmann::json identity = {{"driver", row.system.driver},
-                                     {"settings", row.system.settings},
-                                     {"row_settings", row.row.settings},
+                                     {"settings", mask_secrets(row.system.settings)},
+                                     {"row_settings", mask_secrets(row.row.settings)},
                                      {"measure", measure_name(row.row.measure)},
                                      {"durability", durability_name(row.row.durability)},
                                      {"workload", row.row.workload}};

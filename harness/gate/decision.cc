@@ -58,6 +58,14 @@ std::string_view verdict_name(GateVerdict verdict) {
     return "";
 }
 
+PairedFigures paired_figures(const std::vector<PairedFigures>& measured, double ratio) {
+    std::vector<double> levels;
+    levels.reserve(measured.size());
+    for (const PairedFigures& each : measured) levels.push_back(std::sqrt(each.base * each.head));
+    const double level = median(std::move(levels));
+    return {.base = level / std::sqrt(ratio), .head = level * std::sqrt(ratio)};
+}
+
 Decision decide(const std::vector<double>& log_ratios, const DecisionRules& rules) {
     WALRUS_ASSERT(!rules.looks.empty());
     const bool look = std::ranges::find(rules.looks, log_ratios.size()) != rules.looks.end();

@@ -44,6 +44,16 @@ struct Decision {
     GateVerdict verdict = GateVerdict::kInconclusive;
 };
 
+struct PairedFigures {
+    double base = 0;
+    double head = 0;
+};
+// Returns a typical figure of each build such that head / base equals `ratio`.  `measured` is not
+// empty.  Their common level is the median of sqrt(base * head), so a single measurement comes back
+// unchanged.  The separate medians of base and head would come from different moments of a noisy
+// host, and their quotient would contradict the paired ratio.
+PairedFigures paired_figures(const std::vector<PairedFigures>& measured, double ratio);
+
 // After the pairs so far; decides only when their number is that of a look.
 Decision decide(const std::vector<double>& log_ratios, const DecisionRules& rules);
 // No more pairs will come: the last look is at those that there are, when they are enough for one.

@@ -24,7 +24,7 @@ struct MeasuredPair {
     std::uint32_t index = 0;
     bool head_first = false;
     double ratio = 0;  // Head by base, of figures of which more is better.
-    double base = 0;   // The middle of its turns.
+    double base = 0;   // From paired_figures() of the turns, so that head / base is `ratio`.
     double head = 0;
     std::string base_shown;
     std::string head_shown;
@@ -34,6 +34,13 @@ struct MeasuredPair {
     bool retaken = false;  // Disturbed, so it counts in nothing.
 };
 
+// What the figures of a row are.  More is better for each of them.
+enum class FigureUnit {
+    kRecordsPerSecond,
+    kBytesPerSecond,
+    kInverseSeconds,  // 1 divided by a latency or another time.
+};
+
 struct GatedRow {
     std::string id;           // What Perf-Accept calls it.
     std::string name;         // Of the scenario's row, and its system where it has several.
@@ -41,6 +48,7 @@ struct GatedRow {
     std::string left_out;     // Why it was not measured; "" when it was.
     std::string failed = {};  // What went wrong on the head, again and again; "" when nothing did.
     double bar = 0;           // The loss that matters.
+    FigureUnit unit = FigureUnit::kRecordsPerSecond;
     std::optional<Accepted> accepted = {};
     std::optional<Calibration> calibration = {};  // None: never measured with this workload.
     RowOutcome outcome = {};

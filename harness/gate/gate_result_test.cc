@@ -1,6 +1,5 @@
 #include "harness/gate/gate_result.h"
 
-#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -90,22 +89,33 @@ TEST(GateResultTest, OneMoreFlushFailsUnlessItIsAccepted) {
 
 TEST(GateResultTest, TheCommentLeadsWithTheVerdictAndSaysHowToAcceptALoss) {
     GatedRow lost = row_with(GateVerdict::kRegressed, -0.12);
-    for (const double base : {900, 1000, 1100}) {
+    for (const double base : {1800, 2000, 2200}) {
         MeasuredPair& pair = lost.pairs.emplace_back();
         pair.base = base;
         pair.head = base * 0.88;
-        pair.base_shown = fmt::format("{} a second", pair.base);
-        pair.head_shown = fmt::format("{} a second", pair.head);
     }
     const GatedRow same = row_with(GateVerdict::kNoRegression, 0);
     const std::string text = gate_markdown(result_with({same, lost}));
     EXPECT_THAT(
-        text, StartsWith("**Performance: 1 regression**\n\n| changed or inconclusive | base | head "
-                         "| change \\[95 %\\] | verdict |\n|---|--:|--:|--:|---|\n| engine, disk | "
-                         "1000 a second | 880 a second | -12.0 % \\[-12, -12\\] | regressed |\n"));
+        text,
+        StartsWith("**Performance: 1 regression**\n\n| changed or inconclusive | base | head "
+                   "| change \\[95 %\\] | verdict |\n|---|--:|--:|--:|---|\n| engine, disk | "
+                   "2,000 records/s | 1,760 records/s | -12.0 % \\[-12, -12\\] | regressed |\n"));
     EXPECT_THAT(text, HasSubstr("Perf-Accept: engine-disk 13% REASON"));
     // What is as it was comes once, folded.
     EXPECT_GT(text.find("no regression"), text.find("<details>"));
+}
+
+// The medians of base and head are equal here, although the paired change is +10 %.
+TEST(GateResultTest, TheChangeOfARowFollowsFromItsFigures) {
+    GatedRow row = row_with(GateVerdict::kImproved, 0.1);
+    for (const auto& [base, head] : {std::pair{2000, 2200}, {2200, 2420}, {4000, 1000}}) {
+        MeasuredPair& pair = row.pairs.emplace_back();
+        pair.base = base;
+        pair.head = head;
+    }
+    EXPECT_THAT(gate_markdown(result_with({row})),
+                HasSubstr("| 2,000 records/s | 2,200 records/s | +10.0 %"));
 }
 
 TEST(GateResultTest, WithoutALossTheCommentSaysSoInItsFirstLine) {

@@ -15,6 +15,7 @@
 #include "harness/gate/engine_program.h"
 #include "harness/gate/gate_words.h"
 #include "harness/metrics/paced_clock.h"
+#include "harness/report/summary.h"
 #include "harness/runner/run_identity.h"
 #include "walrus/base/random.h"
 
@@ -32,6 +33,12 @@ constexpr std::size_t kKeptPairs = 400;       // Of a row; older ones tell of an
 
 bool may_be_chance(const CountedCost& cost) {
     return cost.regressed() && cost.change.rise < kNoChance;
+}
+
+FigureUnit unit_of(const Row& row) {
+    if (is_judged_by_latency(row) || is_time(row.measure)) return FigureUnit::kInverseSeconds;
+    return row.measure == Measure::kScan ? FigureUnit::kBytesPerSecond
+                                         : FigureUnit::kRecordsPerSecond;
 }
 
 std::uint64_t now_ns() {
@@ -154,7 +161,8 @@ private:
                            .workload = fmt::format("{}, {}", durability_name(row.row.durability),
                                                    describe(row.row.workload)),
                            .left_out = why_left_out(row),
-                           .bar = options_.rules.first.bar};
+                           .bar = options_.rules.first.bar,
+                           .unit = unit_of(row.row)};
             if (row.row.systems.size() > 1) gated.name += " / " + row.system.name;
             if (row.slower_percent > 0) {
                 gated.name += fmt::format(", slowed by {} %", row.slower_percent);
@@ -242,14 +250,19 @@ private:
                          .label = fmt::format("{}-{}", row.id, gated.pairs.size())});
         if (noted_signal() != 0) return;
         if (taken.failed()) return fail(session, next.row, taken);
+        const PairedFigures figures = taken.figures();
+        const auto shown = [&](const Half& half, double figure) {
+            const std::string text = gate_figure_text(gated.unit, figure);
+            return half.is_empty() ? "no records (counted as " + text + ")" : text;
+        };
         MeasuredPair pair{.confirms = next.confirms,
                           .index = next.index,
                           .head_first = next.head_first,
                           .ratio = taken.ratio(),
-                          .base = taken.base.middle().figure,
-                          .head = taken.head.middle().figure,
-                          .base_shown = taken.base.middle().shown,
-                          .head_shown = taken.head.middle().shown,
+                          .base = figures.base,
+                          .head = figures.head,
+                          .base_shown = shown(taken.base, figures.base),
+                          .head_shown = shown(taken.head, figures.head),
                           .base_turns = figures_of(taken.base),
                           .head_turns = figures_of(taken.head),
                           .disturbance = taken.disturbance};
@@ -257,9 +270,9 @@ private:
         const bool alone = taken.base.turns.size() == 1;
         pair.retaken = alone && !pair.disturbance.empty() && session.retake(next);
         if (!pair.retaken) session.add(next, 1, pair.ratio, now_ns() - begin_ns);
-        progress(fmt::format("{}, pair {}{}: {} and {}, {}{}", gated.name, next.index + 1,
-                             next.confirms ? " of the confirmation" : "", pair.base_shown,
-                             pair.head_shown, percent(pair.ratio - 1),
+        progress(fmt::format("{}, pair {}{}: {}{}", gated.name, next.index + 1,
+                             next.confirms ? " of the confirmation" : "",
+                             pair_text(gated.unit, pair),
                              pair.retaken ? ", disturbed and will be repeated" : ""));
         gated.pairs.push_back(std::move(pair));
     }

@@ -61,30 +61,43 @@ std::string percent(double share) {
     return fmt::format("{:+.1f} %", rounded == 0 ? 0.0 : rounded);
 }
 
+std::string gate_figure_text(FigureUnit unit, double figure) {
+    if (unit == FigureUnit::kBytesPerSecond) return amount(figure / 1e6) + " MB/s";
+    if (unit == FigureUnit::kRecordsPerSecond) return amount(figure) + " records/s";
+    double time = 1 / figure;
+    const char* name = "s";
+    for (const char* smaller : {"ms", "us", "ns"}) {
+        if (time >= 1) break;
+        time *= 1000;
+        name = smaller;
+    }
+    return fmt::format("{:.{}f} {}", time, time < 10 ? 4 : time < 100 ? 3 : 2, name);
+}
+
+std::string pair_text(FigureUnit unit, const MeasuredPair& pair) {
+    const std::string figures = fmt::format("base {}, head {}", pair.base_shown, pair.head_shown);
+    if (unit != FigureUnit::kInverseSeconds) return figures + ", " + percent(pair.ratio - 1);
+    return fmt::format("{}, time {} (speed {})", figures, percent(1 / pair.ratio - 1),
+                       percent(pair.ratio - 1));
+}
+
 std::string change_text(const GatedRow& row) {
     const Change& change = row.outcome.change;
     if (change.pairs == 0) return "";
-    return fmt::format("{} [{}, {}]", percent(change.value), bound(change.low), bound(change.high));
+    return fmt::format("{}{} [{}, {}]", row.unit == FigureUnit::kInverseSeconds ? "speed " : "",
+                       percent(change.value), bound(change.low), bound(change.high));
 }
 
 Middles middles_of(const GatedRow& row) {
-    std::vector<const MeasuredPair*> pairs;
+    std::vector<PairedFigures> pairs;
     const bool confirmed = !row.outcome.confirm.empty();
     for (const MeasuredPair& pair : row.pairs) {
-        if (!pair.retaken && pair.confirms == confirmed) pairs.push_back(&pair);
+        if (!pair.retaken && pair.confirms == confirmed) pairs.push_back({pair.base, pair.head});
     }
     if (pairs.empty()) return {};
-    const auto middle = pairs.begin() + static_cast<std::ptrdiff_t>(pairs.size() / 2);
-    const auto middle_by = [&](double MeasuredPair::*figure) {
-        std::nth_element(
-            pairs.begin(), middle, pairs.end(),
-            [&](const MeasuredPair* a, const MeasuredPair* b) { return a->*figure < b->*figure; });
-        return *middle;
-    };
-    Middles middles;
-    middles.base = middle_by(&MeasuredPair::base)->base_shown;
-    middles.head = middle_by(&MeasuredPair::head)->head_shown;
-    return middles;
+    const PairedFigures figures = paired_figures(pairs, 1 + row.outcome.change.value);
+    return {.base = gate_figure_text(row.unit, figures.base),
+            .head = gate_figure_text(row.unit, figures.head)};
 }
 
 std::string verdict_of(const GatedRow& row) {

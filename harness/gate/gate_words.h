@@ -22,9 +22,15 @@ GateTally tally(const GateResult& result);
 
 // "-12.3 %"; never "-0.0 %".
 std::string percent(double share);
-// "-12.3 % [-15, -9]", "" without pairs.
+// Returns "52,123 records/s" or "412.30 us", with enough digits to recompute a printed change.
+std::string gate_figure_text(FigureUnit unit, double figure);
+// Returns both figures of a pair and their change: "base 407,000 records/s, head 418,803 records/s,
+// +2.9 %".
+std::string pair_text(FigureUnit unit, const MeasuredPair& pair);
+// "-12.3 % [-15, -9]", "" without pairs.  For a time it is "speed -12.3 % [-15, -9]".
 std::string change_text(const GatedRow& row);
-// What the row's builds did in the middle of the pairs that decided: "9,120 records/s".
+// Typical figures of both builds in the pairs that decided, such as "9,120 records/s".  The row's
+// change follows from them.
 struct Middles {
     std::string base;
     std::string head;

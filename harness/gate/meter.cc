@@ -15,13 +15,9 @@
 #include "harness/metrics/paced_clock.h"
 #include "harness/metrics/quiet.h"
 #include "harness/stats/stats.h"
-#include "walrus/base/assert.h"
 
 namespace walrus::harness {
 namespace {
-
-// Before every turn but the first: until caches and queues are as they were.
-constexpr std::uint64_t kWarmAgainNs = 10'000'000;
 
 // Servers make their files ready when they are left alone for a moment; a log that has been open
 // for a while has done that.
@@ -61,7 +57,8 @@ bool take_turn(Contender& contender, std::uint64_t warmup_ns, std::uint64_t dura
 bool take_turns(const std::array<Contender*, 2>& contenders, const Row& row) {
     const std::uint32_t turns = turns_of(row);
     for (std::uint32_t turn = 0; turn < turns; ++turn) {
-        const std::uint64_t warmup_ns = turn == 0 ? row.workload.warmup_ns : kWarmAgainNs;
+        const std::uint64_t warmup_ns =
+            turn == 0 ? row.workload.warmup_ns : warmup_between_turns_ns(row);
         for (const std::size_t place : {turn % 2, 1 - turn % 2}) {
             if (!take_turn(*contenders[place], warmup_ns, row.workload.duration_ns / turns)) {
                 return false;
@@ -73,14 +70,6 @@ bool take_turns(const std::array<Contender*, 2>& contenders, const Row& row) {
 
 }  // namespace
 
-const Reading& Half::middle() const {
-    WALRUS_ASSERT(!turns.empty());
-    std::vector<const Reading*> sorted;
-    for (const Reading& reading : turns) sorted.push_back(&reading);
-    std::ranges::sort(sorted, {}, &Reading::figure);
-    return *sorted[sorted.size() / 2];
-}
-
 bool Half::is_empty() const {
     return std::ranges::all_of(turns, &Reading::is_empty);
 }
@@ -91,6 +80,14 @@ double TakenPair::ratio() const {
         ratios.push_back(head.turns[i].figure / base.turns[i].figure);
     }
     return median(std::move(ratios));
+}
+
+PairedFigures TakenPair::figures() const {
+    std::vector<PairedFigures> turns;
+    for (std::size_t i = 0; i < std::min(base.turns.size(), head.turns.size()); ++i) {
+        turns.push_back({.base = base.turns[i].figure, .head = head.turns[i].figure});
+    }
+    return paired_figures(turns, ratio());
 }
 
 void write_back(const std::string& directory) {

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/gate/decision.h"
 #include "harness/gate/gate_row.h"
 #include "harness/gate/side.h"
 #include "harness/runner/child_jobs.h"
@@ -20,8 +21,6 @@ struct Half {
     std::vector<Reading> turns;
     Status status = {};  // What went wrong with it.
 
-    // The turn in the middle; there is at least one.
-    const Reading& middle() const;
     // Nothing came in any turn.
     bool is_empty() const;
 };
@@ -40,6 +39,8 @@ struct TakenPair {
     bool failed() const { return !base.status || !head.status; }
     // Head by base: the median over the turns, each against its neighbour in time.
     double ratio() const;
+    // Returns a typical figure of each side.  Their quotient is ratio().
+    PairedFigures figures() const;
 };
 
 // Leaves nothing to write back.  It is not waited until the device is idle, as for figures that are

@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include "harness/gate/calibration_file.h"
+#include "harness/gate/gate_words.h"
+
 namespace walrus::harness {
 namespace {
 
@@ -43,12 +46,54 @@ TEST(MeterTest, APairIsJudgedByNeighboursInTime) {
     const TakenPair pair{.base = half_with({100, 100, 50, 50, 100, 100}),
                          .head = half_with({90, 90, 45, 45, 9, 90})};
     EXPECT_DOUBLE_EQ(pair.ratio(), 0.9);
-    EXPECT_EQ(pair.base.middle().figure, 100);
+    EXPECT_DOUBLE_EQ(pair.figures().head / pair.figures().base, 0.9);
+}
+
+// Both sides have the median 407,000, although the head is ahead in four of five turns.
+TEST(MeterTest, ThePrintedChangeFollowsFromThePrintedFigures) {
+    const TakenPair taken{.base = half_with({300'000, 395'500, 407'000, 450'000, 500'000}),
+                          .head = half_with({308'700, 407'000, 418'803, 463'050, 350'000})};
+    const PairedFigures figures = taken.figures();
+    const FigureUnit unit = FigureUnit::kRecordsPerSecond;
+    MeasuredPair pair;
+    pair.ratio = taken.ratio();
+    pair.base_shown = gate_figure_text(unit, figures.base);
+    pair.head_shown = gate_figure_text(unit, figures.head);
+    EXPECT_EQ(pair_text(unit, pair), "base 407,000 records/s, head 418,803 records/s, +2.9 %");
+}
+
+TEST(MeterTest, ALongerLatencyIsPrintedAsMoreTimeAndLessSpeed) {
+    const TakenPair taken{.base = half_with({1 / 400e-6}), .head = half_with({1 / 440e-6})};
+    const FigureUnit unit = FigureUnit::kInverseSeconds;
+    MeasuredPair pair;
+    pair.ratio = taken.ratio();
+    pair.base_shown = gate_figure_text(unit, taken.figures().base);
+    pair.head_shown = gate_figure_text(unit, taken.figures().head);
+    EXPECT_EQ(pair_text(unit, pair), "base 400.00 us, head 440.00 us, time +10.0 % (speed -9.1 %)");
+}
+
+TEST(MeterTest, AKafkaWorkloadHasLongerTurns) {
+    Row row;
+    row.measure = Measure::kTail;
+    row.workload.duration_ns = 1'600'000'000;
+    EXPECT_EQ(turns_of(row), 16u);
+    row.workload.stream.partitions = 16;
+    EXPECT_EQ(turns_of(row), 4u);
+}
+
+TEST(MeterTest, TheCalibrationKeyDependsOnThePartitionsButNotOnAPassword) {
+    GateRow row;
+    row.system.settings["client.sasl.password"] = "one";
+    const std::string key = workload_key(row);
+    row.system.settings["client.sasl.password"] = "two";
+    EXPECT_EQ(workload_key(row), key);
+    row.row.workload.stream.partitions = 16;
+    EXPECT_NE(workload_key(row), key);
 }
 
 // A disk that others keep busy answers nobody for a tenth of a second.
 TEST(MeterTest, ATurnInWhichNothingCameIsNoFailure) {
-    const Reading empty{.figure = 10, .shown = "nothing in 100 ms", .is_empty = true};
+    const Reading empty{.figure = 10, .is_empty = true};
     TakenPair pair{.base = half_with({1000, 1000, 1000}), .head = half_with({1000, 1000, 1000})};
     pair.base.turns.push_back(empty);
     pair.head.turns.push_back(empty);

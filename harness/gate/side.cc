@@ -1,12 +1,9 @@
 #include "harness/gate/side.h"
 
-#include <fmt/format.h>
-
 #include <filesystem>
 #include <system_error>
 #include <utility>
 
-#include "harness/driver/settings.h"
 #include "harness/gate/engine_program.h"
 #include "harness/report/summary.h"
 #include "harness/runner/runner.h"
@@ -20,15 +17,12 @@ constexpr std::uint64_t kPatienceMs = 120'000;
 // A machine that stands still for a moment does that to either side, so it is no build's fault; and
 // a build that stands still by itself is seen by its figures.
 Reading nothing_within(std::uint64_t duration_ns) {
-    return {.figure = 1e9 / static_cast<double>(duration_ns),
-            .shown = "nothing in " + format_duration(duration_ns),
-            .is_empty = true};
+    return {.figure = 1e9 / static_cast<double>(duration_ns), .is_empty = true};
 }
 
 Reading reading_of_latency(std::uint64_t median_ns, std::uint64_t duration_ns) {
     if (median_ns == 0) return nothing_within(duration_ns);
-    return Reading{.figure = 1e9 / static_cast<double>(median_ns),
-                   .shown = format_duration(median_ns)};
+    return Reading{.figure = 1e9 / static_cast<double>(median_ns)};
 }
 
 // Of latencies the median: the p99 of so short a window says more of the machine.
@@ -43,8 +37,7 @@ Result<Reading> reading_of(const Row& row, const Repetition& repetition,
     const double figure = figure_of(row, repetition);
     if (figure <= 0 && is_one_window(row)) return nothing_within(duration_ns);
     if (figure <= 0) return Error{Errc::kTimeout, kNothingMeasured};
-    return Reading{.figure = is_time(row.measure) ? 1 / figure : figure,
-                   .shown = describe_figure(row, repetition)};
+    return Reading{.figure = is_time(row.measure) ? 1 / figure : figure};
 }
 
 // What both kinds of running sides have.

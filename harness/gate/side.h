@@ -18,8 +18,7 @@ inline constexpr const char* kNothingMeasured = "nothing was measured";
 // What a turn gave; more is better: records per second, or 1 by a time in seconds.
 struct Reading {
     double figure = 0;
-    std::string shown = {};  // "52,123 records/s", "412 us".
-    bool is_empty = false;   // Nothing came in that turn; the figure is the best that it may be.
+    bool is_empty = false;  // Nothing came in that turn; the figure is the best that it may be.
 };
 
 // Used by one thread.  Its end is that of its processes and its data.
