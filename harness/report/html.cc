@@ -132,7 +132,8 @@ std::vector<std::vector<const Line*>> lines_by_row(const Table& table) {
 }
 
 std::string section_banner(const Table& table) {
-    std::string text = fmt::format("<div class=\"banner\"><h2>{}</h2>", table.title());
+    std::string text = fmt::format("<div class=\"banner\"><h2>{}</h2>",
+                                   escape_xml(table.is_stream ? table.banner() : table.title()));
     if (!table.is_stream) {
         text += fmt::format("<span class=\"pill\">durability class {}</span><span>{}</span>",
                             durability_name(table.durability),

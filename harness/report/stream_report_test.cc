@@ -61,8 +61,8 @@ std::size_t widest_line(const std::string& text) {
 
 TEST(StreamTable, OneClusterGetsOneLinePerRateAndNoTalkOfVerdicts) {
     const std::string text = terminal_of(sample_stream_result(1, false));
-    EXPECT_THAT(text, ContainsRegex(" 5,000 +5,000 +5.00 +2.00 ms +8.0. ms +8.0. ms +4.00 ms "
-                                    "+16.0 ms +16.0 ms +70 +4.00 +2.00\n"));
+    EXPECT_THAT(text, ContainsRegex(" 5,000 +5,000 +5.00 +2.00 ms +8.00 ms +8.00 ms +4.01 ms "
+                                    "+16.0 ms +16.0 ms +70 +4.00 s +2.00 GB\n"));
     EXPECT_THAT(text, ContainsRegex(" max +9,000 +9.00 "));
     EXPECT_THAT(text, HasSubstr("ours, replication factor 3, measurement window 1.00 s"));
     EXPECT_THAT(text, HasSubstr("16 partitions, 1 producer, 1 group of 2 consumers"));

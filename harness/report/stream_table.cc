@@ -25,8 +25,8 @@ std::vector<StreamCell> stream_cells(const Line& line) {
     const auto latency = [](std::uint64_t ns, const char* figure) {
         return ns == 0 ? Cell{"-", ""} : Cell{format_duration(ns), figure};
     };
-    const auto cost = [](double value, const char* figure) {
-        return value == 0 ? Cell{"-", ""} : Cell{short_number(value), figure};
+    const auto cost = [](double value, const char* unit, const char* figure) {
+        return value == 0 ? Cell{"-", ""} : Cell{short_number(value) + unit, figure};
     };
     const bool is_backlog = reads_backlog(line.measure);
     const char* rate_group = is_backlog ? "consumed" : "";
@@ -49,9 +49,11 @@ std::vector<StreamCell> stream_cells(const Line& line) {
     } else if (!is_backlog) {
         add("produce latency", "max", latency(line.slowest_ns, "slowest_ns"));
     }
-    add("broker", "CPU s/GB", cost(line.broker_cpu_s_per_gb, "broker_cpu_s_per_gb"));
-    if (!is_backlog)
-        add("broker", "disk B/B", cost(line.broker_write_factor, "broker_write_factor"));
+    add("broker, per GB", "CPU", cost(line.broker_cpu_s_per_gb, " s", "broker_cpu_s_per_gb"));
+    if (!is_backlog) {
+        add("broker, per GB", "written",
+            cost(line.broker_write_factor, " GB", "broker_write_factor"));
+    }
     return cells;
 }
 
@@ -66,7 +68,7 @@ bool is_rate_sweep(const RunResult& result, const Table& table) {
         const bool is_new = rates.insert(workload_of(result, *entry.line).rate_per_s).second;
         if (!is_new || entry.line->system != table.lines.front().line->system) return false;
     }
-    return table.lines.size() > 1 && !table.compares() && !reads_backlog(table.measure);
+    return !table.compares() && !reads_backlog(table.measure);
 }
 
 // Returns "replication factor 3", with the system names if the factors differ.
@@ -143,7 +145,7 @@ std::string_view stream_title(Measure measure) {
 void fill_stream_table(const RunResult& result, Table& table) {
     const bool is_sweep = is_rate_sweep(result, table);
     table.facts = stream_facts(result, table);
-    table.columns = {{.title = is_sweep ? "offered/s" : "system", .left = !is_sweep}};
+    table.columns = {{.title = is_sweep ? "offered" : "system", .left = !is_sweep}};
     for (StreamCell& each : stream_cells(*table.lines.front().line)) {
         table.columns.push_back(std::move(each.column));
     }
@@ -200,8 +202,8 @@ std::vector<std::string> stream_definitions(const std::vector<Line>& lines) {
             "group, in records.");
     }
     sentences.emplace_back(
-        "CPU s/GB is the brokers' CPU time per GB, and disk B/B the bytes they write per byte "
-        "(\"-\" if unknown).");
+        "The broker columns give CPU time and disk writes per GB of records. They are \"-\" for "
+        "remote brokers.");
     return sentences;
 }
 

@@ -469,7 +469,10 @@ std::string_view Table::title() const {
 }
 
 std::string Table::banner() const {
-    if (is_stream) return std::string(title());
+    if (is_stream) {
+        const bool names_row = lines.size() == 1 && lines.front().heading.empty();
+        return std::string(title()) + (names_row ? ": " + lines.front().line->row : "");
+    }
     // Engines are what a table is about unless it says otherwise.
     return fmt::format("{}{}, durability class {}: {}", level == Level::kServer ? "Brokers: " : "",
                        title(), durability_name(durability), durability_meaning(durability));
