@@ -125,6 +125,7 @@ footer { margin-top: 40px; color: var(--muted); font-size: 13.5px; }
   .wide svg.narrow { display: block; } }
 @media (max-width: 640px) { main { padding: 24px 14px 40px; } h1 { font-size: 24px; } }
 .overview h1, .overview li, ul.remarks, ul.setups, footer, summary { overflow-wrap: anywhere; }
+.overview .headlines li + li { font-size: 15px; font-weight: 400; }
 .overview figcaption:last-child { margin: 8px 0 4px; }
 .expectations { border: 0; }
 .expectations ul { margin: 0; padding: 0 0 12px 20px; }
@@ -137,6 +138,7 @@ svg .point { font-size: 11px; paint-order: stroke; stroke: var(--card); stroke-w
 .results th { white-space: normal; vertical-align: bottom; }
 .results td { font-size: 13.5px; }
 .results td:first-child, .results th:first-child { padding-left: 14px; }
+.results td:last-child, .results th:last-child { padding-right: 14px; }
 .results .groups th { text-align: center; border-bottom: 0; padding-bottom: 0; }
 .results .groups th:not(:empty) { box-shadow: 0 7px 0 -6px var(--muted); }
 /* On a narrow screen, each line of a table becomes a block of labelled values. */
@@ -151,8 +153,11 @@ svg .point { font-size: 11px; paint-order: stroke; stroke: var(--card); stroke-w
     padding: 6px 12px; border-top: 1px solid var(--grid); }
   .results tr td, .results tr td:first-child { padding: 3px 4px 3px 0; text-align: left;
     white-space: normal; overflow-wrap: anywhere; }
-  .results td:first-child { order: -2; font-weight: 650; }
+  .results td:first-child { order: -2; grid-column: 1 / -1; font-weight: 650; }
   .results td.compares { order: -1; }
+  .results td.compares:not(.left) { grid-column: span 2; }
+  .results td.figure { grid-column-start: 1; }
+  .results tr td[data-label="system"]::before { display: none; }
   .results td[data-label]::before { content: attr(data-label); display: block;
     color: var(--muted); font-size: 11.5px; font-weight: 400; line-height: 1.25; }
   .results tr.row-head td { grid-column: 1 / -1; border: 0; }

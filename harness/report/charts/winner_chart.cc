@@ -35,7 +35,7 @@ struct WinnerLayout {
     double longest_bar;  // Its label needs 100 more.
     bool is_stacked;     // Each bar is below its text instead of beside it.
 };
-constexpr WinnerLayout kWinnerBroad = {"broad", 980, 58, 72, 740, 135, false};
+constexpr WinnerLayout kWinnerBroad = {"broad", 900, 48, 60, 655, 140, false};
 constexpr WinnerLayout kWinnerNarrow = {"narrow", 350, 41, 50, 175, 76, true};
 
 constexpr double kWinnerTextLine = 15;
@@ -158,7 +158,7 @@ public:
         // Wins and losses share one scale, so that 3x slower is as long as 3x faster.
         double largest = 2;
         for (const WinnerBar& bar : bars) {
-            largest = std::max({largest, bar.ratio.value, 1 / bar.ratio.value});
+            largest = std::max({largest, bar.ratio.high, 1 / bar.ratio.low});
         }
         x_ = {.low = 1 / largest,
               .high = largest,
