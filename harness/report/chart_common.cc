@@ -34,8 +34,22 @@ std::string class_title(const std::string& what, Durability durability) {
     return fmt::format("{} \u00b7 durability class {}", what, durability_name(durability));
 }
 
+std::string_view durability_in_short(const Line& line) {
+    if (line.derived_class == kClassNotVerifiable) return "durability not verifiable";
+    switch (line.durability) {
+        case Durability::kNone: return "in memory";
+        case Durability::kProcess: return "no fsync";
+        case Durability::kOsInterval: return "periodic fsync";
+        case Durability::kDisk: return "fsync before ack";
+        case Durability::kQuorumDisk: return "quorum fsync before ack";
+    }
+    return "";
+}
+
 std::string line_title(const std::string& what, const Line& line) {
-    return line.derived_class == kClassNotVerifiable ? what : class_title(what, line.durability);
+    if (line.derived_class == kClassNotVerifiable) return what;
+    if (!line.stream.enabled) return class_title(what, line.durability);
+    return fmt::format("{} \u00b7 {}", what, durability_in_short(line));
 }
 
 std::string wide_chart(const std::string& charts) {

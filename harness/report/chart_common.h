@@ -22,7 +22,9 @@ std::string chart_figure(const std::string& title, const std::string& detail,
                          const std::string& svg);
 // "Latency by percentile \u00b7 class disk".
 std::string class_title(const std::string& what, Durability durability);
-// Returns class_title() for the line, or `what` alone if its durability cannot be verified.
+// Returns the durability in words that need no definition, such as "no fsync".
+std::string_view durability_in_short(const Line& line);
+// Returns `what` with the line's durability, or `what` alone if the durability cannot be verified.
 std::string line_title(const std::string& what, const Line& line);
 // Return `charts` in the full width of the page, or side by side.  Both return "" for "".
 std::string wide_chart(const std::string& charts);

@@ -82,9 +82,9 @@ std::vector<ExpectationOutcome> check_expectations(const RunResult& result,
 std::string expectations_summary(const std::vector<ExpectationOutcome>& outcomes) {
     const auto missed = std::ranges::count(outcomes, false, &ExpectationOutcome::met);
     if (outcomes.size() == 1) {
-        return missed == 0 ? "the expectation was met" : "the expectation was missed";
+        return missed == 0 ? "The expectation was met" : "The expectation was missed";
     }
-    if (missed == 0) return fmt::format("all {} expectations were met", outcomes.size());
+    if (missed == 0) return fmt::format("All {} expectations were met", outcomes.size());
     return fmt::format("{} of {} expectations {} missed", missed, outcomes.size(),
                        missed == 1 ? "was" : "were");
 }

@@ -21,7 +21,7 @@ struct ExpectationOutcome {
 std::vector<ExpectationOutcome> check_expectations(const RunResult& result,
                                                    const std::vector<Line>& lines);
 
-// Returns "all 4 expectations were met" or "1 of 4 expectations was missed".
+// Returns "All 4 expectations were met" or "1 of 4 expectations was missed".
 std::string expectations_summary(const std::vector<ExpectationOutcome>& outcomes);
 
 }  // namespace walrus::harness

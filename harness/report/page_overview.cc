@@ -46,10 +46,10 @@ std::string overview_notices(const RunResult& result, const std::vector<Line>& l
 std::string expectations_html(const std::vector<ExpectationOutcome>& outcomes) {
     if (outcomes.empty()) return "";
     const bool all_met = std::ranges::all_of(outcomes, &ExpectationOutcome::met);
-    std::string text = fmt::format(
-        "<details class=\"expectations {}><summary>{} Expectations: {}</summary>\n<ul>\n",
-        all_met ? "met\"" : "missed\" open", all_met ? "\u2713" : "\u2717",
-        expectations_summary(outcomes));
+    std::string text =
+        fmt::format("<details class=\"expectations {}><summary>{} {}</summary>\n<ul>\n",
+                    all_met ? "met\"" : "missed\" open", all_met ? "\u2713" : "\u2717",
+                    expectations_summary(outcomes));
     for (const ExpectationOutcome& outcome : outcomes) {
         if (outcome.met && !all_met) continue;
         text +=
@@ -74,10 +74,17 @@ std::vector<std::string> throughput_headlines(const RunResult& result,
         std::string text = fmt::format(
             "{}: {}{} records/s ({} MB/s)", system.name, own.size() > 1 ? "up to " : "",
             figure_text(best.measure, best.figure), short_number(best.bytes_per_s / 1e6));
-        if (best.measure == Measure::kTail && best.read_p99_ns > 0) {
-            text += ", with an end-to-end p99 of " + format_duration(best.read_p99_ns);
-        } else if (has_append_latency(best.measure)) {
-            text += ", with a produce p99 of " + format_duration(best.p99_ns);
+        // The latency at the maximum rate is mostly queueing, so a rate that was reached says more.
+        std::erase_if(
+            own, [](const Line* line) { return line->offered_per_s == 0 || line->missed_rate; });
+        const Line& steady = own.empty() ? best : *std::ranges::max(own, {}, &Line::bytes_per_s);
+        const bool is_end_to_end = steady.measure == Measure::kTail && steady.read_p99_ns > 0;
+        if (has_append_latency(steady.measure)) {
+            text +=
+                fmt::format("; {} p99 {}", is_end_to_end ? "end-to-end" : "produce",
+                            format_duration(is_end_to_end ? steady.read_p99_ns : steady.p99_ns));
+            if (&steady != &best)
+                text += " at " + format_count(steady.offered_per_s) + " records/s";
         }
         texts.push_back(std::move(text));
     }

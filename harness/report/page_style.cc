@@ -137,6 +137,8 @@ svg .point { font-size: 11px; paint-order: stroke; stroke: var(--card); stroke-w
 .results th, .results td { padding-left: 7px; padding-right: 7px; }
 .results th { white-space: normal; vertical-align: bottom; }
 .results td { font-size: 13.5px; }
+.results td.compares { white-space: normal; min-width: 112px; }
+.results td.compares.left { min-width: 0; }
 .results td:first-child, .results th:first-child { padding-left: 14px; }
 .results td:last-child, .results th:last-child { padding-right: 14px; }
 .results .groups th { text-align: center; border-bottom: 0; padding-bottom: 0; }
@@ -154,7 +156,7 @@ svg .point { font-size: 11px; paint-order: stroke; stroke: var(--card); stroke-w
   .results tr td, .results tr td:first-child { padding: 3px 4px 3px 0; text-align: left;
     white-space: normal; overflow-wrap: anywhere; }
   .results td:first-child { order: -2; grid-column: 1 / -1; font-weight: 650; }
-  .results td.compares { order: -1; }
+  .results td.compares { order: -1; min-width: 0; }
   .results td.compares:not(.left) { grid-column: span 2; }
   .results td.figure { grid-column-start: 1; }
   .results tr td[data-label="system"]::before { display: none; }

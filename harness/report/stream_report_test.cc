@@ -117,6 +117,7 @@ TEST(StreamTable, DifferentWorkloadsGetDifferentTables) {
     EXPECT_THAT(text, HasSubstr("16 partitions"));
     EXPECT_THAT(text, HasSubstr("100 partitions"));
     EXPECT_THAT(text, HasSubstr("| end-to-end latency p99 |"));
+    EXPECT_THAT(text, HasSubstr("| broker CPU per GB |"));
 }
 
 TEST(WrapWords, SplitsAtSpacesAndNeverInsideACharacter) {
@@ -198,6 +199,10 @@ TEST(StreamPage, OneClusterStartsWithLatencyAgainstLoadOrWithItsOnlyRow) {
     for (const char* rate : {"1,000", "5,000", "9,000"}) {
         EXPECT_THAT(chart, HasSubstr(std::string("ours at ") + rate + " records/s"));
     }
+    EXPECT_THAT(
+        html_of(result),
+        HasSubstr(
+            "ours: up to 9,000 records/s (9.00 MB/s); end-to-end p99 16.0 ms at 5,000 records/s"));
     result.rows[0].row.workload.stream.keys = 7;
     result.rows.resize(2);
     EXPECT_THAT(first_chart_of(result), HasSubstr("<b>Throughput</b>"));

@@ -175,7 +175,7 @@ void add_comparison(Table& table) {
     const bool has_p50 = table.by_latency();
     const char* title = table.measure == Measure::kScan ? "ratio to plain reads"
                         : has_p50 && !table.is_stream   ? "p99 ratio"
-                        : has_p50                       ? "p99 or rate ratio"
+                        : has_p50                       ? "p99 or throughput ratio"
                                                         : "ratio";
     const std::size_t figure_columns = table.columns.size();
     if (has_p50) table.columns.push_back({.title = "p50 ratio" + interval, .compares = true});
@@ -441,6 +441,13 @@ std::string verdict_text(const Line& line) {
     const std::string_view name = judgement_name(line.judgement);
     if (!line.p50_ratio.valid() || line.p50_judgement == line.judgement) return std::string(name);
     return fmt::format("p50 {}, p99 {}", judgement_name(line.p50_judgement), name);
+}
+
+std::string Column::full_title() const {
+    if (group.empty()) return title;
+    const std::size_t comma = group.find(',');
+    if (comma == std::string::npos) return group + " " + title;
+    return group.substr(0, comma) + " " + title + group.substr(comma + 1);
 }
 
 bool Table::by_latency() const {

@@ -15,8 +15,9 @@ struct Column {
     std::string group = {};  // A heading that neighbouring columns share, such as "broker".
     bool compares = false;   // The column holds a ratio or a verdict.
 
-    // Returns the title with its group, such as "produce latency p99".
-    std::string full_title() const { return group.empty() ? title : group + " " + title; }
+    // Returns the title with its group, such as "produce latency p99".  If the group has a comma,
+    // the title replaces it: "broker, per GB" gives "broker CPU per GB".
+    std::string full_title() const;
 };
 
 struct Cell {

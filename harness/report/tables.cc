@@ -153,14 +153,14 @@ std::string expectations_text(const std::vector<ExpectationOutcome>& outcomes) {
         rows.push_back({outcome.met ? "met" : "MISSED", " " + outcome.expectation,
                         " " + outcome.measured, " " + outcome.row + " / " + outcome.system});
     }
-    return fmt::format("\nExpectations: {}\n{}", expectations_summary(outcomes),
+    return fmt::format("\n{}:\n{}", expectations_summary(outcomes),
                        align_columns(rows, rows.front().size()));
 }
 
 std::string expectations_markdown(const std::vector<ExpectationOutcome>& outcomes) {
     if (outcomes.empty()) return "";
     std::string text = fmt::format(
-        "\n### Expectations: {}\n\n| outcome | expectation | measured | workload | system |\n"
+        "\n### {}\n\n| outcome | expectation | measured | workload | system |\n"
         "|:--|:--|--:|:--|:--|\n",
         expectations_summary(outcomes));
     for (const ExpectationOutcome& outcome : outcomes) {

@@ -5,7 +5,6 @@
 #include <cmath>
 #include <set>
 
-#include "harness/driver/in_short.h"
 #include "harness/driver/settings.h"
 #include "harness/report/chart_common.h"
 #include "harness/report/page_style.h"
@@ -40,19 +39,6 @@ constexpr WinnerLayout kWinnerNarrow = {"narrow", 350, 41, 50, 175, 76, true};
 
 constexpr double kWinnerTextLine = 15;
 constexpr double kWinnerBarHeight = 30;
-
-// Returns the durability in words that need no definition.
-std::string_view durability_in_short(const Line& line) {
-    if (line.derived_class == kClassNotVerifiable) return "durability not verifiable";
-    switch (line.durability) {
-        case Durability::kNone: return "in memory";
-        case Durability::kProcess: return "no fsync";
-        case Durability::kOsInterval: return "periodic fsync";
-        case Durability::kDisk: return "fsync before ack";
-        case Durability::kQuorumDisk: return "quorum fsync before ack";
-    }
-    return "";
-}
 
 // Returns the line that `line` is compared with, or null if the baseline is not a system.
 const Line* baseline_line(const RunResult& result, const std::vector<Line>& lines,
