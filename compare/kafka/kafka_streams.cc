@@ -6,10 +6,14 @@
 #include <utility>
 
 #include "compare/kafka/streams/stream_clients.h"
+#include "walrus/base/text.h"
 
 namespace walrus::compare {
 
 using harness::TopicSet;
+
+// No run lasts so long that a longer retention could delete its records.
+constexpr std::uint64_t kDayMs = 86'400'000;
 
 Result<harness::TopicFacts> KafkaStreams::inspect(const std::string& existing) {
     if (existing.empty()) {
@@ -78,6 +82,9 @@ Result<TopicSet> KafkaStreams::open_topics(const harness::TopicPlan& plan) {
     first_topic_ = topics.names.front();
     auto config = told_topic_config(host_.admin, first_topic_).value_or(harness::Settings{});
     topics.compacted = config["cleanup.policy"].find("compact") != std::string::npos;
+    topics.has_retention =
+        topics.existing || leading_number(config["retention.bytes"]) > 0 ||
+        (config["retention.ms"] != "-1" && leading_number(config["retention.ms"]) < kDayMs);
     auto groups = host_.topics.reserve_groups(plan.groups);
     if (!groups) return std::move(groups).error();
     topics.groups = std::move(*groups);
@@ -87,6 +94,17 @@ Result<TopicSet> KafkaStreams::open_topics(const harness::TopicPlan& plan) {
             commit_start_offsets(consumer_properties(host_.options), topics, group));
     }
     return topics;
+}
+
+harness::Settings KafkaStreams::client_settings() const {
+    harness::Settings settings = {{"address", host_.options.address}};
+    for (const auto& [name, value] : stream_producer_properties(host_.options)) {
+        settings["producer." + name] = value;
+    }
+    for (const auto& [name, value] : group_consumer_properties(host_.options)) {
+        settings["consumer." + name] = value;
+    }
+    return settings;
 }
 
 Result<std::vector<std::int64_t>> KafkaStreams::end_offsets(const TopicSet& topics) {

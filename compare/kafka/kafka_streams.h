@@ -25,6 +25,7 @@ public:
 
     Result<harness::TopicFacts> inspect(const std::string& existing) override;
     Result<harness::TopicSet> open_topics(const harness::TopicPlan& plan) override;
+    harness::Settings client_settings() const override;
     Result<std::vector<std::int64_t>> end_offsets(const harness::TopicSet& topics) override;
     Result<std::unique_ptr<harness::StreamProducer>> producer(
         const harness::TopicSet& topics, harness::TopicRange range,

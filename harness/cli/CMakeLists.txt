@@ -1,9 +1,9 @@
 walrus_room(harness_cli COLD
   HEADERS cli.h commands.h prover.h
-  SOURCES bundle_commands.cc cli.cc commands.cc doctor.cc gate_command.cc
-          history_command.cc
+  SOURCES benchmark_command.cc benchmark_scenario.cc bundle_commands.cc cli.cc commands.cc
+          doctor.cc gate_command.cc history_command.cc progress.cc tool_commands.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_metrics
                walrus::harness_report walrus::harness_runner walrus::harness_scenario
-  PRIVATE_DEPS walrus::harness_gate walrus::harness_trend CLI11::CLI11 nlohmann_json::nlohmann_json
-               fmt::fmt
+  PRIVATE_DEPS walrus::harness_gate walrus::harness_trend walrus::harness_worker CLI11::CLI11
+               nlohmann_json::nlohmann_json fmt::fmt
 )

@@ -7,12 +7,15 @@
 #include <algorithm>
 #include <map>
 
+#include "harness/cli/benchmark_command.h"
 #include "harness/cli/bundle_commands.h"
 #include "harness/cli/commands.h"
 #include "harness/cli/doctor.h"
 #include "harness/cli/gate_command.h"
 #include "harness/cli/history_command.h"
 #include "harness/cli/prover.h"
+#include "harness/cli/tool_commands.h"
+#include "harness/driver/secrets.h"
 #include "harness/driver/settings.h"
 #include "harness/driver/shipped_files.h"
 #include "harness/runner/child.h"
@@ -23,6 +26,7 @@ namespace {
 
 constexpr const char* kExamples = R"(
 Examples:
+  walrus-harness bench localhost:9092 --rate 10k,max
   walrus-harness doctor
   walrus-harness run scenarios/compare/engine-quick.toml
   walrus-harness report --format html --out page.html BUNDLE
@@ -35,8 +39,8 @@ Examples:
   walrus-harness SUBCOMMAND --help
 
 Exit codes: 0 ok, 1 failure, 2 usage, 10 regression, 11 inconclusive (too noisy),
-12 a system is missing (--require), 20 safety violation, 21 liveness violation, 22 setup failed,
-130/143 ended by a signal.)";
+12 a system is missing (--require), 13 an expectation was missed, 20 safety violation,
+21 liveness violation, 22 setup failed, 130/143 ended by a signal.)";
 
 constexpr const char* kRunExamples = R"(
 Examples:
@@ -46,6 +50,7 @@ Examples:
   walrus-harness run --data /mnt/disk/scratch --require FILE.toml
   walrus-harness -o json run --no-gate --quick FILE.toml >result.json
   walrus-harness run --jobs 6 scenarios/suites/quick.toml
+  walrus-harness run workload.yaml --driver-file kafka-throughput.yaml --address broker:9092
 
 A repetition that other load on the host disturbed is discarded and repeated. If that happens in
 more than a third of the rounds, the system gets no verdict (exit code 11).)";
@@ -76,14 +81,35 @@ Examples:
 
 Exit codes: 0 the host is suitable for benchmarks (possibly with warnings), 22 it is not.)";
 
-// The command line as typed, words with spaces in quotes.
+// Returns the command line as typed, with secrets masked, and words with spaces in quotes.
 std::string join_arguments(int argc, char** argv) {
     std::string line = "walrus-harness";
     for (int i = 1; i < argc; ++i) {
-        const std::string word = argv[i];
+        const std::string word = mask_secret_argument(argv[i]);
         line += word.find(' ') == std::string::npos ? " " + word : " '" + word + "'";
     }
     return line;
+}
+
+void add_kafka_workload_options(CLI::App& run, RunArguments& arguments) {
+    OmbOptions& omb = arguments.omb;
+    run.add_option("--driver-file", omb.driver_file,
+                   "Kafka driver file (YAML) for OpenMessaging workloads");
+    CLI::Option* address = run.add_option("--address", omb.address,
+                                          "Run OpenMessaging workloads on this cluster (default: "
+                                          "the driver file's bootstrap.servers)");
+    run.add_option("--start", omb.start,
+                   "Run OpenMessaging workloads on brokers that the harness starts: walrusd, "
+                   "kafka, or both with a comma (default without a driver file: walrusd)")
+        ->delimiter(',')
+        ->allow_extra_args(false)
+        ->excludes(address);
+    run.add_option("-F,--config-file", omb.client_file,
+                   "Client properties file for OpenMessaging workloads");
+    run.add_option("--scale-down", arguments.scale_down,
+                   "Divide the rate, backlog, topics and clients of Kafka workloads by this factor")
+        ->check(CLI::Range(1, 100'000'000));
+    add_worker_options(run, arguments);
 }
 
 CLI::App* add_run(CLI::App& app, RunArguments& arguments, bool& quiet) {
@@ -132,6 +158,7 @@ CLI::App* add_run(CLI::App& app, RunArguments& arguments, bool& quiet) {
                   "the report is marked");
     run->add_flag("--keep-data", arguments.keep_data,
                   "Keep the local data directories of failed repetitions");
+    add_kafka_workload_options(*run, arguments);
     run->add_flag("--quiet", quiet, "Do not show the progress line");
     return run;
 }
@@ -206,13 +233,17 @@ int run_command_line(int argc, char** argv, const Registry& registry, Prover* pr
     RunArguments run;
     run.command_line = join_arguments(argc, argv);
     bool quiet = false;
+    BenchCommand bench(app, run.command_line, quiet);
     add_run(app, run, quiet);
+    ToolCommands tools(app);
     app.add_subcommand("list", "List the drivers in this build")->footer(kListExamples);
     std::vector<std::string> paths;
     CLI::App* validate =
         app.add_subcommand("validate", "Check scenario files without running them");
     validate->footer(kValidateExamples);
-    validate->add_option("scenario", paths, "Scenario files (TOML)")->required();
+    validate
+        ->add_option("scenario", paths, "Scenario files (TOML) or OpenMessaging workloads (YAML)")
+        ->required();
     std::string history;
     std::string expectations;
     add_judge(app, history, expectations);
@@ -231,12 +262,16 @@ int run_command_line(int argc, char** argv, const Registry& registry, Prover* pr
     for (std::vector<std::string>* given : {&run.scenarios, &paths})
         for (std::string& path : *given) path = find_shipped_file(path);
     expectations = find_shipped_file(expectations);
+    terminal.is_quiet = quiet;
     terminal.progress = !quiet && !environment.dumb_terminal && ::isatty(STDERR_FILENO) == 1;
     terminal.colours =
         !environment.no_colour && !environment.dumb_terminal && ::isatty(STDOUT_FILENO) == 1;
     if (app.got_subcommand("child")) return run_child(registry, prove_job(prover));
     const auto code = [&] {
         if (app.got_subcommand("run")) return run_command(run, registry, prover, terminal);
+        if (app.got_subcommand("bench")) return bench.run(registry, terminal);
+        if (app.got_subcommand("worker")) return tools.run_worker(registry);
+        if (app.got_subcommand("fetch")) return tools.run_fetch(registry, terminal.output);
         if (app.got_subcommand("gate")) return gate.run(registry, terminal);
         if (app.got_subcommand("history")) return trends.run(terminal.output);
         if (app.got_subcommand("list")) return list_command(registry, terminal.output);

@@ -18,6 +18,7 @@ enum class ExitCode {
     kRegression = 10,
     kInconclusive = 11,
     kComparatorMissing = 12,  // Only with --require.
+    kExpectationMissed = 13,
     kSafetyViolation = 20,
     kLivenessViolation = 21,
     kSetupFailed = 22,

@@ -15,16 +15,22 @@
 #include <thread>
 #include <utility>
 
+#include "harness/cli/progress.h"
 #include "harness/cli/prover.h"
+#include "harness/driver/external_cluster.h"
 #include "harness/driver/settings.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/report/bundle.h"
+#include "harness/report/expectations.h"
 #include "harness/report/result_json.h"
 #include "harness/report/summary.h"
 #include "harness/report/tables.h"
+#include "harness/runner/capacity.h"
 #include "harness/runner/child_process.h"
 #include "harness/runner/runner.h"
 #include "harness/scenario/resilience.h"
+#include "harness/scenario/scale.h"
+#include "harness/worker/worker.h"
 #include "walrus/base/random.h"
 
 namespace walrus::harness {
@@ -32,8 +38,9 @@ namespace {
 
 Result<Scenario> load(const RunArguments& arguments, const std::string& path,
                       const Registry& registry) {
-    auto scenario = load_scenario(path, arguments.overrides);
+    auto scenario = load_scenario(path, arguments.overrides, arguments.omb);
     if (!scenario) return scenario;
+    scale_down(*scenario, arguments.scale_down);
     if (arguments.seed) scenario->seed = *arguments.seed;
     if (arguments.quick) make_quick(*scenario);
     if (arguments.repetitions) scenario->repetitions = *arguments.repetitions;
@@ -55,32 +62,10 @@ std::vector<std::string> missing_drivers(const std::vector<SystemSpec>& systems,
 
 std::string bundle_directory(const RunArguments& arguments, const std::string& name,
                              std::uint64_t seed) {
-    if (!arguments.out.empty() && arguments.scenarios.size() == 1) return arguments.out;
+    if (!arguments.out.empty() && arguments.scenarios.size() <= 1) return arguments.out;
     const auto seconds = static_cast<std::time_t>(machine_clock().wall_ms() / 1000);
     const std::string base = arguments.out.empty() ? "bundles" : arguments.out;
     return fmt::format("{}/{:%Y%m%d-%H%M%S}-{}-{}", base, fmt::gmtime(seconds), name, seed);
-}
-
-// "3m20s left", once there is something to go by.
-std::string time_left(const Progress& progress) {
-    if (progress.done == 0 || progress.done >= progress.total) return "";
-    const double share = static_cast<double>(progress.done) / progress.total;
-    const double elapsed_s = static_cast<double>(progress.elapsed_ns) / 1e9;
-    const auto left_s = static_cast<std::uint64_t>(elapsed_s / share - elapsed_s + 1);
-    if (left_s < 60) return fmt::format(", about {} s left", left_s);
-    return fmt::format(", about {} min {} s left", left_s / 60, left_s % 60);
-}
-
-// One line that is overwritten, on a terminal only.  The last figure stays until there is another.
-ProgressSink progress_line() {
-    return [figure = std::string()](const Progress& progress) mutable {
-        if (!progress.figure.empty()) figure = ", last " + progress.figure;
-        const std::string again =
-            progress.attempt == 0 ? "" : fmt::format(", attempt {}", progress.attempt + 1);
-        fmt::print(stderr, "\r\033[K[{}/{}{}] round {}: {}{}{}", progress.done, progress.total,
-                   time_left(progress), progress.round + 1, progress.what, again, figure);
-        std::fflush(stderr);
-    };
 }
 
 std::uint64_t anomalies_in(const RunResult& result) {
@@ -107,8 +92,7 @@ bool any_without_verdict(const RunResult& result) {
 
 // The worst thing that happened decides.
 ExitCode verdict_of(const RunResult& result, const std::vector<Line>& lines) {
-    if (noted_signal() == SIGINT) return ExitCode::kInterrupted;
-    if (noted_signal() == SIGTERM) return ExitCode::kTerminated;
+    if (exit_code_of_signal() != ExitCode::kOk) return exit_code_of_signal();
     if (anomalies_in(result) > 0) return ExitCode::kSafetyViolation;
     if (!result.complete) return ExitCode::kSetupFailed;
     const auto any = [&](auto predicate) { return std::ranges::any_of(lines, predicate); };
@@ -118,7 +102,9 @@ ExitCode verdict_of(const RunResult& result, const std::vector<Line>& lines) {
     if (std::ranges::all_of(lines, [](const Line& line) { return line.repetitions == 0; })) {
         return ExitCode::kFailure;
     }
-    return ExitCode::kOk;
+    const bool is_met =
+        std::ranges::all_of(check_expectations(result, lines), &ExpectationOutcome::met);
+    return is_met ? ExitCode::kOk : ExitCode::kExpectationMissed;
 }
 
 // The first system without a verdict and how many more there are; the tables name them all.
@@ -178,19 +164,49 @@ Result<RunOptions> options_of(const RunArguments& arguments, const std::string& 
     WALRUS_RETURN_IF_ERROR(take_duration("--gate-wait", arguments.gate_wait, options.gate.wait_ns));
     WALRUS_RETURN_IF_ERROR(
         take_duration("--gate-budget", arguments.gate_budget, options.gate.budget_ns));
+    if (arguments.workers.empty()) return options;
+    auto token = read_worker_token(arguments.token_file);
+    if (!token) return std::move(token).error();
+    options.workers = {.addresses = arguments.workers, .token = std::move(*token)};
     return options;
+}
+
+// Workers run only Kafka workloads, and cannot reach brokers on this machine's loopback address.
+Status check_workers_can_run(const Scenario& scenario) {
+    for (const Row& row : scenario.rows) {
+        for (const std::string& name : row.systems) {
+            const Settings settings =
+                merged_settings(scenario.find_system(name)->settings, row.settings);
+            if (row.workload.stream.enabled() && !external_address(settings).empty()) continue;
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("--workers needs a Kafka workload and a system with the "
+                                     "setting address, but row \"{}\" with system {} is not one",
+                                     row.name, name)};
+        }
+    }
+    return {};
 }
 
 ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const Registry& registry,
                  const Terminal& terminal) {
     const auto options = options_of(arguments, scenario.name, scenario.seed);
-    if (!options) {
-        complain(options.error());
+    Status usable = options ? Status() : options.error();
+    if (usable && !arguments.workers.empty()) usable = check_workers_can_run(scenario);
+    if (!usable) {
+        complain(usable.error());
         return ExitCode::kUsage;
     }
+    const std::string& data = options->data_directory;
+    const Status fits =
+        check_capacity(scenario, machine_capacity(data.empty() ? options->bundle_directory : data,
+                                                  arguments.workers.size()));
+    if (!fits) {
+        complain(fits.error());
+        return ExitCode::kSetupFailed;
+    }
     SystemRandom random;
-    const auto result = run_scenario(scenario, registry, *options, random,
-                                     terminal.progress ? progress_line() : ProgressSink());
+    const auto result =
+        run_scenario(scenario, registry, *options, random, make_progress_sink(terminal));
     if (terminal.progress) fmt::print(stderr, "\r\033[K");
     if (!result) {
         complain(result.error());
@@ -217,6 +233,7 @@ ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const 
 ExitCode worse(ExitCode a, ExitCode b) {
     constexpr std::array kMildestFirst = {ExitCode::kOk,
                                           ExitCode::kInconclusive,
+                                          ExitCode::kExpectationMissed,
                                           ExitCode::kFailure,
                                           ExitCode::kUsage,
                                           ExitCode::kSetupFailed,
@@ -242,6 +259,12 @@ Result<Task> load_task(const RunArguments& arguments, const std::string& path, D
         if (!scenario) return std::move(scenario).error();
         task.measure = std::move(*scenario);
         return task;
+    }
+    if (arguments.omb != OmbOptions{} || arguments.scale_down > 1 || !arguments.workers.empty()) {
+        return Error{Errc::kInvalidArgument,
+                     path +
+                         ": the options for OpenMessaging workloads, --scale-down and --workers "
+                         "do not apply to a fault injection scenario"};
     }
     auto proof = load_resilience(path, arguments.overrides);
     if (!proof) return std::move(proof).error();
@@ -330,6 +353,10 @@ Result<std::string> validate_file(const std::string& path, const Registry& regis
     }
     const auto task = load_task({}, path, *kind, registry);
     if (!task) return task.error();
+    if (task->measure && task->measure->rows.size() == 1 &&
+        task->measure->rows.front().workload.stream.enabled()) {
+        return describe(task->measure->rows.front().workload);
+    }
     if (task->measure) {
         return fmt::format("{} rows, {} systems", task->measure->rows.size(),
                            task->measure->systems.size());
@@ -366,6 +393,16 @@ ExitCode worst_of(const std::vector<std::optional<ProofEnd>>& ends) {
 
 void complain(const Error& error) {
     fmt::print(stderr, "walrus-harness: {}\n", error.message);
+}
+
+ExitCode exit_code_of_signal() {
+    if (noted_signal() == SIGINT) return ExitCode::kInterrupted;
+    return noted_signal() == SIGTERM ? ExitCode::kTerminated : ExitCode::kOk;
+}
+
+ExitCode run_benchmark(const RunArguments& arguments, const Scenario& scenario,
+                       const Registry& registry, const Terminal& terminal) {
+    return run_one(arguments, scenario, registry, terminal);
 }
 
 Error no_prover() {
@@ -461,6 +498,7 @@ ExitCode validate_command(const std::vector<std::string>& paths, const Registry&
         if (output == Output::kJson) {
             documents.push_back({{"path", path},
                                  {"ok", what.has_value()},
+                                 {"summary", what.value_or("")},
                                  {"problems", what ? "" : what.error().message}});
         } else if (!what) {
             complain(what.error());

@@ -18,8 +18,10 @@ enum class Output { kText, kJson };
 // How to show things, once what the terminals can is known.
 struct Terminal {
     Output output = Output::kText;
-    bool colours = false;   // On standard output.
-    bool progress = false;  // A line on standard error that is overwritten.
+    bool colours = false;         // On standard output.
+    bool progress = false;        // A line on standard error that is overwritten.
+    bool progress_lines = false;  // If `progress` is false, a new line every few seconds.
+    bool is_quiet = false;        // The user has asked for no progress.
 };
 
 struct RunArguments {
@@ -40,14 +42,24 @@ struct RunArguments {
     std::string gate_budget;
     std::string child_timeout;
     std::string command_line;
+    OmbOptions omb;
+    std::uint64_t scale_down = 1;
+    std::vector<std::string> workers;
+    std::string token_file;
 };
 
 // Measures, resilience scenarios and suites of either.  `prover` may be null.
 ExitCode run_command(const RunArguments& arguments, const Registry& registry, Prover* prover,
                      const Terminal& terminal);
+// Runs one benchmark scenario that has been checked, and prints and saves its results.
+ExitCode run_benchmark(const RunArguments& arguments, const Scenario& scenario,
+                       const Registry& registry, const Terminal& terminal);
 ExitCode list_command(const Registry& registry, Output output);
 ExitCode validate_command(const std::vector<std::string>& paths, const Registry& registry,
                           Output output);
+
+// Returns the exit code for SIGINT or SIGTERM, or kOk if neither has been received.
+ExitCode exit_code_of_signal();
 
 // Tells the user, on standard error.
 void complain(const Error& error);

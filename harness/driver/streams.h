@@ -34,6 +34,8 @@ struct TopicSet {
     std::vector<std::string> groups = {};
     bool existing = false;   // Other clients may write to the topic too.
     bool compacted = false;  // The broker may remove records that have a newer one of their key.
+    // The broker may delete old records before the load has been checked.
+    bool has_retention = false;
 
     std::uint32_t partition_count() const {
         return static_cast<std::uint32_t>(names.size()) * partitions;
@@ -122,6 +124,8 @@ struct TopicFacts {
     std::uint32_t partitions = 0;
     std::uint32_t replication = 0;
     Durability durability = Durability::kProcess;  // According to the topic's configuration.
+
+    bool operator==(const TopicFacts&) const = default;
 };
 
 struct ScanOutcome {
@@ -141,6 +145,9 @@ public:
     // Creates the topics, or looks up the existing one, and prepares the consumer groups.
     // System::delete_topics() deletes what this call created.
     virtual Result<TopicSet> open_topics(const TopicPlan& plan) = 0;
+    // Returns the settings that give another process the same clients: "address", and the
+    // properties as "producer.*" and "consumer.*".
+    virtual Settings client_settings() const = 0;
     // Returns the end offset of each partition.
     virtual Result<std::vector<std::int64_t>> end_offsets(const TopicSet& topics) = 0;
     virtual Result<std::unique_ptr<StreamProducer>> producer(const TopicSet& topics,

@@ -17,6 +17,7 @@
 #include "harness/metrics/device_floor.h"
 #include "harness/metrics/plain_read.h"
 #include "harness/runner/job.h"
+#include "harness/runner/stream_jobs.h"
 #include "harness/workload/load.h"
 #include "harness/workload/scan.h"
 #include "harness/workload/session.h"
@@ -32,6 +33,25 @@ bool is_external(const Job& job) {
     return !external_address(scenario_settings(job)).empty();
 }
 
+bool send_line(const std::string& text) {
+    const std::string line = text + "\n";
+    for (std::size_t sent = 0; sent < line.size();) {
+        const ssize_t written = ::write(kAnswerDescriptor, line.data() + sent, line.size() - sent);
+        if (written < 0 && errno == EINTR) continue;
+        if (written < 0) return false;
+        sent += static_cast<std::size_t>(written);
+    }
+    return true;
+}
+
+bool send_answer(const Answer& answer) {
+    return send_line(nlohmann::json(answer).dump());
+}
+
+void send_progress(const std::string& text) {
+    send_line(kProgressMark + text);
+}
+
 // Fills `answer` and keeps the system open in `system`, so that the parent decides how it ends.
 Status do_write(const Registry& registry, const Job& job, Answer& answer,
                 std::unique_ptr<System>& system) {
@@ -45,16 +65,17 @@ Status do_write(const Registry& registry, const Job& job, Answer& answer,
     const std::uint64_t open_ns = clock.monotonic_ns() - begin_ns;
     if (job.row.workload.load == Load::kOpen && job.row.measure != Measure::kMaxRate)
         system->watch_steps();
-    auto load = run_load(*system,
-                         {.row = job.row,
-                          .seed = job.seed,
-                          .run_id = job.run_id,
-                          .device = device,
-                          .files = job.directory,
-                          .slower_percent = job.slower_percent,
-                          .before = before,
-                          .begin_ns = begin_ns},
-                         clock);
+    const LoadRequest request{.row = job.row,
+                              .seed = job.seed,
+                              .run_id = job.run_id,
+                              .device = device,
+                              .files = job.directory,
+                              .slower_percent = job.slower_percent,
+                              .before = before,
+                              .begin_ns = begin_ns};
+    auto load = job.row.workload.stream.enabled()
+                    ? run_stream_load(*system, job, request, send_progress, answer)
+                    : run_load(*system, request, clock);
     if (!load) return std::move(load).error();
     WriteFigures& figures = answer.write;
     figures = std::move(load->write);
@@ -99,6 +120,15 @@ Status plain_reads(const Job& job, ReadBackFigures& figures) {
     return {};
 }
 
+Status check_records(System& system, const Job& job, ReadBackFigures& figures) {
+    Checker checker(job.run_id, job.journal);
+    WALRUS_RETURN_IF_ERROR(read_everything(
+        system, job.row.workload.topics, [&] { checker.begin_topic(); },
+        [&](Bytes record) { checker.observe(record); }));
+    figures.verdict = checker.finish();
+    return {};
+}
+
 Status do_read_back(const Registry& registry, const Job& job, Answer& answer,
                     std::unique_ptr<System>& system) {
     ReadBackFigures& figures = answer.read_back;
@@ -123,11 +153,9 @@ Status do_read_back(const Registry& registry, const Job& job, Answer& answer,
     if (measures_scan && !job.plain_reads_first) {
         WALRUS_RETURN_IF_ERROR(plain_reads(job, figures));
     }
-    Checker checker(job.run_id, job.journal);
-    WALRUS_RETURN_IF_ERROR(read_everything(
-        *system, job.row.workload.topics, [&] { checker.begin_topic(); },
-        [&](Bytes record) { checker.observe(record); }));
-    figures.verdict = checker.finish();
+    WALRUS_RETURN_IF_ERROR(job.row.workload.stream.enabled()
+                               ? read_streams_back(*system, job, send_progress, answer)
+                               : check_records(*system, job, figures));
     // Free a kept server now, not while the next repetition is measured.  The parent process cleans
     // up an external cluster (topic_cleanup.h).
     return keeps_servers(job.row) && !is_external(job) ? system->delete_topics() : Status();
@@ -137,6 +165,16 @@ Status do_delete_topics(const Registry& registry, const Job& job) {
     const auto system = open_system(registry, job);
     if (!system) return system.error();
     return (*system)->delete_topics();
+}
+
+Status do_inspect(const Registry& registry, const Job& job, Answer& answer) {
+    const auto system = open_system(registry, job);
+    if (!system) return system.error();
+    const auto topic = (*system)->streams()->inspect(job.row.workload.stream.topic);
+    Status deleted = (*system)->delete_topics();
+    if (!topic) return topic.error();
+    answer.topic = *topic;
+    return deleted;
 }
 
 Status do_floor(const Job& job, Answer& answer) {
@@ -160,35 +198,14 @@ Status do_serve(const Registry& registry, const Job& job, Answer& answer,
         "ending = \"keep\" is not supported: the driver cannot connect to a running system"};
 }
 
-bool send_answer(const Answer& answer) {
-    const std::string line = nlohmann::json(answer).dump() + "\n";
-    for (std::size_t sent = 0; sent < line.size();) {
-        const ssize_t written = ::write(kAnswerDescriptor, line.data() + sent, line.size() - sent);
-        if (written < 0 && errno == EINTR) continue;
-        if (written < 0) return false;
-        sent += static_cast<std::size_t>(written);
-    }
-    return true;
-}
-
-// Answers when the system is open, and then once for each turn, until there are no more.
-Status do_turns(const Registry& registry, const Job& job) {
-    PacedClock& clock = machine_clock();
-    auto system = open_system(registry, job);
-    if (!system) return std::move(system).error();
-    const LoadRequest request{.row = job.row,
-                              .seed = job.seed,
-                              .run_id = job.run_id,
-                              .device = BlockDevice::under(job.directory),
-                              .slower_percent = job.slower_percent,
-                              .watches_machine = false};  // The parent does.
-    auto session = begin_turns(**system, request, clock);
-    if (!session) return std::move(session).error();
+// Reports that the system is open, answers each turn with the result of `run`, and then exits.
+template <class Run>
+[[noreturn]] void answer_turns(const Run& run) {
     send_answer({});
     std::string word;
     for (Turn turn; std::cin >> word >> turn.warmup_ns >> turn.duration_ns;) {
         Answer answer;
-        auto load = take_turn(**session, job.row, turn.warmup_ns, turn.duration_ns);
+        auto load = run(turn);
         if (!load || !load->first_error.empty()) {
             answer.error = load ? load->first_error : load.error().to_string();
         } else {
@@ -200,6 +217,28 @@ Status do_turns(const Registry& registry, const Job& job) {
     std::_Exit(0);
 }
 
+Status do_turns(const Registry& registry, const Job& job) {
+    PacedClock& clock = machine_clock();
+    auto system = open_system(registry, job);
+    if (!system) return std::move(system).error();
+    const LoadRequest request{.row = job.row,
+                              .seed = job.seed,
+                              .run_id = job.run_id,
+                              .device = BlockDevice::under(job.directory),
+                              .slower_percent = job.slower_percent,
+                              .watches_machine = false};  // The parent does.
+    if (job.row.workload.stream.enabled()) {
+        const auto session = open_stream_session(**system, job, request, {});
+        if (!session) return session.error();
+        answer_turns(
+            [&](Turn turn) { return (*session)->run_window(turn.warmup_ns, turn.duration_ns); });
+    }
+    auto session = begin_turns(**system, request, clock);
+    if (!session) return std::move(session).error();
+    answer_turns(
+        [&](Turn turn) { return take_turn(**session, job.row, turn.warmup_ns, turn.duration_ns); });
+}
+
 Status do_job(const Registry& registry, const Job& job, Answer& answer,
               std::unique_ptr<System>& system) {
     switch (job.kind) {
@@ -209,6 +248,7 @@ Status do_job(const Registry& registry, const Job& job, Answer& answer,
         case JobKind::kServe: return do_serve(registry, job, answer, system);
         case JobKind::kTurns: return do_turns(registry, job);
         case JobKind::kDeleteTopics: return do_delete_topics(registry, job);
+        case JobKind::kInspect: return do_inspect(registry, job, answer);
         case JobKind::kProve: break;
     }
     return Error{Errc::kUnsupported, "this build does not support the requested job"};
@@ -250,7 +290,10 @@ int run_child(const Registry& registry, const ProveJob& prove) {
     const Status status = job.kind == JobKind::kProve && prove
                               ? prove(registry, job, held)
                               : do_job(registry, job, answer, system);
-    if (!status) answer.error = status.error().to_string();
+    if (!status) {
+        answer.error =
+            job.kind == JobKind::kInspect ? status.error().message : status.error().to_string();
+    }
     if (!send_answer(answer)) return 1;
 
     // A killed writer never comes past this line.

@@ -18,8 +18,13 @@ Result<ChildProcess> ChildJobs::start(const Job& job, const std::string& log) co
 }
 
 Result<Answer> ChildJobs::read_answer(ChildProcess& child, const std::string& log,
-                                      std::uint64_t timeout_ms, OnSignal on_signal) {
-    const auto line = child.read_line(timeout_ms, on_signal);
+                                      std::uint64_t timeout_ms, OnSignal on_signal,
+                                      const ChildProgress& progress) {
+    auto line = child.read_line(timeout_ms, on_signal);
+    for (; line && line->starts_with(kProgressMark);
+         line = child.read_line(timeout_ms, on_signal)) {
+        if (progress) progress(line->substr(1));
+    }
     if (!line) return with_last_words(line.error(), log);
     try {
         return nlohmann::json::parse(*line).get<Answer>();
@@ -30,10 +35,10 @@ Result<Answer> ChildJobs::read_answer(ChildProcess& child, const std::string& lo
 }
 
 Result<Answer> ChildJobs::ask(const Job& job, const std::string& log, std::uint64_t timeout_ms,
-                              OnSignal on_signal) const {
+                              OnSignal on_signal, const ChildProgress& progress) const {
     auto child = start(job, log);
     if (!child) return std::move(child).error();
-    auto answer = read_answer(*child, log, timeout_ms, on_signal);
+    auto answer = read_answer(*child, log, timeout_ms, on_signal, progress);
     child->kill();
     if (!answer) return answer;
     if (!answer->error.empty()) return with_last_words({Errc::kIo, answer->error}, log);

@@ -5,27 +5,9 @@
 #include "harness/report/result_json.h"
 #include "harness/scenario/json_keys.h"
 #include "harness/scenario/scenario_json.h"
+#include "harness/worker/stream_json.h"
 
 namespace walrus::harness {
-
-using nlohmann::json;
-
-void to_json(json& document, const WriterJournal& journal) {
-    json exceptions = json::array();
-    for (const Exception& e : journal.exceptions) {
-        exceptions.push_back({e.begin, e.end, static_cast<int>(e.outcome)});
-    }
-    document = {{"sent", journal.sent}, {"exceptions", exceptions}};
-}
-
-void from_json(const json& document, WriterJournal& journal) {
-    document.at("sent").get_to(journal.sent);
-    for (const json& e : document.at("exceptions")) {
-        journal.exceptions.push_back({.begin = e.at(0),
-                                      .end = e.at(1),
-                                      .outcome = static_cast<Outcome>(e.at(2).get<int>())});
-    }
-}
 
 Settings scenario_settings(const Job& job) {
     return merged_settings(job.system.settings, job.row.settings);
@@ -44,6 +26,11 @@ WALRUS_JSON_KEYS(ProofOrder) {
     io("logs", v.logs);
 }
 
+WALRUS_JSON_KEYS(Workers) {
+    io("addresses", v.addresses);
+    io("token", v.token);
+}
+
 WALRUS_JSON_KEYS(Job) {
     io("kind", v.kind);
     io("directory", v.directory);
@@ -57,6 +44,8 @@ WALRUS_JSON_KEYS(Job) {
     io("plain_reads_first", v.plain_reads_first);
     io("duration_ns", v.duration_ns);
     io("proof", v.proof);
+    io("workers", v.workers);
+    io("streams", v.streams);
 }
 
 WALRUS_JSON_KEYS(Answer) {
@@ -66,6 +55,10 @@ WALRUS_JSON_KEYS(Answer) {
     io("journal", v.journal);
     io("read_back", v.read_back);
     io("floor", v.floor);
+    io("streams", v.streams);
+    io("topic", v.topic);
+    io("unverifiable", v.unverifiable);
+    io("warnings", v.warnings);
     io("attachment", v.attachment);
 }
 

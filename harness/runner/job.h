@@ -2,7 +2,8 @@
 //
 // The child gets one JSON line on standard input and answers with one JSON line on descriptor 3;
 // its standard output and error go to a log file.  After the answer of a write job the child holds
-// the system open until it reads "stop" (orderly end) or is killed.
+// the system open until it reads "stop" (orderly end) or is killed.  Lines that start with
+// kProgressMark may come before an answer.
 #pragma once
 
 #include <cstdint>
@@ -12,11 +13,13 @@
 
 #include "harness/report/result.h"
 #include "harness/scenario/scenario.h"
+#include "harness/streams/stream_check.h"
 #include "harness/workload/journal.h"
 
 namespace walrus::harness {
 
 inline constexpr int kAnswerDescriptor = 3;
+inline constexpr char kProgressMark = '#';
 
 enum class JobKind {
     kWrite,         // Open a fresh directory and run the load.
@@ -26,6 +29,7 @@ enum class JobKind {
     kProve,         // Open a fresh directory and do what a resilience scenario says.
     kTurns,         // As kWrite, but the load comes in turns, each when the parent says so.
     kDeleteTopics,  // Delete the topics that an earlier job recorded in the directory.
+    kInspect,  // Describe the row's existing topic, or a new topic with the cluster's defaults.
 };
 
 // kProve: the scenario as its file has it, and where to write.
@@ -46,6 +50,12 @@ struct Turn {
 };
 std::string turn_line(const Turn& turn);
 
+// The workers that run the clients of a Kafka workload.  Without addresses, the child runs them.
+struct Workers {
+    std::vector<std::string> addresses;
+    std::string token;
+};
+
 struct Job {
     JobKind kind = JobKind::kWrite;
     std::string directory;
@@ -59,6 +69,8 @@ struct Job {
     bool plain_reads_first = false;    // kReadBack of a scan row: the order of the two passes.
     std::uint64_t duration_ns = 0;     // kFloor, of each of its two halves.
     ProofOrder proof;
+    Workers workers;
+    StreamEvidence streams;  // kReadBack of a Kafka workload; its journal is in `journal`.
 };
 
 // Returns the settings that the scenario gives the job's system, without those of the attachment.
@@ -72,11 +84,13 @@ struct Answer {
     Journal journal;
     ReadBackFigures read_back;
     FloorResult floor;
-    Settings attachment;  // kServe.
+    Settings attachment;       // kServe.
+    StreamEvidence streams;    // kWrite of a Kafka workload; its journal is in `journal`.
+    TopicFacts topic;          // kInspect.
+    std::string unverifiable;  // kReadBack: why the verdict proves nothing, or "".
+    std::vector<std::string> warnings;
 };
 
-void to_json(nlohmann::json& json, const WriterJournal& journal);
-void from_json(const nlohmann::json& json, WriterJournal& journal);
 void to_json(nlohmann::json& json, const Job& job);
 void from_json(const nlohmann::json& json, Job& job);
 void to_json(nlohmann::json& json, const Answer& answer);

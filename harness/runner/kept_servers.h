@@ -23,6 +23,7 @@ public:
     Result<Settings> attach(const SystemSpec& system);
     // Kills it: after a failure the next repetition gets a new one.
     void drop(const std::string& system);
+    bool has(const std::string& system) const { return servers_.contains(system); }
 
 private:
     struct Server {

@@ -60,6 +60,9 @@ Result<FloorResult> RepetitionTaker::measure_floor(std::uint64_t duration_ns) co
 void RepetitionTaker::take(Job job, const std::string& label, Repetition& repetition) {
     // An external cluster is already running, so there is no server to start and keep.
     if (keeps_servers(job.row) && external_address(scenario_settings(job)).empty()) {
+        if (options_.progress && !servers_.has(job.system.name)) {
+            options_.progress("starting and warming up the brokers");
+        }
         auto attachment = servers_.attach(job.system);
         if (!attachment) {
             repetition.error = "starting the server: " + attachment.error().message;
@@ -91,11 +94,12 @@ Status RepetitionTaker::write_and_read_back(Job& job, const std::string& label,
     const std::string log = workspace_.log_path(label + "-write.log");
     auto child = jobs_.start(job, log);
     if (!child) return std::move(child).error();
-    auto answer =
-        ChildJobs::read_answer(*child, log, planned_ms(job.row) + options_.child_slack_ms);
+    auto answer = ChildJobs::read_answer(*child, log, planned_ms(job.row) + options_.child_slack_ms,
+                                         OnSignal::kStopWaiting, options_.progress);
     if (!answer) return std::move(answer).error();
     repetition.write = std::move(answer->write);
     repetition.read = std::move(answer->read);
+    repetition.warnings = std::move(answer->warnings);
     Status written;
     if (!answer->error.empty()) {
         child->kill();
@@ -106,6 +110,7 @@ Status RepetitionTaker::write_and_read_back(Job& job, const std::string& label,
     }
     ChildJobs::remove_if_empty(log);
     job.journal = std::move(answer->journal);
+    job.streams = std::move(answer->streams);
     const Status checked = read_back(job, label, repetition);
     if (written) return checked;
     if (checked) return written;
@@ -131,9 +136,14 @@ Status RepetitionTaker::read_back(Job& job, const std::string& label,
     if (!capabilities->read_back) return {};
     job.kind = JobKind::kReadBack;
     auto checked = jobs_.ask(job, workspace_.log_path(label + "-read-back.log"),
-                             kReadBackTimes * options_.child_slack_ms);
+                             kReadBackTimes * options_.child_slack_ms, OnSignal::kStopWaiting,
+                             options_.progress);
     if (!checked) {
         return Error{checked.error().code, "reading back: " + checked.error().message};
+    }
+    if (!checked->unverifiable.empty()) {
+        repetition.warnings.push_back(checked->unverifiable);
+        return {};
     }
     repetition.read_back = std::move(checked->read_back);
     repetition.checked = true;
@@ -141,6 +151,7 @@ Status RepetitionTaker::read_back(Job& job, const std::string& label,
 }
 
 double RepetitionTaker::ceiling_per_s(const Workload& workload) {
+    if (workload.stream.enabled()) return 0;  // The null driver has no partitions or groups.
     Workload unbound = workload;
     unbound.warmup_ns = kCeilingWarmupNs;
     unbound.duration_ns = kCeilingNs;

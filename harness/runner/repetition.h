@@ -15,6 +15,7 @@ namespace walrus::harness {
 struct TakerOptions {
     std::uint64_t child_slack_ms = 120'000;  // What a child may take beyond its planned time.
     bool keep_data = false;                  // Of repetitions that failed.
+    ChildProgress progress = {};
 };
 
 // Used by one thread.  `registry` and `workspace` outlive it.

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "harness/driver/external_cluster.h"
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/settings.h"
 #include "harness/metrics/host_cost.h"
@@ -70,7 +71,9 @@ public:
           probe_(workspace.device()),
           gate_(options_.gate, probe_, machine_clock(), [] { return noted_signal() != 0; }),
           taker_(registry_, workspace, ChildJobs(options_.executable),
-                 {.child_slack_ms = options_.child_slack_ms, .keep_data = options_.keep_data}) {}
+                 {.child_slack_ms = options_.child_slack_ms,
+                  .keep_data = options_.keep_data,
+                  .progress = [this](const std::string& live) { report_progress("", live); }}) {}
 
     Result<RunResult> run(const std::string& uuid) {
         WALRUS_RETURN_IF_ERROR(prepare(uuid));
@@ -94,11 +97,11 @@ private:
         result_.command_line = options_.command_line;
         result_.quick = options_.quick;
         result_.host = machine_facts(workspace_.data());
-        result_.scenario = scenario_;
-        for (const Row& row : scenario_.rows) add_row(row);
+        result_.scenario = without_secrets(scenario_);
+        for (const Row& row : result_.scenario.rows) add_row(row);
         result_.notes = scenario_.notes;
-        for (std::string& warning :
-             machine_warnings(result_.host, workspace_.data(), any_synced_row())) {
+        for (std::string& warning : machine_warnings(result_.host, workspace_.data(),
+                                                     any_synced_row() && !is_all_external())) {
             result_.notes.push_back(std::move(warning));
         }
         result_.host["quiet_gate"] = options_.gate.enabled ? "on" : "off";
@@ -109,12 +112,19 @@ private:
         }
         started_ns_ = machine_clock().monotonic_ns();
         return write_whole_file(workspace_.bundle() + "/scenario.json",
-                                nlohmann::json(scenario_).dump(2) + "\n");
+                                nlohmann::json(result_.scenario).dump(2) + "\n");
     }
 
     bool any_synced_row() const {
         return std::ranges::any_of(scenario_.rows,
                                    [](const Row& row) { return is_synced(row.durability); });
+    }
+
+    // This machine's disk says nothing about an external cluster.
+    bool is_all_external() const {
+        return std::ranges::none_of(scenario_.systems, [](const SystemSpec& system) {
+            return external_address(system.settings).empty();
+        });
     }
 
     void add_row(const Row& row) {
@@ -145,7 +155,7 @@ private:
 
     Status run_round(std::uint32_t round) {
         progress_.round = round;
-        if (!any_synced_row()) {
+        if (!any_synced_row() && !is_all_external()) {
             auto floor = measure_floor(kFloorNs);
             if (!floor) return std::move(floor).error();
         }
@@ -155,7 +165,7 @@ private:
             for (std::uint32_t i = 0; i < row.systems.size(); ++i) {
                 SystemResult& system = row.systems[(i + round + index) % row.systems.size()];
                 if (!system.skipped.empty()) continue;
-                WALRUS_RETURN_IF_ERROR(run_repetition(row.row, system, round, i));
+                WALRUS_RETURN_IF_ERROR(run_repetition(scenario_.rows[index], system, round, i));
             }
         }
         return {};
@@ -199,7 +209,7 @@ private:
 
     Status attempt(const Row& row, const std::string& system, Repetition& repetition) {
         const double ceiling_per_s = taker_.ceiling_per_s(row.workload);
-        if (is_synced(row.durability)) {
+        if (is_synced(row.durability) && !is_all_external()) {
             auto floor = measure_floor(kShortFloorNs);
             if (!floor) return std::move(floor).error();
             repetition.floor = std::move(*floor);
@@ -209,13 +219,15 @@ private:
         job.row = row;
         job.seed = repetition.seed;
         job.run_id = random_.next();
+        job.workers = options_.workers;
         job.plain_reads_first = (repetition.round + repetition.position) % 2 == 0;
         std::string label =
             fmt::format("r{}-{}", repetition.round, as_file_name(row.name + "-" + system));
         if (repetition.attempt > 0) label += fmt::format("-again{}", repetition.attempt);
         taker_.take(std::move(job), label, repetition);
         if (noted_signal() != 0) return interrupted();
-        repetition.warnings = repetition_warnings(row, repetition, ceiling_per_s);
+        std::ranges::copy(repetition_warnings(row, repetition, ceiling_per_s),
+                          std::back_inserter(repetition.warnings));
         judge_surroundings(row.measure, repetition);
         return {};
     }
@@ -243,9 +255,10 @@ private:
                                                 ::sigdescr_np(noted_signal()))};
     }
 
-    void report_progress(const std::string& figure) {
+    void report_progress(const std::string& figure, const std::string& live = "") {
         if (!on_progress_) return;
         progress_.figure = figure;
+        progress_.live = live;
         progress_.elapsed_ns = machine_clock().monotonic_ns() - started_ns_;
         on_progress_(progress_);
     }

@@ -16,6 +16,7 @@
 #include "harness/driver/driver.h"
 #include "harness/report/result.h"
 #include "harness/runner/gate.h"
+#include "harness/runner/job.h"
 #include "harness/scenario/scenario.h"
 #include "walrus/base/random.h"
 #include "walrus/base/result.h"
@@ -31,6 +32,7 @@ struct RunOptions {
     bool keep_data = false;  // Of repetitions that failed.
     GateLimits gate;
     std::uint64_t child_slack_ms = 120'000;  // What a child may take beyond its planned time.
+    Workers workers;
 };
 
 // How far a run is, before and after each repetition.
@@ -41,6 +43,7 @@ struct Progress {
     std::uint32_t attempt = 0;
     std::string what;    // "single appends, 10 writers / rocksdb-wal"
     std::string figure;  // "52,123 records/s"; "" before the repetition.
+    std::string live;    // What a running Kafka workload is doing now; "" between repetitions.
     std::uint64_t elapsed_ns = 0;
 };
 using ProgressSink = std::function<void(const Progress&)>;

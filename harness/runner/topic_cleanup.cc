@@ -27,11 +27,14 @@ void delete_created_topics(const ChildJobs& jobs, const Workspace& workspace, Jo
                    topics.error().message);
         return;
     }
-    if (topics->empty()) return;
+    const std::size_t groups =
+        recorded_groups(job.directory).value_or(std::vector<std::string>()).size();
+    if (topics->empty() && groups == 0) return;
 
     const std::string path = workspace.bundle() + "/topics.jsonl";
     const std::string earlier = read_whole_file(path).value_or("");
     const auto list_topics = [&](bool deleted) {
+        if (topics->empty()) return;
         std::string text = earlier;
         for (const std::string& topic : *topics) {
             const nlohmann::json entry = {{"system", job.system.name},
@@ -47,10 +50,21 @@ void delete_created_topics(const ChildJobs& jobs, const Workspace& workspace, Jo
     list_topics(false);
     job.kind = JobKind::kDeleteTopics;
     job.journal.clear();
+    job.streams = {};
     const auto deleted = jobs.ask(job, workspace.log_path("delete-topics.log"), kCleanupTimeoutMs,
                                   OnSignal::kKeepWaiting);
     if (deleted) {
         list_topics(true);
+        return;
+    }
+    if (topics->empty() || deleted.error().message.find("consumer group") != std::string::npos) {
+        // The driver reports an error of a group only after it has deleted the topics.
+        list_topics(true);
+        fmt::print(
+            stderr,
+            "walrus-harness: cannot delete the {} consumer group(s) that this run created on "
+            "{}: {}; delete them by hand, or let their offsets expire\n",
+            groups, address, deleted.error().message);
         return;
     }
     fmt::print(stderr,

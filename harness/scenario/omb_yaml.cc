@@ -12,16 +12,19 @@
 #include <optional>
 
 #include "harness/driver/settings.h"
+#include "harness/scenario/stream_toml.h"
 #include "harness/scenario/text_encoding.h"
 #include "harness/scenario/toml_reader.h"
+#include "harness/scenario/toml_text.h"
 
 namespace walrus::harness {
 namespace {
 
 constexpr std::uint64_t kMany = 1'000'000;
-constexpr std::uint64_t kLeastMessageBytes = 40;  // workload/payload.h: the header in each record.
 constexpr std::uint64_t kMostMessageBytes = 64 << 20;
 constexpr std::uint64_t kMostRate = 1'000'000'000;
+// That project's files use this rate to mean "as fast as possible".
+constexpr std::uint64_t kMaximumRate = 10'000'000;
 constexpr std::uint64_t kMostMinutes = 100'000;
 // As many as that benchmark's own producers allow by default, or thereabouts.
 constexpr std::uint64_t kOutstanding = 1'000;
@@ -48,10 +51,17 @@ constexpr std::array<std::string_view, 17> kKeys = {"name",
 
 struct OmbWorkload {
     std::string name;
-    std::uint64_t topics = 0;  // With all their partitions: one of ours each.
-    std::uint64_t message_bytes = 0;
+    std::uint64_t topics = 0;
+    std::uint64_t partitions = 0;  // This and the next two are per topic.
     std::uint64_t producers = 0;
     std::uint64_t subscriptions = 0;
+    std::uint64_t consumers = 0;  // Per subscription.
+    std::uint64_t message_bytes = 0;
+    std::string key_distributor;
+    std::string payload_file;
+    bool is_randomized = false;
+    double random_ratio = 0;
+    std::uint64_t pool_size = 0;
     std::uint64_t rate_per_s = 0;
     std::uint64_t backlog_gib = 0;
     std::uint64_t minutes = 0;
@@ -66,11 +76,14 @@ public:
         check_keys();
         OmbWorkload workload;
         workload.name = text("name");
-        const std::uint64_t topics = number("topics", {}, 1, kMany);
-        workload.topics = topics * number("partitionsPerTopic", 1, 1, kMany);
-        workload.message_bytes = number("messageSize", {}, kLeastMessageBytes, kMostMessageBytes);
-        workload.producers = topics * number("producersPerTopic", {}, 1, kMany);
+        workload.topics = number("topics", {}, 1, kMany);
+        workload.partitions = number("partitionsPerTopic", 1, 1, kMany);
+        workload.message_bytes = number("messageSize", {}, 1, kMostMessageBytes);
+        workload.producers = number("producersPerTopic", {}, 1, kMany);
+        workload.consumers = number("consumerPerSubscription", 1, 0, kMany);
+        read_records(workload);
         workload.subscriptions = number("subscriptionsPerTopic", 0, 0, kMany);
+        if (workload.consumers == 0) workload.subscriptions = 0;
         workload.rate_per_s = number("producerRate", {}, 0, kMostRate);
         workload.backlog_gib = number("consumerBacklogSizeGB", 0, 0, kMany);
         workload.minutes = number("testDurationMinutes", {}, 1, kMostMinutes);
@@ -91,6 +104,28 @@ public:
     }
 
 private:
+    void read_records(OmbWorkload& workload) {
+        constexpr std::array<std::string_view, 3> kDistributors = {"NO_KEY", "KEY_ROUND_ROBIN",
+                                                                   "RANDOM_NANO"};
+        workload.key_distributor = text("keyDistributor");
+        const std::string& keys = workload.key_distributor;
+        if (!keys.empty() && std::ranges::count(kDistributors, keys) == 0) {
+            problem("keyDistributor",
+                    fmt::format("unknown value \"{}\"{}", keys, did_you_mean(keys, kDistributors)));
+        }
+        workload.payload_file = text("payloadFile");
+        workload.pool_size = number("randomizedPayloadPoolSize", 0, 0, kMany);
+        const YAML::Node randomized = root_["useRandomizedPayloads"];
+        if (randomized && !YAML::convert<bool>::decode(randomized, workload.is_randomized)) {
+            problem("useRandomizedPayloads", "must be true or false");
+        }
+        const YAML::Node ratio = root_["randomBytesRatio"];
+        if (ratio && !(YAML::convert<double>::decode(ratio, workload.random_ratio) &&
+                       workload.random_ratio >= 0 && workload.random_ratio <= 1)) {
+            problem("randomBytesRatio", "must be a number from 0 to 1");
+        }
+    }
+
     void check_keys() {
         std::map<std::string, std::uint64_t> first_lines;
         for (const auto& entry : root_) {
@@ -140,16 +175,7 @@ private:
     Problems& problems_;
 };
 
-std::string quoted(const std::string& text) {
-    std::string out = "\"";
-    for (const char c : text) {
-        if (c == '"' || c == '\\') out += '\\';
-        out += static_cast<unsigned char>(c) < ' ' ? ' ' : c;
-    }
-    return out + '"';
-}
-
-std::string row_of(const OmbWorkload& workload) {
+std::string measure_of(const OmbWorkload& workload) {
     if (workload.rate_per_s == 0) {
         return fmt::format("measure = \"max-rate\"\np99 = \"{}\"\n", kSearchBound);
     }
@@ -157,20 +183,76 @@ std::string row_of(const OmbWorkload& workload) {
     return workload.subscriptions > 0 ? "measure = \"tail\"\n" : "measure = \"append\"\n";
 }
 
-std::string to_toml(const OmbWorkload& workload, const std::string& path) {
+std::string payload_keys(const OmbWorkload& workload, const std::string& path,
+                         std::vector<std::string>& notes) {
+    if (workload.is_randomized) {
+        return fmt::format("compressible_percent = {:.0f}\npayload_pool = {}\n",
+                           100 * (1 - workload.random_ratio), workload.pool_size);
+    }
+    if (workload.payload_file.empty()) return "";
+    const std::string file = find_payload_file(workload.payload_file, path);
+    std::error_code error;
+    if (std::filesystem::is_regular_file(file, error)) {
+        return fmt::format("payload_file = {}\npayload_format = \"whole\"\n",
+                           toml_string(std::filesystem::absolute(file, error).string()));
+    }
+    notes.push_back(fmt::format(
+        "payloadFile {} was not found, so every record has the same {} random bytes instead",
+        workload.payload_file, workload.message_bytes));
+    return "payload_pool = 1\n";
+}
+
+std::string kafka_keys(const OmbWorkload& workload, const std::string& path,
+                       std::vector<std::string>& notes) {
+    std::string toml =
+        fmt::format("topics = {}\npartitions = {}\nclients_per_topic = true\nproducers = {}\n",
+                    workload.topics, workload.partitions, workload.producers);
+    if (workload.subscriptions > 0) {
+        toml += fmt::format("groups = {}\nconsumers = {}\n", workload.subscriptions,
+                            workload.consumers);
+    }
+    if (workload.key_distributor == "KEY_ROUND_ROBIN") {
+        toml += "keys = 10000\nkey_distribution = \"round-robin\"\n";
+    }
+    if (workload.key_distributor == "RANDOM_NANO") toml += "keys = 1000000000000\n";
+    return toml + payload_keys(workload, path, notes);
+}
+
+// An embedded engine has only logs, so it runs an approximation, and the notes say so.
+std::string engine_keys(const OmbWorkload& workload, std::vector<std::string>& notes) {
+    notes.push_back(fmt::format(
+        "an embedded engine cannot run this workload as written: each partition is a separate log "
+        "and each subscription one reader, records are random and have no keys, and each producer "
+        "has at most {} appends in flight",
+        kOutstanding));
+    std::string toml = fmt::format("topics = {}\nwriters = {}\noutstanding = {}\n",
+                                   workload.topics * workload.partitions,
+                                   workload.topics * workload.producers, kOutstanding);
+    if (workload.rate_per_s == 0 || workload.subscriptions == 0) return toml;
+    return toml + fmt::format("readers = {}\n", workload.subscriptions);
+}
+
+OmbScenario to_scenario(const OmbWorkload& workload, const std::string& path,
+                        const OmbTarget& target) {
+    OmbScenario scenario;
     const std::string stem = std::filesystem::path(path).stem();
-    std::string toml = fmt::format("name = {}\ntitle = {}\nrepetitions = 1\n", quoted(stem),
-                                   quoted(workload.name.empty() ? stem : workload.name));
-    toml += fmt::format(
-        "[workload]\nload = \"open\"\nwriters = {}\noutstanding = {}\ntopics = {}\n"
-        "payload_bytes = {}\nwarmup = \"{}m\"\nduration = \"{}m\"\n",
-        workload.producers, kOutstanding, workload.topics, workload.message_bytes,
-        workload.warmup_minutes, workload.minutes);
-    if (workload.rate_per_s > 0) {
+    const std::string name = workload.name.empty() ? stem : workload.name;
+    const bool is_maximum = workload.rate_per_s >= kMaximumRate;
+    std::string toml = fmt::format(
+        "name = {}\ntitle = {}\nrepetitions = 1\n[workload]\nload = \"{}\"\npayload_bytes = {}\n"
+        "warmup = \"{}m\"\nduration = \"{}m\"\n",
+        toml_string(stem), toml_string(name + (target.is_engine ? " (partitions as logs)" : "")),
+        is_maximum ? "window" : "open", workload.message_bytes, workload.warmup_minutes,
+        workload.minutes);
+    toml += target.is_engine ? engine_keys(workload, scenario.notes)
+                             : kafka_keys(workload, path, scenario.notes);
+    if (workload.rate_per_s > 0 && !is_maximum) {
         toml += fmt::format("rate_per_s = {}\n", workload.rate_per_s);
-        if (workload.subscriptions > 0) {
-            toml += fmt::format("readers = {}\n", workload.subscriptions);
-        }
+    }
+    if (workload.rate_per_s == 0) {
+        scenario.notes.push_back(fmt::format(
+            "producerRate 0: the harness searched for the highest rate with a p99 below {}",
+            kSearchBound));
     }
     if (workload.backlog_gib > 0) {
         // That benchmark counts the backlog of all subscriptions together.
@@ -178,32 +260,17 @@ std::string to_toml(const OmbWorkload& workload, const std::string& path) {
         toml += fmt::format("max_bytes = \"{}\"\nunder_load = true\n",
                             workload.backlog_gib * kGib / workload.subscriptions);
     }
-    toml += "[[system]]\nname = \"walrus\"\ndriver = \"walrus\"\n";
-    toml += fmt::format("[[row]]\nname = {}\ndurability = \"disk\"\nsystems = [\"walrus\"]\n{}",
-                        quoted(workload.name.empty() ? stem : workload.name), row_of(workload));
-    return toml;
-}
-
-std::vector<std::string> notes_of(const OmbWorkload& workload, const OmbReader& reader) {
-    std::vector<std::string> notes = {
-        "from an OpenMessaging Benchmark workload: each partition runs as a separate "
-        "single-partition topic, and each subscription as one reader without a consumer group",
-        fmt::format("at most {} appends in flight per producer", kOutstanding)};
-    if (workload.rate_per_s == 0) {
-        notes.push_back(
-            fmt::format("producerRate 0: the highest rate with a p99 of {} is searched; "
-                        "consumers do not run meanwhile",
-                        kSearchBound));
+    std::vector<std::string> systems;
+    for (const SystemSpec& system : target.systems) {
+        toml += system_toml(system);
+        systems.push_back(toml_string(system.name));
     }
-    const std::string keys = reader.text("keyDistributor");
-    if (!keys.empty() && keys != "NO_KEY") {
-        notes.push_back(fmt::format(
-            "keyDistributor {}: ignored, because the harness sends records without keys", keys));
-    }
-    if (!reader.text("payloadFile").empty() || reader.text("useRandomizedPayloads") == "true") {
-        notes.emplace_back("payloads are always random bytes from the seed, with a header");
-    }
-    return notes;
+    toml += fmt::format("[[row]]\nname = {}\ndurability = \"{}\"\nsystems = [{}]\n{}",
+                        toml_string(name), durability_name(target.durability),
+                        fmt::join(systems, ", "), measure_of(workload));
+    if (systems.size() > 1) toml += fmt::format("baseline = {}\n", systems.back());
+    scenario.toml = std::move(toml);
+    return scenario;
 }
 
 }  // namespace
@@ -214,7 +281,8 @@ bool is_yaml_path(const std::string& path) {
     return lower.ends_with(".yaml") || lower.ends_with(".yml");
 }
 
-Result<OmbScenario> read_omb_workload(std::string_view text, const std::string& path) {
+Result<OmbScenario> read_omb_workload(std::string_view text, const std::string& path,
+                                      const OmbTarget& target) {
     // Unlike TOML, YAML allows UTF-16 and UTF-32, and yaml-cpp decodes them.
     if (wide_encoding(text).empty()) WALRUS_RETURN_IF_ERROR(check_utf8(text, path));
     Problems problems(path);
@@ -233,10 +301,16 @@ Result<OmbScenario> read_omb_workload(std::string_view text, const std::string& 
             problems.add(1, "must be a table of key: value lines");
             return problems.error();
         }
+        if (root["driverClass"]) {
+            problems.add(1,
+                         "this is a driver file; name a workload file, and pass this one with "
+                         "--driver-file");
+            return problems.error();
+        }
         OmbReader reader(root, problems);
         const OmbWorkload workload = reader.read();
         if (!problems.empty()) return problems.error();
-        return OmbScenario{.toml = to_toml(workload, path), .notes = notes_of(workload, reader)};
+        return to_scenario(workload, path, target);
     } catch (const YAML::Exception& error) {
         problems.add(static_cast<std::uint64_t>(std::max(0, error.mark.line)) + 1, error.msg);
         return problems.error();

@@ -1,13 +1,11 @@
-// Workload files of the OpenMessaging Benchmark (YAML), read as they are.
-//
-// They say nothing about the system, so the scenario has Walrus in class disk; others are set with
-// --set system.0.driver=..., --set row.0.durability=... .
+// Converts a workload file of the OpenMessaging Benchmark (YAML) into a scenario.
 #pragma once
 
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "harness/scenario/omb_driver.h"
 #include "walrus/base/result.h"
 
 namespace walrus::harness {
@@ -22,6 +20,7 @@ bool is_yaml_path(const std::string& path);
 
 // kInvalidArgument with one line per problem, "path:line: what is wrong": unknown keys, missing
 // ones, values that cannot be.  `path` names the scenario as well.
-Result<OmbScenario> read_omb_workload(std::string_view text, const std::string& path);
+Result<OmbScenario> read_omb_workload(std::string_view text, const std::string& path,
+                                      const OmbTarget& target);
 
 }  // namespace walrus::harness

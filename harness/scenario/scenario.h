@@ -165,10 +165,21 @@ using Override = std::string;
 // kInvalidArgument with one line per problem: "path:line: what is wrong (did you mean ...)".
 Result<Scenario> parse_scenario(std::string_view text, const std::string& path,
                                 const std::vector<Override>& overrides = {});
+
+// Where to run an OpenMessaging workload, which does not name a system.
+struct OmbOptions {
+    std::string driver_file;         // One of that project's Kafka driver files.
+    std::string address;             // Replaces the driver file's bootstrap.servers.
+    std::vector<std::string> start;  // Drivers whose brokers the harness starts instead.
+    std::string client_file;
+
+    bool operator==(const OmbOptions&) const = default;
+};
+
 // As parse_scenario on a file; .yaml and .yml are workloads of the OpenMessaging Benchmark
 // (omb_yaml.h).  kNotFound when there is no such file.
-Result<Scenario> load_scenario(const std::string& path,
-                               const std::vector<Override>& overrides = {});
+Result<Scenario> load_scenario(const std::string& path, const std::vector<Override>& overrides = {},
+                               const OmbOptions& omb = {});
 
 // kUnsupported: the system is not in this build or not on this machine, with the reason; its rows
 // go on without it.

@@ -175,16 +175,23 @@ Result<Scenario> parse_scenario(std::string_view text, const std::string& path,
     return scenario;
 }
 
-Result<Scenario> load_scenario(const std::string& path, const std::vector<Override>& overrides) {
+Result<Scenario> load_scenario(const std::string& path, const std::vector<Override>& overrides,
+                               const OmbOptions& omb) {
     const auto text = read_whole_file(path);
     if (!text) return text.error();
     if (!is_yaml_path(path)) {
-        return parse_scenario(*text, path, overrides);
+        if (omb == OmbOptions{}) return parse_scenario(*text, path, overrides);
+        return Error{Errc::kInvalidArgument,
+                     path +
+                         ": --driver-file, --address, --start and -F apply only to OpenMessaging "
+                         "workloads; change a scenario's systems with --set"};
     }
-    auto omb = read_omb_workload(*text, path);
-    if (!omb) return std::move(omb).error();
-    auto scenario = parse_scenario(omb->toml, path, overrides);
-    if (scenario) scenario->notes = std::move(omb->notes);
+    const auto target = choose_omb_target(omb, overrides);
+    if (!target) return target.error();
+    auto converted = read_omb_workload(*text, path, *target);
+    if (!converted) return std::move(converted).error();
+    auto scenario = parse_scenario(converted->toml, path, overrides);
+    if (scenario) scenario->notes = std::move(converted->notes);
     return scenario;
 }
 

@@ -38,23 +38,6 @@ Result<PhaseReport> run_with_backlog(LoadSession& session, const LoadRequest& re
     return read;
 }
 
-SearchStep judge(const PhaseReport& phase, const Row& row, std::uint64_t rate_per_s) {
-    const WriteFigures& write = phase.write;
-    const double seconds = static_cast<double>(write.window_ns) / kNsPerSecond;
-    const std::uint64_t intervals = std::max<std::uint64_t>(1, write.series.size());
-    StepObservation step;
-    step.rate_per_s = rate_per_s;
-    step.achieved_per_s = static_cast<std::uint64_t>(static_cast<double>(write.records) / seconds);
-    step.lag_ns = phase.lag_ns;
-    step.latency_ns = write.latency_ns;
-    step.backlog = phase.backlog;
-    step.due_per_interval =
-        static_cast<std::uint64_t>(static_cast<double>(rate_per_s) * seconds) / intervals;
-    // What may be in flight at any moment is no growth.
-    const std::uint64_t slack = std::uint64_t{row.workload.writers} * row.workload.batch;
-    return judge_step(step, row.p99_ns, slack);
-}
-
 // The figures of the last step, which is the confirming one when there is one.
 Result<PhaseReport> search_max_rate(LoadSession& session, const Row& row) {
     RateSearch search(
@@ -68,7 +51,7 @@ Result<PhaseReport> search_max_rate(LoadSession& session, const Row& row) {
         auto report = session.run(phase);
         if (!report) return report;
         last = std::move(*report);
-        SearchStep& step = steps.emplace_back(judge(last, row, search.next_rate()));
+        SearchStep& step = steps.emplace_back(judge_search_step(last, row, search.next_rate()));
         step.confirms = search.confirming();
         if (!last.first_error.empty()) break;
         search.observe(step.sustained);
@@ -94,6 +77,23 @@ Result<PhaseReport> run_measure(LoadSession& session, const LoadRequest& request
 }
 
 }  // namespace
+
+SearchStep judge_search_step(const PhaseReport& phase, const Row& row, std::uint64_t rate_per_s) {
+    const WriteFigures& write = phase.write;
+    const double seconds = static_cast<double>(write.window_ns) / kNsPerSecond;
+    const std::uint64_t intervals = std::max<std::uint64_t>(1, write.series.size());
+    StepObservation step;
+    step.rate_per_s = rate_per_s;
+    step.achieved_per_s = static_cast<std::uint64_t>(static_cast<double>(write.records) / seconds);
+    step.lag_ns = phase.lag_ns;
+    step.latency_ns = write.latency_ns;
+    step.backlog = phase.backlog;
+    step.due_per_interval =
+        static_cast<std::uint64_t>(static_cast<double>(rate_per_s) * seconds) / intervals;
+    // What may be in flight at any moment is no growth.
+    const std::uint64_t slack = std::uint64_t{row.workload.writers} * row.workload.batch;
+    return judge_step(step, row.p99_ns, slack);
+}
 
 Result<LoadReport> run_load(System& system, const LoadRequest& request, PacedClock& clock) {
     const Row& row = request.row;

@@ -15,6 +15,7 @@
 namespace walrus::harness {
 
 class LoadSession;
+struct PhaseReport;
 
 struct LoadRequest {
     Row row;
@@ -45,6 +46,9 @@ struct LoadReport {
 //   catch-up, drain               workload.max_bytes are written, then the readers begin
 //   footprint                     one record, then nothing (footprint.h)
 Result<LoadReport> run_load(System& system, const LoadRequest& request, PacedClock& clock);
+
+// Judges one step, at `rate_per_s`, of the search for the highest sustained rate.
+SearchStep judge_search_step(const PhaseReport& phase, const Row& row, std::uint64_t rate_per_s);
 
 // A load in turns, for rows whose measure is one window (kAppend, kTail): the system rests between
 // them.  `system`, `request` and `clock` outlive the session.

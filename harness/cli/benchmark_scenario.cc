@@ -1,0 +1,232 @@
+#include "harness/cli/benchmark_scenario.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <set>
+#include <utility>
+
+#include "harness/driver/settings.h"
+#include "harness/scenario/expectation.h"
+#include "harness/scenario/toml_text.h"
+
+namespace walrus::harness {
+namespace {
+
+constexpr std::uint32_t kComparisonRounds = 5;  // The fewest that give a verdict.
+constexpr std::uint64_t kMaxDefaultWarmupNs = 5'000'000'000;
+
+Error bad_option(std::string_view option, std::string_view why) {
+    return Error{Errc::kInvalidArgument, fmt::format("{}: {}", option, why)};
+}
+
+// The message never quotes an assignment, because it may hold a password.
+Status add_assignments(const char* option, const std::vector<std::string>& assignments,
+                       const std::string& prefix, Settings& settings) {
+    for (const std::string& assignment : assignments) {
+        const std::size_t equals = assignment.find('=');
+        if (equals == std::string::npos || equals == 0)
+            return bad_option(option, "must be name=value");
+        const std::string name = assignment.substr(0, equals);
+        const bool names_client =
+            prefix == "client." && (name.starts_with("producer.") || name.starts_with("consumer."));
+        settings[names_client ? name : prefix + name] = assignment.substr(equals + 1);
+    }
+    return {};
+}
+
+Result<std::string> payload_keys(const BenchArguments& arguments) {
+    if (!arguments.payload_file.empty()) {
+        return fmt::format("payload_file = {}\npayload_format = {}\n",
+                           toml_string(std::filesystem::absolute(arguments.payload_file).string()),
+                           toml_string(arguments.payload_format));
+    }
+    const std::size_t dash = arguments.payload_bytes.find('-');
+    const auto smallest = parse_bytes(arguments.payload_bytes.substr(0, dash));
+    if (!smallest) return bad_option("--payload-bytes", smallest.error().message);
+    std::string text = fmt::format("payload_bytes = {}\n", *smallest);
+    if (dash != std::string::npos) {
+        const auto largest = parse_bytes(arguments.payload_bytes.substr(dash + 1));
+        if (!largest) return bad_option("--payload-bytes", largest.error().message);
+        text += fmt::format("payload_bytes_max = {}\n", *largest);
+    }
+    return text + fmt::format("compressible_percent = {}\n", arguments.compressible_percent);
+}
+
+Result<std::string> workload_table(const BenchArguments& arguments, const TopicFacts& topic) {
+    const auto duration_ns = parse_duration_ns(arguments.duration);
+    if (!duration_ns) return bad_option("--duration", duration_ns.error().message);
+    const auto keys = parse_count(arguments.keys);
+    if (!keys) return bad_option("--keys", keys.error().message);
+    auto payload = payload_keys(arguments);
+    if (!payload) return payload;
+    std::string text = "\n[workload]\n";
+    if (!arguments.topic.empty()) text += fmt::format("topic = {}\n", toml_string(arguments.topic));
+    text += fmt::format("partitions = {}\nproducers = {}\n", topic.partitions, arguments.producers);
+    if (arguments.groups > 0 && arguments.consumers > 0) {
+        text += fmt::format("groups = {}\nconsumers = {}\n", arguments.groups, arguments.consumers);
+    }
+    if (!arguments.rebalance_every.empty()) {
+        text += fmt::format("rebalance_every = {}\n", toml_string(arguments.rebalance_every));
+    }
+    const std::string warmup =
+        arguments.warmup.empty()
+            ? fmt::format("{}ms", std::min(*duration_ns / 5, kMaxDefaultWarmupNs) / 1'000'000)
+            : arguments.warmup;
+    return text +
+           fmt::format("keys = {:.0f}\nkey_distribution = {}\n{}warmup = {}\nduration = {}\n",
+                       *keys, toml_string(arguments.key_distribution), *payload,
+                       toml_string(warmup), toml_string(arguments.duration));
+}
+
+// Returns each row's name and the lines that only this row has.
+Result<std::vector<std::pair<std::string, std::string>>> bench_rows(
+    const BenchArguments& arguments) {
+    std::vector<std::pair<std::string, std::string>> rows;
+    std::vector<std::string> rates = arguments.rates;
+    if (rates.empty() && arguments.backlog.empty()) rates.emplace_back("max");
+    for (const std::string& rate : rates) {
+        if (rate == "max") {
+            rows.emplace_back("maximum rate", "");
+            continue;
+        }
+        const auto per_s = parse_count(rate);
+        if (!per_s || *per_s < 1 || *per_s > 1e9) {
+            return bad_option("--rate", fmt::format("\"{}\" is not a rate in records per second "
+                                                    "such as 500, 50k or 1M, and is not max",
+                                                    rate));
+        }
+        const auto whole = static_cast<std::uint64_t>(*per_s + 0.5);
+        rows.emplace_back(format_count(whole) + " records/s",
+                          fmt::format("workload = {{ rate_per_s = {} }}\n", whole));
+    }
+    if (arguments.backlog.empty()) return rows;
+    const auto bytes = parse_bytes(arguments.backlog);
+    if (!bytes) return bad_option("--backlog", bytes.error().message);
+    rows.emplace_back(
+        "backlog of " + format_bytes(*bytes),
+        fmt::format("measure = \"drain\"\nworkload = {{ max_bytes = {} }}\n", *bytes));
+    return rows;
+}
+
+std::string toml_list(const std::vector<std::string>& texts) {
+    std::string list;
+    for (const std::string& text : texts) list += (list.empty() ? "" : ", ") + toml_string(text);
+    return "[" + list + "]";
+}
+
+// The classes disk and quorum-disk differ only in the number of replicas.
+Durability with_replicas(Durability durability, std::uint32_t replication) {
+    if (durability < Durability::kDisk) return durability;
+    return replication > 1 ? Durability::kQuorumDisk : Durability::kDisk;
+}
+
+}  // namespace
+
+Result<std::vector<SystemSpec>> bench_systems(const BenchArguments& arguments) {
+    const std::vector<std::string>& files = arguments.client_files;
+    if (files.size() > 1 && files.size() != arguments.addresses.size()) {
+        return bad_option("-F", "give one file for all clusters, or one for each address");
+    }
+    if (!arguments.broker_pids.empty() && arguments.addresses.size() > 1) {
+        return bad_option("--broker-pid", "applies to one cluster only");
+    }
+    Settings common;
+    if (!arguments.compression.empty()) common["producer.compression.type"] = arguments.compression;
+    if (!arguments.name_prefix.empty()) common["name_prefix"] = arguments.name_prefix;
+    if (!arguments.broker_pids.empty()) common["pid"] = arguments.broker_pids;
+    WALRUS_RETURN_IF_ERROR(add_assignments("-X", arguments.properties, "client.", common));
+    WALRUS_RETURN_IF_ERROR(
+        add_assignments("--topic-config", arguments.topic_configs, "topic.", common));
+    std::vector<SystemSpec> systems;
+    std::set<std::string> names;
+    for (const std::string& address : arguments.addresses) {
+        if (address.empty()) return bad_option("address", "must be HOST:PORT");
+        SystemSpec system{.name = address, .driver = "kafka", .settings = common};
+        if (!names.insert(address).second) system.name += fmt::format(" ({})", systems.size() + 1);
+        system.settings["address"] = address;
+        if (!files.empty()) {
+            system.settings["client_file"] =
+                std::filesystem::absolute(files[files.size() > 1 ? systems.size() : 0]);
+        }
+        systems.push_back(std::move(system));
+    }
+    return systems;
+}
+
+Result<TopicFacts> common_topic(const BenchArguments& arguments,
+                                const std::vector<TopicFacts>& clusters,
+                                std::vector<std::string>& notes) {
+    TopicFacts topic = clusters.front();
+    for (const TopicFacts& other : clusters) {
+        if (!arguments.topic.empty() && other != topic) {
+            const auto shape = [](const TopicFacts& facts) {
+                return fmt::format("{} partitions, {} replicas and durability class {}",
+                                   facts.partitions, facts.replication,
+                                   durability_name(facts.durability));
+            };
+            return bad_option("--topic",
+                              fmt::format("'{}' has {} on one cluster, but {} on another; omit "
+                                          "--topic to compare equal new topics",
+                                          arguments.topic, shape(topic), shape(other)));
+        }
+        topic.replication = std::min(topic.replication, other.replication);
+        topic.durability = std::min(topic.durability, other.durability);
+    }
+    if (!arguments.topic.empty()) return topic;
+    topic.partitions = arguments.partitions;
+    topic.replication = arguments.replication.value_or(topic.replication);
+    if (!arguments.durability.empty()) {
+        const auto chosen = parse_durability(arguments.durability);
+        if (!chosen) return bad_option("--durability", chosen.error().message);
+        topic.durability = *chosen;
+    }
+    const auto differs = [&](const TopicFacts& other) {
+        return (!arguments.replication && other.replication != topic.replication) ||
+               (arguments.durability.empty() &&
+                with_replicas(other.durability, 1) != with_replicas(topic.durability, 1));
+    };
+    // With acks=1, a replicated and synced topic already has the class disk.
+    const bool is_single_ack = topic.durability == Durability::kDisk &&
+                               clusters.front().replication > 1 && arguments.durability.empty();
+    if (!is_single_ack) topic.durability = with_replicas(topic.durability, topic.replication);
+    if (std::ranges::any_of(clusters, differs)) {
+        notes.push_back(fmt::format(
+            "the clusters have different defaults, so all topics were created with replication "
+            "factor {} and durability class {}",
+            topic.replication, durability_name(topic.durability)));
+    }
+    return topic;
+}
+
+Result<std::string> bench_scenario_text(const BenchArguments& arguments,
+                                        std::vector<SystemSpec> systems, const TopicFacts& topic) {
+    auto workload = workload_table(arguments, topic);
+    if (!workload) return workload;
+    const auto rows = bench_rows(arguments);
+    if (!rows) return rows.error();
+    const bool compares = systems.size() > 1;
+    std::string text = fmt::format(
+        "name = \"bench\"\ntitle = {}\nrepetitions = {}\n{}",
+        toml_string(fmt::format("Benchmark of {}", fmt::join(arguments.addresses, " and "))),
+        arguments.repetitions.value_or(compares ? kComparisonRounds : 1), *workload);
+    std::vector<std::string> names;
+    for (SystemSpec& system : systems) {
+        system.settings["replication"] = std::to_string(topic.replication);
+        text += system_toml(system);
+        names.push_back(system.name);
+    }
+    for (const auto& [name, lines] : *rows) {
+        text += fmt::format(
+            "\n[[row]]\nname = {}\ndurability = \"{}\"\nending = \"keep\"\nsystems = {}\n",
+            toml_string(name), durability_name(topic.durability), toml_list(names));
+        if (compares) text += fmt::format("baseline = {}\n", toml_string(names.front()));
+        if (!arguments.expect.empty())
+            text += fmt::format("expect = {}\n", toml_list(arguments.expect));
+        text += lines;
+    }
+    return text;
+}
+
+}  // namespace walrus::harness

@@ -1,0 +1,74 @@
+#include "harness/runner/stream_jobs.h"
+
+#include <fmt/format.h>
+#include <sys/resource.h>
+
+#include <utility>
+
+#include "harness/driver/settings.h"
+#include "harness/worker/worker.h"
+
+namespace walrus::harness {
+
+void raise_open_file_limit() {
+    rlimit limit{};
+    if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+    limit.rlim_cur = limit.rlim_max;
+    ::setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+Result<std::unique_ptr<StreamSession>> open_stream_session(System& system, const Job& job,
+                                                           const LoadRequest& request,
+                                                           const LiveProgress& progress) {
+    raise_open_file_limit();
+    StreamOptions options{.progress = progress};
+    if (!job.workers.addresses.empty() && system.streams() != nullptr) {
+        auto workers = connect_workers(job.workers.addresses, job.workers.token,
+                                       system.streams()->client_settings(), kernel_clock());
+        if (!workers) return std::move(workers).error();
+        options.generator = std::move(*workers);
+    }
+    return StreamSession::open(system, request, kernel_clock(), std::move(options));
+}
+
+Result<LoadReport> run_stream_load(System& system, const Job& job, const LoadRequest& request,
+                                   const LiveProgress& progress, Answer& answer) {
+    const auto session = open_stream_session(system, job, request, progress);
+    if (!session) return session.error();
+    auto phase = (*session)->run_measure();
+    if (!phase) return std::move(phase).error();
+    auto evidence = (*session)->finish(phase->write);
+    if (!evidence) return std::move(evidence).error();
+    answer.streams = std::move(*evidence);
+    if (const std::size_t workers = job.workers.addresses.size(); workers > 0) {
+        answer.warnings.push_back(fmt::format(
+            "the load came from {} worker{}; clock differences can shift the end-to-end latency "
+            "by up to {}",
+            workers, workers == 1 ? "" : "s", format_duration(2 * (*session)->clock_error_ns())));
+    }
+    return LoadReport{.write = std::move(phase->write),
+                      .read = std::move(phase->read),
+                      .journal = std::exchange(answer.streams.journal, {}),
+                      .first_error = std::move(phase->first_error)};
+}
+
+Status read_streams_back(System& system, const Job& job, const LiveProgress& progress,
+                         Answer& answer) {
+    constexpr std::uint64_t kReportEveryNs = 1'000'000'000;
+    StreamEvidence evidence = job.streams;
+    evidence.journal = job.journal;
+    std::uint64_t reported_ns = 0;
+    const auto report = [&](std::uint64_t records) {
+        const std::uint64_t now_ns = kernel_clock().monotonic_ns();
+        if (now_ns < reported_ns + kReportEveryNs) return;
+        reported_ns = now_ns;
+        progress(fmt::format("verifying: {} records read back", format_count(records)));
+    };
+    auto checked = check_streams(*system.streams(), job.run_id, evidence, report);
+    if (!checked) return std::move(checked).error();
+    answer.read_back.verdict = std::move(checked->verdict);
+    answer.unverifiable = std::move(checked->unverifiable);
+    return {};
+}
+
+}  // namespace walrus::harness

@@ -1,0 +1,56 @@
+// PhaseMonitor: follows one phase of a Kafka workload until its clients are done.
+#pragma once
+
+#include <sys/types.h>
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "harness/metrics/process_cost.h"
+#include "harness/streams/load_generator.h"
+#include "harness/workload/figures.h"
+#include "harness/workload/load.h"
+
+namespace walrus::harness {
+
+// Receives one line about the running load, about once a second.
+using LiveProgress = std::function<void(const std::string&)>;
+
+// Everything that is referred to must outlive the monitor.
+struct MonitorTools {
+    LoadGenerator& generator;
+    Streams& streams;
+    const TopicSet& topics;
+    const LoadRequest& request;
+    PacedClock& clock;
+    const std::vector<pid_t>& brokers;
+    const LiveProgress& progress;  // May be empty.
+};
+
+// A snapshot of the clients and of the brokers' processes.
+struct PhaseMoment {
+    std::uint64_t at_ns = 0;
+    GeneratorStatus clients;
+    ProcessTotals brokers;
+};
+
+struct PhaseObservation {
+    PhaseMoment begin;  // The beginning of the window.
+    PhaseMoment end;    // The end of the window, or of the work if that came first.
+    // For a backlog, the first moment at which the groups had caught up.
+    std::optional<PhaseMoment> caught_up;
+    std::vector<std::uint64_t> lag;  // Summed over the groups, at the end of each interval.
+    Activity begin_activity;
+    Activity end_activity;
+    std::string error;  // The first error of a client, or that the groups stopped making progress.
+};
+
+// Watches the phase that the generator has begun.  It returns when the producers are done and, if
+// the phase consumes, every group has reached the last acknowledged record of each partition.
+// Fails only if the generator cannot be reached.
+Result<PhaseObservation> monitor_phase(const MonitorTools& tools, const StreamPhase& phase);
+
+}  // namespace walrus::harness

@@ -1,0 +1,326 @@
+#include "harness/streams/stream_session.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+#include "harness/streams/record_source.h"
+#include "harness/workload/rate_search.h"
+
+namespace walrus::harness {
+namespace {
+
+constexpr std::uint64_t kOneSecondNs = 1'000'000'000;
+constexpr std::uint64_t kJoinTimeoutNs = 100 * kOneSecondNs;
+constexpr std::uint64_t kJoinPollNs = 10'000'000;
+constexpr std::uint64_t kDefaultLateAfterNs = 10'000'000;
+constexpr std::uint64_t kSearchStepNs = 4 * kOneSecondNs;
+constexpr std::uint64_t kMaxIntervals = 600;
+constexpr std::uint64_t kUntimedWindowNs = 86'400 * kOneSecondNs;
+
+BrokerCost cost_between(const PhaseMoment& begin, const PhaseMoment& end) {
+    // The totals shrink if a broker has ended meanwhile.
+    if (end.brokers.cpu_ns < begin.brokers.cpu_ns) return {};
+    const std::uint64_t written = end.brokers.written_bytes;
+    return {.cpu_ns = end.brokers.cpu_ns - begin.brokers.cpu_ns,
+            .written_bytes = written - std::min(written, begin.brokers.written_bytes)};
+}
+
+}  // namespace
+
+struct StreamSession::PhaseResult {
+    StreamPhase phase;
+    PhaseObservation seen;
+    PhaseTally tally;
+
+    bool is_timed() const { return phase.produces && phase.max_bytes == 0; }
+
+    std::size_t intervals() const {
+        const Window& window = phase.window;
+        if (!is_timed()) return std::max(tally.produce_ns.size(), tally.consumed.size());
+        return (window.end_ns - window.begin_ns + window.interval_ns - 1) / window.interval_ns;
+    }
+
+    WriteFigures write_figures(std::uint64_t late_after_ns) const {
+        const Window& window = phase.window;
+        WriteFigures write;
+        const std::uint64_t end_ns = is_timed() ? window.end_ns : tally.last_acknowledged_ns;
+        write.window_ns = std::max(end_ns, window.begin_ns + 1) - window.begin_ns;
+        write.series_interval_ns = window.interval_ns;
+        const Histogram empty;
+        for (std::size_t i = 0; i < intervals(); ++i) {
+            const Histogram& interval = i < tally.produce_ns.size() ? tally.produce_ns[i] : empty;
+            write.latency_ns.merge(interval);
+            write.series.push_back(interval.count());
+            write.series_p50_ns.push_back(interval.quantile(0.5));
+            write.series_p99_ns.push_back(interval.quantile(0.99));
+            write.series_max_ns.push_back(interval.max());
+        }
+        write.appends = write.records = write.latency_ns.count();
+        write.bytes = tally.bytes;
+        write.in_flight_at_end = tally.acknowledged_after;
+        write.broker = cost_between(seen.begin, seen.end);
+        write.activity = activity_between(seen.begin_activity, seen.end_activity);
+        if (phase.rate_per_s == 0) return write;
+        write.offered_rate_per_s = phase.rate_per_s;
+        write.delay_ns = tally.delay_ns;
+        write.service_ns = tally.service_ns;
+        write.late_after_ns = late_after_ns;
+        write.late_sends = tally.late_sends;
+        write.unsent_at_end = tally.unsent;
+        return write;
+    }
+
+    ReadFigures read_figures(std::uint32_t groups) const {
+        ReadFigures read;
+        if (groups == 0) return read;
+        read.readers = groups;
+        read.ns = (is_timed() ? phase.window.end_ns : seen.end.at_ns) - phase.window.begin_ns;
+        read.caught_up = seen.caught_up.has_value();
+        read.records =
+            std::accumulate(tally.consumed.begin(), tally.consumed.end(), std::uint64_t{0});
+        read.bytes = tally.consumed_bytes;
+        read.latency_ns = tally.end_to_end_ns;
+        read.series_interval_ns = phase.window.interval_ns;
+        read.series = tally.consumed;
+        read.series.resize(intervals());
+        read.backlog = seen.lag;
+        read.backlog.resize(intervals(), seen.lag.empty() ? 0 : seen.lag.back());
+        read.rebalances = tally.rebalances;
+        read.redelivered = tally.redelivered;
+        read.broker = cost_between(seen.begin, seen.end);
+        return read;
+    }
+
+    PhaseReport report(const LoadRequest& request) const {
+        const std::uint64_t p99_ns = request.row.p99_ns;
+        PhaseReport report;
+        report.write = write_figures(p99_ns > 0 ? p99_ns : kDefaultLateAfterNs);
+        report.read = read_figures(request.row.workload.readers);
+        report.lag_ns = tally.send_lag_ns;
+        report.first_error = seen.error;
+        auto acknowledged = static_cast<double>(tally.acknowledged_before);
+        std::uint64_t elapsed_ns = phase.window.begin_ns - phase.start_ns;
+        for (const std::uint64_t records : report.write.series) {
+            acknowledged += static_cast<double>(records);
+            elapsed_ns = std::min(elapsed_ns + phase.window.interval_ns,
+                                  phase.window.end_ns - phase.start_ns);
+            const double due = static_cast<double>(phase.rate_per_s) *
+                               static_cast<double>(elapsed_ns) / kNsPerSecond;
+            report.backlog.push_back(static_cast<std::int64_t>(due - acknowledged));
+        }
+        return report;
+    }
+};
+
+StreamSession::StreamSession(System& system, const LoadRequest& request, PacedClock& clock,
+                             StreamOptions options)
+    : streams_(*system.streams()),
+      request_(request),
+      workload_(request.row.workload),
+      clock_(clock),
+      brokers_(system.processes()),
+      options_(std::move(options)) {
+    if (options_.generator == nullptr) options_.generator = make_local_generator(streams_, clock);
+}
+
+Result<std::unique_ptr<StreamSession>> StreamSession::open(System& system,
+                                                           const LoadRequest& request,
+                                                           PacedClock& clock,
+                                                           StreamOptions options) {
+    if (system.streams() == nullptr) {
+        return Error{Errc::kUnsupported, "the system does not support Kafka workloads"};
+    }
+    std::unique_ptr<StreamSession> session(
+        new StreamSession(system, request, clock, std::move(options)));
+    WALRUS_RETURN_IF_ERROR(session->start_clients());
+    WALRUS_RETURN_IF_ERROR(session->wait_for_stable_groups());
+    return session;
+}
+
+Status StreamSession::start_clients() {
+    const auto payload_file = read_payload_file(workload_);
+    if (!payload_file) return payload_file.error();
+    if (options_.progress) options_.progress("preparing the topics");
+    auto topics =
+        streams_.open_topics({.topics = workload_.topics,
+                              .partitions = workload_.stream.partitions,
+                              .existing = workload_.stream.topic,
+                              .groups = static_cast<std::uint32_t>(group_count(workload_))});
+    if (!topics) return std::move(topics).error();
+    topics_ = std::move(*topics);
+    if (options_.progress) options_.progress("starting the clients");
+    const Row& row = request_.row;
+    return options_.generator->start(
+        {.workload = workload_,
+         .topics = topics_,
+         .seed = request_.seed,
+         .run_id = request_.run_id,
+         .late_after_ns = row.p99_ns > 0 ? row.p99_ns : kDefaultLateAfterNs,
+         .slower_percent = request_.slower_percent,
+         .starts_paused = row.measure == Measure::kCatchUp || row.measure == Measure::kDrain},
+        *payload_file);
+}
+
+Status StreamSession::wait_for_stable_groups() {
+    const std::uint64_t consumers = consumer_count(workload_);
+    const std::uint64_t partitions = std::uint64_t{topics_.partition_count()} * workload_.readers;
+    const std::uint64_t deadline_ns = clock_.monotonic_ns() + kJoinTimeoutNs;
+    for (;;) {
+        const auto status = options_.generator->status(false);
+        if (!status) return status.error();
+        if (!status->error.empty()) return Error{Errc::kIo, status->error};
+        if (status->assigned_consumers == consumers && status->assigned_partitions == partitions) {
+            return {};
+        }
+        if (clock_.monotonic_ns() >= deadline_ns) {
+            return Error{Errc::kTimeout,
+                         fmt::format("the consumer groups were not stable after {} s: {} of {} "
+                                     "consumers have joined, and {} of {} partitions are assigned",
+                                     kJoinTimeoutNs / kOneSecondNs, status->assigned_consumers,
+                                     consumers, status->assigned_partitions, partitions)};
+        }
+        clock_.wait_until(clock_.monotonic_ns() + kJoinPollNs);
+    }
+}
+
+StreamPhase StreamSession::next_phase(std::uint64_t warmup_ns, std::uint64_t duration_ns) {
+    // Starting the threads takes a moment, and reaching a worker takes a round trip.
+    const std::uint64_t lead_ns =
+        2'000'000 + 50'000 * producer_count(workload_) + 20 * clock_error_ns();
+    StreamPhase phase{.number = phases_++,
+                      .start_ns = clock_.monotonic_ns() + lead_ns,
+                      .window = {},
+                      .rate_per_s = workload_.rate_per_s};
+    phase.window.begin_ns = phase.start_ns + warmup_ns;
+    phase.window.end_ns =
+        phase.window.begin_ns + (duration_ns > 0 ? duration_ns : kUntimedWindowNs);
+    if (duration_ns >= 4 * kOneSecondNs) {
+        phase.window.interval_ns =
+            ((duration_ns - 1) / (kMaxIntervals * kOneSecondNs) + 1) * kOneSecondNs;
+    } else if (duration_ns == 0 && workload_.max_bytes >= std::uint64_t{1} << 30) {
+        // A backlog of 1 GiB takes a few seconds, and the series stays short for any size.
+        phase.window.interval_ns =
+            (workload_.max_bytes / (std::uint64_t{32} << 30) + 1) * kOneSecondNs;
+    }
+    return phase;
+}
+
+Result<StreamSession::PhaseResult> StreamSession::run_phase(const StreamPhase& phase) {
+    LoadGenerator& generator = *options_.generator;
+    WALRUS_RETURN_IF_ERROR(generator.begin_phase(phase));
+    auto seen = monitor_phase({.generator = generator,
+                               .streams = streams_,
+                               .topics = topics_,
+                               .request = request_,
+                               .clock = clock_,
+                               .brokers = brokers_,
+                               .progress = options_.progress},
+                              phase);
+    if (!seen) return std::move(seen).error();
+    auto tally = generator.end_phase();
+    if (!tally) return std::move(tally).error();
+    return PhaseResult{.phase = phase, .seen = std::move(*seen), .tally = std::move(*tally)};
+}
+
+Result<PhaseReport> StreamSession::run_window(std::uint64_t warmup_ns, std::uint64_t duration_ns) {
+    const bool is_timed = workload_.max_bytes == 0;
+    StreamPhase phase = is_timed ? next_phase(warmup_ns, duration_ns) : next_phase(0, 0);
+    phase.max_bytes = workload_.max_bytes;
+    const auto result = run_phase(phase);
+    if (!result) return result.error();
+    return result->report(request_);
+}
+
+Result<PhaseReport> StreamSession::run_backlog() {
+    StreamPhase filling = next_phase(0, 0);
+    filling.consumes = false;
+    filling.rate_per_s = 0;
+    filling.max_bytes = workload_.max_bytes;
+    const auto filled = run_phase(filling);
+    if (!filled) return filled.error();
+    if (!filled->seen.error.empty()) return filled->report(request_);
+
+    const bool under_load = request_.row.measure == Measure::kCatchUp || workload_.under_load;
+    StreamPhase draining = next_phase(0, under_load ? workload_.duration_ns : 0);
+    draining.produces = under_load;
+    // The consumers resume as soon as they get the phase, so its window must already be open.
+    const std::uint64_t lead_ns = draining.start_ns - clock_.monotonic_ns();
+    draining.window.begin_ns = draining.start_ns -= lead_ns;
+    draining.window.end_ns -= lead_ns;
+    const auto drained = run_phase(draining);
+    if (!drained) return drained.error();
+
+    PhaseReport report = drained->report(request_);
+    if (!under_load) {
+        report.write = filled->report(request_).write;
+        report.write.activity =
+            activity_between(filled->seen.begin_activity, drained->seen.end_activity);
+    }
+    ReadFigures& read = report.read;
+    read.backlog_records = filled->seen.end.clients.acknowledged;
+    read.backlog_bytes = filled->seen.end.clients.acknowledged_bytes;
+    if (const auto& caught_up = drained->seen.caught_up) {
+        const GeneratorStatus& clients = caught_up->clients;
+        read.ns = std::max(clients.last_consumed_ns, draining.start_ns + 1) - draining.start_ns;
+        read.records = clients.consumed;
+        read.bytes = clients.consumed_bytes;
+        read.broker = cost_between(drained->seen.begin, *caught_up);
+    }
+    return report;
+}
+
+Result<PhaseReport> StreamSession::search_max_rate() {
+    const Row& row = request_.row;
+    RateSearch search({.start_per_s = std::max<std::uint64_t>(workload_.rate_per_s, 1'000),
+                       .most_steps = kMostSearchSteps});
+    std::vector<SearchStep> steps;
+    PhaseReport last;
+    while (search.next_rate() > 0 && last.first_error.empty()) {
+        // Only the step that confirms a rate, and so gives the figures, needs the full window.
+        const std::uint64_t limit_ns = search.confirming() ? kUntimedWindowNs : kSearchStepNs;
+        StreamPhase phase = next_phase(std::min(workload_.warmup_ns, limit_ns / 4),
+                                       std::min(workload_.duration_ns, limit_ns));
+        phase.rate_per_s = search.next_rate();
+        const auto result = run_phase(phase);
+        if (!result) return result.error();
+        last = result->report(request_);
+        SearchStep& step = steps.emplace_back(judge_search_step(last, row, phase.rate_per_s));
+        step.confirms = search.confirming();
+        // The consumers must keep up too: at the end they lag by less than a second.
+        const auto& lag = last.read.backlog;
+        if (!lag.empty() && lag.back() > phase.rate_per_s * workload_.readers)
+            step.sustained = false;
+        if (last.first_error.empty()) search.observe(step.sustained);
+    }
+    last.write.search = std::move(steps);
+    last.write.sustained_rate_per_s = search.found();
+    return last;
+}
+
+Result<PhaseReport> StreamSession::run_measure() {
+    switch (request_.row.measure) {
+        case Measure::kMaxRate: return search_max_rate();
+        case Measure::kCatchUp:
+        case Measure::kDrain: return run_backlog();
+        default: return run_window(workload_.warmup_ns, workload_.duration_ns);
+    }
+}
+
+Result<StreamEvidence> StreamSession::finish(WriteFigures& write) {
+    if (options_.progress) options_.progress("stopping the clients");
+    auto record = options_.generator->finish();
+    if (!record) return std::move(record).error();
+    for (const WriterJournal& journal : record->journal) {
+        write.sent += journal.sent;
+        write.failed += journal.count_of(Outcome::kFailed);
+        write.unknown += journal.count_of(Outcome::kUnknown);
+    }
+    return StreamEvidence{.topics = topics_,
+                          .journal = std::move(record->journal),
+                          .consumed = std::move(record->consumed)};
+}
+
+}  // namespace walrus::harness
