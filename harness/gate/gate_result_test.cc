@@ -139,7 +139,7 @@ TEST(GateResultTest, KnownErrorsStandBesideEachRow) {
                        .finds_slower = 0.97,
                        .pairs = 40};
     EXPECT_THAT(gate_text(result_with({row})),
-                HasSubstr("8 %; 0.1 % false alarms; an injected 15 % delay per append (a 14 % "
+                HasSubstr("8 %; 0.1 % false alarms; an injected 15 % slowdown (a 14 % "
                           "regression) was detected in 97 % of trials"));
 }
 

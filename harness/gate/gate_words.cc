@@ -127,7 +127,7 @@ std::string known_errors(const GatedRow& row) {
     text += fmt::format("; {:.1f} % false alarms", known.false_alarms * 100);
     if (known.slower_percent > 0) {
         text += fmt::format(
-            "; an injected {} % delay per append (a {:.0f} % regression) was detected in {:.0f} % "
+            "; an injected {} % slowdown (a {:.0f} % regression) was detected in {:.0f} % "
             "of trials",
             known.slower_percent, known.slower_lost * 100, known.finds_slower * 100);
     }

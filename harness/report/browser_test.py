@@ -50,7 +50,8 @@ LOOK = """
   return {charts, background: body.backgroundColor, ink: body.color,
           widest: document.scrollingElement.scrollWidth, width: innerWidth,
           hidden: [...document.querySelectorAll('.results td')].filter(
-            cell => cell.getBoundingClientRect().right > innerWidth).length,
+            cell => cell.getBoundingClientRect().right >
+                    cell.closest('.card').getBoundingClientRect().right).length,
           rows: document.querySelectorAll('tbody tr').length,
           traceable: document.querySelectorAll('td[data-figure][data-source][title]').length,
           titled: document.querySelectorAll('svg .symbol > title').length};
@@ -190,7 +191,10 @@ class PageTest(unittest.TestCase):
                           and not u.startswith("data:")], [])  # fmt: skip
 
     def test_charts_are_drawn_in_light(self):
-        self.check_drawn(self.look("light", 1280))
+        seen = self.look("light", 1280)
+        self.check_drawn(seen)
+        if all("stream" in row["row"]["workload"] for row in self.result["rows"]):
+            self.assertEqual(seen["hidden"], 0, "the table of a Kafka workload fits the page")
 
     def test_charts_are_drawn_in_dark(self):
         self.check_drawn(self.look("dark", 1280))

@@ -11,6 +11,7 @@
 #include "harness/report/figures.h"
 #include "harness/report/page_overview.h"
 #include "harness/report/page_parts.h"
+#include "harness/report/stream_table.h"
 #include "harness/report/svg.h"
 #include "harness/report/table_model.h"
 
@@ -60,6 +61,8 @@ std::vector<std::size_t> column_order(const Table& table) {
     std::vector<std::size_t> order(table.columns.size());
     std::iota(order.begin(), order.end(), 0);
     if (table.compares()) std::rotate(order.begin() + 1, order.end() - 1, order.end());
+    // The ratios of a Kafka workload would not fit, so they get a line of their own.
+    while (table.is_stream && table.columns[order.back()].compares) order.pop_back();
     return order;
 }
 
@@ -87,7 +90,7 @@ std::string table_html(const RunResult& result, const Table& table) {
     for (const TableLine& line : table.lines) {
         if (!line.heading.empty()) {
             text += fmt::format("<tr class=\"row-head\"><td colspan=\"{}\">{}</td></tr>\n",
-                                table.columns.size(), escape_xml(line.heading));
+                                order.size(), escape_xml(line.heading));
         }
         text += "<tr>\n";
         for (const std::size_t i : order) {
@@ -95,6 +98,11 @@ std::string table_html(const RunResult& result, const Table& table) {
             text += cell_html(result, *line.line, cell, table.columns[i]);
         }
         text += "</tr>\n";
+        const std::string comparison = table.is_stream ? stream_comparison(*line.line) : "";
+        if (comparison.empty()) continue;
+        text += fmt::format("<tr class=\"ratios\"><td colspan=\"{}\"{}>{}</td></tr>\n",
+                            order.size(), mark_attributes(mark_of(result, *line.line, "ratio", "")),
+                            escape_xml(with_signs(comparison)));
     }
     return text + "</tbody></table></div>\n";
 }

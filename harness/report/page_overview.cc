@@ -70,6 +70,11 @@ std::vector<std::string> throughput_headlines(const RunResult& result,
             return line->system != system.name || !has_results(*line) || line->bytes_per_s == 0;
         });
         if (own.empty()) continue;
+        // The sentence is about one workload, which is that of the first row.
+        const Row& first = result.rows[own.front()->row_index].row;
+        std::erase_if(own, [&](const Line* line) {
+            return !differ_only_in_rate(first, result.rows[line->row_index].row);
+        });
         const Line& best = *std::ranges::max(own, {}, &Line::bytes_per_s);
         std::string text = fmt::format(
             "{}: {}{} records/s ({} MB/s)", system.name, own.size() > 1 ? "up to " : "",

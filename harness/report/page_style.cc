@@ -138,7 +138,9 @@ svg .point { font-size: 11px; paint-order: stroke; stroke: var(--card); stroke-w
 .results th { white-space: normal; vertical-align: bottom; }
 .results td { font-size: 13.5px; }
 .results td.compares { white-space: normal; min-width: 112px; }
-.results td.compares.left { min-width: 0; }
+.results td.compares.left { min-width: 84px; }
+.results tr.ratios td { padding-top: 0; text-align: left; white-space: normal;
+  color: var(--muted); font-weight: 400; }
 .results td:first-child, .results th:first-child { padding-left: 14px; }
 .results td:last-child, .results th:last-child { padding-right: 14px; }
 .results .groups th { text-align: center; border-bottom: 0; padding-bottom: 0; }
@@ -162,6 +164,8 @@ svg .point { font-size: 11px; paint-order: stroke; stroke: var(--card); stroke-w
   .results tr td[data-label="system"]::before { display: none; }
   .results td[data-label]::before { content: attr(data-label); display: block;
     color: var(--muted); font-size: 11.5px; font-weight: 400; line-height: 1.25; }
+  .results tr.ratios { display: block; border: 0; padding-top: 0; }
+  .results tr.ratios td { display: block; }
   .results tr.row-head td { grid-column: 1 / -1; border: 0; }
 }
 )css";

@@ -514,6 +514,7 @@ std::vector<Table> make_tables(const RunResult& result, const std::vector<Line>&
         if (table.compares()) add_comparison(table);
         table.settings = settings_of(result, table.lines);
         table.remarks = remarks_of(table.lines);
+        if (table.is_stream) continue;
         for (const TableLine& each : table.lines) add_steps(result, *each.line, table.remarks);
     }
     return tables;

@@ -98,7 +98,12 @@ std::vector<std::size_t> stream_widths(const Table& table) {
     std::size_t others = 2;
     for (std::size_t i = 1; i < widths.size(); ++i) others += widths[i] + 2;
     const std::size_t space = kTerminalColumns - std::min(kTerminalColumns, others);
-    if (table.columns[0].left && widths[0] > space) widths[0] = table.columns[0].title.size();
+    if (!table.columns[0].left) return widths;
+    widths[0] = table.columns[0].title.size();
+    for (const TableLine& line : table.lines) {
+        const std::size_t name = line.cells[0].text.size();
+        if (name <= space) widths[0] = std::max(widths[0], name);
+    }
     return widths;
 }
 
