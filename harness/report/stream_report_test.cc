@@ -93,6 +93,7 @@ TEST(StreamTable, ARemoteBrokerHasUnknownCostsAndIsNotWithheld) {
         EXPECT_THAT(text, ContainsRegex(" 70 +- +-\n"));
         EXPECT_THAT(text, Not(HasSubstr("withheld")));
         EXPECT_THAT(text, Not(HasSubstr("survives")));
+        EXPECT_THAT(text, Not(HasSubstr("  ! ")));
     }
 }
 

@@ -296,7 +296,9 @@ std::vector<std::string> remarks_of(const std::vector<TableLine>& lines) {
             remark(fmt::format("{} repetitions failed: {}", line.failed, line.first_error));
         }
         if (line.anomalies > 0) remark("SAFETY VIOLATION: " + line.anomaly_summary);
-        if (line.derived_class == kClassNotVerifiable && line.durability >= Durability::kDisk) {
+        // The table of a Kafka workload says this once, among its facts.
+        if (line.derived_class == kClassNotVerifiable && line.durability >= Durability::kDisk &&
+            !line.stream.enabled) {
             remark(
                 "syncing is not verifiable from here, because the disks of an external cluster are "
                 "not visible; the topic configuration was checked instead");
