@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <mutex>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -151,7 +152,7 @@ public:
         const std::vector<std::string> names = topics_->names();
         if (parts_.options.transactional)
             properties["transactional.id"] = fmt::format("{}-{}", names.front(), writer);
-        return make_kafka_producer(properties, names);
+        return make_kafka_producer(properties, names, partitions_);
     }
 
     Result<std::unique_ptr<harness::Reader>> reader(std::uint32_t topic) override {
@@ -193,7 +194,10 @@ private:
     }
     Result<std::unique_ptr<harness::Reader>> reader(std::uint32_t node,
                                                     std::uint32_t topic) override {
-        return reader_by_way_of(group_->facts(node).address, topic);
+        std::unique_lock lock(processes_mutex_);
+        const std::string address = group_->facts(node).address;
+        lock.unlock();
+        return reader_by_way_of(address, topic);
     }
 
     Result<harness::CopyComparison> compare_copies() override { return group_->compare_copies(); }
@@ -211,7 +215,9 @@ private:
                                                               std::uint32_t topic) const {
         KafkaOptions options = parts_.options;
         options.address = address;
-        auto reader = make_kafka_reader(consumer_properties(options), topic_name(topic));
+        auto reader =
+            make_kafka_reader(consumer_properties(options), topic_name(topic / partitions_),
+                              static_cast<std::int32_t>(topic % partitions_));
         if (!reader) return explain(std::move(reader).error()).error();
         return reader;
     }
@@ -257,6 +263,7 @@ private:
             count, {.partitions = partitions,
                     .replication = options.replication,
                     .config = topic_config(parts_.brand, parts_.durability, options)})));
+        partitions_ = partitions;
         const auto live = told_new_topic_config(*admin_, topic_name(0));
         if (!is_external()) {
             return live ? check_topic_config(parts_.brand, parts_.durability, *live)
@@ -277,6 +284,7 @@ private:
     // A failure is explained by the server's end, where that is the reason.
     Status explain(Status status) const {
         if (status || group_ == nullptr) return status;
+        const std::lock_guard lock(processes_mutex_);
         const Status alive = group_->check_alive();
         if (alive) return status;
         return Error{status.error().code,
@@ -290,6 +298,9 @@ private:
     Settings producer_live_;
     std::optional<RunTopics> topics_;
     std::optional<KafkaStreams> streams_;
+    std::uint32_t partitions_ = 1;  // Per topic.
+    // Readers are opened on several threads, and a failure makes each of them check the processes.
+    mutable std::mutex processes_mutex_;
     bool is_watched_ = false;
 };
 

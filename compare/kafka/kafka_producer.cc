@@ -49,6 +49,8 @@ struct Append {
 
 class KafkaProducer final : public harness::Producer {
 public:
+    explicit KafkaProducer(std::uint32_t partitions) : partitions_(partitions) {}
+
     ~KafkaProducer() override {
         abandoned_ = true;  // Nobody waits for completions any more.
         if (handle_ != nullptr && rd_kafka_outq_len(handle_.get()) > 0) {
@@ -83,7 +85,7 @@ public:
 
     Status append(std::uint32_t topic, std::span<const Bytes> records) override {
         Append append;
-        send(topic, records, append);
+        send(topic, {}, records, append);
         while (append.remaining.load(std::memory_order_acquire) > 0) {
             rd_kafka_poll(handle_.get(), kPollMs);
         }
@@ -92,12 +94,12 @@ public:
 
     Status append_async(std::uint32_t topic, std::span<const Bytes> records,
                         harness::Completion& completion) override {
-        if (!poller_.joinable()) poller_ = std::thread([this] { poll_until_stopped(); });
-        auto append = std::make_unique<Append>();
-        append->completion = &completion;
-        append->single = records.size() == 1;
-        send(topic, records, *append.release());  // take_away() ends it.
-        return {};
+        return send_async(topic, {}, records, completion);
+    }
+
+    Status append_keyed(std::uint32_t topic, Bytes key, Bytes value,
+                        harness::Completion& completion) override {
+        return send_async(topic, key, std::span(&value, 1), completion);
     }
 
     Status drain() override {
@@ -115,39 +117,55 @@ private:
         return told;
     }
 
-    // Hands the records over, in order.  Afterwards `append` may be gone.
-    void send(std::uint32_t topic, std::span<const Bytes> records, Append& append) {
+    // Hands the records over, and has the polling thread call `completion`.
+    Status send_async(std::uint32_t topic, Bytes key, std::span<const Bytes> records,
+                      harness::Completion& completion) {
+        if (!poller_.joinable()) poller_ = std::thread([this] { poll_until_stopped(); });
+        auto append = std::make_unique<Append>();
+        append->completion = &completion;
+        append->single = records.size() == 1;
+        send(topic, key, records, *append.release());  // take_away() ends it.
+        return {};
+    }
+
+    // Hands the records over, in order.  Only a single record can have a key.  Afterwards `append`
+    // may be gone.
+    void send(std::uint32_t topic, Bytes key, std::span<const Bytes> records, Append& append) {
         append.remaining.store(records.size(), std::memory_order_relaxed);
         // Checked first: a record that found no room must not be overtaken by its successors.
         while (static_cast<std::size_t>(rd_kafka_outq_len(handle_.get())) + records.size() >
                kMostQueued) {
             make_room();
         }
-        rd_kafka_topic_t* to = topics_[topic].get();
+        rd_kafka_topic_t* to = topics_[topic / partitions_].get();
+        const auto partition = static_cast<std::int32_t>(topic % partitions_);
         std::size_t refused = 0;
         if (records.size() == 1) {
             const Bytes record = records.front();
-            if (rd_kafka_produce(to, 0, RD_KAFKA_MSG_F_COPY, const_cast<std::byte*>(record.data()),
-                                 record.size(), nullptr, 0, &append) != 0) {
+            if (rd_kafka_produce(to, partition, RD_KAFKA_MSG_F_COPY,
+                                 const_cast<std::byte*>(record.data()), record.size(),
+                                 key.empty() ? nullptr : key.data(), key.size(), &append) != 0) {
                 append.refused = rd_kafka_last_error();
                 refused = 1;
             }
         } else {
-            refused = send_batch(to, records, append);
+            refused = send_batch(to, partition, records, append);
         }
         if (refused > 0) take_away(append, refused);
     }
 
     // How many were refused.
-    std::size_t send_batch(rd_kafka_topic_t* to, std::span<const Bytes> records, Append& append) {
+    std::size_t send_batch(rd_kafka_topic_t* to, std::int32_t partition,
+                           std::span<const Bytes> records, Append& append) {
         messages_.assign(records.size(), {});
         for (std::size_t i = 0; i < records.size(); ++i) {
             messages_[i].payload = const_cast<std::byte*>(records[i].data());
             messages_[i].len = records[i].size();
             messages_[i]._private = &append;
         }
-        const auto accepted = static_cast<std::size_t>(rd_kafka_produce_batch(
-            to, 0, RD_KAFKA_MSG_F_COPY, messages_.data(), static_cast<int>(messages_.size())));
+        const auto accepted = static_cast<std::size_t>(
+            rd_kafka_produce_batch(to, partition, RD_KAFKA_MSG_F_COPY, messages_.data(),
+                                   static_cast<int>(messages_.size())));
         if (accepted == records.size()) return 0;
         for (const rd_kafka_message_t& message : messages_) {
             if (message.err != RD_KAFKA_RESP_ERR_NO_ERROR) append.refused = message.err;
@@ -193,6 +211,7 @@ private:
         static_cast<KafkaProducer*>(opaque)->take_away(append, 1);
     }
 
+    const std::uint32_t partitions_;  // Per topic.
     RdHandle handle_;
     std::vector<RdTopic> topics_;
     std::vector<rd_kafka_message_t> messages_;  // Of one append; kept for its memory.
@@ -204,8 +223,9 @@ private:
 }  // namespace
 
 Result<std::unique_ptr<harness::Producer>> make_kafka_producer(
-    const harness::Settings& properties, const std::vector<std::string>& topics) {
-    auto producer = std::make_unique<KafkaProducer>();
+    const harness::Settings& properties, const std::vector<std::string>& topics,
+    std::uint32_t partitions) {
+    auto producer = std::make_unique<KafkaProducer>(partitions);
     WALRUS_RETURN_IF_ERROR(producer->open(properties, topics));
     return std::unique_ptr<harness::Producer>(std::move(producer));
 }

@@ -42,9 +42,11 @@ bool is_unknown_topic(rd_kafka_resp_err_t code) {
 
 class KafkaReader final : public harness::Reader {
 public:
+    explicit KafkaReader(std::int32_t partition) : partition_(partition) {}
+
     ~KafkaReader() override {
         destroy_messages();
-        if (consuming_) rd_kafka_consume_stop(topic_.get(), 0);
+        if (consuming_) rd_kafka_consume_stop(topic_.get(), partition_);
         queue_.reset();
         topic_.reset();
     }
@@ -57,7 +59,7 @@ public:
         topic_.reset(rd_kafka_topic_new(handle_.get(), topic.c_str(), nullptr));
         queue_.reset(rd_kafka_queue_new(handle_.get()));
         WALRUS_RETURN_IF_ERROR(ask_for_watermarks());
-        if (rd_kafka_consume_start_queue(topic_.get(), 0, position_, queue_.get()) != 0) {
+        if (rd_kafka_consume_start_queue(topic_.get(), partition_, position_, queue_.get()) != 0) {
             return rd_error(rd_kafka_last_error(), "consume " + name_);
         }
         consuming_ = true;
@@ -103,7 +105,7 @@ private:
         const std::uint64_t begin_ns = clock.monotonic_ns();
         for (;;) {
             const rd_kafka_resp_err_t code = rd_kafka_query_watermark_offsets(
-                handle_.get(), name_.c_str(), 0, &position_, &asked_end_, kQueryMs);
+                handle_.get(), name_.c_str(), partition_, &position_, &asked_end_, kQueryMs);
             if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
             const std::uint64_t patience_ns =
                 is_unknown_topic(code) ? kUnknownPatienceNs : kPatienceNs;
@@ -120,7 +122,7 @@ private:
     std::int64_t end() const {
         std::int64_t low = 0;
         std::int64_t high = 0;
-        rd_kafka_get_watermark_offsets(handle_.get(), name_.c_str(), 0, &low, &high);
+        rd_kafka_get_watermark_offsets(handle_.get(), name_.c_str(), partition_, &low, &high);
         return std::max(asked_end_, high);
     }
 
@@ -162,6 +164,7 @@ private:
         count_ = 0;
     }
 
+    const std::int32_t partition_;
     RdHandle handle_;
     std::string name_;
     RdTopic topic_;
@@ -176,8 +179,9 @@ private:
 }  // namespace
 
 Result<std::unique_ptr<harness::Reader>> make_kafka_reader(const harness::Settings& properties,
-                                                           const std::string& topic) {
-    auto reader = std::make_unique<KafkaReader>();
+                                                           const std::string& topic,
+                                                           std::int32_t partition) {
+    auto reader = std::make_unique<KafkaReader>(partition);
     WALRUS_RETURN_IF_ERROR(reader->open(properties, topic));
     return std::unique_ptr<harness::Reader>(std::move(reader));
 }

@@ -456,9 +456,10 @@ ExitCode run_command(const RunArguments& given, const Registry& registry, Prover
         if (end && end->row) matrix.push_back(*end->row);
     }
     if (ends.size() > 1 && terminal.output == Output::kText) print_summary(*tasks, ends);
-    if (matrix.empty()) return worst;
-    const Status told = prover->report_matrix(
-        matrix, arguments.out.empty() ? "bundles" : arguments.out, terminal.output);
+    if (prover == nullptr) return worst;
+    const std::string directory = arguments.out.empty() ? "bundles" : arguments.out;
+    Status told = prover->report_suite(given.scenarios, ends, directory, terminal.output);
+    if (told && !matrix.empty()) told = prover->report_matrix(matrix, directory, terminal.output);
     if (told) return worst;
     complain(told.error());
     return worse(worst, ExitCode::kFailure);

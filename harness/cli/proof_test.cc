@@ -157,6 +157,28 @@ TEST_F(ProofTest, ASuiteRunsItsScenariosAndEndsWithTheWorstCode) {
     EXPECT_THAT(outcome.output, HasSubstr("honest / sut: passed"));
     EXPECT_THAT(outcome.output, HasSubstr("tiny / sut: safety violation"));
     EXPECT_THAT(outcome.output, HasSubstr("scenario"));
+    const std::string page = read_whole_file(bundle() + "/suite.html").value_or("");
+    EXPECT_THAT(page, HasSubstr("<h1>1 of 2 runs found a violation</h1>"));
+    EXPECT_THAT(page, HasSubstr("<title>both</title>"));
+}
+
+TEST_F(ProofTest, ABundleHoldsNoSecretsAndVerifiesWithoutItsPayloadFile) {
+    const std::string payloads = directory_.path() + "/events.txt";
+    std::ofstream(payloads) << "one\ntwo\n";
+    // The driver `bad` does not run a load, so the second system only carries the secrets.
+    const std::string path = scenario(
+        "none",
+        "[[system]]\nname = \"secured\"\ndriver = \"bad\"\n"
+        "settings = { trouble = \"refuse-open\", \"client.sasl.password\" = \"hunter1\" }\n");
+    const ShellResult outcome = run(path +
+                                    " --set load.payload_file=events.txt"
+                                    " --set system.1.settings.client.ssl.key.password=hunter2");
+    EXPECT_THAT(outcome.output, HasSubstr("tiny / sut: passed"));
+    std::filesystem::remove(payloads);
+    EXPECT_EQ(run_shell("grep -r hunter " + bundle()).output, "");
+    const ShellResult verified = verb("verify");
+    EXPECT_EQ(verified.exit_code, 0) << verified.output;
+    EXPECT_THAT(verb("judge").output, HasSubstr("tiny / sut: passed"));
 }
 
 TEST_F(ProofTest, ScenariosSideBySideEndAsTheyDoOneAfterTheOther) {

@@ -27,10 +27,25 @@ struct MatrixRow {
     std::string bundle;
 };
 
+// How alarming the result of a run is, mildest first.
+enum class Severity { kPassed, kUnproven, kViolation };
+
+// One system of one scenario on the page of a suite.
+struct SuiteRow {
+    std::string scenario = {};
+    std::string title = {};
+    std::string outcome = {};   // "passed", "safety violation", "skipped".
+    std::string sentence = {};  // "walrusd lost 929 of 2,885 acknowledged records".
+    Severity severity = Severity::kUnproven;
+    std::string picture = {};  // An SVG element that shows the records over time; may be empty.
+    std::string bundle = {};   // Empty if the run left none.
+};
+
 struct ProofEnd {
     ExitCode code = ExitCode::kSetupFailed;
     bool skipped = false;               // Nothing was run for want of what it needs.
     std::optional<MatrixRow> row = {};  // Of a scenario with a deliberate defect.
+    std::vector<SuiteRow> suite_rows = {};
 };
 
 class Prover {
@@ -43,6 +58,11 @@ public:
     // Prints the matrix; of several scenarios also as matrix.json and matrix.html in `directory`.
     virtual Status report_matrix(const std::vector<MatrixRow>& rows, const std::string& directory,
                                  Output output) = 0;
+    // Writes suite.html in `directory` if several scenarios ran.  `paths` are the files that the
+    // user named.  `ends` has no value for a scenario that a signal kept from starting.
+    virtual Status report_suite(const std::vector<std::string>& paths,
+                                const std::vector<std::optional<ProofEnd>>& ends,
+                                const std::string& directory, Output output) = 0;
     // The child's side of run(), as ProveJob.
     virtual Status do_job(const Registry& registry, const Job& job,
                           std::shared_ptr<void>& held) = 0;

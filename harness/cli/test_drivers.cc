@@ -40,6 +40,7 @@ constexpr std::uint64_t kGoodAppends = 20;  // Before the trouble begins.
 Result<Trouble> parse_trouble(const Settings& settings) {
     SettingsReader reader(settings);
     const std::string name = reader.text("trouble", "crash");
+    reader.with_prefix("client.");  // Accepted, so that tests can pass secrets.
     WALRUS_RETURN_IF_ERROR(reader.finish());
     for (std::size_t i = 0; i < kTroubles.size(); ++i) {
         if (kTroubles[i] == name) return static_cast<Trouble>(i);

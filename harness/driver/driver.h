@@ -75,7 +75,8 @@ public:
     virtual void placed_at(std::uint64_t offset) { static_cast<void>(offset); }
 };
 
-// One writer's way in.  Used by one thread at a time.  Topics are numbered [0, topics).
+// One writer's way in.  Used by one thread at a time.  Topics are numbered [0, topics).  After
+// Streams::open_topics(), producers and readers take a partition's number (streams.h) as `topic`.
 class Producer {
 public:
     virtual ~Producer() = default;
@@ -88,6 +89,11 @@ public:
     // `completion` is not called and nothing was appended.
     virtual Status append_async(std::uint32_t topic, std::span<const Bytes> records,
                                 Completion& completion) = 0;
+    // As append_async, for one record with a key.  Only systems that have streams() support it.
+    virtual Status append_keyed(std::uint32_t /*topic*/, Bytes /*key*/, Bytes /*value*/,
+                                Completion& /*completion*/) {
+        return Error{Errc::kUnsupported, "this system does not support record keys"};
+    }
     // Waits until every accepted append_async was acknowledged or failed.  The last completions
     // may still be on their way.
     virtual Status drain() = 0;

@@ -71,7 +71,8 @@ public:
     virtual Status wait_ready(std::uint32_t node, std::uint64_t timeout_ms) = 0;
     // Who has the role now; may be nobody.
     virtual Result<std::vector<std::uint32_t>> find(Role role) = 0;
-    // As System::reader, but of a client that knows this node only.
+    // As System::reader, but of a client that knows this node only.  Several threads may call
+    // it at the same time while no other method runs.
     virtual Result<std::unique_ptr<Reader>> reader(std::uint32_t node, std::uint32_t topic) = 0;
     // Stops all nodes that run and compares what they hold, byte for byte.  kUnsupported: the
     // system has no way to do that.

@@ -5,13 +5,15 @@ add_subdirectory(history)
 
 walrus_room(harness_resilience COLD
   HEADERS prover.h
-  SOURCES judgement.cc matrix.cc proof_bundle.cc proof_consumer.cc proof_page.cc proof_runner.cc
-          proof_writer.cc prove.cc prove_job.cc prover.cc run_builder.cc
+  SOURCES group_member.cc judgement.cc matrix.cc page_frame.cc proof_bundle.cc proof_consumer.cc
+          proof_runner.cc proof_writer.cc prove.cc prove_job.cc prover.cc run_builder.cc
+          run_headline.cc run_page.cc suite_page.cc time_charts.cc writer_records.cc
   DEPS         walrus::base walrus::harness_cli walrus::harness_driver walrus::harness_history
                walrus::harness_metrics walrus::harness_network walrus::harness_report
                walrus::harness_runner walrus::harness_scenario walrus::harness_workload
                nlohmann_json::nlohmann_json
-  PRIVATE_DEPS fmt::fmt walrus::harness_fault walrus::harness_faultfs
-  TESTS        judgement_test.cc matrix_test.cc prove_test.cc
-  TEST_DEPS    walrus::testing
+  PRIVATE_DEPS fmt::fmt walrus::harness_fault walrus::harness_faultfs walrus::harness_streams
+  TESTS        group_member_test.cc judgement_test.cc matrix_test.cc prove_test.cc
+               writer_records_test.cc run_page_test.cc
+  TEST_DEPS    walrus::harness_streams walrus::testing
 )

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -90,6 +91,17 @@ bool refused(const History& history) {
     });
 }
 
+// Returns true if the next fault began before a consumer group had to recover from this one.  Each
+// new coordinator restarts the session timeout of a member that could not leave, so a series of
+// faults can legitimately block a group.  The last fault of the series is then the one to judge.
+bool is_superseded(const History& history, const FaultRecord& fault, std::uint64_t limit_ns) {
+    return history.header.groups > 0 &&
+           std::ranges::any_of(history.faults, [&](const FaultRecord& later) {
+               return later.begun_ns > fault.healing_ns &&
+                      later.begun_ns < fault.healing_ns + limit_ns;
+           });
+}
+
 void judge_liveness(const History& history, const ResilienceCheck& check,
                     const ProofJudgement& judgement, Reasons& reasons) {
     for (const std::uint32_t topic : judgement.verdict.unread_topics) {
@@ -98,9 +110,9 @@ void judge_liveness(const History& history, const ResilienceCheck& check,
         for (const PollOp& poll : history.polls) {
             if (poll.final_read && poll.topic == topic) why = poll.error;
         }
-        reasons.add(ProofOutcome::kLiveness,
-                    fmt::format("topic {} could not be read to its end{}{}", topic,
-                                why.empty() ? "" : ": ", why));
+        reasons.add(ProofOutcome::kLiveness, fmt::format("{} could not be read to its end{}{}",
+                                                         partition_name(history.header, topic),
+                                                         why.empty() ? "" : ": ", why));
     }
     // Others could; but every node that is back must lead a client to all there is.
     for (const PollOp& poll : history.polls) {
@@ -108,8 +120,8 @@ void judge_liveness(const History& history, const ResilienceCheck& check,
         if (!poll.final_read || poll.reached_end || poll.node.empty()) continue;
         if (std::ranges::find(unread, poll.topic) != unread.end()) continue;
         reasons.add(ProofOutcome::kLiveness,
-                    fmt::format("topic {} could not be read to its end through {}: {}", poll.topic,
-                                poll.node, poll.error));
+                    fmt::format("{} could not be read to its end through {}: {}",
+                                partition_name(history.header, poll.topic), poll.node, poll.error));
     }
     for (const FaultFigures& figures : judgement.recovery.faults) {
         const FaultRecord& fault = history.faults[figures.id];
@@ -117,29 +129,9 @@ void judge_liveness(const History& history, const ResilienceCheck& check,
             fmt::format("fault {} ({} of {})", fault.id, fault.kind, fault.node);
         judge_time("first acknowledgement", figures.first_ack_ns, check.first_ack_within_ns, name,
                    reasons);
+        if (is_superseded(history, fault, check.recovered_within_ns)) continue;
         judge_time("recovered", figures.recovered_ns, check.recovered_within_ns, name, reasons);
     }
-}
-
-// Returns a plain description of an anomaly.  The names themselves are Jepsen's.
-std::string_view anomaly_meaning(AnomalyKind kind) {
-    switch (kind) {
-        case AnomalyKind::kLostWrite: return "acknowledged records are missing from the log";
-        case AnomalyKind::kDuplicate: return "records are in the log more than once";
-        case AnomalyKind::kNonmonotonicPoll:
-            return "records are out of order, or a consumer moved backwards";
-        case AnomalyKind::kCorrupt: return "records fail their checksum";
-        case AnomalyKind::kPhantom: return "records were read that were never sent to the topic";
-        case AnomalyKind::kFailedVisible: return "failed or aborted records were read";
-        case AnomalyKind::kInconsistentOffsets: return "different records were seen at one offset";
-        case AnomalyKind::kPollSkip: return "a consumer skipped records";
-        case AnomalyKind::kUnseen: return "records in the log never reached a consumer";
-        case AnomalyKind::kReplicaDivergence: return "replicas hold different records";
-        case AnomalyKind::kStaleRead: return "a read missed records that were already acknowledged";
-        case AnomalyKind::kOpenVisible: return "records of an open transaction were read";
-        case AnomalyKind::kHalfTransaction: return "only part of a transaction is in the log";
-    }
-    return "";
 }
 
 json optional_number(const std::optional<std::uint64_t>& value) {
@@ -187,6 +179,51 @@ json recovery_json(const RecoveryFigures& recovery) {
     return document;
 }
 
+// Adds the keys that only a run with partitions or consumer groups has.
+void add_workload_json(const HistoryHeader& header, const HistoryVerdict& verdict, json& document) {
+    if (header.partitions > 1) document["partitions"] = header.partitions;
+    for (const GroupFigures& group : verdict.groups) {
+        document["groups"].push_back({{"members", header.members},
+                                      {"received", group.received},
+                                      {"redelivered", group.redelivered},
+                                      {"assignments", group.assignments},
+                                      {"handovers", group.handovers}});
+    }
+}
+
+// Returns one line for each consumer group.
+std::string groups_text(const HistoryVerdict& verdict) {
+    std::string text;
+    for (std::size_t i = 0; i < verdict.groups.size(); ++i) {
+        const GroupFigures& group = verdict.groups[i];
+        text += fmt::format(
+            "  group {}: received {} records, {} redelivered; partitions were resumed {} times "
+            "after a rebalance\n",
+            i, format_count(group.received), format_count(group.redelivered),
+            format_count(group.handovers));
+    }
+    return text;
+}
+
+// Returns one line for each topic, with the highest figures among its partitions.
+std::string availability_text(const HistoryHeader& header, const RecoveryFigures& recovery) {
+    std::map<std::uint32_t, TopicAvailability> topics;
+    for (const TopicAvailability& partition : recovery.topics) {
+        TopicAvailability& worst = topics[partition.topic / header.partitions];
+        worst.longest_gap_ns = std::max(worst.longest_gap_ns, partition.longest_gap_ns);
+        worst.unavailable_ns = std::max(worst.unavailable_ns, partition.unavailable_ns);
+    }
+    const std::string scope =
+        header.partitions > 1 ? fmt::format(" (worst of {} partitions)", header.partitions) : "";
+    std::string text;
+    for (const auto& [topic, worst] : topics) {
+        text += fmt::format(
+            "  topic {}{}: longest gap between acknowledgements {}, unavailable for {}\n", topic,
+            scope, format_duration(worst.longest_gap_ns), format_duration(worst.unavailable_ns));
+    }
+    return text;
+}
+
 }  // namespace
 
 std::string_view outcome_text(ProofOutcome outcome) {
@@ -198,6 +235,28 @@ std::string_view outcome_text(ProofOutcome outcome) {
         case ProofOutcome::kSafety: return "safety violation";
     }
     return "unknown";
+}
+
+std::string_view anomaly_meaning(AnomalyKind kind) {
+    switch (kind) {
+        case AnomalyKind::kLostWrite: return "acknowledged records are missing from the log";
+        case AnomalyKind::kDuplicate: return "records are in the log more than once";
+        case AnomalyKind::kNonmonotonicPoll:
+            return "records are out of order, or a consumer moved backwards";
+        case AnomalyKind::kCorrupt: return "records fail their checksum";
+        case AnomalyKind::kPhantom:
+            return "records were read that were never sent to the partition";
+        case AnomalyKind::kFailedVisible: return "failed or aborted records were read";
+        case AnomalyKind::kInconsistentOffsets: return "different records were seen at one offset";
+        case AnomalyKind::kPollSkip: return "a consumer or a consumer group skipped records";
+        case AnomalyKind::kUnseen:
+            return "records in the log never reached a consumer or a consumer group";
+        case AnomalyKind::kReplicaDivergence: return "replicas hold different records";
+        case AnomalyKind::kStaleRead: return "a read missed records that were already acknowledged";
+        case AnomalyKind::kOpenVisible: return "records of an open transaction were read";
+        case AnomalyKind::kHalfTransaction: return "only part of a transaction is in the log";
+    }
+    return "";
 }
 
 ProofJudgement judge(const History& history, const ResilienceCheck& check) {
@@ -236,22 +295,24 @@ json judgement_json(const History& history, const ProofJudgement& judgement) {
                           {"healed_ns", fault.healed_ns},
                           {"what", fault.what}});
     }
-    return {{"system", history.header.system},
-            {"version", history.header.version},
-            {"network", history.header.network},
-            {"outcome", outcome_text(judgement.outcome)},
-            {"reasons", judgement.reasons},
-            {"expected", judgement.expected},
-            {"records",
-             {{"acknowledged", verdict.acknowledged},
-              {"failed", verdict.failed},
-              {"unknown", verdict.unknown},
-              {"unknown_found", verdict.unknown_found},
-              {"in_log", verdict.in_log}}},
-            {"anomalies", anomalies},
-            {"copies", copies_json(history)},
-            {"faults", faults},
-            {"recovery", recovery_json(judgement.recovery)}};
+    json document = {{"system", history.header.system},
+                     {"version", history.header.version},
+                     {"network", history.header.network},
+                     {"outcome", outcome_text(judgement.outcome)},
+                     {"reasons", judgement.reasons},
+                     {"expected", judgement.expected},
+                     {"records",
+                      {{"acknowledged", verdict.acknowledged},
+                       {"failed", verdict.failed},
+                       {"unknown", verdict.unknown},
+                       {"unknown_found", verdict.unknown_found},
+                       {"in_log", verdict.in_log}}},
+                     {"anomalies", anomalies},
+                     {"copies", copies_json(history)},
+                     {"faults", faults},
+                     {"recovery", recovery_json(judgement.recovery)}};
+    add_workload_json(history.header, verdict, document);
+    return document;
 }
 
 std::string judgement_text(const History& history, const ProofJudgement& judgement) {
@@ -277,6 +338,7 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
                         total, expected ? " (expected)" : "", anomaly_meaning(kind));
     }
     if (verdict.found().empty()) text += "  anomalies: none\n";
+    text += groups_text(verdict);
     if (history.copies) {
         text += fmt::format("  replicas on disk: {} pairs compared byte for byte, {} differ\n",
                             format_count(history.copies->compared),
@@ -301,13 +363,7 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
             format_duration(phase.latency_ns.quantile(0.99)),
             format_duration(phase.latency_ns.max()));
     }
-    for (const TopicAvailability& topic : judgement.recovery.topics) {
-        text +=
-            fmt::format("  topic {}: longest gap between acknowledgements {}, unavailable for {}\n",
-                        topic.topic, format_duration(topic.longest_gap_ns),
-                        format_duration(topic.unavailable_ns));
-    }
-    return text;
+    return text + availability_text(history.header, judgement.recovery);
 }
 
 }  // namespace walrus::harness

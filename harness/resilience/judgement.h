@@ -23,6 +23,9 @@ enum class ProofOutcome {
 // "passed", "invalid", "inconclusive", "liveness violation", "safety violation".
 std::string_view outcome_text(ProofOutcome outcome);
 
+// Returns a plain description of an anomaly.  The names themselves are Jepsen's.
+std::string_view anomaly_meaning(AnomalyKind kind);
+
 struct ProofJudgement {
     ProofOutcome outcome = ProofOutcome::kPassed;
     std::vector<std::string> reasons;  // Of an outcome other than kPassed, worst first.

@@ -61,6 +61,19 @@ TEST(Judgement, BeingLateIsALivenessViolation) {
     EXPECT_THAT(judgement.reasons, Contains(HasSubstr("more than 1 ns")));
 }
 
+TEST(Judgement, AGroupMustRecoverFromTheLastFaultOfASeries) {
+    const auto outcome = [](std::uint64_t between_faults_ms, std::uint64_t after_faults_ms) {
+        HandWritten written;
+        written.ok(0).begun().witnessed().ok(1).healing().healed().after_ms(between_faults_ms);
+        written.begun().witnessed().ok(2).healing().healed().ok(3).after_ms(after_faults_ms);
+        written.group_poll({{0, 0, 0, 4}}, 0).final_read({{0, 0, 0, 4}});
+        return judge(written.done(), {.recovered_within_ns = 1'000'000'000}).outcome;
+    };
+    EXPECT_EQ(outcome(800, 800), ProofOutcome::kPassed);
+    EXPECT_EQ(outcome(800, 1'200), ProofOutcome::kLiveness);
+    EXPECT_EQ(outcome(1'200, 800), ProofOutcome::kLiveness);
+}
+
 // Ten of seventeen scenarios failed so beside a build that used the whole machine.
 TEST(Judgement, BeingLateOnABusyMachineProvesNothing) {
     HandWritten written = killed();

@@ -8,7 +8,7 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/report/escape.h"
 #include "harness/report/html.h"
-#include "harness/resilience/proof_page.h"
+#include "harness/resilience/run_page.h"
 
 namespace walrus::harness {
 namespace {
@@ -33,17 +33,6 @@ Result<json> read_document(const std::string& bundle) {
 std::string markdown_of(const ProofResult& result) {
     return fmt::format("# {}\n\n{}", markdown_text(result.scenario),
                        markdown_code_block(result_text(result)));
-}
-
-std::string page_of(const ProofResult& result) {
-    std::vector<ProofPagePart> parts;
-    for (const ProofRun& run : result.runs) {
-        parts.push_back({.system = run.system,
-                         .error = run.error,
-                         .history = run.history,
-                         .judgement = run.judgement});
-    }
-    return render_proof_page(result.scenario, parts);
 }
 
 // Returns true if an earlier version wrote the bundle.  Its sentences and pages are worded
@@ -107,7 +96,7 @@ Status write_proof(const std::string& bundle, const ProofResult& result, const j
     document["runs"] = runs_json(result);
     WALRUS_RETURN_IF_ERROR(write_whole_file(bundle + "/result.json", document.dump(1) + "\n"));
     WALRUS_RETURN_IF_ERROR(write_whole_file(bundle + "/report.md", markdown_of(result)));
-    WALRUS_RETURN_IF_ERROR(write_whole_file(bundle + "/report.html", page_of(result)));
+    WALRUS_RETURN_IF_ERROR(write_whole_file(bundle + "/report.html", render_run_page(result)));
     return write_manifest(bundle);
 }
 
@@ -127,7 +116,8 @@ Result<ProofResult> judge_bundle(const std::string& bundle) {
         ProofResult result{.scenario = scenario->name,
                            .runs = {},
                            .skipped = document->at("skipped"),
-                           .interrupted = !document->at("complete").get<bool>()};
+                           .interrupted = !document->at("complete").get<bool>(),
+                           .title = scenario->title};
         for (const json& run : document->at("runs")) {
             const std::string system = run.at("system");
             auto history = read_history(history_path(bundle, system));
@@ -171,8 +161,8 @@ Result<Verification> verify_proof(const std::string& bundle) {
             "version wrote them");
         return found;
     }
-    for (const auto& [name, text] :
-         {std::pair{"report.md", markdown_of(*again)}, std::pair{"report.html", page_of(*again)}}) {
+    for (const auto& [name, text] : {std::pair{"report.md", markdown_of(*again)},
+                                     std::pair{"report.html", render_run_page(*again)}}) {
         if (read_whole_file(bundle + "/" + name).value_or("") == text) continue;
         found->problems.push_back(fmt::format("{}: does not match the history", name));
     }

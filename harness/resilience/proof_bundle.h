@@ -1,7 +1,7 @@
 // The bundle of a resilience scenario, and judging it again.
 //
 //   result.json               who, where, when, and the judgement of every run
-//   scenario.toml             as its file was; overrides are in result.json
+//   scenario.toml             as its file was, with secrets masked; overrides are in result.json
 //   histories/<system>.jsonl  what happened: everything else follows from it
 //   logs/                     of the servers and of the child processes
 //   report.md, report.html    for people
@@ -35,6 +35,7 @@ struct ProofResult {
     std::vector<ProofRun> runs;
     std::vector<std::string> skipped;  // "kafka: java was not found".
     bool interrupted = false;
+    std::string title = {};
 };
 
 // Judges a history as a scenario asks; for runs and for saved histories alike.

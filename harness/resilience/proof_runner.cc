@@ -14,6 +14,7 @@
 #include "harness/runner/run_identity.h"
 #include "harness/runner/topic_cleanup.h"
 #include "harness/runner/workspace.h"
+#include "harness/scenario/resilience_secrets.h"
 #include "walrus/base/version.h"
 
 namespace walrus::harness {
@@ -46,11 +47,12 @@ public:
 
     Result<ProofResult> run(const ProofProgress& on_progress) {
         result_.scenario = task_.scenario.name;
+        result_.title = task_.scenario.title;
         const std::string begun = utc_now();
         std::error_code error;
         std::filesystem::create_directories(workspace_.bundle() + "/histories", error);
-        WALRUS_RETURN_IF_ERROR(
-            write_whole_file(workspace_.bundle() + "/scenario.toml", task_.text));
+        WALRUS_RETURN_IF_ERROR(write_whole_file(workspace_.bundle() + "/scenario.toml",
+                                                mask_scenario_text(task_.text)));
         for (const SystemSpec& system : task_.scenario.systems) {
             if (noted_signal() != 0) break;
             if (const Status present = check_parts(system); !present) {
@@ -69,7 +71,7 @@ public:
                               {"seed", task_.scenario.seed},
                               {"harness", std::string(build_commit())}}},
                             {"host", machine_facts(workspace_.data())},
-                            {"overrides", task_.overrides}};
+                            {"overrides", mask_overrides(task_.overrides)}};
         workspace_.close();
         WALRUS_RETURN_IF_ERROR(write_proof(workspace_.bundle(), result_, about));
         return std::move(result_);
@@ -90,7 +92,7 @@ private:
         auto found = read_history(history);
         ProofRun run{.system = system.name, .error = {}, .history = {}, .judgement = {}};
         if (found) run = judge_run(system.name, std::move(*found), task_.scenario.check);
-        if (!done) run.error = done.error().message;
+        if (!done) run.error = mask_secrets_in_message(done.error().message, system);
         return run;
     }
 

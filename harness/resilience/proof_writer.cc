@@ -38,11 +38,9 @@ ProofWriter::ProofWriter(System& system, HistoryWriter& history, PacedClock& clo
       history_(history),
       clock_(clock),
       plan_(plan),
-      payload_({.seed = plan.seed,
-                .run_id = plan.run_id,
-                .writer = plan.writer,
-                .bytes = plan.load.payload_bytes}),
-      ends_(plan.load.topics) {}
+      records_(plan_.load, plan.payloads, {.writer = plan.writer, .run_id = plan.run_id},
+               plan.seed),
+      ends_(plan.load.partition_count()) {}
 
 ProofWriter::~ProofWriter() {
     stop();
@@ -154,16 +152,17 @@ ProofWriter::Pending* ProofWriter::take_slot() {
 }
 
 void ProofWriter::send(Pending& slot, std::uint64_t due_ns) {
-    const std::uint64_t sequence = payload_.sequence();
-    const std::span<const Bytes> records = payload_.next(1, due_ns);
-    const auto topic = static_cast<std::uint32_t>((plan_.writer + sent_++) % plan_.load.topics);
+    const WriterRecord record = records_.next(due_ns);
     slot.append = {.writer = plan_.writer,
-                   .sequence = sequence,
-                   .topic = topic,
+                   .sequence = record.sequence,
+                   .topic = record.partition,
                    .due_ns = due_ns,
                    .sent_ns = clock_.monotonic_ns()};
     history_.append_sent(slot.append);
-    const Status sent = producer_->append_async(topic, records, slot);
+    const Status sent =
+        record.key.empty()
+            ? producer_->append_async(record.partition, std::span(&record.value, 1), slot)
+            : producer_->append_keyed(record.partition, record.key, record.value, slot);
     if (!sent) slot.done(sent);
 }
 

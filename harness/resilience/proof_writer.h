@@ -15,8 +15,8 @@
 #include "harness/driver/driver.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/resilience/history/history_writer.h"
+#include "harness/resilience/writer_records.h"
 #include "harness/scenario/resilience.h"
-#include "harness/workload/payload.h"
 #include "harness/workload/schedule.h"
 
 namespace walrus::harness {
@@ -24,6 +24,7 @@ namespace walrus::harness {
 struct ProofWriterPlan {
     std::uint32_t writer = 0;
     ResilienceLoad load;
+    const ValuePool& payloads;  // From read_load_payloads().
     std::uint64_t seed = 0;
     std::uint64_t run_id = 0;
     std::uint64_t begin_ns = 0;
@@ -68,9 +69,8 @@ private:
     HistoryWriter& history_;
     PacedClock& clock_;
     const ProofWriterPlan plan_;
-    PayloadStream payload_;
+    WriterRecords records_;
     std::unique_ptr<Producer> producer_;
-    std::uint64_t sent_ = 0;
     std::atomic<bool> stopping_{false};
     std::atomic<bool> poisoned_{false};
     std::atomic<std::uint64_t> acknowledged_{0};

@@ -5,20 +5,24 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <filesystem>
 #include <memory>
 #include <optional>
 #include <set>
 #include <span>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/nodes.h"
+#include "harness/driver/streams.h"
 #include "harness/metrics/machine.h"
 #include "harness/metrics/quiet.h"
 #include "harness/resilience/fault/fault.h"
 #include "harness/resilience/fault/process_control.h"
+#include "harness/resilience/group_member.h"
 #include "harness/resilience/history/history_writer.h"
 #include "harness/resilience/proof_consumer.h"
 #include "harness/resilience/proof_writer.h"
@@ -31,6 +35,8 @@ constexpr std::uint64_t kLookNs = 5'000'000;
 constexpr std::uint64_t kPatienceForAcksNs = 30'000'000'000;
 constexpr std::uint64_t kPatienceForLateNs = 5'000'000'000;
 constexpr std::uint64_t kReadAgainNs = 1'000'000'000;
+// Final reads mostly wait for the broker, up to 10 s each if their topic is gone.
+constexpr std::uint32_t kParallelReads = 32;
 constexpr std::uint64_t kMostLogBytes = 16 << 20;
 // How servers say that they hit a bug of their own.
 constexpr std::array<std::string_view, 8> kCrashWords = {
@@ -67,7 +73,10 @@ public:
           random_(request.scenario.seed) {}
 
     Status run() {
-        WALRUS_RETURN_IF_ERROR(system_.create_topics(scenario_.load.topics));
+        auto payloads = read_load_payloads(scenario_.load);
+        if (!payloads) return std::move(payloads).error();
+        payloads_ = std::move(*payloads);
+        WALRUS_RETURN_IF_ERROR(create_topics());
         WALRUS_RETURN_IF_ERROR(open_history());
         WALRUS_RETURN_IF_ERROR(start_clients());
         const ResiliencePhases& phases = scenario_.phases;
@@ -76,6 +85,7 @@ public:
         fault_phase();
         begin_phase("healed", phases.healed_ns);
         begin_phase("final", 0);
+        for (const auto& member : members_) member->stay();
         // Together: each may have to wait for what a dead server will never answer.
         for (const auto& writer : writers_) writer->begin_stop();
         for (const auto& writer : writers_) writer->stop();
@@ -88,18 +98,37 @@ public:
     }
 
 private:
+    Status create_topics() {
+        const ResilienceLoad& load = scenario_.load;
+        if (!load.needs_streams()) return system_.create_topics(load.topics);
+        if (system_.streams() == nullptr) {
+            return Error{Errc::kUnsupported,
+                         "this system does not support partitions, keys or consumer groups"};
+        }
+        auto topics = system_.streams()->open_topics(
+            {.topics = load.topics, .partitions = load.partitions, .groups = load.groups});
+        if (!topics) return std::move(topics).error();
+        topics_ = std::move(*topics);
+        return {};
+    }
+
     Status open_history() {
-        auto history =
-            HistoryWriter::create(request_.history, {.run_id = request_.run_id,
-                                                     .scenario = scenario_.name,
-                                                     .system = request_.system,
-                                                     .version = request_.version,
-                                                     .topics = scenario_.load.topics,
-                                                     .writers = scenario_.load.writers,
-                                                     .consumers = scenario_.load.consumers,
-                                                     .network = request_.network_text,
-                                                     .begin_ns = clock_.monotonic_ns(),
-                                                     .wall_ms = clock_.wall_ms()});
+        const ResilienceLoad& load = scenario_.load;
+        auto history = HistoryWriter::create(request_.history,
+                                             {.run_id = request_.run_id,
+                                              .scenario = scenario_.name,
+                                              .system = request_.system,
+                                              .version = request_.version,
+                                              .topics = load.partition_count(),
+                                              .writers = load.writers,
+                                              .consumers = load.groups > 0 ? 0 : load.consumers,
+                                              .network = request_.network_text,
+                                              .begin_ns = clock_.monotonic_ns(),
+                                              .wall_ms = clock_.wall_ms(),
+                                              .partitions = load.partitions,
+                                              .keys = load.keys,
+                                              .groups = load.groups,
+                                              .members = load.groups > 0 ? load.consumers : 0});
         if (!history) return std::move(history).error();
         history_ = std::move(*history);
         return {};
@@ -108,12 +137,15 @@ private:
     Status start_clients() {
         const ResilienceLoad& load = scenario_.load;
         if (load.transaction > 0) WALRUS_RETURN_IF_ERROR(system_.use_transactions());
-        for (std::uint32_t i = 0; i < load.consumers; ++i) {
+        for (std::uint32_t group = 0; group < load.groups; ++group) {
+            WALRUS_RETURN_IF_ERROR(start_group(group));
+        }
+        for (std::uint32_t i = 0; load.groups == 0 && i < load.consumers; ++i) {
             consumers_.push_back(
                 std::make_unique<ProofConsumer>(system_, *history_, clock_,
                                                 ProofConsumerPlan{.consumer = i,
                                                                   .consumers = load.consumers,
-                                                                  .topics = load.topics,
+                                                                  .topics = load.partition_count(),
                                                                   .run_id = request_.run_id}));
             WALRUS_RETURN_IF_ERROR(consumers_.back()->start());
         }
@@ -123,11 +155,27 @@ private:
                                                              ProofWriterPlan{
                                                                  .writer = i,
                                                                  .load = load,
+                                                                 .payloads = payloads_,
                                                                  .seed = scenario_.seed,
                                                                  .run_id = request_.run_id,
                                                                  .begin_ns = begin_ns,
                                                              }));
             WALRUS_RETURN_IF_ERROR(writers_.back()->start());
+        }
+        return {};
+    }
+
+    Status start_group(std::uint32_t group) {
+        const ResilienceLoad& load = scenario_.load;
+        for (std::uint32_t member = 0; member < load.consumers; ++member) {
+            const GroupMemberPlan plan{.group = group,
+                                       .member = member,
+                                       .members = load.consumers,
+                                       .rebalance_every_ns = load.rebalance_every_ns,
+                                       .run_id = request_.run_id};
+            members_.push_back(std::make_unique<GroupMember>(*system_.streams(), topics_, *history_,
+                                                             clock_, plan));
+            WALRUS_RETURN_IF_ERROR(members_.back()->start());
         }
         return {};
     }
@@ -270,33 +318,56 @@ private:
         return std::nullopt;
     }
 
-    // Every topic to its end; then the consumers, until they have all of that too.
+    // Reads every partition to its end, and waits until the consumers have all of that too.
     void final_reads() {
-        std::vector<std::uint64_t> ends(scenario_.load.topics, 0);
+        const std::vector<std::uint64_t> ends = read_all_partitions();
+        const std::uint64_t deadline_ns = clock_.monotonic_ns() + scenario_.load.settle_ns;
         for (std::uint32_t topic = 0; topic < ends.size(); ++topic) {
-            for (const Source& source : sources()) {
-                ends[topic] = std::max(ends[topic], read_to_end(topic, source));
+            while (!is_consumed(topic, ends[topic]) && clock_.monotonic_ns() < deadline_ns) {
+                clock_.wait_until(clock_.monotonic_ns() + kLookNs);
             }
         }
-        const std::uint64_t deadline_ns = clock_.monotonic_ns() + scenario_.load.settle_ns;
-        const auto all_there = [&] {
-            return std::ranges::all_of(consumers_, [&](const auto& consumer) {
-                for (std::uint32_t topic = 0; topic < ends.size(); ++topic) {
-                    if (consumer->next_offset(topic) < ends[topic]) return false;
-                }
-                return true;
-            });
-        };
-        while (!all_there() && clock_.monotonic_ns() < deadline_ns) {
-            clock_.wait_until(clock_.monotonic_ns() + kLookNs);
-        }
+        for (const auto& member : members_) member->begin_stop();
+        for (const auto& member : members_) member->stop();
         for (const auto& consumer : consumers_) consumer->stop();
+    }
+
+    // Reads every partition through every node.  Returns the end offset of each partition.
+    std::vector<std::uint64_t> read_all_partitions() {
+        const std::uint32_t count = scenario_.load.partition_count();
+        const std::vector<Source> all = sources();
+        std::vector<std::uint64_t> ends(count, 0);
+        std::atomic<std::uint32_t> next{0};
+        const auto work = [&] {
+            for (std::uint32_t topic = next++; topic < count; topic = next++) {
+                for (const Source& source : all) {
+                    ends[topic] = std::max(ends[topic], read_to_end(topic, source));
+                }
+            }
+        };
+        std::vector<std::jthread> threads;
+        while (threads.size() < std::min(count, kParallelReads)) threads.emplace_back(work);
+        threads.clear();
+        return ends;
+    }
+
+    // Returns true if every consumer and every group has reached offset `end` of the partition.
+    bool is_consumed(std::uint32_t topic, std::uint64_t end) const {
+        std::set<std::uint32_t> groups;
+        for (const auto& member : members_) {
+            if (member->next_offset(topic) >= end) groups.insert(member->group());
+        }
+        return groups.size() == scenario_.load.groups &&
+               std::ranges::all_of(consumers_, [&](const auto& consumer) {
+                   return consumer->next_offset(topic) >= end;
+               });
     }
 
     // Whom a final read asks; no number: the system decides.
     struct Source {
         std::string name = {};
         std::optional<std::uint32_t> node = {};
+        bool is_down = false;  // No node is running.
     };
 
     // Every node that is back, one after the other.
@@ -308,7 +379,7 @@ private:
             const std::string name = nodes->facts(i).name;
             if (!refused_.contains(name)) all.push_back({.name = name, .node = i});
         }
-        if (all.empty()) all.emplace_back();
+        if (all.empty()) all.push_back({.is_down = nobody_runs()});
         return all;
     }
 
@@ -331,7 +402,7 @@ private:
     Result<std::unique_ptr<Reader>> open_reader(std::uint32_t topic, const Source& source) {
         if (source.node) return system_.nodes()->reader(*source.node, topic);
         // A client would look for a server for half a minute.
-        if (nobody_runs()) return Error{Errc::kClosed, "no node is running"};
+        if (source.is_down) return Error{Errc::kClosed, "no node is running"};
         return system_.reader(topic);
     }
 
@@ -424,7 +495,10 @@ private:
     std::unique_ptr<HistoryWriter> history_;
     Neighbours neighbours_;
     std::string phase_ = "start";
+    ValuePool payloads_;
+    TopicSet topics_;  // Empty unless the load needs streams.
     // Clients end before the history that they write to.
+    std::vector<std::unique_ptr<GroupMember>> members_;
     std::vector<std::unique_ptr<ProofConsumer>> consumers_;
     std::vector<std::unique_ptr<ProofWriter>> writers_;
     std::uint32_t next_fault_ = 0;

@@ -63,6 +63,19 @@ void scale_start_timeout(const Registry& registry, std::uint64_t multiplier, Sys
     if ((*driver)->capabilities(scaled)) system.settings = std::move(scaled);
 }
 
+// Shortens the timeouts of group members, unless the scenario sets them.  A member that could not
+// leave blocks its group for one session timeout, and 6 s is the shortest that brokers accept.
+void shorten_group_timeouts(const Registry& registry, SystemSpec& system) {
+    const auto driver = registry.find(system.driver);
+    if (!driver) return;
+    Settings shortened = system.settings;
+    for (const auto& [name, value] :
+         Settings{{"session.timeout.ms", "6000"}, {"heartbeat.interval.ms", "300"}}) {
+        if (!shortened.contains("client." + name)) shortened.try_emplace("consumer." + name, value);
+    }
+    if ((*driver)->capabilities(shortened)) system.settings = std::move(shortened);
+}
+
 }  // namespace
 
 Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& held) {
@@ -83,6 +96,7 @@ Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& he
     job.row.durability = scenario->load.durability;
     job.row.workload.writers = scenario->load.writers;
     scale_start_timeout(registry, scenario->check.timeout_multiplier, job.system);
+    if (scenario->load.groups > 0) shorten_group_timeouts(registry, job.system);
     std::string warning;
     auto network = make_network(scenario->network, nodes_of(job.system), warning);
     if (!network) return std::move(network).error();

@@ -14,6 +14,7 @@
 #include "harness/resilience/proof_bundle.h"
 #include "harness/resilience/proof_runner.h"
 #include "harness/resilience/prove_job.h"
+#include "harness/resilience/suite_page.h"
 #include "harness/runner/child_process.h"
 #include "walrus/base/random.h"
 
@@ -89,10 +90,14 @@ public:
         if (terminal.progress) fmt::print(stderr, "\r\033[K");
         if (!result) {
             complain(result.error());
-            return {};
+            return {.suite_rows = {{.scenario = task.scenario.name,
+                                    .title = task.scenario.title,
+                                    .outcome = "not judged",
+                                    .sentence = result.error().message}}};
         }
         ProofEnd end{.code = exit_code_of(*result),
-                     .skipped = result->runs.empty() && !result->skipped.empty()};
+                     .skipped = result->runs.empty() && !result->skipped.empty(),
+                     .suite_rows = suite_rows(*result, options.bundle_directory)};
         if (is_mutant_scenario(task.scenario) && !result->interrupted) {
             end.row = matrix_row(task.scenario, *result, options.bundle_directory);
         }
@@ -116,6 +121,25 @@ public:
         const std::string page = directory + "/matrix.html";
         WALRUS_RETURN_IF_ERROR(write_whole_file(page, matrix_page(rows, directory)));
         if (output == Output::kText) fmt::print("matrix: {}\n", page);
+        return {};
+    }
+
+    Status report_suite(const std::vector<std::string>& paths,
+                        const std::vector<std::optional<ProofEnd>>& ends,
+                        const std::string& directory, Output output) override {
+        SuitePage suite{.directory = directory};
+        for (const auto& end : ends) {
+            if (!end) ++suite.not_started;
+            if (end)
+                suite.rows.insert(suite.rows.end(), end->suite_rows.begin(), end->suite_rows.end());
+        }
+        if (ends.size() < 2 || suite.rows.empty()) return {};
+        if (paths.size() == 1) suite.title = load_suite(paths.front()).value_or(Suite{}).title;
+        std::error_code error;
+        std::filesystem::create_directories(directory, error);
+        const std::string page = directory + "/suite.html";
+        WALRUS_RETURN_IF_ERROR(write_whole_file(page, render_suite_page(suite)));
+        if (output == Output::kText) fmt::print("suite report: {}\n", page);
         return {};
     }
 

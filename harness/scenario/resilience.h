@@ -12,6 +12,7 @@
 #include "harness/driver/nodes.h"
 #include "harness/scenario/network_kind.h"
 #include "harness/scenario/scenario.h"
+#include "harness/scenario/stream_workload.h"
 
 namespace walrus::harness {
 
@@ -77,6 +78,21 @@ struct ResilienceLoad {
     std::uint32_t outstanding = 10'000;        // Per writer; more are late, not lost.
     std::uint64_t settle_ns = 20'000'000'000;  // For consumers to get everything, at the end.
     std::uint32_t transaction = 0;             // Records in each; 0: there are none.
+    std::uint32_t partitions = 1;              // Per topic.
+    std::uint64_t keys = 0;  // The number of distinct keys.  0 means records without keys.
+    KeyDistribution key_distribution = KeyDistribution::kUniform;
+    // The number of consumer groups.  If it is not 0, `consumers` counts the members of each group.
+    std::uint32_t groups = 0;
+    // One member of each group leaves and joins again at this interval.  0 means never.
+    std::uint64_t rebalance_every_ns = 2'000'000'000;
+    std::uint32_t compressible_percent = 0;  // The share of each value that consists of zeros.
+    std::string payload_file = {};
+    PayloadFormat payload_format = PayloadFormat::kLines;
+
+    // Returns the number of partitions of all topics together.
+    std::uint32_t partition_count() const { return topics * partitions; }
+    // Returns true if the load can only run on a system that has System::streams().
+    bool needs_streams() const { return partitions > 1 || keys > 0 || groups > 0; }
 };
 
 struct ResiliencePhases {

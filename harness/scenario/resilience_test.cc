@@ -8,12 +8,14 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/file_driver.h"
 #include "harness/driver/scratch_directory.h"
+#include "harness/scenario/resilience_secrets.h"
 
 namespace walrus::harness {
 namespace {
 
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
+using ::testing::Not;
 
 constexpr const char* kSmallProof = R"(name = "small"
 kind = "resilience"
@@ -111,6 +113,73 @@ TEST(Resilience, EveryProblemIsNamedWithItsLine) {
     EXPECT_THAT(proof_problems_of(edited_proof("topics = 2", "topic = 2")),
                 HasSubstr("did you mean"));
     EXPECT_THAT(proof_problems_of("name = \"x\""), HasSubstr("at least one [[system]]"));
+}
+
+TEST(Resilience, ReadsAKafkaWorkload) {
+    const auto scenario = parse_resilience(
+        kSmallProof, "x.toml",
+        {"load.partitions=16", "load.keys=100", "load.key_distribution=zipf", "load.groups=2",
+         "load.consumers=3", "load.rebalance_every=750ms", "load.compressible_percent=40"});
+    ASSERT_TRUE(scenario) << scenario.error().message;
+    const ResilienceLoad& load = scenario->load;
+    EXPECT_EQ(load.partition_count(), 32u);
+    EXPECT_EQ(load.keys, 100u);
+    EXPECT_EQ(load.key_distribution, KeyDistribution::kZipf);
+    EXPECT_EQ(load.groups, 2u);
+    EXPECT_EQ(load.rebalance_every_ns, 750'000'000u);
+    EXPECT_EQ(load.compressible_percent, 40u);
+    EXPECT_FALSE(parse_resilience(kSmallProof, "x.toml")->load.needs_streams());
+}
+
+TEST(Resilience, RejectsAKafkaWorkloadThatCannotRun) {
+    const auto problems = [](const std::string& keys) {
+        return proof_problems_of(edited_proof("topics = 2", "topics = 2\n" + keys));
+    };
+    EXPECT_THAT(problems("partitions = 1001"), HasSubstr("exceed the limit of 2,000 partitions"));
+    EXPECT_THAT(problems("groups = 1\nconsumers = 0"), HasSubstr("must be at least 1"));
+    EXPECT_THAT(problems("groups = 20\nconsumers = 20"), HasSubstr("limit of 256 consumers"));
+    EXPECT_THAT(problems("key_distribution = 'zipf'"), HasSubstr("needs keys"));
+    EXPECT_THAT(problems("payload_file = 'a'\ncompressible_percent = 5"),
+                HasSubstr("cannot be combined"));
+
+    Registry registry;
+    registry.add(make_file_driver());
+    const auto scenario =
+        parse_resilience(kSmallProof, "x.toml", {"load.groups=1", "load.payload_file=absent.txt"});
+    ASSERT_TRUE(scenario) << scenario.error().message;
+    const std::string message = check_against(*scenario, registry).error().message;
+    EXPECT_THAT(message, HasSubstr("does not support partitions, keys or consumer groups"));
+    EXPECT_THAT(message, HasSubstr("there is no file absent.txt"));
+}
+
+TEST(Resilience, MaskedTextAndOverridesAreTheSameScenarioWithoutItsSecrets) {
+    EXPECT_EQ(mask_scenario_text(kSmallProof), kSmallProof);
+    const std::string text = mask_scenario_text(
+        edited_proof("[load]",
+                     "[system.settings]\nnodes = 3\n'client.sasl.password' = 'hunter1'\n"
+                     "client.ssl.key.password = 'hunter2'  # hunter2\n[load]"));
+    EXPECT_THAT(text, Not(HasSubstr("hunter")));
+    const auto from_file = parse_resilience(text, "x.toml");
+    ASSERT_TRUE(from_file) << from_file.error().message;
+    EXPECT_EQ(from_file->systems[0].settings.at("client.sasl.password"), "[hidden]");
+    EXPECT_EQ(nodes_of(from_file->systems[0]), 3u);
+    EXPECT_EQ(from_file->faults.size(), 2u);
+
+    const std::vector<Override> overrides =
+        mask_overrides({"system.0.settings={ 'client.sasl.password' = 'hunter3', nodes = 5 }",
+                        "system.0.settings.client.ssl.key.password=hunter=4", "title=token=1"});
+    for (const Override& change : overrides) EXPECT_THAT(change, Not(HasSubstr("hunter")));
+    const auto changed = parse_resilience(text, "x.toml", overrides);
+    ASSERT_TRUE(changed) << changed.error().message;
+    EXPECT_EQ(nodes_of(changed->systems[0]), 5u);
+    EXPECT_EQ(changed->title, "token=1");
+}
+
+TEST(Resilience, ASecretIsMaskedInAnErrorMessage) {
+    SystemSpec system;
+    system.settings = {{"client.sasl.password", "hid"}, {"nodes", "3"}};
+    EXPECT_EQ(mask_secrets_in_message("3 brokers rejected hid and hid", system),
+              "3 brokers rejected [hidden] and [hidden]");
 }
 
 TEST(Resilience, FaultsOfADiskNeedADiskThatHasThem) {

@@ -11,6 +11,7 @@
 #include "harness/scenario/omb_yaml.h"
 #include "harness/scenario/resilience.h"
 #include "harness/scenario/scenario_parts.h"
+#include "harness/scenario/stream_toml.h"
 #include "harness/scenario/toml_reader.h"
 #include "harness/scenario/workload_toml.h"
 
@@ -36,6 +37,8 @@ constexpr std::array<std::string_view, 3> kKinds = {"measure", "resilience", "su
 
 constexpr std::uint64_t kMostTopics = 1'000;
 constexpr std::uint64_t kMostClients = 256;
+constexpr std::uint64_t kMaxLoadPartitions = 2'000;  // Of all topics together.
+constexpr std::uint64_t kMaxLoadKeys = 1'000'000'000'000;
 constexpr std::uint64_t kMostProofRate = 1'000'000;
 constexpr std::uint64_t kMostFaults = 1'000;
 constexpr std::uint64_t kUsualDelayNs = 100'000'000;
@@ -50,6 +53,44 @@ Durability read_durability(TomlTable& table, Durability fallback) {
     const auto parsed = parse_durability(name);
     if (!parsed) table.problem("durability", parsed.error().message);
     return parsed.value_or(fallback);
+}
+
+// Reads the keys of [load] that describe partitions and consumer groups.
+void read_load_groups(TomlTable& table, ResilienceLoad& load) {
+    load.partitions = small(table.count("partitions", load.partitions, 1, kMaxLoadPartitions));
+    if (load.partition_count() > kMaxLoadPartitions) {
+        table.problem("partitions",
+                      fmt::format("{} topics of {} partitions exceed the limit of {} partitions",
+                                  load.topics, load.partitions, format_count(kMaxLoadPartitions)));
+    }
+    load.groups = small(table.count("groups", load.groups, 0, kMostClients));
+    load.rebalance_every_ns = table.duration_ns("rebalance_every", load.rebalance_every_ns);
+    if (load.groups > 0 && load.consumers == 0) {
+        table.problem("consumers", "is the number of members of each group and must be at least 1");
+    }
+    if (std::uint64_t{load.groups} * load.consumers > kMostClients) {
+        table.problem("groups",
+                      fmt::format("{} groups of {} members exceed the limit of {} consumers",
+                                  load.groups, load.consumers, kMostClients));
+    }
+}
+
+// Reads the keys of [load] that describe the keys and values of the records.
+void read_load_records(TomlTable& table, ResilienceLoad& load) {
+    load.keys = table.count("keys", load.keys, 0, kMaxLoadKeys);
+    load.key_distribution = enumerator(table, "key_distribution", load.key_distribution,
+                                       kKeyDistributions, key_distribution_name);
+    if (load.keys == 0 && load.key_distribution != KeyDistribution::kUniform) {
+        table.problem("key_distribution", "needs keys (the number of distinct keys)");
+    }
+    load.compressible_percent =
+        small(table.count("compressible_percent", load.compressible_percent, 0, 100));
+    load.payload_file = table.text("payload_file", load.payload_file);
+    load.payload_format = enumerator(table, "payload_format", load.payload_format, kPayloadFormats,
+                                     payload_format_name);
+    if (!load.payload_file.empty() && load.compressible_percent > 0) {
+        table.problem("payload_file", "cannot be combined with compressible_percent");
+    }
 }
 
 void read_load(const toml::table* node, ResilienceLoad& load, Problems& problems) {
@@ -67,6 +108,8 @@ void read_load(const toml::table* node, ResilienceLoad& load, Problems& problems
     load.outstanding = small(table.count("outstanding", load.outstanding, 1, 1'000'000));
     load.settle_ns = table.duration_ns("settle", load.settle_ns);
     load.transaction = small(table.count("transaction", load.transaction, 0, 10'000));
+    read_load_groups(table, load);
+    read_load_records(table, load);
     table.finish();
 }
 
@@ -209,6 +252,7 @@ ResilienceScenario read_resilience(const toml::table& root, const std::string& p
     }
     read_systems(table, scenario.systems, problems);
     read_load(table.table("load"), scenario.load, problems);
+    scenario.load.payload_file = find_payload_file(scenario.load.payload_file, path);
     read_phases(table.table("phases"), scenario.phases, problems);
     for (const toml::table* fault : table.tables("fault")) read_fault(*fault, scenario, problems);
     read_check(table.table("check"), scenario.check, problems);
@@ -349,20 +393,34 @@ Status check_nodes(const ResilienceScenario& scenario, const SystemSpec& system)
     return {};
 }
 
+// Returns an error if a system with these capabilities cannot run the load.
+Status check_load(const ResilienceLoad& load, const Capabilities& capabilities) {
+    if (load.needs_streams() && !capabilities.streams) {
+        return Error{Errc::kUnsupported,
+                     "does not support partitions, keys or consumer groups; use the driver kafka "
+                     "or walrusd"};
+    }
+    return check_supported(capabilities, load.durability, load.topics, true, load.consumers > 0);
+}
+
 }  // namespace
 
 Status check_against(const ResilienceScenario& scenario, const Registry& registry) {
     std::vector<std::string> problems;
+    // The parser does not check this, because a saved bundle is judged without the file.
+    const std::string& file = scenario.load.payload_file;
+    std::error_code error;
+    if (!file.empty() && !std::filesystem::is_regular_file(file, error)) {
+        problems.push_back(
+            fmt::format("{}: [load] payload_file: there is no file {}", scenario.path, file));
+    }
     for (const SystemSpec& system : scenario.systems) {
         if (!check_present(system, registry)) continue;  // It is skipped, loudly.
         const auto driver = registry.find(system.driver);
         Status status = driver ? Status() : driver.error();
         if (driver) {
             const auto capabilities = (*driver)->capabilities(system.settings);
-            status = capabilities
-                         ? check_supported(*capabilities, scenario.load.durability,
-                                           scenario.load.topics, true, scenario.load.consumers > 0)
-                         : capabilities.error();
+            status = capabilities ? check_load(scenario.load, *capabilities) : capabilities.error();
         }
         if (status && !scenario.faults.empty() && (*driver)->describe().level != Level::kServer) {
             status =

@@ -35,7 +35,22 @@ RecordIdentity identity_at(const std::byte* at) {
             .sent_ns = load_le<std::uint64_t>(at + kSentAt)};
 }
 
+void write_header(std::byte* at, const RecordIdentity& identity, std::uint32_t body_crc) {
+    store_le(at, kMagic);
+    store_le(at + kWriterAt, identity.writer);
+    store_le(at + kSequenceAt, identity.sequence);
+    store_le(at + kRunIdAt, identity.run_id);
+    store_le(at + kSentAt, identity.sent_ns);
+    store_le(at + kBodyCrcAt, body_crc);
+    store_le(at + kHeaderCrcAt, crc32c({at, kHeaderCrcAt}));
+}
+
 }  // namespace
+
+void seal_payload(MutableBytes record, const RecordIdentity& identity) {
+    WALRUS_ASSERT(record.size() >= kPayloadHeaderBytes);
+    write_header(record.data(), identity, crc32c(record.subspan(kPayloadHeaderBytes)));
+}
 
 PayloadState inspect_payload(Bytes record, RecordIdentity& identity) {
     if (record.size() < kPayloadHeaderBytes) return PayloadState::kDamagedHeader;
@@ -101,14 +116,9 @@ void PayloadStream::renew_body(std::size_t slot) {
 
 void PayloadStream::stamp(std::size_t slot, std::uint64_t sequence, std::uint64_t sent_ns) {
     if (unique_bodies_) renew_body(slot);
-    std::byte* at = storage_.data() + slot * slot_bytes_;
-    store_le(at, kMagic);
-    store_le(at + kWriterAt, writer_);
-    store_le(at + kSequenceAt, sequence);
-    store_le(at + kRunIdAt, run_id_);
-    store_le(at + kSentAt, sent_ns);
-    store_le(at + kBodyCrcAt, body_crcs_[slot]);
-    store_le(at + kHeaderCrcAt, crc32c({at, kHeaderCrcAt}));
+    write_header(storage_.data() + slot * slot_bytes_,
+                 {.writer = writer_, .sequence = sequence, .run_id = run_id_, .sent_ns = sent_ns},
+                 body_crcs_[slot]);
 }
 
 }  // namespace walrus::harness

@@ -34,6 +34,9 @@ enum class PayloadState { kIntact, kDamagedBody, kDamagedHeader };
 // `identity` is set unless the header is damaged.
 PayloadState inspect_payload(Bytes record, RecordIdentity& identity);
 
+// Writes the header of `record`, whose body is already in place.
+void seal_payload(MutableBytes record, const RecordIdentity& identity);
+
 // As inspect_payload without looking at any checksum: for readers that are being timed.  False:
 // this is no record of ours.
 bool identify_payload(Bytes record, RecordIdentity& identity);

@@ -1,9 +1,9 @@
 walrus_room(harness_history COLD
-  HEADERS history.h history_checker.h history_writer.h recovery.h
-  SOURCES history_checker.cc history_reader.cc history_writer.cc recovery.cc
+  HEADERS group_deliveries.h history.h history_checker.h history_writer.h recovery.h
+  SOURCES group_deliveries.cc history_checker.cc history_reader.cc history_writer.cc recovery.cc
   DEPS         walrus::base walrus::harness_check walrus::harness_driver walrus::harness_metrics
                walrus::harness_workload
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json
-  TESTS        history_checker_test.cc history_test.cc recovery_test.cc
+  TESTS        group_deliveries_test.cc history_checker_test.cc history_test.cc recovery_test.cc
   TEST_DEPS    walrus::testing
 )

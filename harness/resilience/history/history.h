@@ -2,6 +2,8 @@
 //
 // One file of JSON lines (harness/resilience/history/README.md), written by HistoryWriter and read
 // by read_history.  Times are of the monotonic clock of the machine that ran the clients.
+//
+// Every field called `topic` identifies one partition, as topic * partitions + partition.
 #pragma once
 
 #include <cstdint>
@@ -56,6 +58,17 @@ struct PollOp {
     bool final_read = false;
     bool reached_end = false;  // final_read: up to the high watermark.
     std::string node = {};     // final_read: who was asked; "" where the system decides.
+    // Set if the consumer is a member of a consumer group.  `consumer` is then unique in the group.
+    std::optional<std::uint32_t> group = {};
+    std::uint32_t assignment = 0;  // The number of assignments that the member had received.
+};
+
+// A rebalance gave a member of a consumer group its partitions.
+struct AssignmentOp {
+    std::uint32_t group = 0;
+    std::uint32_t member = 0;
+    std::uint64_t at_ns = 0;
+    std::vector<std::uint32_t> partitions = {};
 };
 
 // What the nodes hold on their disks, compared after they were stopped.
@@ -87,18 +100,35 @@ struct HistoryHeader {
     std::string scenario = {};
     std::string system = {};
     std::string version = {};
-    std::uint32_t topics = 0;
+    std::uint32_t topics = 0;  // The number of partitions of all topics together.
     std::uint32_t writers = 0;
-    std::uint32_t consumers = 0;
-    std::string network = {};  // What its links could be cut with; "": nothing.
+    std::uint32_t consumers = 0;  // Consumers without a group.  Each reads every partition.
+    std::string network = {};     // What its links could be cut with; "": nothing.
     std::uint64_t begin_ns = 0;
     std::uint64_t wall_ms = 0;
+    std::uint32_t partitions = 1;  // Per topic.
+    std::uint64_t keys = 0;        // The number of distinct keys.
+    std::uint32_t groups = 0;
+    std::uint32_t members = 0;  // Per group.
+
+    // Returns the number of consumers and groups that must each receive every record.
+    std::uint32_t readers() const { return consumers + groups; }
+    // Returns the number, below readers(), of the consumer or group that made the poll.
+    std::uint32_t reader_of(const PollOp& poll) const {
+        return poll.group ? consumers + *poll.group : poll.consumer % consumers;
+    }
+    // Returns true if a partition can go without appends for a while although the load runs.
+    bool has_idle_partitions() const { return partitions > 1 || keys > 0; }
 };
+
+// Returns "topic 2 partition 5", or "topic 2" if each topic has one partition.
+std::string partition_name(const HistoryHeader& header, std::uint32_t topic);
 
 struct History {
     HistoryHeader header = {};
     std::vector<AppendOp> appends = {};  // In the order of their calls.
     std::vector<PollOp> polls = {};
+    std::vector<AssignmentOp> assignments = {};
     std::vector<PhaseMark> phases = {};
     std::vector<FaultRecord> faults = {};  // By id.
     std::optional<CopiesRecord> copies = {};

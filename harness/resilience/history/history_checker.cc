@@ -42,6 +42,7 @@ class HistoryJudge {
 public:
     explicit HistoryJudge(const History& history)
         : history_(history), logs_(history.header.topics), sent_(history.header.writers) {
+        verdict_.fates.resize(history.appends.size(), RecordFate::kKept);
         for (const AppendOp& append : history.appends) note_append(append);
     }
 
@@ -51,11 +52,13 @@ public:
             if (append.outcome != Outcome::kAcknowledged || !append.offset) continue;
             observe_at(append.topic, *append.offset, make_id(append.writer, append.sequence));
         }
+        std::vector<std::vector<const AppendOp*>> by_topic(logs_.size());
+        for (const AppendOp& append : history_.appends) by_topic[append.topic].push_back(&append);
         for (std::uint32_t topic = 0; topic < logs_.size(); ++topic) {
             check_order(topic);
+            for (const AppendOp* append : by_topic[topic]) check_loss(*append);
             if (logs_[topic].read_to_end) {
                 verdict_.in_log += logs_[topic].final_ids.size();
-                check_loss(topic);
             } else {
                 verdict_.unread_topics.push_back(topic);
             }
@@ -63,6 +66,7 @@ public:
             find_stale_reads(topic);
         }
         check_consumers();
+        check_groups();
         check_transactions();
         if (history_.copies) {
             for (const std::string& what : history_.copies->differ) {
@@ -83,6 +87,26 @@ private:
         if (anomaly.examples.size() < kHistoryExamples) anomaly.examples.push_back(example);
     }
 
+    // Counts an anomaly of one record.
+    void note_record(AnomalyKind kind, RecordId id, const std::string& example) {
+        note(kind, 1, example);
+        const AppendOp* append = find(id);
+        if (append == nullptr) return;
+        worsen(*append,
+               kind == AnomalyKind::kLostWrite ? RecordFate::kLost : RecordFate::kAnomalous);
+    }
+
+    // Sets the fate of the append, unless it already has a worse one.
+    void worsen(const AppendOp& append, RecordFate fate) {
+        RecordFate& known =
+            verdict_.fates[static_cast<std::size_t>(&append - history_.appends.data())];
+        known = std::max(known, fate);
+    }
+
+    std::string place_name(std::uint32_t topic) const {
+        return partition_name(history_.header, topic);
+    }
+
     void note_append(const AppendOp& append) {
         sent_[append.writer] = std::max(sent_[append.writer], append.sequence + append.records);
         for (std::uint64_t i = 0; i < append.records; ++i) {
@@ -93,6 +117,8 @@ private:
             case Outcome::kFailed: verdict_.failed += append.records; break;
             case Outcome::kUnknown: verdict_.unknown += append.records; break;
         }
+        if (append.outcome == Outcome::kFailed) worsen(append, RecordFate::kFailed);
+        if (append.outcome == Outcome::kUnknown) worsen(append, RecordFate::kUnknown);
     }
 
     const AppendOp* find(RecordId id) const {
@@ -118,7 +144,7 @@ private:
                 if (append == nullptr) continue;
                 if (whole) log.final_ids.insert(id);
                 if (poll.end_ns < append->ending_ns)
-                    note(AnomalyKind::kOpenVisible, 1, name_of(id));
+                    note_record(AnomalyKind::kOpenVisible, id, name_of(id));
             }
         }
         for (const std::uint64_t offset : poll.damaged) observe_at(poll.topic, offset, kDamaged);
@@ -127,20 +153,20 @@ private:
 
     void observe_at(std::uint32_t topic, std::uint64_t offset, RecordId id) {
         TopicLog& log = logs_[topic];
-        const std::string where = fmt::format("topic {} offset {}", topic, offset);
+        const auto where = [&] { return fmt::format("{} offset {}", place_name(topic), offset); };
         if (id == kDamaged) {
             // Whatever others got there: damage is no other record.
-            if (log.damaged.insert(offset).second) note(AnomalyKind::kCorrupt, 1, where);
+            if (log.damaged.insert(offset).second) note(AnomalyKind::kCorrupt, 1, where());
             return;
         }
         const auto [at, fresh] = log.at.try_emplace(offset, id);
         if (!fresh) {
             if (at->second == id || !log.others.emplace(offset, id).second) return;
             note(AnomalyKind::kInconsistentOffsets, 1,
-                 fmt::format("{}: {} and {}", where, name_of(at->second), name_of(id)));
+                 fmt::format("{}: {} and {}", where(), name_of(at->second), name_of(id)));
         }
         if (id == kForeign) {
-            return note(AnomalyKind::kPhantom, 1, fmt::format("{}: {}", where, name_of(id)));
+            return note(AnomalyKind::kPhantom, 1, fmt::format("{}: {}", where(), name_of(id)));
         }
         check_record(topic, offset, id);
     }
@@ -150,18 +176,19 @@ private:
         const auto [first, is_new] = log.place.try_emplace(id, offset);
         if (!is_new) {
             if (first->second == offset) return;
-            return note(AnomalyKind::kDuplicate, 1,
-                        fmt::format("{} at offsets {} and {} of topic {}", name_of(id),
-                                    first->second, offset, topic));
+            return note_record(AnomalyKind::kDuplicate, id,
+                               fmt::format("{} at offsets {} and {} of {}", name_of(id),
+                                           first->second, offset, place_name(topic)));
         }
         const AppendOp* append = find(id);
         if (append == nullptr || append->topic != topic) {
             if (append == nullptr && may_have_been_sent(id)) return;
-            return note(AnomalyKind::kPhantom, 1,
-                        fmt::format("{} at topic {} offset {}", name_of(id), topic, offset));
+            return note_record(
+                AnomalyKind::kPhantom, id,
+                fmt::format("{} at {} offset {}", name_of(id), place_name(topic), offset));
         }
         if (append->outcome == Outcome::kFailed) {
-            note(AnomalyKind::kFailedVisible, 1, name_of(id));
+            note_record(AnomalyKind::kFailedVisible, id, name_of(id));
         } else if (append->outcome == Outcome::kUnknown) {
             ++verdict_.unknown_found;
         }
@@ -182,23 +209,29 @@ private:
             if (logs_[topic].place.at(id) != offset) continue;  // Its other copy is a duplicate.
             RecordId& last = latest[append->writer];
             if (id < last) {
-                note(AnomalyKind::kNonmonotonicPoll, 1,
-                     fmt::format("topic {} offset {}: {} is stored after {}", topic, offset,
-                                 name_of(id), name_of(last - 1)));
+                note_record(AnomalyKind::kNonmonotonicPoll, id,
+                            fmt::format("{} offset {}: {} is stored after {}", place_name(topic),
+                                        offset, name_of(id), name_of(last - 1)));
             } else {
                 last = id + 1;
             }
         }
     }
 
-    void check_loss(std::uint32_t topic) {
-        for (const AppendOp& append : history_.appends) {
-            if (append.topic != topic || append.outcome != Outcome::kAcknowledged) continue;
-            for (std::uint64_t i = 0; i < append.records; ++i) {
-                const RecordId id = make_id(append.writer, append.sequence + i);
-                if (logs_[topic].final_ids.contains(id)) continue;
-                const bool damaged = damaged_at(append, i);
-                if (!damaged) note(AnomalyKind::kLostWrite, 1, name_of(id));
+    // Looks for the records of an acknowledged append in the final reads.
+    void check_loss(const AppendOp& append) {
+        if (append.outcome != Outcome::kAcknowledged) return;
+        const TopicLog& log = logs_[append.topic];
+        if (!log.read_to_end) {
+            verdict_.unchecked += append.records;
+            worsen(append, RecordFate::kUnknown);
+        }
+        for (std::uint64_t i = 0; i < append.records; ++i) {
+            const RecordId id = make_id(append.writer, append.sequence + i);
+            if (damaged_at(append, i)) {
+                worsen(append, RecordFate::kAnomalous);
+            } else if (log.read_to_end && !log.final_ids.contains(id)) {
+                note_record(AnomalyKind::kLostWrite, id, name_of(id));
             }
         }
     }
@@ -219,8 +252,9 @@ private:
         }
         for (const auto& [which, parts] : transactions)
             if (parts.there && parts.missing)
-                note(AnomalyKind::kHalfTransaction, 1,
-                     name_of(*parts.there) + " is in the log without " + name_of(*parts.missing));
+                note_record(
+                    AnomalyKind::kHalfTransaction, *parts.there,
+                    name_of(*parts.there) + " is in the log without " + name_of(*parts.missing));
     }
 
     // It is there, and counted as corrupt already.
@@ -260,8 +294,8 @@ private:
             const std::uint64_t offset = std::min(a == expected.end() ? b->first : a->first,
                                                   b == contents.end() ? a->first : b->first);
             note(AnomalyKind::kReplicaDivergence, 1,
-                 fmt::format("topic {} from offset {}: {} has {} records, {} has {}", topic, offset,
-                             first->node, expected.size(), poll.node, contents.size()));
+                 fmt::format("{} from offset {}: {} has {} records, {} has {}", place_name(topic),
+                             offset, first->node, expected.size(), poll.node, contents.size()));
         }
     }
 
@@ -285,9 +319,9 @@ private:
             if (contents.contains(offset) || append == nullptr ||
                 append->outcome != Outcome::kAcknowledged || append->done_ns >= poll.begin_ns)
                 continue;
-            note(AnomalyKind::kStaleRead, 1,
-                 fmt::format("topic {} offset {}: {} appeared only in a later read", poll.topic,
-                             offset, name_of(id)));
+            note_record(AnomalyKind::kStaleRead, id,
+                        fmt::format("{} offset {}: {} appeared only in a later read",
+                                    place_name(poll.topic), offset, name_of(id)));
         }
     }
 
@@ -299,7 +333,7 @@ private:
             for (std::uint32_t topic = 0; topic < logs_.size(); ++topic) all[{consumer, topic}];
         }
         for (const PollOp& poll : history_.polls) {
-            if (poll.final_read || consumers == 0) continue;
+            if (poll.final_read || poll.group || consumers == 0) continue;
             all[{poll.consumer % consumers, poll.topic}][poll.consumer].polls.push_back(&poll);
         }
         for (const auto& [who, generations] : all) {
@@ -323,7 +357,7 @@ private:
             if (!contents.empty()) next = std::max(next, contents.rbegin()->first + 1);
             if (!went_back) continue;
             note(AnomalyKind::kNonmonotonicPoll, 1,
-                 fmt::format("consumer {} went back in topic {} to offset {}", id, topic,
+                 fmt::format("consumer {} went back in {} to offset {}", id, place_name(topic),
                              contents.begin()->first));
         }
         return next;
@@ -339,9 +373,9 @@ private:
         const auto& log = logs_[topic].at;
         for (auto at = log.lower_bound(gap.begin); at != log.end() && at->first < gap.end; ++at) {
             if (got.contains(at->first)) continue;
-            note(AnomalyKind::kPollSkip, 1,
-                 fmt::format("consumer {} skipped {} at offset {} of topic {}", id,
-                             name_of(at->second), at->first, topic));
+            note_record(AnomalyKind::kPollSkip, at->second,
+                        fmt::format("consumer {} skipped {} at offset {} of {}", id,
+                                    name_of(at->second), at->first, place_name(topic)));
         }
     }
 
@@ -352,9 +386,51 @@ private:
             const AppendOp* append = find_in(topic, at->second);
             if (append == nullptr || append->outcome != Outcome::kAcknowledged) continue;
             if (!log.final_ids.contains(at->second)) continue;  // Lost, for everybody.
-            note(AnomalyKind::kUnseen, 1,
-                 fmt::format("consumer {} never received {} at offset {} of topic {}", consumer,
-                             name_of(at->second), at->first, topic));
+            note_record(AnomalyKind::kUnseen, at->second,
+                        fmt::format("consumer {} never received {} at offset {} of {}", consumer,
+                                    name_of(at->second), at->first, place_name(topic)));
+        }
+    }
+
+    // Checks that each consumer group received every record of the final log, in order.
+    void check_groups() {
+        const GroupDeliveries deliveries(history_);
+        verdict_.groups = deliveries.figures();
+        for (const auto& [poll, offset] : deliveries.rewinds()) {
+            note(AnomalyKind::kNonmonotonicPoll, 1,
+                 fmt::format(
+                     "member {} of group {} went back in {} to offset {} without a rebalance",
+                     poll->consumer, *poll->group, place_name(poll->topic), offset));
+        }
+        // An incomplete history may lack the very poll that returned a record.
+        if (!history_.complete || history_.header.groups == 0) return;
+        for (std::uint32_t topic = 0; topic < logs_.size(); ++topic) {
+            std::vector<std::uint64_t> offsets;
+            for (const auto& [offset, id] : logs_[topic].at) {
+                if (logs_[topic].final_ids.contains(id)) offsets.push_back(offset);
+            }
+            for (std::uint32_t group = 0; group < history_.header.groups; ++group) {
+                note_missed(group, topic, deliveries.missed(group, topic, offsets));
+            }
+        }
+    }
+
+    // Counts the records of one partition that a consumer group missed.
+    void note_missed(std::uint32_t group, std::uint32_t topic,
+                     const GroupDeliveries::Missed& missed) {
+        for (const std::uint64_t offset : missed.skipped) {
+            const RecordId id = logs_[topic].at.at(offset);
+            note_record(AnomalyKind::kPollSkip, id,
+                        fmt::format("group {} skipped {} at offset {} of {}", group, name_of(id),
+                                    offset, place_name(topic)));
+        }
+        for (const std::uint64_t offset : missed.unseen) {
+            const RecordId id = logs_[topic].at.at(offset);
+            // A record with an unknown outcome may have been stored after the group had stopped.
+            if (find(id)->outcome != Outcome::kAcknowledged) continue;
+            note_record(AnomalyKind::kUnseen, id,
+                        fmt::format("group {} never received {} at offset {} of {}", group,
+                                    name_of(id), offset, place_name(topic)));
         }
     }
 

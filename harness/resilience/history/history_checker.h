@@ -5,7 +5,8 @@
 //     its writer sent to the topic before it;
 //   - a failed one is nowhere; an unknown one may be there, once, for everybody or for nobody;
 //   - an offset holds one record, whoever asks: acknowledgements, polls, final reads, every node;
-//   - a consumer goes forward, is led past no record, and in the end has got everything.
+//   - a consumer goes forward, is led past no record, and in the end has got everything;
+//   - a consumer group receives every record at least once, and none before an earlier one.
 #pragma once
 
 #include <array>
@@ -14,9 +15,20 @@
 #include <vector>
 
 #include "harness/check/checker.h"
+#include "harness/resilience/history/group_deliveries.h"
 #include "harness/resilience/history/history.h"
 
 namespace walrus::harness {
+
+// What became of the records of one append.
+enum class RecordFate : std::uint8_t {
+    kKept,       // Acknowledged and in the log.
+    kFailed,     // Rejected or aborted, and not in the log.
+    kUnknown,    // It had no outcome, or its partition could not be read at the end.
+    kAnomalous,  // Part of an anomaly other than a loss, such as a duplicate or a skip.
+    kLost,       // Acknowledged and missing from the log.
+};
+inline constexpr std::size_t kRecordFates = 5;
 
 struct HistoryVerdict {
     // Records.
@@ -28,6 +40,9 @@ struct HistoryVerdict {
     std::array<Anomaly, kTransactionAnomalyKinds> anomalies;
     // Topics of which no final read reached the end: whether anything of them is lost is not known.
     std::vector<std::uint32_t> unread_topics;
+    std::uint64_t unchecked = 0;       // Acknowledged records of the unread topics.
+    std::vector<RecordFate> fates;     // One for each of History::appends.
+    std::vector<GroupFigures> groups;  // One for each consumer group.
 
     const Anomaly& operator[](AnomalyKind kind) const {
         return anomalies[static_cast<std::size_t>(kind)];

@@ -25,6 +25,7 @@ public:
         if (op == "fail") return done(line, Outcome::kFailed);
         if (op == "unknown") return done(line, Outcome::kUnknown);
         if (op == "poll" || op == "final") return poll(line, op == "final");
+        if (op == "assign") return assign(line);
         if (op == "fault") return fault(line);
         if (op == "phase") {
             history_.phases.push_back({line.at("name"), line.at("at")});
@@ -65,7 +66,15 @@ private:
                            .consumers = line.at("consumers"),
                            .network = line.value("network", ""),
                            .begin_ns = line.at("at"),
-                           .wall_ms = line.at("wall_ms")};
+                           .wall_ms = line.at("wall_ms"),
+                           .partitions = line.value("partitions", 1U),
+                           .keys = line.value("keys", std::uint64_t{0}),
+                           .groups = line.value("groups", 0U),
+                           .members = line.value("members", 0U)};
+        const HistoryHeader& header = history_.header;
+        if (header.partitions == 0 || header.topics % header.partitions != 0) {
+            return "has a number of partitions that does not fit its topics";
+        }
         return "";
     }
 
@@ -115,8 +124,26 @@ private:
         poll.reached_end = line.value("end", false);
         poll.node = line.value("node", "");
         if (poll.topic >= history_.header.topics) return "names a topic that does not take part";
+        if (line.contains("g")) poll.group = line.at("g").get<std::uint32_t>();
+        poll.assignment = line.value("a", 0U);
+        if (poll.group && *poll.group >= history_.header.groups) {
+            return "names a consumer group that does not take part";
+        }
         note_time(poll.end_ns);
         history_.polls.push_back(std::move(poll));
+        return "";
+    }
+
+    std::string assign(const json& line) {
+        AssignmentOp assignment{.group = line.at("g"),
+                                .member = line.at("c"),
+                                .at_ns = line.at("at"),
+                                .partitions = line.at("t")};
+        if (assignment.group >= history_.header.groups) {
+            return "names a consumer group that does not take part";
+        }
+        note_time(assignment.at_ns);
+        history_.assignments.push_back(std::move(assignment));
         return "";
     }
 
@@ -148,6 +175,12 @@ private:
 };
 
 }  // namespace
+
+std::string partition_name(const HistoryHeader& header, std::uint32_t topic) {
+    if (header.partitions == 1) return fmt::format("topic {}", topic);
+    return fmt::format("topic {} partition {}", topic / header.partitions,
+                       topic % header.partitions);
+}
 
 Result<History> read_history(const std::string& path) {
     const auto text = read_whole_file(path);

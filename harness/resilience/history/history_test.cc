@@ -46,6 +46,26 @@ protected:
     std::unique_ptr<HistoryWriter> writer_;
 };
 
+TEST_F(HistoryTest, ConsumerGroupsAreWrittenAndRead) {
+    EXPECT_THAT(problem_of(R"({"op":"assign","g":0,"c":0,"at":11,"t":[]})"),
+                HasSubstr("names a consumer group that does not take part"));
+    HistoryHeader header = kHeader;
+    header.partitions = 2;
+    header.groups = 2;
+    const std::string file = directory_.path() + "/groups.jsonl";
+    auto writer = HistoryWriter::create(file, header);
+    ASSERT_TRUE(writer);
+    (*writer)->assignment({.group = 1, .member = 4, .at_ns = 11, .partitions = {0, 1}});
+    (*writer)->poll({.consumer = 4, .topic = 1, .group = 1, .assignment = 3});
+    (*writer)->end(12);
+    const auto history = read_history(file);
+    ASSERT_TRUE(history) << history.error().message;
+    EXPECT_EQ(partition_name(history->header, 1), "topic 0 partition 1");
+    EXPECT_THAT(history->assignments.at(0).partitions, ElementsAre(0u, 1u));
+    EXPECT_EQ(history->polls.at(0).group, 1u);
+    EXPECT_EQ(history->polls.at(0).assignment, 3u);
+}
+
 TEST_F(HistoryTest, EverythingSurvivesTheWayThroughTheFile) {
     writer_->phase("steady", 11);
     writer_->append_sent(

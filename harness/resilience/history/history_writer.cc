@@ -34,14 +34,16 @@ Result<std::unique_ptr<HistoryWriter>> HistoryWriter::create(const std::string& 
     auto file = open_file(path, O_WRONLY | O_CREAT | O_EXCL);
     if (!file) return std::move(file).error();
     std::unique_ptr<HistoryWriter> writer(new HistoryWriter(std::move(*file), path));
-    writer->add(fmt::format(R"({{"op":"begin","schema":"{}","run":{},"scenario":{},"system":{},)"
-                            R"("version":{},"topics":{},"writers":{},"consumers":{},"network":{},)"
-                            R"("at":{},"wall_ms":{}}})",
-                            kHistorySchema, header.run_id, json_text(header.scenario),
-                            json_text(header.system), json_text(header.version), header.topics,
-                            header.writers, header.consumers, json_text(header.network),
-                            header.begin_ns, header.wall_ms),
-                true);
+    writer->add(
+        fmt::format(R"({{"op":"begin","schema":"{}","run":{},"scenario":{},"system":{},)"
+                    R"("version":{},"topics":{},"writers":{},"consumers":{},"network":{},)"
+                    R"("at":{},"wall_ms":{},"partitions":{},"keys":{},"groups":{},)"
+                    R"("members":{}}})",
+                    kHistorySchema, header.run_id, json_text(header.scenario),
+                    json_text(header.system), json_text(header.version), header.topics,
+                    header.writers, header.consumers, json_text(header.network), header.begin_ns,
+                    header.wall_ms, header.partitions, header.keys, header.groups, header.members),
+        true);
     WALRUS_RETURN_IF_ERROR(writer->status());
     return writer;
 }
@@ -70,6 +72,7 @@ void HistoryWriter::poll(const PollOp& poll) {
     if (poll.final_read) {
         line += fmt::format(R"(,"end":{},"node":{})", poll.reached_end, json_text(poll.node));
     }
+    if (poll.group) line += fmt::format(R"(,"g":{},"a":{})", *poll.group, poll.assignment);
     line += R"(,"runs":[)";
     for (const RecordRun& run : poll.runs) {
         fmt::format_to(std::back_inserter(line), "{}[{},{},{},{}]", line.back() == '[' ? "" : ",",
@@ -84,6 +87,12 @@ void HistoryWriter::poll(const PollOp& poll) {
     }
     if (!poll.error.empty()) line += R"(,"why":)" + json_text(poll.error);
     add(line + "}", poll.final_read);
+}
+
+void HistoryWriter::assignment(const AssignmentOp& assignment) {
+    add(fmt::format(R"({{"op":"assign","g":{},"c":{},"at":{},"t":[{}]}})", assignment.group,
+                    assignment.member, assignment.at_ns, fmt::join(assignment.partitions, ",")),
+        false);
 }
 
 void HistoryWriter::phase(std::string_view name, std::uint64_t now_ns) {

@@ -31,6 +31,7 @@ public:
     // Once per append that has an outcome.  Only writer, sequence, done_ns .. why matter.
     void append_done(const AppendOp& append);
     void poll(const PollOp& poll);
+    void assignment(const AssignmentOp& assignment);
     void phase(std::string_view name, std::uint64_t now_ns);
     // `state`: "begun", "witnessed", "healing", "undone", "healed" or "failed".
     struct FaultLine {

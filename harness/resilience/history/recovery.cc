@@ -11,18 +11,23 @@ namespace {
 constexpr std::uint64_t kNever = ~std::uint64_t{0};
 constexpr const char* kLastLoadPhase = "healed";
 
-// How far each consumer was in each topic, and when.
+// Returns true if a consumer or a member of a consumer group made the poll.
+bool is_of_reader(const History& history, const PollOp& poll) {
+    return !poll.final_read && (poll.group || history.header.consumers > 0);
+}
+
+// How far each consumer or consumer group was in each topic, and when.
 class Progress {
 public:
-    explicit Progress(const History& history) : consumers_(history.header.consumers) {
+    explicit Progress(const History& history) : consumers_(history.header.readers()) {
         for (const PollOp& poll : history.polls) {
             for (const RecordRun& run : poll.runs) {
                 const std::uint64_t end = run.offset + run.count;
                 for (std::uint64_t i = 0; i < run.count; ++i) {
                     places_.try_emplace({run.writer, run.sequence + i}, run.offset + i);
                 }
-                if (poll.final_read || consumers_ == 0) continue;
-                auto& steps = steps_[{poll.consumer % consumers_, poll.topic}];
+                if (!is_of_reader(history, poll)) continue;
+                auto& steps = steps_[{history.header.reader_of(poll), poll.topic}];
                 if (steps.empty() || end > steps.back().first) {
                     steps.emplace_back(end, poll.end_ns);
                 }
@@ -63,8 +68,32 @@ bool acknowledged(const AppendOp& append) {
     return append.outcome == Outcome::kAcknowledged;
 }
 
+// As all_topics_answer(), for a load that leaves partitions idle.  The time that a partition waits
+// for its next append is not the system's fault, so it is left out where that append was prompt.
+std::uint64_t all_busy_partitions_answer(const History& history, std::uint64_t from_ns) {
+    struct Wait {
+        std::uint64_t sent_ns = kNever;
+        std::uint64_t done_ns = kNever;
+    };
+    std::map<std::uint32_t, Wait> waits;
+    for (const AppendOp& append : history.appends) {
+        if (append.sent_ns < from_ns) continue;
+        Wait& wait = waits[append.topic];
+        wait.sent_ns = std::min(wait.sent_ns, append.sent_ns);
+        if (acknowledged(append)) wait.done_ns = std::min(wait.done_ns, append.done_ns);
+    }
+    std::uint64_t last_ns = waits.empty() ? kNever : from_ns;
+    for (const auto& [partition, wait] : waits) {
+        const std::uint64_t waited_ns = wait.done_ns - wait.sent_ns;
+        last_ns =
+            std::max(last_ns, waited_ns <= kUnavailableNs ? from_ns + waited_ns : wait.done_ns);
+    }
+    return last_ns;
+}
+
 // When the last topic had acknowledged an append sent at `from_ns` or later; kNever: one never did.
 std::uint64_t all_topics_answer(const History& history, std::uint64_t from_ns) {
+    if (history.header.has_idle_partitions()) return all_busy_partitions_answer(history, from_ns);
     std::vector<std::uint64_t> first(history.header.topics, kNever);
     std::set<std::uint32_t> used;
     for (const AppendOp& append : history.appends) {
@@ -161,32 +190,61 @@ std::vector<TopicAvailability> availability_of(const History& history,
                                                const std::vector<PhaseFigures>& phases) {
     const auto [begin_ns, end_ns] = load_window(phases);
     if (begin_ns >= end_ns) return {};
-    std::map<std::uint32_t, std::vector<std::uint64_t>> acks;
-    for (const AppendOp& append : history.appends) {
-        auto& of_topic = acks[append.topic];
-        if (!acknowledged(append) || append.done_ns < begin_ns || append.done_ns >= end_ns) {
-            continue;
-        }
-        of_topic.push_back(append.done_ns);
-    }
     std::vector<TopicAvailability> topics;
-    for (auto& [topic, moments] : acks) {
-        std::ranges::sort(moments);
-        moments.push_back(end_ns);
+    for (const auto& [topic, gaps] : acknowledgement_gaps(history, begin_ns, end_ns)) {
         TopicAvailability availability{.topic = topic};
-        std::uint64_t last_ns = begin_ns;
-        for (const std::uint64_t moment : moments) {
-            const std::uint64_t gap_ns = moment - last_ns;
+        for (const AckGap& gap : gaps) {
+            const std::uint64_t gap_ns = gap.end_ns - gap.begin_ns;
             availability.longest_gap_ns = std::max(availability.longest_gap_ns, gap_ns);
             if (gap_ns > kUnavailableNs) availability.unavailable_ns += gap_ns;
-            last_ns = moment;
         }
         topics.push_back(availability);
     }
     return topics;
 }
 
+// Returns the gaps of one partition.  `appends` are its appends.
+std::vector<AckGap> gaps_of(const std::vector<const AppendOp*>& appends, AckGap window,
+                            bool may_be_idle) {
+    std::vector<std::uint64_t> sends;
+    std::vector<std::pair<std::uint64_t, std::uint64_t>> acks;  // When done, and when sent.
+    for (const AppendOp* append : appends) {
+        sends.push_back(append->sent_ns);
+        if (acknowledged(*append) && append->done_ns >= window.begin_ns) {
+            acks.emplace_back(std::min(append->done_ns, window.end_ns), append->sent_ns);
+        }
+    }
+    std::ranges::sort(sends);
+    std::ranges::sort(acks);
+    acks.emplace_back(window.end_ns, kNever);
+    std::vector<AckGap> gaps;
+    std::uint64_t last_ns = window.begin_ns;
+    for (const auto& [done_ns, sent_ns] : acks) {
+        std::uint64_t begin_ns = last_ns;
+        if (may_be_idle && sent_ns > last_ns) {
+            const auto next_send = std::ranges::upper_bound(sends, last_ns);
+            begin_ns = next_send == sends.end() ? done_ns : std::min(*next_send, done_ns);
+        }
+        gaps.push_back({begin_ns, done_ns});
+        last_ns = done_ns;
+    }
+    return gaps;
+}
+
 }  // namespace
+
+std::map<std::uint32_t, std::vector<AckGap>> acknowledgement_gaps(const History& history,
+                                                                  std::uint64_t begin_ns,
+                                                                  std::uint64_t end_ns) {
+    std::map<std::uint32_t, std::vector<const AppendOp*>> by_partition;
+    for (const AppendOp& append : history.appends) by_partition[append.topic].push_back(&append);
+    std::map<std::uint32_t, std::vector<AckGap>> gaps;
+    for (const auto& [partition, appends] : by_partition) {
+        gaps[partition] =
+            gaps_of(appends, {begin_ns, end_ns}, history.header.has_idle_partitions());
+    }
+    return gaps;
+}
 
 RecoveryFigures measure_recovery(const History& history) {
     RecoveryFigures figures;
@@ -212,12 +270,18 @@ std::vector<std::uint64_t> unread_over_time(const History& history, std::uint64_
         if (!acknowledged(append)) continue;
         acked[interval_of(append.done_ns)] += append.records;
     }
-    std::vector<std::vector<std::uint64_t>> read(history.header.consumers,
+    std::vector<std::vector<std::uint64_t>> read(history.header.readers(),
                                                  std::vector<std::uint64_t>(intervals, 0));
+    // The next offset of each reader and partition.  A record that is read again does not count.
+    std::map<std::pair<std::uint32_t, std::uint32_t>, std::uint64_t> next_offsets;
     for (const PollOp& poll : history.polls) {
-        if (poll.final_read || read.empty()) continue;
+        if (!is_of_reader(history, poll)) continue;
+        const std::uint32_t reader = history.header.reader_of(poll);
+        std::uint64_t& next = next_offsets[{reader, poll.topic}];
         for (const RecordRun& run : poll.runs) {
-            read[poll.consumer % read.size()][interval_of(poll.end_ns)] += run.count;
+            const std::uint64_t end = std::max(next, run.offset + run.count);
+            read[reader][interval_of(poll.end_ns)] += std::min(run.count, end - next);
+            next = end;
         }
     }
     std::vector<std::uint64_t> unread(intervals, 0);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -55,7 +56,20 @@ struct RecoveryFigures {
 
 RecoveryFigures measure_recovery(const History& history);
 
-// Records acknowledged and not yet read by the slowest consumer, at the end of each interval.
+// A time in which a partition acknowledged nothing.
+struct AckGap {
+    std::uint64_t begin_ns = 0;
+    std::uint64_t end_ns = 0;
+};
+
+// Returns the gaps between the acknowledgements in [begin_ns, end_ns), for each partition that
+// received appends.  If the load leaves partitions idle, a gap begins with the next append.
+std::map<std::uint32_t, std::vector<AckGap>> acknowledgement_gaps(const History& history,
+                                                                  std::uint64_t begin_ns,
+                                                                  std::uint64_t end_ns);
+
+// Records acknowledged and not yet read by the slowest consumer or group, at the end of each
+// interval.
 std::vector<std::uint64_t> unread_over_time(const History& history, std::uint64_t begin_ns,
                                             std::uint64_t end_ns, std::uint64_t interval_ns);
 

@@ -1,6 +1,7 @@
 // Histories written by hand, for tests of what judges them.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -39,6 +40,17 @@ public:
     HandWritten& poll(std::vector<RecordRun> runs, std::uint32_t topic = 0,
                       std::uint32_t consumer = 0) {
         add_poll(std::move(runs), topic).consumer = consumer;
+        return *this;
+    }
+    // Adds a poll by a member of consumer group 0, which replaces the consumers without a group.
+    HandWritten& group_poll(std::vector<RecordRun> runs, std::uint32_t member,
+                            std::uint32_t assignment = 1, std::uint32_t topic = 0) {
+        history_.header.consumers = 0;
+        history_.header.groups = std::max(history_.header.groups, 1U);
+        PollOp& poll = add_poll(std::move(runs), topic);
+        poll.group = 0;
+        poll.consumer = member;
+        poll.assignment = assignment;
         return *this;
     }
     HandWritten& final_read(std::vector<RecordRun> runs, std::uint32_t topic = 0,

@@ -1,0 +1,143 @@
+#include "harness/resilience/group_member.h"
+
+#include <chrono>
+#include <future>
+#include <utility>
+
+namespace walrus::harness {
+namespace {
+
+constexpr std::uint32_t kGroupPollMs = 50;
+constexpr std::uint64_t kRejoinBackoffNs = 200'000'000;
+constexpr std::chrono::seconds kLeaveTimeout{3};
+
+}  // namespace
+
+// The driver's consumer together with its listener, so that both can outlive the member.
+class GroupMember::Client final : public ConsumerListener {
+public:
+    explicit Client(GroupMember& owner) : member(&owner) {}
+    ~Client() override { consumer.reset(); }
+
+    void received(const IncomingRecord& record) override {
+        if (member != nullptr) member->received(record);
+    }
+    void assigned(const std::vector<std::uint32_t>& partitions) override {
+        if (member != nullptr) member->assigned(partitions);
+    }
+    void revoked() override {}
+
+    GroupMember* member;  // Null once the client is leaving.
+    std::unique_ptr<GroupConsumer> consumer;
+};
+
+GroupMember::GroupMember(Streams& streams, const TopicSet& topics, HistoryWriter& history,
+                         PacedClock& clock, const GroupMemberPlan& plan)
+    : streams_(streams),
+      topics_(topics),
+      history_(history),
+      clock_(clock),
+      plan_(plan),
+      id_(plan.member),
+      next_offsets_(topics.partition_count()) {}
+
+GroupMember::~GroupMember() {
+    stop();
+}
+
+Status GroupMember::start() {
+    WALRUS_RETURN_IF_ERROR(join());
+    thread_ = std::thread([this] { run(); });
+    return {};
+}
+
+void GroupMember::stop() {
+    begin_stop();
+    if (thread_.joinable()) thread_.join();
+}
+
+void GroupMember::run() {
+    const std::uint64_t period_ns = plan_.rebalance_every_ns * plan_.members;
+    std::uint64_t turn_ns = clock_.monotonic_ns() + plan_.rebalance_every_ns * (plan_.member + 1);
+    while (!stopping_) {
+        poll_begin_ns_ = clock_.monotonic_ns();
+        const Status polled = client_ == nullptr ? join() : client_->consumer->poll(kGroupPollMs);
+        const bool has_received = !received_.empty();
+        flush();
+        const std::uint64_t now_ns = clock_.monotonic_ns();
+        if (!polled) {
+            history_.poll({.consumer = id_,
+                           .begin_ns = poll_begin_ns_,
+                           .end_ns = now_ns,
+                           .error = polled.error().message,
+                           .group = plan_.group});
+            leave();
+            clock_.wait_until(now_ns + kRejoinBackoffNs);
+        } else if (period_ns > 0 && now_ns >= turn_ns && has_received && !staying_) {
+            // Leaving only after a delivery lets the group progress, however short the interval is.
+            leave();
+            turn_ns += ((clock_.monotonic_ns() - turn_ns) / period_ns + 1) * period_ns;
+        }
+    }
+    leave();
+}
+
+Status GroupMember::join() {
+    const TopicRange all{.begin = 0, .end = static_cast<std::uint32_t>(topics_.names.size())};
+    auto client = std::make_unique<Client>(*this);
+    auto consumer = streams_.consumer(topics_, all, topics_.groups[plan_.group], *client);
+    if (!consumer) return std::move(consumer).error();
+    client->consumer = std::move(*consumer);
+    client_ = std::move(client);
+    return {};
+}
+
+void GroupMember::leave() {
+    if (client_ == nullptr) return;
+    client_->member = nullptr;
+    // librdkafka 2.0 never returns from destroying a consumer whose topic has disappeared.
+    std::packaged_task<void()> close([client = std::move(client_)]() mutable { client.reset(); });
+    const std::future<void> closed = close.get_future();
+    std::thread closer(std::move(close));
+    if (closed.wait_for(kLeaveTimeout) == std::future_status::ready) {
+        closer.join();
+    } else {
+        closer.detach();
+    }
+    id_ += plan_.members;
+    assignments_ = 0;
+}
+
+void GroupMember::flush() {
+    const std::uint64_t now_ns = clock_.monotonic_ns();
+    for (auto& [partition, records] : received_) {
+        PollOp& poll = records.poll;
+        poll.consumer = id_;
+        poll.topic = partition;
+        poll.begin_ns = poll_begin_ns_;
+        poll.end_ns = now_ns;
+        poll.group = plan_.group;
+        poll.assignment = assignments_;
+        history_.poll(poll);
+        if (records.runs.next_offset() > next_offsets_[partition]) {
+            next_offsets_[partition] = records.runs.next_offset();
+        }
+    }
+    received_.clear();
+}
+
+void GroupMember::received(const IncomingRecord& record) {
+    Received& records = received_.try_emplace(record.partition, plan_.run_id).first->second;
+    records.runs.add(static_cast<std::uint64_t>(record.offset), record.value);
+}
+
+void GroupMember::assigned(const std::vector<std::uint32_t>& partitions) {
+    flush();  // Those records belong to the previous assignment.
+    ++assignments_;
+    history_.assignment({.group = plan_.group,
+                         .member = id_,
+                         .at_ns = clock_.monotonic_ns(),
+                         .partitions = partitions});
+}
+
+}  // namespace walrus::harness

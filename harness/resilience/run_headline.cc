@@ -1,0 +1,105 @@
+#include "harness/resilience/run_headline.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "harness/driver/settings.h"
+
+namespace walrus::harness {
+namespace {
+
+// Returns a clause such as "stored 3 duplicates", whose subject is the system.
+std::string anomaly_clause(AnomalyKind kind, std::uint64_t count) {
+    const auto counted = [&](std::string_view noun) {
+        return fmt::format("{} {}{}", format_count(count), noun, count == 1 ? "" : "s");
+    };
+    switch (kind) {
+        case AnomalyKind::kLostWrite: return "lost " + counted("record");
+        case AnomalyKind::kDuplicate: return "stored " + counted("duplicate");
+        case AnomalyKind::kNonmonotonicPoll: return "broke the order " + counted("time");
+        case AnomalyKind::kCorrupt: return "served " + counted("corrupt record");
+        case AnomalyKind::kPhantom: return "served " + counted("record") + " that no writer sent";
+        case AnomalyKind::kFailedVisible: return "served " + counted("failed or aborted record");
+        case AnomalyKind::kInconsistentOffsets: return "reused " + counted("offset");
+        case AnomalyKind::kPollSkip: return "made consumers skip " + counted("record");
+        case AnomalyKind::kUnseen: return "never delivered " + counted("record");
+        case AnomalyKind::kReplicaDivergence:
+            return "left " + counted("difference") + " between replicas";
+        case AnomalyKind::kStaleRead: return "left " + counted("record") + " out of a read";
+        case AnomalyKind::kOpenVisible: return "served " + counted("uncommitted record");
+        case AnomalyKind::kHalfTransaction: return "stored only part of " + counted("transaction");
+    }
+    return "";
+}
+
+// Returns what the sentence must add to the number of lost records, or "".
+std::string qualification(const ProofRun& run) {
+    const HistoryVerdict& verdict = run.judgement.verdict;
+    const std::vector<AnomalyKind> found = verdict.found();
+    const bool has_lost = verdict[AnomalyKind::kLostWrite].count > 0;
+    if (has_lost && !is_expected(run, AnomalyKind::kLostWrite)) return "";
+    const std::string_view joint = has_lost ? ", and" : ", but";
+    for (const AnomalyKind kind : found) {
+        if (is_expected(run, kind)) continue;
+        return fmt::format("{} {}", joint, anomaly_clause(kind, verdict[kind].count));
+    }
+    switch (run.judgement.outcome) {
+        case ProofOutcome::kSafety: return fmt::format("{} a broker crashed", joint);
+        case ProofOutcome::kLiveness: return fmt::format("{} did not recover in time", joint);
+        case ProofOutcome::kTooBusy: return ", but the host was too busy to judge its recovery";
+        case ProofOutcome::kInvalid: return ", but the run proves nothing";
+        case ProofOutcome::kPassed: break;
+    }
+    if (found.empty()) return "";
+    if (has_lost) return ", as the scenario allows";
+    return fmt::format(" and {}, as the scenario allows",
+                       anomaly_clause(found.front(), verdict[found.front()].count));
+}
+
+// Returns the part of the sentence that counts the acknowledged records.
+std::string records_clause(const HistoryVerdict& verdict) {
+    const std::string all = format_count(verdict.acknowledged);
+    if (const std::uint64_t lost = verdict[AnomalyKind::kLostWrite].count; lost > 0) {
+        return fmt::format("lost {} of {} acknowledged records", format_count(lost), all);
+    }
+    if (verdict.acknowledged == 0) return "acknowledged no records";
+    if (verdict.unchecked > 0) {
+        return fmt::format("left {} of {} acknowledged records unreadable",
+                           format_count(verdict.unchecked), all);
+    }
+    if (verdict.found().empty()) return fmt::format("kept all {} acknowledged records", all);
+    return fmt::format("lost none of {} acknowledged records", all);
+}
+
+}  // namespace
+
+bool is_judged(const ProofRun& run) {
+    return run.history.header.begin_ns != 0;
+}
+
+bool is_expected(const ProofRun& run, AnomalyKind kind) {
+    return std::ranges::count(run.judgement.expected, anomaly_name(kind)) > 0;
+}
+
+RunHeadline headline_of(const ProofRun& run) {
+    if (!is_judged(run)) return {run.system + " could not be tested", "not judged"};
+    const ProofOutcome outcome = run.judgement.outcome;
+    const HistoryVerdict& verdict = run.judgement.verdict;
+    RunHeadline headline{.sentence = fmt::format("{} {}", run.system, records_clause(verdict)),
+                         .outcome = std::string(outcome_text(outcome))};
+    if (verdict.unchecked == 0 || outcome == ProofOutcome::kSafety) {
+        headline.sentence += qualification(run);
+    } else if (!run.history.complete) {
+        headline.sentence =
+            fmt::format("The run of {} ended before its {} acknowledged records were checked",
+                        run.system, format_count(verdict.acknowledged));
+    } else if (outcome == ProofOutcome::kPassed) {
+        headline.sentence += ", as the scenario allows";
+    }
+    if (outcome == ProofOutcome::kPassed) headline.severity = Severity::kPassed;
+    if (outcome >= ProofOutcome::kLiveness) headline.severity = Severity::kViolation;
+    return headline;
+}
+
+}  // namespace walrus::harness

@@ -1,0 +1,220 @@
+#include "harness/resilience/run_page.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <set>
+
+#include "harness/driver/settings.h"
+#include "harness/report/svg.h"
+#include "harness/resilience/page_frame.h"
+#include "harness/resilience/time_charts.h"
+
+namespace walrus::harness {
+namespace {
+
+constexpr std::size_t kMaxShownReasons = 8;
+
+using PageRuns = std::vector<const ProofRun*>;
+
+std::string captioned(const std::string& title, const std::string& note, const std::string& chart) {
+    return fmt::format(
+        "<figure class=\"r-box\"><figcaption><b>{}</b><span>{}</span></figcaption>\n{}</figure>\n",
+        escape_xml(title), escape_xml(note), chart);
+}
+
+std::string with_noun(std::uint64_t count, std::string_view noun) {
+    return fmt::format("{} {}{}", format_count(count), noun, count == 1 ? "" : "s");
+}
+
+// Returns a sentence such as "2 writers, 1 topic of 16 partitions, 1 consumer group of 2 members."
+std::string workload_sentence(const HistoryHeader& header) {
+    std::string text = fmt::format("{}, {}", with_noun(header.writers, "writer"),
+                                   with_noun(header.topics / header.partitions, "topic"));
+    if (header.partitions > 1) text += " of " + with_noun(header.partitions, "partition");
+    if (header.keys > 0) text += ", " + with_noun(header.keys, "key");
+    if (header.groups == 0)
+        return fmt::format("{}, {}.", text, with_noun(header.consumers, "consumer"));
+    return fmt::format("{}, {} of {}.", text, with_noun(header.groups, "consumer group"),
+                       with_noun(header.members, "member"));
+}
+
+std::uint64_t transactions_in(const History& history) {
+    std::set<std::pair<std::uint32_t, std::uint64_t>> transactions;
+    for (const AppendOp& append : history.appends) {
+        if (append.ending_ns != 0) transactions.emplace(append.writer, append.ending_ns);
+    }
+    return transactions.size();
+}
+
+// Returns the total against which the count of an anomaly is to be read.
+std::string anomaly_total(const ProofRun& run, AnomalyKind kind) {
+    const HistoryVerdict& verdict = run.judgement.verdict;
+    if (kind == AnomalyKind::kLostWrite) {
+        return "of " + with_noun(verdict.acknowledged, "acknowledged record");
+    }
+    if (kind == AnomalyKind::kHalfTransaction) {
+        return "of " + with_noun(transactions_in(run.history), "transaction");
+    }
+    if (kind == AnomalyKind::kReplicaDivergence) {
+        return "in " + with_noun(run.history.header.topics, "partition");
+    }
+    return fmt::format(
+        "in {} sent", with_noun(verdict.acknowledged + verdict.failed + verdict.unknown, "record"));
+}
+
+std::string toned_cell(Severity severity, const std::string& html) {
+    return fmt::format("<td class=\"{}\">{}</td>", severity_class(severity), html);
+}
+
+std::string anomaly_cell(const ProofRun& run, AnomalyKind kind) {
+    const HistoryVerdict& verdict = run.judgement.verdict;
+    if (verdict[kind].count == 0) {
+        if (verdict.unread_topics.empty()) return toned_cell(Severity::kPassed, "&#10003; none");
+        return toned_cell(Severity::kUnproven,
+                          "none found<small>not every partition was read</small>");
+    }
+    const bool expected = is_expected(run, kind);
+    return toned_cell(expected ? Severity::kUnproven : Severity::kViolation,
+                      fmt::format("{}{} {}{}", expected ? "" : "&#10007; ",
+                                  format_count(verdict[kind].count), anomaly_total(run, kind),
+                                  expected ? "<small>allowed by the scenario</small>" : ""));
+}
+
+// Returns false if the workload cannot have the anomaly, so that a tick would mean nothing.
+bool can_occur(const ProofRun& run, AnomalyKind kind) {
+    if (run.judgement.verdict[kind].count > 0) return true;
+    if (kind == AnomalyKind::kOpenVisible || kind == AnomalyKind::kHalfTransaction) {
+        return std::ranges::any_of(run.history.appends, &AppendOp::ending_ns);
+    }
+    if (kind == AnomalyKind::kPollSkip || kind == AnomalyKind::kUnseen) {
+        return run.history.header.readers() > 0;
+    }
+    if (kind != AnomalyKind::kReplicaDivergence) return true;
+    return std::ranges::any_of(run.history.polls,
+                               [](const PollOp& poll) { return !poll.node.empty(); });
+}
+
+// Returns the longest time that any fault of the run took.
+std::string longest_cell(const ProofRun& run, std::optional<std::uint64_t> FaultFigures::*time) {
+    std::uint64_t longest_ns = 0;
+    for (const FaultFigures& fault : run.judgement.recovery.faults) {
+        if (!(fault.*time)) return "<td>never</td>";
+        longest_ns = std::max(longest_ns, *(fault.*time));
+    }
+    return fmt::format("<td>{}</td>",
+                       run.history.faults.empty() ? "no fault" : format_duration(longest_ns));
+}
+
+// Returns one table with a row for each check and a column for each system.
+std::string checks_table(const PageRuns& runs) {
+    std::string html = "<div class=\"r-box\"><table class=\"r-table\">\n<tr><th>Check</th>";
+    for (const ProofRun* run : runs) html += fmt::format("<th>{}</th>", escape_xml(run->system));
+    html += "</tr>\n";
+    const auto add_row = [&](std::string_view name, std::string_view meaning, const auto& cell) {
+        html += fmt::format("<tr><td><b>{}</b><small>{}</small></td>", name, meaning);
+        for (const ProofRun* run : runs) html += cell(*run);
+        html += "</tr>\n";
+    };
+    add_row("Outcome", "", [](const ProofRun& run) {
+        const RunHeadline headline = headline_of(run);
+        return toned_cell(headline.severity, headline.outcome);
+    });
+    for (std::size_t i = 0; i < kTransactionAnomalyKinds; ++i) {
+        const auto kind = static_cast<AnomalyKind>(i);
+        if (std::ranges::none_of(runs, [&](const ProofRun* run) { return can_occur(*run, kind); }))
+            continue;
+        add_row(anomaly_name(kind), anomaly_meaning(kind), [&](const ProofRun& run) {
+            return can_occur(run, kind) ? anomaly_cell(run, kind) : "<td>does not apply</td>";
+        });
+    }
+    if (std::ranges::any_of(runs,
+                            [](const ProofRun* run) { return !run->history.faults.empty(); })) {
+        add_row("First acknowledgement",
+                "longest time from a fault until every partition acknowledged",
+                [](const ProofRun& run) { return longest_cell(run, &FaultFigures::first_ack_ns); });
+        add_row("Recovery", "longest time from the start of healing until consumers caught up",
+                [](const ProofRun& run) { return longest_cell(run, &FaultFigures::recovered_ns); });
+    }
+    return html + "</table></div>\n";
+}
+
+std::string problem_line(Severity severity, const std::string& text) {
+    return fmt::format("<p class=\"r-problem {}\">{}</p>\n", severity_class(severity),
+                       escape_xml(text));
+}
+
+// Returns the reasons for the outcome, the other charts and the text report of one system.
+std::string system_details(const ProofRun& run) {
+    std::string html =
+        fmt::format("<h2 class=\"r-heading\">{} in detail</h2>\n", escape_xml(run.system));
+    const std::vector<std::string>& reasons = run.judgement.reasons;
+    const Severity severity = headline_of(run).severity;
+    for (std::size_t i = 0; i < std::min(reasons.size(), kMaxShownReasons); ++i) {
+        html += problem_line(severity, reasons[i]);
+    }
+    if (reasons.size() > kMaxShownReasons) {
+        html += problem_line(severity, fmt::format("The text report below has {} more.",
+                                                   reasons.size() - kMaxShownReasons));
+    }
+    html += captioned("Maximum append latency",
+                      "Measured from the scheduled send time, including errors and timeouts.",
+                      append_latency_chart(run));
+    html += captioned(
+        run.history.header.partitions > 1 ? "Write availability by topic/partition"
+                                          : "Write availability by topic",
+        fmt::format("A gap means that appends waited more than {} for any acknowledgement.",
+                    format_duration(kUnavailableNs)),
+        availability_chart(run));
+    if (run.history.header.readers() > 0) {
+        html += captioned("Consumer lag",
+                          "Acknowledged records that the slowest consumer or group has not read "
+                          "yet. A record that is lost after it was read does not show here.",
+                          consumer_lag_chart(run));
+    }
+    html += fmt::format(
+        "<details><summary>Text report and evidence of the faults</summary>\n<pre>{}</pre>\n<ul>\n",
+        escape_xml(judgement_text(run.history, run.judgement)));
+    for (const FaultRecord& fault : run.history.faults) {
+        html += fmt::format("<li>fault {}, {} of {}: {}</li>\n", fault.id, escape_xml(fault.kind),
+                            escape_xml(fault.node),
+                            escape_xml(fmt::format("{}", fmt::join(fault.what, "; "))));
+    }
+    return html + "</ul></details>\n";
+}
+
+}  // namespace
+
+std::string render_run_page(const ProofResult& result) {
+    PageRuns runs;
+    for (const ProofRun& run : result.runs) runs.push_back(&run);
+    std::ranges::stable_sort(runs, std::greater(), [](const ProofRun* run) {
+        return std::pair(headline_of(*run).severity, run->judgement.verdict.found().size());
+    });
+    const RunHeadline headline =
+        runs.empty() ? RunHeadline{"No system was tested", "skipped"} : headline_of(*runs.front());
+    std::string body;
+    for (const ProofRun* run : runs) {
+        if (!run->error.empty())
+            body += problem_line(Severity::kUnproven, run->system + ": " + run->error);
+        if (!is_judged(*run)) continue;
+        body += captioned(runs.size() > 1 ? headline_of(*run).sentence : "Every record over time",
+                          "Records per second, by the time they were due to be sent. " +
+                              workload_sentence(run->history.header),
+                          records_chart(*run));
+    }
+    for (const std::string& skipped : result.skipped) {
+        body += problem_line(Severity::kUnproven, "Skipped " + skipped);
+    }
+    std::erase_if(runs, [](const ProofRun* run) { return !is_judged(*run); });
+    if (!runs.empty()) body += checks_table(runs);
+    for (const ProofRun* run : runs) body += system_details(*run);
+    body += fmt::format(
+        "<footer>Scenario {}. Every number is computed from the histories in this bundle. Run "
+        "<code>walrus-harness judge BUNDLE</code> to compute them again.</footer>\n",
+        escape_xml(result.scenario));
+    return framed_page(headline, result.title.empty() ? result.scenario : result.title, body);
+}
+
+}  // namespace walrus::harness

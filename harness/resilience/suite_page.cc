@@ -1,0 +1,92 @@
+#include "harness/resilience/suite_page.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+#include <filesystem>
+#include <functional>
+
+#include "harness/report/svg.h"
+#include "harness/resilience/page_frame.h"
+#include "harness/resilience/time_charts.h"
+
+namespace walrus::harness {
+namespace {
+
+// Returns the URL of a bundle's report.  A scenario's name may contain characters such as '#'.
+std::string report_url(const std::string& bundle, const std::string& directory) {
+    std::error_code error;
+    std::string url;
+    for (const char c : std::filesystem::relative(bundle, directory, error).string()) {
+        const auto byte = static_cast<unsigned char>(c);
+        const bool is_plain = std::isalnum(byte) != 0 || c == '/' || c == '-' || c == '.';
+        url += is_plain ? std::string(1, c) : fmt::format("%{:02X}", byte);
+    }
+    return url + "/report.html";
+}
+
+RunHeadline suite_headline(const SuitePage& suite) {
+    const auto count = [&](Severity severity) {
+        return static_cast<std::size_t>(
+            std::ranges::count(suite.rows, severity, &SuiteRow::severity));
+    };
+    const std::size_t runs = suite.rows.size();
+    if (const std::size_t violations = count(Severity::kViolation); violations > 0) {
+        return {fmt::format("{} of {} runs found a violation", violations, runs), "failed",
+                Severity::kViolation};
+    }
+    if (count(Severity::kPassed) == runs && suite.not_started == 0) {
+        return {fmt::format("All {} runs passed", runs), "passed", Severity::kPassed};
+    }
+    return {fmt::format("{} of {} runs passed, and the rest prove nothing",
+                        count(Severity::kPassed), runs + suite.not_started),
+            "incomplete", Severity::kUnproven};
+}
+
+}  // namespace
+
+std::vector<SuiteRow> suite_rows(const ProofResult& result, const std::string& bundle) {
+    std::vector<SuiteRow> rows;
+    const auto add = [&](const RunHeadline& headline, const std::string& picture) {
+        rows.push_back({.scenario = result.scenario,
+                        .title = result.title,
+                        .outcome = headline.outcome,
+                        .sentence = headline.sentence,
+                        .severity = headline.severity,
+                        .picture = picture,
+                        .bundle = bundle});
+    };
+    for (const ProofRun& run : result.runs) {
+        add(headline_of(run), is_judged(run) ? records_strip(run) : "");
+    }
+    for (const std::string& skipped : result.skipped) add({skipped, "skipped"}, "");
+    return rows;
+}
+
+std::string render_suite_page(SuitePage suite) {
+    std::ranges::stable_sort(suite.rows, std::greater(), &SuiteRow::severity);
+    std::string body =
+        "<p class=\"muted\">Each picture shows every record of a run over time.</p>\n";
+    body += records_strip_legend();
+    for (const SuiteRow& row : suite.rows) {
+        std::string name = escape_xml(row.scenario);
+        if (!row.bundle.empty()) {
+            name =
+                fmt::format("<a href=\"{}\">{}</a>", report_url(row.bundle, suite.directory), name);
+        }
+        body += fmt::format(
+            "<section class=\"r-box r-run {}\"><div><p><span "
+            "class=\"r-outcome\">{}</span><b>{}</b>: "
+            "{}</p>\n<p class=\"muted\">{}</p></div>\n{}</section>\n",
+            severity_class(row.severity), escape_xml(row.outcome), name, escape_xml(row.sentence),
+            escape_xml(row.title), row.picture);
+    }
+    if (suite.not_started > 0) {
+        body += fmt::format("<p>The suite was interrupted. Scenarios that did not start: {}.</p>\n",
+                            suite.not_started);
+    }
+    return framed_page(suite_headline(suite), suite.title, body);
+}
+
+}  // namespace walrus::harness

@@ -1,0 +1,330 @@
+#include "harness/resilience/time_charts.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <numeric>
+
+#include "harness/driver/settings.h"
+#include "harness/report/svg.h"
+
+namespace walrus::harness {
+namespace {
+
+constexpr std::size_t kTimeIntervals = 140;
+constexpr std::size_t kMaxLanes = 48;
+constexpr double kLabelLetterWidth = 8;
+// One lost record among millions must still be visible.
+constexpr double kMinFateHeight = 8;
+
+struct FateStyle {
+    std::string_view css;
+    std::string_view name;
+};
+// In the order of RecordFate, which is also the order from the bottom to the top of the chart.
+constexpr std::array<FateStyle, kRecordFates> kFateStyles = {{
+    {"r-kept", "kept"},
+    {"r-failed", "rejected or aborted"},
+    {"r-unknown", "unknown"},
+    {"r-anomalous", "skipped, duplicated or otherwise wrong"},
+    {"r-lost", "lost"},
+}};
+using FateCounts = std::array<std::uint64_t, kRecordFates>;
+
+// The time from the start of the run to the end of the load, in kTimeIntervals intervals.
+struct LoadTime {
+    explicit LoadTime(const History& history)
+        : begin_ns(history.header.begin_ns), end_ns(history.end_ns) {
+        for (const PhaseMark& phase : history.phases) {
+            if (phase.name == "final") end_ns = phase.begin_ns;
+        }
+        interval_ns = (std::max(end_ns, begin_ns) - begin_ns) / kTimeIntervals + 1;
+        end_ns = start_of(kTimeIntervals);
+    }
+    std::uint64_t start_of(std::size_t interval) const { return begin_ns + interval * interval_ns; }
+    std::size_t interval_of(std::uint64_t at_ns) const {
+        return std::min((at_ns - std::min(at_ns, begin_ns)) / interval_ns, kTimeIntervals - 1);
+    }
+    double seconds(std::uint64_t at_ns) const {
+        return static_cast<double>(at_ns - std::min(at_ns, begin_ns)) / 1e9;
+    }
+
+    std::uint64_t begin_ns;
+    std::uint64_t end_ns;
+    std::uint64_t interval_ns = 1;
+};
+
+// One drawing, and the rectangle inside it in which the data goes.
+struct TimePlot {
+    double x(std::uint64_t at_ns) const {
+        return Scale{.high = time.seconds(time.end_ns), .from = left, .to = right}.at(
+            time.seconds(at_ns));
+    }
+    // Fills the rectangle between two moments and two heights.
+    void box(std::uint64_t from_ns, std::uint64_t to_ns, double y1, double y2,
+             std::string_view classes) {
+        const double x1 = x(from_ns);
+        const double x2 = std::max(x1 + 1, x(to_ns));
+        svg.path({{x1, y1}, {x2, y1}, {x2, y2}, {x1, y2}}, fmt::format("r-area {}", classes));
+    }
+    void y_tick(double y, const std::string& label) {
+        svg.line({left - 3, y}, {right, y}, "r-rule");
+        svg.text({left - 6, y + 4}, "end", "r-tick", label);
+    }
+
+    Svg svg;
+    LoadTime time;
+    double left;
+    double right;
+    double top;
+    double bottom;
+};
+
+// Shades the time of each fault and puts a bar above it.
+void draw_fault_bands(const History& history, TimePlot& plot) {
+    for (const FaultRecord& fault : history.faults) {
+        const std::uint64_t until_ns = fault.healed_ns == 0 ? plot.time.end_ns : fault.healed_ns;
+        plot.box(fault.begun_ns, until_ns, plot.top - 2, plot.bottom, "r-fault r-shade");
+        plot.box(fault.begun_ns, until_ns, plot.top - 7, plot.top - 2, "r-fault");
+        const double x = plot.x(fault.begun_ns);
+        plot.svg.line({x, plot.top - 7}, {x, plot.bottom}, "r-start");
+    }
+}
+
+// Names the faults above their bars.  A name that would overlap the previous one is left out.
+void draw_fault_names(const History& history, TimePlot& plot) {
+    double free_from = 0;
+    for (auto fault = history.faults.begin(); fault != history.faults.end();) {
+        // Faults that began before the first of them was healed are one event, such as a power cut.
+        const auto next = std::find_if(fault + 1, history.faults.end(), [&](const auto& other) {
+            return other.kind != fault->kind || other.begun_ns > fault->healing_ns;
+        });
+        const std::string name = next - fault == 1
+                                     ? fmt::format("{} {}", fault->kind, fault->node)
+                                     : fmt::format("{} of {} nodes", fault->kind, next - fault);
+        const double width = static_cast<double>(name.size()) * kLabelLetterWidth;
+        const double x = std::max(0.0, std::min(plot.x(fault->begun_ns), plot.right - width));
+        if (x >= free_from) {
+            plot.svg.text({x, plot.top - 12}, "start", "r-name", name);
+            free_from = x + width + 4;
+        }
+        fault = next;
+    }
+}
+
+// Draws the chart for wide and for narrow screens, so that its labels are readable on both.
+std::string time_chart(const History& history, const std::string& label, double height,
+                       const std::function<void(TimePlot&)>& draw) {
+    std::string html;
+    for (const bool is_narrow : {false, true}) {
+        const double width = is_narrow ? 350 : 1000;
+        const double top = history.faults.empty() ? 10 : 28;
+        TimePlot plot{
+            .svg = Svg(width, top + height + 24, label, is_narrow ? "r-narrow" : "r-broad"),
+            .time = LoadTime(history),
+            .left = 60,
+            .right = width - 14,
+            .top = top,
+            .bottom = top + height};
+        draw(plot);
+        draw_fault_bands(history, plot);
+        draw_fault_names(history, plot);
+        const Scale x{
+            .high = plot.time.seconds(plot.time.end_ns), .from = plot.left, .to = plot.right};
+        for (const double tick : linear_ticks(0, x.high, is_narrow ? 5 : 12)) {
+            plot.svg.line({x.at(tick), plot.bottom}, {x.at(tick), plot.bottom + 4}, "r-rule");
+            plot.svg.text({x.at(tick), plot.bottom + 18}, "middle", "r-tick",
+                          fmt::format("{:g} s", tick));
+        }
+        html += plot.svg.finish();
+    }
+    return html;
+}
+
+// Returns the number of records of each fate that were due in each interval.
+std::vector<FateCounts> count_fates(const ProofRun& run) {
+    const LoadTime time(run.history);
+    std::vector<FateCounts> counts(kTimeIntervals, FateCounts{});
+    for (std::size_t i = 0; i < run.history.appends.size(); ++i) {
+        const AppendOp& append = run.history.appends[i];
+        const auto fate = static_cast<std::size_t>(run.judgement.verdict.fates[i]);
+        counts[time.interval_of(append.due_ns)][fate] += append.records;
+    }
+    return counts;
+}
+
+std::uint64_t total_of(const FateCounts& counts) {
+    return std::accumulate(counts.begin(), counts.end(), std::uint64_t{0});
+}
+
+std::uint64_t highest_total(const std::vector<FateCounts>& counts) {
+    return std::max<std::uint64_t>(1, total_of(std::ranges::max(counts, {}, total_of)));
+}
+
+// Draws one stacked column for each interval, as one outline for each fate.
+void draw_fates(const std::vector<FateCounts>& counts, TimePlot& plot) {
+    const double per_record = (plot.bottom - plot.top) / static_cast<double>(highest_total(counts));
+    std::array<std::vector<Point>, kRecordFates> outlines;
+    for (std::size_t i = 0; i < counts.size(); ++i) {
+        double y = plot.bottom - static_cast<double>(total_of(counts[i])) * per_record;
+        // From the top down, so that enlarging a rare fate takes the space from the kept records.
+        for (std::size_t fate = kRecordFates; fate-- > 0;) {
+            std::vector<Point>& outline = outlines[fate];
+            const double edge = counts[i][fate] > 0 ? y : plot.bottom;
+            if (outline.empty()) outline.push_back({plot.left, plot.bottom});
+            if (edge != outline.back().y) {
+                const double x = plot.x(plot.time.start_of(i));
+                outline.insert(outline.end(), {{x, outline.back().y}, {x, edge}});
+            }
+            if (counts[i][fate] == 0) continue;
+            const double height = static_cast<double>(counts[i][fate]) * per_record;
+            y = std::min(plot.bottom, y + std::max(height, kMinFateHeight));
+        }
+    }
+    // Each outline reaches down to the axis, and the next one is painted over its lower part.
+    for (std::size_t fate = kRecordFates; fate-- > 0;) {
+        std::vector<Point>& outline = outlines[fate];
+        if (outline.size() == 1) continue;
+        outline.insert(outline.end(), {{plot.right, outline.back().y}, {plot.right, plot.bottom}});
+        plot.svg.path(outline, fmt::format("r-area {}", kFateStyles[fate].css));
+    }
+}
+
+std::string legend_item(std::string_view css, std::string_view text) {
+    return fmt::format("<li class=\"{}\"><i></i>{}</li>", css, text);
+}
+
+// Draws `values`, one for each interval, as a line.  Zeros are left out on a logarithmic scale.
+void draw_series(const std::vector<std::uint64_t>& values, const Scale& y, TimePlot& plot) {
+    std::vector<Point> points;
+    for (std::size_t i = 0; i < values.size(); ++i) {
+        if (y.logarithmic && values[i] == 0) continue;
+        points.push_back({plot.x(plot.time.start_of(i)), y.at(static_cast<double>(values[i]))});
+    }
+    plot.svg.path(points, "r-line");
+}
+
+// Returns the label of a partition's lane: "2/5" for partition 5 of topic 2.
+std::string lane_label(const HistoryHeader& header, std::size_t partition) {
+    if (header.partitions == 1) return fmt::format("{}", partition);
+    return fmt::format("{}/{}", partition / header.partitions, partition % header.partitions);
+}
+
+}  // namespace
+
+std::string records_chart(const ProofRun& run) {
+    const std::vector<FateCounts> counts = count_fates(run);
+    std::string html = time_chart(run.history, "records over time", 190, [&](TimePlot& plot) {
+        const double per_s =
+            static_cast<double>(highest_total(counts)) / plot.time.seconds(plot.time.start_of(1));
+        const Scale y{.high = per_s, .from = plot.bottom, .to = plot.top};
+        for (const double tick : linear_ticks(0, per_s, 4)) {
+            plot.y_tick(y.at(tick), tick >= 10'000 ? fmt::format("{:g}k/s", tick / 1000)
+                                                   : fmt::format("{:g}/s", tick));
+        }
+        draw_fates(counts, plot);
+    });
+    html += "<ul class=\"r-key\">";
+    for (std::size_t fate = 0; fate < kRecordFates; ++fate) {
+        std::uint64_t total = 0;
+        for (const FateCounts& interval : counts) total += interval[fate];
+        const auto kind = static_cast<RecordFate>(fate);
+        if (total == 0 && (kind == RecordFate::kFailed || kind == RecordFate::kAnomalous)) continue;
+        html += legend_item(kFateStyles[fate].css, fmt::format("<b>{}</b> {}", format_count(total),
+                                                               kFateStyles[fate].name));
+    }
+    if (!run.history.faults.empty()) html += legend_item("r-fault", "fault, until it is healed");
+    return html + "</ul>\n";
+}
+
+std::string records_strip(const ProofRun& run) {
+    TimePlot plot{.svg = Svg(340, 44, "records over time"),
+                  .time = LoadTime(run.history),
+                  .left = 0,
+                  .right = 340,
+                  .top = 8,
+                  .bottom = 44};
+    draw_fates(count_fates(run), plot);
+    draw_fault_bands(run.history, plot);
+    return plot.svg.finish();
+}
+
+std::string records_strip_legend() {
+    std::string html = "<ul class=\"r-key\">";
+    for (const FateStyle& style : kFateStyles) html += legend_item(style.css, style.name);
+    return html + legend_item("r-fault", "fault, until it is healed") + "</ul>\n";
+}
+
+std::string append_latency_chart(const ProofRun& run) {
+    const LoadTime time(run.history);
+    std::vector<std::uint64_t> worst(kTimeIntervals, 0);
+    for (const AppendOp& append : run.history.appends) {
+        const std::uint64_t done_ns = append.done_ns == 0 ? run.history.end_ns : append.done_ns;
+        std::uint64_t& slot = worst[time.interval_of(append.due_ns)];
+        slot = std::max(slot, done_ns - std::min(done_ns, append.due_ns));
+    }
+    const double high = std::max(1e7, 1.2 * static_cast<double>(std::ranges::max(worst)));
+    return time_chart(run.history, "latency over time", 130, [&](TimePlot& plot) {
+        const Scale y{
+            .low = 1e5, .high = high, .from = plot.bottom, .to = plot.top, .logarithmic = true};
+        for (const double tick : logarithmic_ticks(y.low, y.high)) {
+            plot.y_tick(y.at(tick), tick >= 1e9 ? fmt::format("{:g} s", tick / 1e9)
+                                                : fmt::format("{:g} ms", tick / 1e6));
+        }
+        draw_series(worst, y, plot);
+    });
+}
+
+std::string availability_chart(const ProofRun& run) {
+    const HistoryHeader& header = run.history.header;
+    const LoadTime time(run.history);
+    const std::size_t per_lane = (std::max(header.topics, 1U) + kMaxLanes - 1) / kMaxLanes;
+    const std::size_t lanes = (std::max(header.topics, 1U) + per_lane - 1) / per_lane;
+    std::vector<std::array<bool, kTimeIntervals>> is_down(lanes);
+    for (const auto& [partition, gaps] :
+         acknowledgement_gaps(run.history, time.begin_ns, time.end_ns)) {
+        for (const AckGap& gap : gaps) {
+            if (gap.end_ns - gap.begin_ns <= kUnavailableNs) continue;
+            for (std::size_t i = time.interval_of(gap.begin_ns); i <= time.interval_of(gap.end_ns);
+                 ++i) {
+                is_down[partition / per_lane][i] = true;
+            }
+        }
+    }
+    const double pitch = std::clamp(144.0 / static_cast<double>(lanes), 4.0, 18.0);
+    const std::size_t lanes_per_label = pitch >= 16 ? 1 : pitch >= 8 ? 4 : 8;
+    const double height = pitch * static_cast<double>(lanes);
+    return time_chart(run.history, "write availability over time", height, [&](TimePlot& plot) {
+        for (std::size_t lane = 0; lane < lanes; ++lane) {
+            const double y = plot.top + pitch * static_cast<double>(lane);
+            if (lane % lanes_per_label == 0) {
+                plot.svg.text({plot.left - 6, y + pitch / 2 + 4}, "end", "r-tick",
+                              lane_label(header, lane * per_lane));
+            }
+            for (std::size_t from = 0, to = 0; from < kTimeIntervals; from = to) {
+                while (to < kTimeIntervals && is_down[lane][to] == is_down[lane][from]) ++to;
+                if (is_down[lane][from]) continue;
+                plot.box(time.start_of(from), time.start_of(to), y, y + pitch * 0.75, "r-kept");
+            }
+        }
+    });
+}
+
+std::string consumer_lag_chart(const ProofRun& run) {
+    const LoadTime time(run.history);
+    const std::vector<std::uint64_t> unread =
+        unread_over_time(run.history, time.begin_ns, time.end_ns, time.interval_ns);
+    const double high = std::max(10.0, 1.1 * static_cast<double>(std::ranges::max(unread)));
+    return time_chart(run.history, "unread over time", 110, [&](TimePlot& plot) {
+        const Scale y{.high = high, .from = plot.bottom, .to = plot.top};
+        for (const double tick : linear_ticks(0, high, 4)) {
+            plot.y_tick(y.at(tick), tick >= 10'000 ? fmt::format("{:g}k", tick / 1000)
+                                                   : fmt::format("{:g}", tick));
+        }
+        draw_series(unread, y, plot);
+    });
+}
+
+}  // namespace walrus::harness
