@@ -18,7 +18,7 @@ walrus_room(compare_kafka
                walrus::client OpenSSL::Crypto PkgConfig::httplib PkgConfig::rdkafka
   LABEL        system
   TESTS        kafka_broker_test.cc kafka_driver_test.cc server_process_test.cc
-               request_steps_test.cc
+               request_steps_test.cc properties/client_properties_test.cc
   TEST_DEPS    walrus::harness_metrics PkgConfig::rdkafka
 )
 # Where scripts/setup.sh --with-kafka puts the broker, and the server of this build.
@@ -42,4 +42,11 @@ if(WALRUS_BUILD_TESTS AND TARGET walrusd AND TARGET walrus-cli)
            COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/external_cluster_test.py
                    $<TARGET_FILE:walrus-harness> $<TARGET_FILE:walrusd> $<TARGET_FILE:walrus-cli>)
   set_tests_properties(compare.external_cluster PROPERTIES LABELS system TIMEOUT 600)
+  foreach(group IN ITEMS OnACluster WithSaslOverTls OnStartedBrokers)
+    add_test(NAME compare.kafka_workload.${group}
+             COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/kafka_workload_test.py
+                     $<TARGET_FILE:walrus-harness> $<TARGET_FILE:walrusd> $<TARGET_FILE:walrus-cli>
+                     ${group})
+    set_tests_properties(compare.kafka_workload.${group} PROPERTIES LABELS system TIMEOUT 900)
+  endforeach()
 endif()

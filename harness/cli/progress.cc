@@ -58,7 +58,7 @@ ProgressSink make_progress_sink(const Terminal& terminal) {
         };
     }
     if (!terminal.progress_lines) return {};
-    return [next_ns = std::uint64_t{0}](const Progress& progress) mutable {
+    return [next_ns = kProgressLineEveryNs / 2](const Progress& progress) mutable {
         if (progress.live.empty() || progress.elapsed_ns < next_ns) return;
         next_ns = progress.elapsed_ns + kProgressLineEveryNs;
         fmt::print(stderr, "{}\n", progress_text(progress, ""));

@@ -63,7 +63,7 @@ class Reference(FileCase):
         page = (PROJECT / "harness/docs/scenario-reference.md").read_text()
         section = re.search(rf"^#+ {re.escape(heading)}\n(.*?)(?=^##|\Z)", page, re.M | re.S)
         self.assertIsNotNone(section, heading)
-        documented = set(re.findall(r"`\[*([\w-]+)\]*`", section[1]))
+        documented = set(re.findall(r"`\[*([\w.*-]+)\]*`", section[1]))
         self.assertEqual(words - documented, set(), f"missing under '{heading}'")
 
     def test_every_key_of_a_table_is_documented(self):

@@ -10,7 +10,7 @@ KeptServers::~KeptServers() {
     while (!servers_.empty()) drop(std::string(servers_.begin()->first));
 }
 
-Result<Settings> KeptServers::attach(const SystemSpec& system) {
+Result<Settings> KeptServers::attach(const SystemSpec& system, const Row& row) {
     if (const auto found = servers_.find(system.name); found != servers_.end()) {
         return found->second.attachment;
     }
@@ -21,6 +21,12 @@ Result<Settings> KeptServers::attach(const SystemSpec& system) {
     job.kind = JobKind::kServe;
     job.directory = *directory;
     job.system = system;
+    if (row.workload.stream.enabled()) {
+        job.row = row;
+        // The brokers outlive this row, so only its workload applies to them.
+        job.row.settings.clear();
+        job.row.durability = Durability::kProcess;
+    }
     const std::string log = workspace_.log_path(label + ".log");
     auto child = jobs_.start(job, log);
     if (!child) return std::move(child).error();

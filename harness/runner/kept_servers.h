@@ -20,7 +20,8 @@ public:
     KeptServers& operator=(const KeptServers&) = delete;
 
     // What opens the server of `system`, which is started when it does not run.
-    Result<Settings> attach(const SystemSpec& system);
+    // A new server is warmed up for `row`.
+    Result<Settings> attach(const SystemSpec& system, const Row& row);
     // Kills it: after a failure the next repetition gets a new one.
     void drop(const std::string& system);
     bool has(const std::string& system) const { return servers_.contains(system); }

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "harness/driver/settings.h"
+#include "harness/runner/child.h"
+#include "harness/streams/broker_warm_up.h"
 #include "harness/worker/worker.h"
 
 namespace walrus::harness {
@@ -50,6 +52,24 @@ Result<LoadReport> run_stream_load(System& system, const Job& job, const LoadReq
                       .read = std::move(phase->read),
                       .journal = std::exchange(answer.streams.journal, {}),
                       .first_error = std::move(phase->first_error)};
+}
+
+Status serve_streams(const Registry& registry, Job job, Answer& answer,
+                     std::unique_ptr<System>& system) {
+    constexpr std::uint64_t kDefaultWarmUpNs = 90'000'000'000;
+    const std::uint64_t limit_ns =
+        SettingsReader(job.system.settings).duration_ns("warm_up", kDefaultWarmUpNs);
+    job.system.settings["warm_up"] = "0s";  // This replaces the driver's own warm-up.
+    auto opened = open_system(registry, job);
+    if (!opened) return std::move(opened).error();
+    system = std::move(*opened);
+    raise_open_file_limit();
+    auto report =
+        warm_up_brokers(*system, {.row = job.row, .device = {}}, kernel_clock(), limit_ns);
+    if (!report) return std::move(report).error();
+    answer.attachment = system->attachment();
+    answer.attachment["warmed_up"] = std::move(*report);
+    return {};
 }
 
 Status read_streams_back(System& system, const Job& job, const LiveProgress& progress,

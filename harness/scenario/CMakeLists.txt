@@ -6,7 +6,7 @@ walrus_room(harness_scenario COLD
           toml_reader.cc toml_text.cc workload_toml.cc resilience_secrets.cc
   DEPS         walrus::base walrus::harness_driver nlohmann_json::nlohmann_json
   PRIVATE_DEPS fmt::fmt tomlplusplus::tomlplusplus yaml-cpp
-  TESTS        omb_yaml_test.cc resilience_test.cc scenario_test.cc
+  TESTS        omb_yaml_test.cc resilience_test.cc scenario_test.cc stream_toml_test.cc
   TEST_DEPS    walrus::testing
 )
 if(WALRUS_BUILD_TESTS)

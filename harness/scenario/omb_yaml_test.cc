@@ -32,8 +32,9 @@ std::string edited_workload(const std::string& from, const std::string& to) {
     return text;
 }
 
-Row row_of(const std::string& text) {
-    const auto omb = read_omb_workload(text, "dir/two-topics.yaml");
+Row row_of(const std::string& text, const std::vector<Override>& overrides = {}) {
+    const auto omb =
+        read_omb_workload(text, "dir/two-topics.yaml", *choose_omb_target({}, overrides));
     EXPECT_TRUE(omb) << omb.error().message;
     const auto scenario = parse_scenario(omb->toml, "dir/two-topics.yaml");
     EXPECT_TRUE(scenario) << scenario.error().message << "\n" << omb->toml;
@@ -43,7 +44,7 @@ Row row_of(const std::string& text) {
 }
 
 std::string workload_problems_of(const std::string& text) {
-    const auto omb = read_omb_workload(text, "x.yaml");
+    const auto omb = read_omb_workload(text, "x.yaml", *choose_omb_target({}, {}));
     return omb ? "none" : omb.error().message;
 }
 
@@ -55,9 +56,11 @@ TEST(OmbYaml, ARateWithConsumersIsATailRow) {
     const Workload& workload = row.workload;
     EXPECT_EQ(workload.load, Load::kOpen);
     EXPECT_EQ(workload.rate_per_s, 50'000u);
-    EXPECT_EQ(workload.topics, 8u);
-    EXPECT_EQ(workload.writers, 10u);
-    EXPECT_EQ(workload.readers, 3u);
+    EXPECT_EQ(workload.topics, 2u);
+    EXPECT_EQ(workload.stream.partitions, 4u);
+    EXPECT_EQ(producer_count(workload), 10u);
+    EXPECT_EQ(group_count(workload), 6u);
+    EXPECT_EQ(workload.stream.key_distribution, KeyDistribution::kRoundRobin);
     EXPECT_EQ(workload.payload_bytes, 1'024u);
     EXPECT_EQ(workload.duration_ns, 300'000'000'000u);
     EXPECT_EQ(workload.warmup_ns, 60'000'000'000u);  // That benchmark's default.
@@ -67,7 +70,28 @@ TEST(OmbYaml, WithoutARateTheHighestOneIsSearched) {
     const Row row = row_of(edited_workload("producerRate: 50000", "producerRate: 0"));
     EXPECT_EQ(row.measure, Measure::kMaxRate);
     EXPECT_GT(row.p99_ns, 0u);
-    EXPECT_EQ(row.workload.readers, 0u);
+    EXPECT_EQ(row.workload.readers, 3u);
+}
+
+TEST(OmbYaml, ARateOfTenMillionMeansTheMaximum) {
+    const Row row = row_of(edited_workload("producerRate: 50000", "producerRate: 10000000"));
+    EXPECT_EQ(row.workload.load, Load::kWindow);
+    EXPECT_EQ(row.workload.rate_per_s, 0u);
+}
+
+TEST(OmbYaml, RandomizedPayloadsKeepTheirRatioAndPool) {
+    const Row row = row_of(std::string(kWorkload) +
+                           "useRandomizedPayloads: true\nrandomBytesRatio: 0.25\n"
+                           "randomizedPayloadPoolSize: 7\n");
+    EXPECT_EQ(row.workload.stream.compressible_percent, 75u);
+    EXPECT_EQ(row.workload.stream.payload_pool, 7u);
+}
+
+TEST(OmbYaml, AnEmbeddedEngineRunsPartitionsAsLogsUnderItsOwnName) {
+    const Row row = row_of(kWorkload, {"system.0.driver=rocksdb"});
+    EXPECT_FALSE(row.workload.stream.enabled());
+    EXPECT_EQ(row.workload.topics, 8u);
+    EXPECT_THAT(row.systems, testing::ElementsAre("rocksdb"));
 }
 
 TEST(OmbYaml, ABacklogIsDrainedUnderLoad) {
@@ -84,10 +108,9 @@ TEST(OmbYaml, WithoutConsumersItIsAnAppendRow) {
 }
 
 TEST(OmbYaml, WhatIsDoneInAnotherWayIsSaid) {
-    const auto omb = read_omb_workload(kWorkload, "x.yaml");
+    const auto omb = read_omb_workload(kWorkload, "x.yaml", *choose_omb_target({}, {}));
     ASSERT_TRUE(omb);
-    EXPECT_THAT(omb->notes, Contains(HasSubstr("KEY_ROUND_ROBIN")));
-    EXPECT_THAT(omb->notes, Contains(HasSubstr("payloads are always random")));
+    EXPECT_THAT(omb->notes, Contains(HasSubstr("payload-1Kb.data was not found")));
 }
 
 // --- what is refused ---
@@ -99,8 +122,8 @@ TEST(OmbYamlErrors, UnknownKeysHaveTheirLineAndASuggestion) {
 }
 
 TEST(OmbYamlErrors, ValuesThatCannotBeHaveTheirLine) {
-    EXPECT_THAT(workload_problems_of(edited_workload("messageSize: 1024", "messageSize: 8")),
-                HasSubstr("x.yaml:5: messageSize: 8 is not between 40 and"));
+    EXPECT_THAT(workload_problems_of(edited_workload("messageSize: 1024", "messageSize: 0")),
+                HasSubstr("x.yaml:5: messageSize: 0 is not between 1 and"));
     EXPECT_THAT(workload_problems_of(edited_workload("topics: 2", "topics: many")),
                 HasSubstr("x.yaml:2: topics: must be a whole number"));
     EXPECT_THAT(
