@@ -66,10 +66,6 @@ if(WALRUS_UNITY)
   if(WALRUS_BUILD_TESTS)
     walrus_common_headers(walrus_test_headers GTest::gmock ${common} <gmock/gmock.h>)
     target_compile_options(walrus_test_headers PRIVATE ${walrus_cold_options})
-    # Tests always have debug information, and GCC rejects a precompiled header that has none.
-    if("-g0" IN_LIST WALRUS_COLD_FLAGS)
-      target_compile_options(walrus_test_headers PRIVATE $<$<CONFIG:RelWithDebInfo>:-g1>)
-    endif()
   endif()
 endif()
 
