@@ -192,11 +192,11 @@ class OnACluster(external.ClusterCase, HarnessCase):
 
     def test_a_worker_stops_the_load_of_a_benchmark_that_was_interrupted(self):
         worker, log = self.start_worker()
-        run = subprocess.Popen([HARNESS, "bench", self.address, "--rate", "100", "--groups", "0",
+        run = subprocess.Popen([HARNESS, "bench", self.address, "--rate", "100",
                                 "--workers", worker, "--token-file", self.work / "token", "--out",
                                 self.work / "bundle"], stdout=subprocess.DEVNULL)
         self.addCleanup(run.kill)
-        wait_until("no load", lambda: "generating load" in log.read_text())
+        wait_until("no group", lambda: "bench-" in self.groups())
         run.send_signal(signal.SIGINT)
         self.assertEqual(run.wait(TIMEOUT_S), 130)
         wait_until("the load continues", lambda: "stopped the load" in log.read_text())

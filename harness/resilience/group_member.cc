@@ -1,7 +1,5 @@
 #include "harness/resilience/group_member.h"
 
-#include <chrono>
-#include <future>
 #include <utility>
 
 namespace walrus::harness {
@@ -9,27 +7,8 @@ namespace {
 
 constexpr std::uint32_t kGroupPollMs = 50;
 constexpr std::uint64_t kRejoinBackoffNs = 200'000'000;
-constexpr std::chrono::seconds kLeaveTimeout{3};
 
 }  // namespace
-
-// The driver's consumer together with its listener, so that both can outlive the member.
-class GroupMember::Client final : public ConsumerListener {
-public:
-    explicit Client(GroupMember& owner) : member(&owner) {}
-    ~Client() override { consumer.reset(); }
-
-    void received(const IncomingRecord& record) override {
-        if (member != nullptr) member->received(record);
-    }
-    void assigned(const std::vector<std::uint32_t>& partitions) override {
-        if (member != nullptr) member->assigned(partitions);
-    }
-    void revoked() override {}
-
-    GroupMember* member;  // Null once the client is leaving.
-    std::unique_ptr<GroupConsumer> consumer;
-};
 
 GroupMember::GroupMember(Streams& streams, const TopicSet& topics, HistoryWriter& history,
                          PacedClock& clock, const GroupMemberPlan& plan)
@@ -61,7 +40,7 @@ void GroupMember::run() {
     std::uint64_t turn_ns = clock_.monotonic_ns() + plan_.rebalance_every_ns * (plan_.member + 1);
     while (!stopping_) {
         poll_begin_ns_ = clock_.monotonic_ns();
-        const Status polled = client_ == nullptr ? join() : client_->consumer->poll(kGroupPollMs);
+        const Status polled = client_ == nullptr ? join() : client_->poll(kGroupPollMs);
         const bool has_received = !received_.empty();
         flush();
         const std::uint64_t now_ns = clock_.monotonic_ns();
@@ -84,26 +63,15 @@ void GroupMember::run() {
 
 Status GroupMember::join() {
     const TopicRange all{.begin = 0, .end = static_cast<std::uint32_t>(topics_.names.size())};
-    auto client = std::make_unique<Client>(*this);
-    auto consumer = streams_.consumer(topics_, all, topics_.groups[plan_.group], *client);
+    auto consumer = streams_.consumer(topics_, all, topics_.groups[plan_.group], *this);
     if (!consumer) return std::move(consumer).error();
-    client->consumer = std::move(*consumer);
-    client_ = std::move(client);
+    client_ = std::move(*consumer);
     return {};
 }
 
 void GroupMember::leave() {
     if (client_ == nullptr) return;
-    client_->member = nullptr;
-    // librdkafka 2.0 never returns from destroying a consumer whose topic has disappeared.
-    std::packaged_task<void()> close([client = std::move(client_)]() mutable { client.reset(); });
-    const std::future<void> closed = close.get_future();
-    std::thread closer(std::move(close));
-    if (closed.wait_for(kLeaveTimeout) == std::future_status::ready) {
-        closer.join();
-    } else {
-        closer.detach();
-    }
+    client_.reset();
     id_ += plan_.members;
     assignments_ = 0;
 }

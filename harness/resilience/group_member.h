@@ -28,11 +28,11 @@ struct GroupMemberPlan {
 // comes, and after an error, it leaves the group and joins again as a new client.  The new client
 // has the id member + members in the history, and knows only the committed offsets.  All
 // constructor arguments must outlive the member.
-class GroupMember {
+class GroupMember final : private ConsumerListener {
 public:
     GroupMember(Streams& streams, const TopicSet& topics, HistoryWriter& history, PacedClock& clock,
                 const GroupMemberPlan& plan);
-    ~GroupMember();
+    ~GroupMember() override;
     GroupMember(const GroupMember&) = delete;
     GroupMember& operator=(const GroupMember&) = delete;
 
@@ -50,8 +50,6 @@ public:
     std::uint64_t next_offset(std::uint32_t partition) const { return next_offsets_[partition]; }
 
 private:
-    class Client;
-
     // The records of one partition that are not in the history yet.
     struct Received {
         explicit Received(std::uint64_t run_id) : runs(run_id, poll) {}
@@ -63,14 +61,14 @@ private:
     void run();
     // Creates the client, which then joins the group.
     Status join();
-    // Destroys the client, which commits its offsets and leaves the group.  If that takes long, it
-    // continues in the background.
+    // Destroys the client, which commits its offsets and leaves the group.
     void leave();
     // Writes the received records to the history, as one poll for each partition.
     void flush();
 
-    void received(const IncomingRecord& record);
-    void assigned(const std::vector<std::uint32_t>& partitions);
+    void received(const IncomingRecord& record) override;
+    void assigned(const std::vector<std::uint32_t>& partitions) override;
+    void revoked() override {}
 
     Streams& streams_;
     const TopicSet& topics_;
@@ -82,7 +80,7 @@ private:
     std::uint64_t poll_begin_ns_ = 0;
     std::map<std::uint32_t, Received> received_;
     std::vector<std::atomic<std::uint64_t>> next_offsets_;
-    std::unique_ptr<Client> client_;
+    std::unique_ptr<GroupConsumer> client_;
     std::atomic<bool> staying_{false};
     std::atomic<bool> stopping_{false};
     std::thread thread_;

@@ -1,5 +1,8 @@
+#include <chrono>
+#include <future>
 #include <optional>
 #include <string_view>
+#include <thread>
 #include <utility>
 
 #include "compare/kafka/rdkafka_handle.h"
@@ -28,11 +31,14 @@ bool ends_consumer(rd_kafka_resp_err_t code) {
 
 class KafkaGroupConsumer final : public harness::GroupConsumer {
 public:
-    explicit KafkaGroupConsumer(harness::ConsumerListener& listener) : listener_(listener) {}
+    explicit KafkaGroupConsumer(harness::ConsumerListener& listener) : listener_(&listener) {}
 
     ~KafkaGroupConsumer() override {
         if (client_ != nullptr) rd_kafka_consumer_close(client_.get());
     }
+
+    // Tells the listener that the assignment has ended, and never calls it again.
+    void release_listener() { std::exchange(listener_, nullptr)->revoked(); }
 
     Status open(const harness::Settings& properties, const harness::TopicSet& topics,
                 harness::TopicRange range) {
@@ -70,7 +76,7 @@ public:
             }
             if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) continue;
             has_uncommitted_ = true;
-            if (const auto record = topics_->record(*message)) listener_.received(*record);
+            if (const auto record = topics_->record(*message)) listener_->received(*record);
         }
         if (commits_manually_ && has_uncommitted_ && !is_committing_) {
             has_uncommitted_ = false;
@@ -126,7 +132,8 @@ private:
         } else {
             rd_kafka_assign(client, assigns ? partitions : nullptr);
         }
-        if (!assigns) return listener_.revoked();
+        if (listener_ == nullptr) return;
+        if (!assigns) return listener_->revoked();
         if (is_paused_) rd_kafka_pause_partitions(client, partitions);
         const client::RdPartitions all = assignment();
         std::vector<std::uint32_t> numbers;
@@ -135,7 +142,7 @@ private:
             const auto number = topics_->number(topic.get(), all->elems[i].partition);
             if (number) numbers.push_back(*number);
         }
-        listener_.assigned(numbers);
+        listener_->assigned(numbers);
     }
 
     static void on_rebalance(rd_kafka_t*, rd_kafka_resp_err_t event,
@@ -150,7 +157,7 @@ private:
         static_cast<KafkaGroupConsumer*>(opaque)->is_committing_ = false;
     }
 
-    harness::ConsumerListener& listener_;
+    harness::ConsumerListener* listener_;
     RdHandle client_;
     std::optional<TopicHandles> topics_;
     std::string group_;
@@ -160,6 +167,30 @@ private:
     bool is_paused_ = false;
 };
 
+// librdkafka never returns from closing a consumer whose topic was deleted, and takes long while
+// the coordinator is down.  This wrapper closes on another thread, and stops waiting for it.
+class ConsumerWithCloseTimeout final : public harness::GroupConsumer {
+public:
+    explicit ConsumerWithCloseTimeout(std::unique_ptr<KafkaGroupConsumer> consumer)
+        : consumer_(std::move(consumer)) {}
+
+    ~ConsumerWithCloseTimeout() override {
+        constexpr std::chrono::seconds kCloseTimeout{3};
+        consumer_->release_listener();
+        std::packaged_task<void()> close(
+            [consumer = std::move(consumer_)]() mutable { consumer.reset(); });
+        const std::future<void> closed = close.get_future();
+        std::thread(std::move(close)).detach();
+        closed.wait_for(kCloseTimeout);
+    }
+
+    Status poll(std::uint32_t timeout_ms) override { return consumer_->poll(timeout_ms); }
+    Status set_paused(bool paused) override { return consumer_->set_paused(paused); }
+
+private:
+    std::unique_ptr<KafkaGroupConsumer> consumer_;
+};
+
 }  // namespace
 
 Result<std::unique_ptr<harness::GroupConsumer>> make_group_consumer(
@@ -167,7 +198,8 @@ Result<std::unique_ptr<harness::GroupConsumer>> make_group_consumer(
     harness::ConsumerListener& listener) {
     auto consumer = std::make_unique<KafkaGroupConsumer>(listener);
     WALRUS_RETURN_IF_ERROR(consumer->open(properties, topics, range));
-    return std::unique_ptr<harness::GroupConsumer>(std::move(consumer));
+    return std::unique_ptr<harness::GroupConsumer>(
+        std::make_unique<ConsumerWithCloseTimeout>(std::move(consumer)));
 }
 
 }  // namespace walrus::compare
