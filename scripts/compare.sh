@@ -3,24 +3,26 @@
 # missing, builds, measures, prints one table per level and durability class and the paths of the
 # reports; raw figures lie beside them.  Without Java or Maven the part with Kafka is skipped.
 #   compare.sh [--no-setup] [--scenario FILE] [option of `walrus-harness run`...]
-#   compare.sh --quick            a first look in a minute
+#   compare.sh --quick            fewer and shorter measurements, for a first look
 #   compare.sh --data /mnt/disk   measure another disk
 #   compare.sh --published        every bundle that results/README.md needs, into results/reference:
-#                                 45 minutes on a machine that does nothing else
+#                                 50 minutes on a machine that does nothing else
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 scenarios=()
 setup=true
+published=false
 options=()
 while [[ $# -gt 0 ]]; do
     case $1 in
         --no-setup) setup=false ;;
         --published)
-            for name in {engine,system}-{quick,full} engine-sustained rocksdb-settings; do
+            for name in usual-one-broker usual-three-brokers engine-long; do
                 scenarios+=("scenarios/compare/$name.toml")
             done
             options+=(--out results/reference)
+            published=true
             ;;
         --scenario)
             scenarios+=("${2:?"--scenario needs a file"}")
@@ -35,19 +37,19 @@ while [[ $# -gt 0 ]]; do
     shift
 done
 
-# The two quick ones are to end in ten minutes from a fresh clone.  So they are built without what
-# they do not use, the half of the harness that breaks systems, and on a busy machine
-# they count what was disturbed, and say so, rather than end late or without a verdict.
+# The default scenarios must end within 15 minutes from a fresh clone.  So the harness is built
+# without fault injection, and on a busy machine a disturbed repetition is counted and labelled.
 everything=ON
+if $published; then everything=OFF; fi
 if [[ ${#scenarios[@]} -eq 0 ]]; then
-    scenarios=(scenarios/compare/engine-quick.toml scenarios/compare/system-quick.toml)
+    scenarios=(scenarios/compare/engine-quick.toml scenarios/compare/usual-quick.toml)
     options=(--gate-budget 30s --keep-disturbed "${options[@]}")
     everything=OFF
 fi
 log=build/compare.log
 
-# What is measured is optimised as in the release preset; debug information and optimising the rest
-# would only cost time.
+# The broker, the engine and the load generator are fully optimised.  Debug information, and
+# optimising the harness's reports and command line, would only cost time.
 build() {
     local target=$1
     shift

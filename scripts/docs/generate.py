@@ -11,12 +11,10 @@ import sys
 from pathlib import Path
 
 import references
-import results_chart
 from programs import DocsError, Programs
 
 ROOT = Path(__file__).resolve().parents[2]
 REFERENCE = ROOT / "walrus/docs/reference"
-RESULTS = ROOT / "results"
 
 
 def generated_files() -> dict[Path, str]:
@@ -27,7 +25,6 @@ def generated_files() -> dict[Path, str]:
             REFERENCE / "cli.md": references.cli_page(programs),
             REFERENCE / "metrics.md": references.metrics_page(programs, broker),
             REFERENCE / "topic-configs.md": references.topic_configs_page(broker),
-            RESULTS / "throughput.svg": results_chart.chart((RESULTS / "README.md").read_text()),
         }
 
 

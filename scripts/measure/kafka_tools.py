@@ -1,0 +1,215 @@
+#!/usr/bin/env python3
+"""Runs Kafka's own performance tools against walrusd and Kafka, as a check that does not depend on
+walrus-harness.
+
+Both brokers run on this machine in durability class `process`, and take turns.  In each turn,
+ProducerPerformance fills a new topic and ConsumerPerformance reads it back.
+
+With --harness, the script instead runs ProducerPerformance and `walrus-harness bench` at the same
+fixed rate and with the same client settings, and exits with 1 if their throughputs differ by more
+than 5 %.
+"""
+
+import argparse
+import base64
+import json
+import os
+import re
+import socket
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from pathlib import Path
+
+import e2e_path  # noqa: F401
+from lib.ports import free_port
+from lib.walrusd_process import Walrusd
+
+ROOT = Path(__file__).resolve().parents[2]
+CLIENT = ["acks=all", "linger.ms=5", "batch.size=65536"]
+START_TIMEOUT_S = 120
+Figures = dict[str, float]
+
+
+class Tools:
+    """Kafka's command-line tools and its broker, from a directory of jars."""
+
+    def __init__(self, options: argparse.Namespace, work: Path) -> None:
+        self.options = options
+        self.work = work
+        self.java = ["java", "-cp", f"{options.libs}/*"]
+        # Without a file, the tool spends most of its time on generating random letters.
+        lines = (base64.b64encode(os.urandom(options.bytes))[:options.bytes] for _ in range(5000))
+        (work / "payloads").write_bytes(b"\n".join(lines))
+
+    def run(self, tool: str, address: str, *arguments: object) -> str:
+        """Returns the last line that the tool printed."""
+        command = [*self.java, "-XX:+UseSerialGC", "-Xmx700m", f"org.apache.kafka.tools.{tool}",
+                   "--bootstrap-server", address, *map(str, arguments)]
+        done = subprocess.run(command, capture_output=True, text=True)
+        if done.returncode != 0:
+            sys.exit(f"kafka_tools.py: {tool} failed:\n{done.stdout}{done.stderr}")
+        return done.stdout.strip().rpartition("\n")[2]
+
+    @contextmanager
+    def kafka(self) -> Iterator[str]:
+        """Runs a broker with Kafka's defaults and the system's socket buffers."""
+        port, controller = free_port(), free_port()
+        properties = self.work / "server.properties"
+        properties.write_text(f"""process.roles=broker,controller
+node.id=1
+controller.quorum.voters=1@127.0.0.1:{controller}
+listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}
+controller.listener.names=CONTROLLER
+log.dirs={self.work}/kafka
+offsets.topic.replication.factor=1
+group.initial.rebalance.delay.ms=0
+socket.send.buffer.bytes=-1
+socket.receive.buffer.bytes=-1
+log.segment.delete.delay.ms=0
+""")
+        subprocess.run([*self.java, "kafka.tools.StorageTool", "format", "-c", properties, "-t",
+                        "AAAAAAAAAAAAAAAAAAAAAg"], check=True, capture_output=True)
+        with subprocess.Popen([*self.java, "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "kafka.Kafka",
+                               properties], stdout=subprocess.DEVNULL) as broker:
+            try:
+                wait_for_port(port, broker)
+                yield f"127.0.0.1:{port}"
+            finally:
+                broker.kill()
+
+    @contextmanager
+    def topic(self, address: str) -> Iterator[str]:
+        name = f"tools-{time.monotonic_ns()}"
+        self.run("TopicCommand", address, "--create", "--topic", name, "--partitions",
+                 self.options.partitions)
+        yield name
+        self.run("TopicCommand", address, "--delete", "--topic", name)
+
+    def produce(self, address: str, topic: str, *arguments: object) -> Figures:
+        line = self.run("ProducerPerformance", address, "--topic", topic, "--payload-file",
+                        self.work / "payloads", *arguments, "--command-property", *CLIENT)
+        found = re.search(r"([\d.]+) records/sec .* (\d+) ms 50th.* (\d+) ms 99th", line)
+        if not found:
+            sys.exit(f"kafka_tools.py: cannot read the result of ProducerPerformance: {line}")
+        return {"records/s": float(found[1]), "p50 ms": float(found[2]), "p99 ms": float(found[3])}
+
+    def produce_and_read(self, address: str) -> Figures:
+        records, size = self.options.records, self.options.bytes
+        with self.topic(address) as topic:
+            produced = self.produce(address, topic, "--num-records", records, "--throughput", -1)
+            fields = self.run("ConsumerPerformance", address, "--topic", topic, "--num-records",
+                              records, "--group", topic).split(",")
+        if int(fields[4]) < records:
+            sys.exit(f"kafka_tools.py: only {fields[4]} of {records} records were read back")
+        return {"produce MB/s": produced["records/s"] * size / 1e6,
+                "read MB/s": float(fields[9]) * size / 1e6}
+
+    def at_fixed_rate(self, address: str) -> dict[str, Figures]:
+        rate, seconds, warm_up_s = self.options.rate, self.options.seconds, 5
+        with self.topic(address) as topic:
+            theirs = self.produce(address, topic, "--throughput", rate, "--num-records",
+                                  rate * (seconds + warm_up_s), "--warmup-records", rate * warm_up_s)
+            bundle = self.work / topic
+            properties = [word for setting in CLIENT for word in ("-X", setting)]
+            subprocess.run([self.options.harness, "bench", address, "--topic", topic, "--groups=0",
+                            f"--rate={rate}", f"--duration={seconds}s", f"--warmup={warm_up_s}s",
+                            "--payload-file", self.work / "payloads", *properties, "--quiet",
+                            "--out", bundle], check=True, stdout=subprocess.DEVNULL)
+        write = json.loads((bundle / "result.json").read_text())
+        write = write["rows"][0]["systems"][0]["repetitions"][0]["write"]
+        ours = {"records/s": write["records"] * 1e9 / write["window_ns"],
+                "p50 ms": quantile_ms(write["latency_ns"], 0.5),
+                "p99 ms": quantile_ms(write["latency_ns"], 0.99)}
+        return {"ProducerPerformance": theirs, "walrus-harness": ours}
+
+
+def wait_for_port(port: int, broker: "subprocess.Popen[bytes]") -> None:
+    deadline = time.monotonic() + START_TIMEOUT_S
+    while time.monotonic() < deadline and broker.poll() is None:
+        with socket.socket() as probe:
+            if probe.connect_ex(("127.0.0.1", port)) == 0:
+                return
+        time.sleep(0.2)
+    sys.exit("kafka_tools.py: Kafka did not start")
+
+
+def quantile_ms(histogram: dict[str, object], share: float) -> float:
+    """Returns the lower end of the bucket that holds the quantile (results/schema.md)."""
+    left = share * int(str(histogram["count"]))
+    for bucket in str(histogram["buckets"]).split():
+        index, count = map(int, bucket.split(":"))
+        left -= count
+        if left <= 0:
+            shift = max(0, index // 128 - 1)
+            return ((index - 128 * shift) << shift) / 1e6
+    return 0
+
+
+def print_table(rows: dict[str, Figures]) -> None:
+    width = max(map(len, rows))
+    print(" " * width + "".join(f"{column:>14}" for column in next(iter(rows.values()))))
+    for name, figures in rows.items():
+        print(f"{name:{width}}" + "".join(f"{value:14,.1f}" for value in figures.values()))
+
+
+def compare_brokers(tools: Tools, brokers: dict[str, str]) -> dict[str, Figures]:
+    turns: dict[str, list[Figures]] = {name: [] for name in brokers}
+    for number in range(tools.options.rounds):
+        for name in sorted(brokers, reverse=number % 2 == 1):
+            turns[name].append(tools.produce_and_read(brokers[name]))
+            figures = ", ".join(f"{key} {value:.0f}" for key, value in turns[name][-1].items())
+            print(f"round {number + 1}, {name}: {figures}", file=sys.stderr)
+    return {f"{name} (median)": {key: statistics.median(turn[key] for turn in own) for key in own[0]}
+            for name, own in turns.items()}
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("walrusd", help="path of the Walrus broker")
+    parser.add_argument("--libs", type=Path, default=ROOT / "build/kafka/libs",
+                        help="jars of Kafka 4.2 or newer (default: those of setup.sh --with-kafka)")
+    for name, default, meaning in (("partitions", 16, "partitions of each topic"),
+                                   ("records", 3_000_000, "records in each turn"),
+                                   ("bytes", 1000, "size of a record"),
+                                   ("rounds", 3, "turns of each broker"),
+                                   ("rate", 20_000, "records per second, with --harness"),
+                                   ("seconds", 30, "length of a measurement, with --harness")):
+        parser.add_argument(f"--{name}", type=int, default=default,
+                            help=f"{meaning} (default: {default})")
+    parser.add_argument("--harness", help="path of walrus-harness, to check it against the tools")
+    parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
+    options = parser.parse_args()
+    if not any(options.libs.glob("kafka-tools-*.jar")):
+        parser.error(f"Kafka is not in {options.libs}; run scripts/setup.sh --with-kafka")
+    return options
+
+
+def main() -> int:
+    options = parse_options()
+    agree = True
+    with tempfile.TemporaryDirectory() as work:
+        tools = Tools(options, Path(work))
+        walrusd = Walrusd(options.walrusd, "--durability", "process")
+        with closing(walrusd), tools.kafka() as kafka:
+            brokers = {"walrusd": walrusd.kafka, "kafka": kafka}
+            rows = {} if options.harness else compare_brokers(tools, brokers)
+            for name, address in brokers.items() if options.harness else ():
+                results = tools.at_fixed_rate(address)
+                rates = [figures["records/s"] for figures in results.values()]
+                agree = agree and max(rates) <= 1.05 * min(rates)
+                rows.update({f"{name}, {tool}": figures for tool, figures in results.items()})
+    if options.output == "json":
+        print(json.dumps(rows, indent=1))
+    else:
+        print_table(rows)
+    return 0 if agree else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
