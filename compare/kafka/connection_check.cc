@@ -32,7 +32,19 @@ void on_connection_error(rd_kafka_t*, int code, const char* reason, void* opaque
     if (!failure.is_final()) failure = {static_cast<rd_kafka_resp_err_t>(code), reason};
 }
 
-const char* connection_hint(const ConnectionFailure& failure) {
+std::string connection_hint(const ConnectionFailure& failure) {
+    // Older versions repeat the client's nonce, which Kafka 4 reports as invalid credentials.
+    constexpr int kFirstVersionWithCorrectScram = 0x02060100;
+    if (failure.code == RD_KAFKA_RESP_ERR__AUTHENTICATION &&
+        failure.reason.find("invalid credentials with SASL mechanism SCRAM") != std::string::npos &&
+        rd_kafka_version() < kFirstVersionWithCorrectScram) {
+        return fmt::format(
+            "check the username and the password. If they are right, the cause is librdkafka {}: "
+            "SCRAM with Kafka 4 needs librdkafka 2.6.1 or newer. Install one, for example with "
+            "'micromamba create -p ~/librdkafka -c conda-forge librdkafka', and run the harness "
+            "with LD_LIBRARY_PATH=~/librdkafka/lib",
+            rd_kafka_version_str());
+    }
     if (failure.code == RD_KAFKA_RESP_ERR__AUTHENTICATION) {
         return "check the username, the password and sasl.mechanism";
     }

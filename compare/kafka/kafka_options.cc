@@ -200,6 +200,8 @@ Settings producer_properties(const KafkaOptions& options) {
     Settings properties = {
         {"bootstrap.servers", options.address},
         {"acks", "all"},
+        // A worker's producer can outlive its topic, and must not bring the topic back.
+        {"allow.auto.create.topics", "false"},
         {"enable.idempotence",
          options.idempotence && waits_for_all_replicas(options) ? "true" : "false"},
         {"linger.ms", fmt::format("{}", options.linger_ms)},

@@ -111,7 +111,7 @@ class OnACluster(external.ClusterCase, HarnessCase):
 
     def test_an_existing_topic_is_read_from_its_end_and_gets_the_users_payloads(self):
         self.cli("topics", "create", "events", "-p", "3")
-        self.addCleanup(self.cli, "topics", "delete", "events")
+        self.addCleanup(self.cli, "--yes", "topics", "delete", "events")
         subprocess.run(["kcat", "-P", "-b", self.address, "-t", "events"], input=b"old\n" * 50,
                        check=True)
         before = self.cli("topics", "config", "events").stdout
@@ -144,7 +144,8 @@ class OnACluster(external.ClusterCase, HarnessCase):
         self.bench(self.address, *SHORT, "--repetitions", "2", "--durability", "process")
         first = self.result()["rows"][0]["systems"][0]["repetitions"]
         self.assertEqual([repetition["position"] for repetition in first], [0, 1])
-        self.assertEqual(first[0]["write"]["effective_config"]["topic.walrus.durability"], "process")
+        config = first[0]["write"]["effective_config"]
+        self.assertEqual(config["topic.walrus.durability"], "process")
 
     def test_an_interrupted_benchmark_deletes_its_topic_and_group(self):
         run = subprocess.Popen([HARNESS, "bench", self.address, "--rate", "100", "--out",
@@ -210,7 +211,7 @@ class WithSaslOverTls(external.ClusterCase, HarnessCase):
     def setUpClass(cls):
         cls.files = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         subprocess.run("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -addext "
-                       "subjectAltName=DNS:localhost,IP:127.0.0.1 -keyout key.pem -out ca.pem".split(),
+                       "subjectAltName=IP:127.0.0.1 -keyout key.pem -out ca.pem".split(),
                        cwd=cls.files, check=True, capture_output=True)
         users = subprocess.run([CLI, "users", "line", "alice"], input=cls.PASSWORD + "\n",
                                text=True, check=True, capture_output=True).stdout
@@ -304,8 +305,9 @@ workload = {{ partitions = 4, keys = 100, groups = 1, rate_per_s = 500, {workloa
         mutant = Path(WALRUSD).with_name("walrusd-mutant")
         if not mutant.exists():
             self.skipTest("walrusd-mutant is not built")
-        scenario = self.scenario('binary = "walrusd-mutant", arguments = "--defect=skip-committed-offset"',
-                                 'duration = "3s", rebalance_every = "500ms"')
+        scenario = self.scenario(
+            'binary = "walrusd-mutant", broker.defect = "skip-committed-offset"',
+            'duration = "3s", rebalance_every = "500ms"')
         self.assertIn("poll-skip", self.harness("run", "--no-gate", scenario, code=20))
 
     def test_a_worker_in_another_network_namespace_and_with_another_clock(self):

@@ -113,7 +113,8 @@ log.segment.delete.delay.ms=0
         rate, seconds, warm_up_s = self.options.rate, self.options.seconds, 5
         with self.topic(address) as topic:
             theirs = self.produce(address, topic, "--throughput", rate, "--num-records",
-                                  rate * (seconds + warm_up_s), "--warmup-records", rate * warm_up_s)
+                                  rate * (seconds + warm_up_s),
+                                  "--warmup-records", rate * warm_up_s)
             bundle = self.work / topic
             properties = [word for setting in CLIENT for word in ("-X", setting)]
             subprocess.run([self.options.harness, "bench", address, "--topic", topic, "--groups=0",
@@ -164,7 +165,7 @@ def compare_brokers(tools: Tools, brokers: dict[str, str]) -> dict[str, Figures]
             turns[name].append(tools.produce_and_read(brokers[name]))
             figures = ", ".join(f"{key} {value:.0f}" for key, value in turns[name][-1].items())
             print(f"round {number + 1}, {name}: {figures}", file=sys.stderr)
-    return {f"{name} (median)": {key: statistics.median(turn[key] for turn in own) for key in own[0]}
+    return {f"{name} (median)": {key: statistics.median(one[key] for one in own) for key in own[0]}
             for name, own in turns.items()}
 
 
