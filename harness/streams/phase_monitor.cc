@@ -66,12 +66,16 @@ private:
         const std::uint64_t max_lag = workload_.stream.max_lag * workload_.readers;
         auto status = tools_.generator.status(max_lag > 0 && lag() > max_lag);
         if (!status) return std::move(status).error();
+        const std::uint64_t previous_ns = now_.at_ns;
         now_ = {tools_.clock.monotonic_ns(), std::move(*status), {}};
         if (seen_.error.empty()) seen_.error = now_.clients.error;
-        if (!phase_.window.contains(now_.at_ns)) return {};
-        const std::size_t interval = phase_.window.interval_of(now_.at_ns);
-        seen_.lag.resize(interval + 1, seen_.lag.empty() ? lag() : seen_.lag.back());
+        const Window& window = phase_.window;
+        if (now_.at_ns < window.begin_ns || previous_ns >= window.end_ns) return {};
+        // On an overloaded machine a sample can be late.  It then stands for the intervals that
+        // have none, so that they do not show a lag of zero.
+        seen_.lag.resize(window.interval_of(std::min(now_.at_ns, window.end_ns - 1)) + 1, lag());
         seen_.lag.back() = lag();
+        if (now_.at_ns >= window.end_ns) return {};
         const std::uint64_t tolerance = std::max(kCaughtUpRecords, phase_.rate_per_s / 10);
         if (phase_.produces && phase_.consumes && !seen_.caught_up &&
             now_.clients.consumed > seen_.begin.clients.consumed &&
