@@ -21,7 +21,7 @@ while [[ $# -gt 0 ]]; do
             for name in usual-one-broker usual-three-brokers engine-long; do
                 scenarios+=("scenarios/compare/$name.toml")
             done
-            options+=(--out results/reference)
+            options+=(--out results/reference --keep-disturbed --gate-budget 60s)
             published=true
             ;;
         --scenario)

@@ -17,10 +17,13 @@ constexpr std::ptrdiff_t kLevelSlices = 3;
 Result<std::vector<double>> run_slices(System& system, const LoadRequest& request,
                                        PacedClock& clock, std::uint64_t limit_ns) {
     const std::uint64_t deadline_ns = clock.monotonic_ns() + limit_ns;
+    // While a JIT compiler is busy, the throughput can stay level for a few seconds.
+    const std::uint64_t earliest_ns = deadline_ns - limit_ns * 2 / 3;
     const auto session = StreamSession::open(system, request, clock, {});
     if (!session) return session.error();
     std::vector<double> rates;
-    while (rates.empty() || (!has_levelled_off(rates) && clock.monotonic_ns() < deadline_ns)) {
+    while (rates.empty() ||
+           clock.monotonic_ns() < (has_levelled_off(rates) ? earliest_ns : deadline_ns)) {
         const std::uint64_t begin_ns = clock.monotonic_ns();
         const auto slice = (*session)->run_window(0, kWarmUpSliceNs);
         if (!slice) return slice.error();
