@@ -18,7 +18,7 @@ while [[ $# -gt 0 ]]; do
     case $1 in
         --no-setup) setup=false ;;
         --published)
-            for name in usual-one-broker usual-three-brokers engine-long; do
+            for name in usual-one-broker usual-latency usual-three-brokers engine-long; do
                 scenarios+=("scenarios/compare/$name.toml")
             done
             options+=(--out results/reference --keep-disturbed --gate-budget 60s)
