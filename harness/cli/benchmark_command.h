@@ -6,7 +6,7 @@
 #include "harness/cli/benchmark_scenario.h"
 #include "harness/cli/commands.h"
 
-namespace CLI {
+namespace CLI {  // NOLINT(readability-identifier-naming): the library names its namespace.
 class App;
 }
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <filesystem>
 #include <set>
 #include <utility>
@@ -97,7 +98,7 @@ Result<std::vector<std::pair<std::string, std::string>>> bench_rows(
                                                     "such as 500, 50k or 1M, and is not max",
                                                     rate));
         }
-        const auto whole = static_cast<std::uint64_t>(*per_s + 0.5);
+        const auto whole = static_cast<std::uint64_t>(std::llround(*per_s));
         rows.emplace_back(format_count(whole) + " records/s",
                           fmt::format("workload = {{ rate_per_s = {} }}\n", whole));
     }

@@ -5,7 +5,7 @@
 
 #include "harness/cli/commands.h"
 
-namespace CLI {
+namespace CLI {  // NOLINT(readability-identifier-naming): the library names its namespace.
 class App;
 }
 

@@ -101,8 +101,8 @@ std::string durability_text(const Table& table) {
     if (!external.empty() && !has_local) {
         return "Durability: not verifiable from here, because the brokers' disks are not visible";
     }
-    const std::string text = fmt::format("Durability: {} (durability class {})",
-                                         durability_meaning(table.durability), name);
+    std::string text = fmt::format("Durability: {} (durability class {})",
+                                   durability_meaning(table.durability), name);
     if (external.empty()) return text;
     return fmt::format("{}; not verifiable from here for {}", text, fmt::join(external, " and "));
 }

@@ -81,7 +81,7 @@ std::string winner_conditions(const std::vector<Line>& lines, const Line& line, 
 std::string winner_values(const Line& line, const Line* base) {
     const std::string ours = figure_text(line.measure, line.figure);
     if (base == nullptr) return ours + " GB/s";
-    const std::string both = ours + " vs " + figure_text(base->measure, base->figure);
+    std::string both = ours + " vs " + figure_text(base->measure, base->figure);
     if (is_time(line.measure)) return both;
     return fmt::format("{} vs {} MB/s, {} records/s", short_number(line.bytes_per_s / 1e6),
                        short_number(base->bytes_per_s / 1e6), both);
