@@ -271,7 +271,6 @@ Settings consumer_properties(const KafkaOptions& options) {
 
 Settings group_consumer_properties(const KafkaOptions& options) {
     Settings properties = consumer_properties(options);
-    properties["enable.auto.offset.store"] = "true";
     properties["enable.auto.commit"] = "true";
     properties["auto.commit.interval.ms"] = "1000";
     // After an interrupted run, the group can be deleted only when its members have timed out.

@@ -77,6 +77,9 @@ public:
             if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) continue;
             has_uncommitted_ = true;
             if (const auto record = topics_->record(*message)) listener_->received(*record);
+            // The automatic store must stay off.  While librdkafka closes a consumer, it discards
+            // queued records but stores the offsets of the transaction markers after them.
+            rd_kafka_offset_store(message->rkt, message->partition, message->offset);
         }
         if (commits_manually_ && has_uncommitted_ && !is_committing_) {
             has_uncommitted_ = false;
