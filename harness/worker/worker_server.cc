@@ -62,9 +62,7 @@ public:
 private:
     Result<std::string> open(const httplib::Request& request) {
         const nlohmann::json given = nlohmann::json::parse(request.body, nullptr, false);
-        if (!given.is_object() || !given.contains("address") || given["address"] == "") {
-            return Error{Errc::kInvalidArgument, "the request does not name a cluster"};
-        }
+        if (!given.is_object()) return Error{Errc::kInvalidArgument, "the request is not JSON"};
         Settings settings;
         for (const auto& [name, value] : given.items()) {
             if (!is_worker_setting(name) || !value.is_string()) {
@@ -72,6 +70,9 @@ private:
                              fmt::format("a worker does not accept the setting {}", name)};
             }
             settings[name] = value.get<std::string>();
+        }
+        if (settings["address"].empty()) {
+            return Error{Errc::kInvalidArgument, "the request does not name a cluster"};
         }
         if (!options_.client_file.empty()) settings["client_file"] = options_.client_file;
         const std::unique_lock lock(mutex_);
