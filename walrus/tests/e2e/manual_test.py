@@ -93,9 +93,14 @@ class Shell:
         self.bash.stdin.write(f"source {script} >>{output} 2>&1 </dev/null; echo $? >{code}\n")
         self.bash.stdin.flush()
         wait_for(lambda: code.exists() and code.read_text().endswith("\n"), command)
+
+        def printed() -> str:
+            # Bash reports a killed job whenever it notices it, which can be in a later command.
+            return re.sub(r"(?m)^\S+\.sh: line \d+: +\d+ Killed .*\n", "", output.read_text())
+
         if STARTS_BROKER.match(command):
-            wait_for(lambda: output.read_text().endswith("\n"), command)
-        text = "".join(line.rstrip() + "\n" for line in output.read_text().splitlines())
+            wait_for(lambda: printed().endswith("\n"), command)
+        text = "".join(line.rstrip() + "\n" for line in printed().splitlines())
         if STARTS_BROKER.match(command) and "walrusd ready" not in text:
             return 1, text
         return int(code.read_text()), text
