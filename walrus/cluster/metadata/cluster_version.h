@@ -30,8 +30,9 @@ using ClusterVersion = std::uint32_t;
 // The formats of the releases that had no cluster version.
 inline constexpr ClusterVersion kClusterVersion1 = 1;
 inline constexpr ClusterVersion kClusterVersion2 = 2;
+inline constexpr ClusterVersion kClusterVersion3 = 3;
 // The highest version that this build supports.
-inline constexpr ClusterVersion kMaxClusterVersion = kClusterVersion2;
+inline constexpr ClusterVersion kMaxClusterVersion = kClusterVersion3;
 
 // The content of the metadata entry "cluster/version".
 struct VersionState {

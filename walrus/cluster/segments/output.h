@@ -116,10 +116,13 @@ struct Output {
         {};  // For the metadata log, if it is still so; may be dropped.
     std::vector<AppendDone> appends = {};
     std::vector<ReadDone> reads_done = {};
+    // Replicas that hold all of their sealed segment, have no write in flight, and whose producer
+    // table is no longer needed.  The store may forget the table and keep the rest on disk only.
+    std::vector<SegmentKey> retired = {};
 
     bool empty() const {
         return messages.empty() && writes.empty() && reads.empty() && proposals.empty() &&
-               appends.empty() && reads_done.empty();
+               appends.empty() && reads_done.empty() && retired.empty();
     }
 };
 

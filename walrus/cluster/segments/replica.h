@@ -42,6 +42,18 @@ struct RestoredReplica {
     // The last run ended uncleanly under a policy weaker than kDisk, so answered appends may be
     // missing.
     bool lossy = false;
+    // False if the replica was retired: `producers` is empty, and only the batches can tell them.
+    bool knows_producers = true;
+};
+
+// A retired replica that the store found when the broker started.  A replica is retired once it
+// holds all of its sealed segment and its producer table is no longer needed (Output::retired).  A
+// broker can hold a million of them, so this is all that is restored.
+struct RetiredReplica {
+    SegmentKey key = {};
+    Epoch promised = {};
+    Mark end = {};
+    bool lossy = false;  // As in RestoredReplica.
 };
 
 // One thread at a time.  Writes leave in order as Output::writes; the driver reports them with

@@ -94,6 +94,7 @@ void SegmentNode::recycle(Output used) {
     used.proposals.clear();
     used.appends.clear();
     used.reads_done.clear();
+    used.retired.clear();
     out_ = std::move(used);
 }
 
