@@ -149,7 +149,7 @@ void RaftHost::release_promises() {
 
 void RaftHost::send(const std::vector<raft::Message>& messages) {
     for (const raft::Message& message : messages) {
-        transport_.send(message.to, kRaftChannel, raft::encode(message));
+        transport_.send_control(message.to, kRaftChannel, raft::encode(message));
     }
 }
 

@@ -155,6 +155,10 @@ void SegmentHost::take(cluster::Output output, SegmentEffects& effects) {
 
 void SegmentHost::send(const std::vector<cluster::Message>& messages) {
     for (const cluster::Message& message : messages) {
+        if (std::holds_alternative<cluster::NodeHeartbeat>(message.body)) {
+            transport_.send_control(message.to, kSegmentsChannel, cluster::encode(message));
+            continue;
+        }
         std::vector<Payload> front;
         std::string rest = cluster::encode(message, front);
         transport_.send_shared(message.to, kSegmentsChannel, front, std::move(rest));

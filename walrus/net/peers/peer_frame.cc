@@ -55,7 +55,7 @@ std::optional<PeerFrame> decode_peer_frame(Bytes frame) {
     if (load_le<std::uint32_t>(frame.data()) != crc32c(frame.subspan(kCrcBytes)))
         return std::nullopt;
     const auto kind = static_cast<PeerFrameKind>(frame[kCrcBytes]);
-    if (kind < PeerFrameKind::kHello || kind > PeerFrameKind::kAnswer) return std::nullopt;
+    if (kind < PeerFrameKind::kHello || kind > PeerFrameKind::kControlHello) return std::nullopt;
     return PeerFrame{.kind = kind,
                      .channel = static_cast<std::uint8_t>(frame[kCrcBytes + 1]),
                      .payload = as_text(frame.subspan(kHead))};

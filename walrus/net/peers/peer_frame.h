@@ -6,6 +6,10 @@
 // Question, which an Answer answers; a Refusal answers both.  Behind a Welcome the dialer sends
 // Messages; Ping and Pong go either way.
 //
+// The first byte of a Welcome, if it has one, is a set of feature flags.  If the listener offers
+// kOffersControlConnection, the dialer opens a second connection with a ControlHello, which has the
+// payload of a Hello.  Releases without that feature send an empty Welcome and ignore its payload.
+//
 // Hello and Question begin with the magic number and the version; these two, the frame's layout
 // and the Refusal are the same in all versions, so that nodes of different versions understand why
 // they do not understand each other.
@@ -38,7 +42,10 @@ enum class PeerFrameKind : std::uint8_t {
     kPong = 6,
     kQuestion = 7,
     kAnswer = 8,
+    kControlHello = 9,
 };
+
+inline constexpr char kOffersControlConnection = 0x01;
 
 struct PeerFrame {
     PeerFrameKind kind = {};

@@ -16,6 +16,8 @@ constexpr std::uint32_t kUnhurried = 16;
 // on an empty disk is to hear whom we look for before it has served anybody
 // (cluster/member/claims.h).
 constexpr std::uint64_t kNobodyThereMs = 100;
+// Frames up to this size, such as fence requests and acknowledgements, may use the queue's reserve.
+constexpr std::size_t kSmallFrameBytes = 512;
 
 std::string ping_at(std::uint64_t now_ms) {
     std::string payload(sizeof now_ms, '\0');
@@ -64,7 +66,7 @@ void PeerLink::on_dialed(Result<asio::ip::tcp::socket> socket) {
     wire_ = std::make_shared<PeerWire>(context_, *std::move(socket), TlsSide::kDialer,
                                        kGreetingFrameBytes);
     wire_->start(*this);
-    wire_->send(PeerFrameKind::kHello, 0,
+    wire_->send(is_control() ? PeerFrameKind::kControlHello : PeerFrameKind::kHello, 0,
                 encode_hello({.cluster = context_->cluster,
                               .from = context_->self,
                               .incarnation = context_->incarnation,
@@ -77,7 +79,7 @@ void PeerLink::on_frame(const PeerFrame& frame) {
     const bool is_open = state_ == State::kOpen;
     switch (frame.kind) {
         case PeerFrameKind::kWelcome:
-            if (!is_open) return on_welcome();
+            if (!is_open) return on_welcome(frame.payload);
             break;
         case PeerFrameKind::kRefusal: return on_refusal(frame.payload);
         case PeerFrameKind::kPing:
@@ -86,6 +88,7 @@ void PeerLink::on_frame(const PeerFrame& frame) {
             return;
         case PeerFrameKind::kPong: return on_pong(frame.payload);
         case PeerFrameKind::kHello:
+        case PeerFrameKind::kControlHello:
         case PeerFrameKind::kMessage:
         case PeerFrameKind::kQuestion:
         case PeerFrameKind::kAnswer: break;
@@ -94,7 +97,7 @@ void PeerLink::on_frame(const PeerFrame& frame) {
     retry("it violated the peer protocol");
 }
 
-void PeerLink::on_welcome() {
+void PeerLink::on_welcome(std::string_view features) {
     state_ = State::kOpen;
     opened_ms_ = context_->loop.now_ms();
     may_be_lost_ = false;
@@ -102,6 +105,11 @@ void PeerLink::on_welcome() {
     told_refusal_.reset();
     told_insecure_.clear();
     told_unreachable_ = false;
+    if (is_control()) return;
+    if (!features.empty() && (features.front() & kOffersControlConnection) != 0) {
+        control_ = std::make_shared<PeerLink>(context_, peer_, Traffic::kControl);
+        control_->set_address(address_);
+    }
     ++context_->stats.connects;
     log(LogLevel::kInfo, "peer: connected to broker " + std::to_string(peer_) + " at " + address_);
     tell({.kind = PeerEvent::Kind::kConnected, .peer = peer_});
@@ -110,6 +118,7 @@ void PeerLink::on_welcome() {
 void PeerLink::on_refusal(std::string_view payload) {
     const auto refusal = decode_refusal(payload);
     if (!refusal) return retry(refusal.error().message);
+    if (is_control()) return retry(refusal_name(refusal->reason));
     ++context_->stats.refusals;
     const std::string message = explain_refusal(*refusal, context_->self, peer_, address_);
     const bool is_harmless = refusal->reason == PeerRefusalReason::kNotReady;
@@ -138,7 +147,10 @@ void PeerLink::on_insecure(std::string_view why) {
 }
 
 void PeerLink::retry(std::string_view why) {
-    if (state_ == State::kOpen)
+    if (is_control())
+        log(LogLevel::kDebug, "peer: no control connection to broker " + std::to_string(peer_) +
+                                  ": " + std::string(why) + "; retrying");
+    else if (state_ == State::kOpen)
         log(LogLevel::kWarn, "peer: lost the connection to broker " + std::to_string(peer_) +
                                  " at " + address_ + ": " + std::string(why) + "; reconnecting");
     else if (!std::exchange(told_unreachable_, true))
@@ -148,7 +160,7 @@ void PeerLink::retry(std::string_view why) {
     const bool was_open = state_ == State::kOpen;
     const bool was_stable = context_->loop.now_ms() - opened_ms_ >= options.retry_max_ms;
     disconnect();
-    may_be_lost_ |= was_open;
+    may_be_lost_ |= was_open && !is_control();
     // At once, for then the answer tells whether the peer's process is still there.
     if (was_open && was_stable) return dial_after(0);
     const std::uint64_t grown = options.retry_min_ms << std::min<std::uint32_t>(failures_++, 20);
@@ -172,7 +184,8 @@ void PeerLink::disconnect() {
     context_->loop.cancel(std::exchange(retry_timer_, 0));
     if (dial_ != nullptr) std::exchange(dial_, nullptr)->cancel();
     if (wire_ != nullptr) std::exchange(wire_, nullptr)->close();
-    if (state_ == State::kOpen) {
+    if (control_ != nullptr) std::exchange(control_, nullptr)->close();
+    if (state_ == State::kOpen && !is_control()) {
         ++context_->stats.disconnects;
         tell({.kind = PeerEvent::Kind::kDisconnected, .peer = peer_});
     }
@@ -208,6 +221,16 @@ void PeerLink::tell(PeerEvent event) {
 // --- sending ---
 
 void PeerLink::send(std::uint8_t channel, std::span<const Payload> front, std::string rest) {
+    enqueue(channel, front, std::move(rest), Traffic::kData);
+}
+
+void PeerLink::send_control(std::uint8_t channel, std::string frame) {
+    PeerLink& link = control_ != nullptr && control_->state_ == State::kOpen ? *control_ : *this;
+    link.enqueue(channel, {}, std::move(frame), Traffic::kControl);
+}
+
+void PeerLink::enqueue(std::uint8_t channel, std::span<const Payload> front, std::string rest,
+                       Traffic traffic) {
     PeerStats& stats = context_->stats;
     if (state_ != State::kOpen) {
         ++stats.dropped_unconnected;
@@ -215,7 +238,7 @@ void PeerLink::send(std::uint8_t channel, std::span<const Payload> front, std::s
     }
     std::size_t size = kPeerHeaderBytes + rest.size();
     for (const Payload& piece : front) size += piece.size();
-    if (!has_room(size)) {
+    if (!has_room(size, traffic == Traffic::kControl || size <= kSmallFrameBytes)) {
         ++stats.dropped_full;
         return;
     }
@@ -223,7 +246,7 @@ void PeerLink::send(std::uint8_t channel, std::span<const Payload> front, std::s
     wire_->send(PeerFrameKind::kMessage, channel, std::move(rest), front);
 }
 
-bool PeerLink::has_room(std::size_t bytes) {
+bool PeerLink::has_room(std::size_t bytes, bool may_use_reserve) {
     const PeerTransportOptions& options = context_->options;
     if (bytes - kPeerLengthBytes > options.max_frame_bytes) {
         log(LogLevel::kError, "peer: a frame of " + std::to_string(bytes) + " bytes to broker " +
@@ -232,7 +255,14 @@ bool PeerLink::has_room(std::size_t bytes) {
     }
     const std::uint64_t unsent = wire_->unsent_bytes();
     if (unsent == 0) told_full_ = false;
-    if (unsent < options.max_unsent_bytes) return true;
+    if (unsent < options.max_unsent_bytes) {
+        reserve_used_bytes_ = 0;
+        return true;
+    }
+    if (may_use_reserve && reserve_used_bytes_ + bytes <= options.reserve_bytes) {
+        reserve_used_bytes_ += bytes;
+        return true;
+    }
     if (!std::exchange(told_full_, true))
         log(LogLevel::kWarn, "peer: broker " + std::to_string(peer_) + " reads too slowly and " +
                                  std::to_string(unsent) + " bytes are queued; dropping frames");
@@ -253,6 +283,7 @@ void PeerLink::sweep(std::uint64_t now_ms) {
     if (state_ == State::kGreeting && now_ms - greeted_ms_ >= options.greeting_timeout_ms)
         return retry("no response to the handshake");
     if (state_ != State::kOpen) return;
+    if (control_ != nullptr) control_->sweep(now_ms);
     wire_->sweep(now_ms);
     if (now_ms - wire_->last_sign_ms() >= options.silence_ms)
         return retry("silent for " + std::to_string(now_ms - wire_->last_sign_ms()) + " ms");
@@ -263,6 +294,7 @@ PeerStatus PeerLink::status() const {
     return {.peer = peer_,
             .address = address_,
             .is_connected = state_ == State::kOpen,
+            .has_control_connection = control_ != nullptr && control_->state_ == State::kOpen,
             .unsent_bytes = wire_ == nullptr ? 0 : wire_->unsent_bytes(),
             .round_trip_ms = round_trip_ms_};
 }

@@ -2,6 +2,9 @@
 //
 //   waiting -> dialing -> greeting -> open
 //      ^----------+----------+---------+   after a pause that grows with the failures in a row
+//
+// While the data link to a peer is open, it owns a second link for control frames.  Only the data
+// link reports events, because the control link says nothing new about the peer.
 #pragma once
 
 #include <cstdint>
@@ -19,12 +22,17 @@ namespace walrus::net {
 // On the loop.
 class PeerLink final : public PeerWireUser, public std::enable_shared_from_this<PeerLink> {
 public:
-    PeerLink(PeerContextPtr context, PeerId peer) : context_(std::move(context)), peer_(peer) {}
+    enum class Traffic : std::uint8_t { kData, kControl };
+
+    PeerLink(PeerContextPtr context, PeerId peer, Traffic traffic = Traffic::kData)
+        : context_(std::move(context)), peer_(peer), traffic_(traffic) {}
 
     // Dials there, at once; a connection to elsewhere goes.
     void set_address(const std::string& address);
     const std::string& address() const { return address_; }
     void send(std::uint8_t channel, std::span<const Payload> front, std::string rest);
+    // Uses the control link if that is open, and this link otherwise.
+    void send_control(std::uint8_t channel, std::string frame);
     void sweep(std::uint64_t now_ms);
     // For good.
     void close();
@@ -42,7 +50,7 @@ private:
 
     void dial();
     void on_dialed(Result<asio::ip::tcp::socket> socket);
-    void on_welcome();
+    void on_welcome(std::string_view features);
     void on_refusal(std::string_view payload);
     void on_pong(std::string_view payload);
     void retry(std::string_view why);
@@ -50,10 +58,17 @@ private:
     void tell_lost();
     void disconnect();
     void tell(PeerEvent event);
-    bool has_room(std::size_t bytes);
+    bool is_control() const { return traffic_ == Traffic::kControl; }
+    // Queues a message, or counts it as dropped.
+    void enqueue(std::uint8_t channel, std::span<const Payload> front, std::string rest,
+                 Traffic traffic);
+    bool has_room(std::size_t bytes, bool may_use_reserve);
 
     const PeerContextPtr context_;
     const PeerId peer_;
+    const Traffic traffic_;
+    std::shared_ptr<PeerLink> control_;
+    std::uint64_t reserve_used_bytes_ = 0;  // Since the queue was last below its limit.
     std::string address_;
     State state_ = State::kWaiting;
     std::shared_ptr<PeerDial> dial_;

@@ -45,6 +45,7 @@ public:
     }
     void send_shared(PeerId to, std::uint8_t channel, std::span<const Payload> front,
                      std::string rest) override;
+    void send_control(PeerId to, std::uint8_t channel, std::string frame) override;
     void ask(const std::string& address, std::string question, std::uint64_t timeout_ms,
              std::function<void(Result<std::string>)> done) override;
 
@@ -54,6 +55,9 @@ private:
         std::shared_ptr<PeerLink> link = {};
         std::shared_ptr<PeerVisitor> visitor = {};  // Its messages come here.
         std::shared_ptr<PeerVisitor> held = {};     // Waits until `visitor` is known to be dead.
+        // The control connection of the same process.  It can outlive `visitor`, so that the last
+        // frames of a process that exits are still read.
+        std::shared_ptr<PeerVisitor> control = {};
     };
 
     void on_hello(PeerVisitor& visitor) override;
@@ -63,6 +67,7 @@ private:
     void admit(asio::ip::tcp::socket socket, std::string from);
     std::optional<PeerRefusalReason> objection(const PeerHello& hello) const;
     void let_in(const std::shared_ptr<PeerVisitor>& visitor);
+    void on_control_hello(PeerVisitor& visitor);
     void refuse(PeerVisitor& visitor, PeerRefusalReason reason);
     PeerLink& link_of(PeerId peer);
     void tell(PeerEvent::Kind kind, PeerId peer);
@@ -164,6 +169,7 @@ void Transporter::remove_peer(PeerId peer) {
     if (entry.link != nullptr) entry.link->close();
     if (entry.visitor != nullptr) entry.visitor->close();
     if (entry.held != nullptr) entry.held->close();
+    if (entry.control != nullptr) entry.control->close();
 }
 
 void Transporter::send_shared(PeerId to, std::uint8_t channel, std::span<const Payload> front,
@@ -174,6 +180,15 @@ void Transporter::send_shared(PeerId to, std::uint8_t channel, std::span<const P
         return;
     }
     found->second.link->send(channel, front, std::move(rest));
+}
+
+void Transporter::send_control(PeerId to, std::uint8_t channel, std::string frame) {
+    const auto found = peers_.find(to);
+    if (found == peers_.end() || found->second.link == nullptr) {
+        ++context_->stats.dropped_unconnected;
+        return;
+    }
+    found->second.link->send_control(channel, std::move(frame));
 }
 
 void Transporter::ask(const std::string& address, std::string question, std::uint64_t timeout_ms,
@@ -227,7 +242,20 @@ std::optional<PeerRefusalReason> Transporter::objection(const PeerHello& hello) 
     return std::nullopt;
 }
 
+// Accepts a control connection only from the process whose data connection was accepted, so that
+// a second process with the same node id cannot bypass the probe.
+void Transporter::on_control_hello(PeerVisitor& visitor) {
+    const auto found = peers_.find(visitor.hello().from);
+    const bool is_accepted = found != peers_.end() && found->second.visitor != nullptr &&
+                             found->second.visitor->hello() == visitor.hello();
+    if (!is_accepted) return visitor.refuse(PeerRefusalReason::kNotReady);
+    if (const auto former = std::exchange(found->second.control, visitor.shared_from_this()))
+        former->close();
+    visitor.welcome();
+}
+
 void Transporter::on_hello(PeerVisitor& visitor) {
+    if (visitor.is_control()) return on_control_hello(visitor);
     tell_claim(visitor.hello());
     if (const auto reason = objection(visitor.hello())) return refuse(visitor, *reason);
     const auto self = visitor.shared_from_this();
@@ -265,6 +293,7 @@ void Transporter::let_in(const std::shared_ptr<PeerVisitor>& visitor) {
     Peer& peer = peers_[hello.from];
     peer.held = nullptr;
     if (peer.visitor != nullptr) std::exchange(peer.visitor, nullptr)->close();
+    if (peer.control != nullptr) std::exchange(peer.control, nullptr)->close();
     peer.visitor = visitor;
     visitor->welcome();
     std::erase_if(told_, [&](const auto& told) { return told.first == hello.from; });
@@ -309,6 +338,7 @@ void Transporter::on_gone(PeerVisitor& visitor) {
     if (found == peers_.end()) return;
     Peer& peer = found->second;
     if (peer.held == self) peer.held = nullptr;
+    if (peer.control == self) peer.control = nullptr;
     if (peer.visitor != self) return;
     peer.visitor = nullptr;
     tell(PeerEvent::Kind::kGone, found->first);

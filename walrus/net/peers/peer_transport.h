@@ -2,7 +2,8 @@
 //
 // A node dials each of its peers and sends its frames on that connection; the peer's frames come on
 // the one that the peer dials.  So there is no question of who dials, no connection that both
-// want to replace, and a way that is cut in one direction stays usable in the other.
+// want to replace, and a way that is cut in one direction stays usable in the other.  Frames of
+// send_control() use a second connection, so that they pass the socket buffers that hold data.
 //
 // Who a node is a member with is the metadata log's decision: a peer of the same cluster is let in
 // unless it was removed, also when it is not known here yet, and the address that it tells is where
@@ -51,6 +52,9 @@ struct PeerTransportOptions {
     // Of one peer.  Frames are dropped while so much waits; one that finds less goes, whatever its
     // size.
     std::uint64_t max_unsent_bytes = 64 << 20;
+    // Additional queue space for small frames and control frames once max_unsent_bytes is reached.
+    // A failover of 100,000 partitions sends about 10 MB of small frames to each broker.
+    std::uint64_t reserve_bytes = 32 << 20;
     std::uint32_t max_peers = 256;
     // Connections at one time of which nobody knows yet who it is, or who ask.
     std::uint32_t max_strangers = 64;
@@ -92,6 +96,7 @@ struct PeerStatus {
     std::string address = {};
     bool is_connected = false;  // We send to it.
     bool is_accepted = false;   // It sends to us.
+    bool has_control_connection = false;
     std::uint64_t unsent_bytes = 0;
     std::uint64_t round_trip_ms = 0;  // Of the last ping.
 };

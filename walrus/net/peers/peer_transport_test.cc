@@ -490,6 +490,7 @@ TEST_F(PeerTransportTest, AFrameThatFindsLittleUnsentGoesWhateverItsSize) {
     auto options = quick();
     options.max_unsent_bytes = 1000;
     options.max_frame_bytes = 1 << 20;
+    options.reserve_bytes = 0;
     start(1, options);
     start(2);
     meet(1, 2);
@@ -501,6 +502,82 @@ TEST_F(PeerTransportTest, AFrameThatFindsLittleUnsentGoesWhateverItsSize) {
     });
     wait_for("2 got 1/0 500000 bytes");
     EXPECT_EQ(stats(1).dropped_full, 2U);
+}
+
+// --- control frames ---
+
+TEST_F(PeerTransportTest, AControlFrameOvertakesAFullDataQueue) {
+    constexpr int kFrames = 32;
+    auto options = quick();
+    options.max_unsent_bytes = kFrames << 20;
+    options.reserve_bytes = 0;
+    start(1, options);
+    start(2);
+    meet(1, 2);
+    const auto has_control = [&] { return nodes_[1].transport->peers()[0].has_control_connection; };
+    for (int i = 1; !loop_.run(has_control); ++i) {
+        send(1, 2, "round trip");
+        wait_for("2 got 1/0 round trip", i);
+    }
+    loop_.run([&] {
+        for (int i = 0; i <= kFrames; ++i) nodes_[1].transport->send(2, 1, std::string(1 << 20, 0));
+        nodes_[1].transport->send_control(2, 1, "heartbeat");
+    });
+    wait_for("2 got 1/1 1048576 bytes", kFrames);
+    wait_for("2 got 1/1 heartbeat");
+    EXPECT_EQ(stats(1).dropped_full, 1U);
+    EXPECT_NE(notes_with("2 got 1/1").back(), "2 got 1/1 heartbeat");
+    EXPECT_EQ(stats(1).connects, 1U);
+}
+
+// The empty Welcome is that of a release without control connections.
+TEST_F(PeerTransportTest, ControlFramesAndSmallFramesUseTheReserveOfAFullQueue) {
+    auto options = quick();
+    options.max_unsent_bytes = 1000;
+    options.reserve_bytes = 10'000;
+    options.ping_ms = 60'000;
+    start(1, options);
+    RawListener older;
+    introduce(1, 2, older.address());
+    older.accept();
+    EXPECT_EQ(older.receive(), PeerFrameKind::kHello);
+    older.send(frame_of(PeerFrameKind::kWelcome, ""));
+    wait_for("1 connected 2");
+    loop_.run([&] {
+        PeerTransport& transport = *nodes_[1].transport;
+        transport.send(2, 0, std::string(50'000, 'x'));
+        transport.send(2, 0, std::string(990, 'x'));
+        EXPECT_EQ(transport.stats().dropped_full, 1U);
+        transport.send_control(2, 0, std::string(990, 'x'));
+        for (int i = 0; i < 90; ++i) transport.send(2, 0, std::string(90, 'x'));
+        EXPECT_EQ(transport.stats().dropped_full, 1U);
+        transport.send(2, 0, "beyond the reserve");
+        EXPECT_EQ(transport.stats().dropped_full, 2U);
+    });
+    for (int i = 0; i < 92; ++i) EXPECT_EQ(older.receive(), PeerFrameKind::kMessage);
+}
+
+TEST_F(PeerTransportTest, OnlyTheAcceptedProcessMayOpenAControlConnection) {
+    start(1);
+    const auto control_hello = [](std::uint64_t incarnation) {
+        return frame_of(
+            PeerFrameKind::kControlHello,
+            encode_hello(
+                {.cluster = kTestCluster, .from = 2, .incarnation = incarnation, .to = 1}));
+    };
+    SocketClient data(port(1));
+    data.send(hello_frame(2, 1, 7));
+    EXPECT_EQ(receive(data), std::pair(PeerFrameKind::kWelcome, std::string("\x01")));
+    SocketClient other(port(1));
+    other.send(control_hello(8));
+    EXPECT_EQ(receive_refusal(other), PeerRefusalReason::kNotReady);
+    SocketClient control(port(1));
+    control.send(control_hello(7));
+    EXPECT_EQ(receive(control)->first, PeerFrameKind::kWelcome);
+    control.send(frame_of(PeerFrameKind::kMessage, "vote"));
+    data.send(frame_of(PeerFrameKind::kMessage, "batch"));
+    wait_for("1 got 2/0 vote");
+    wait_for("1 got 2/0 batch");
 }
 
 // --- questions ---

@@ -43,7 +43,8 @@ void PeerVisitor::on_frame(const PeerFrame& frame) {
 
 void PeerVisitor::on_greeting(const PeerFrame& frame) {
     if (frame.kind == PeerFrameKind::kQuestion) return on_question(frame.payload);
-    if (frame.kind != PeerFrameKind::kHello) return bad_input();
+    is_control_ = frame.kind == PeerFrameKind::kControlHello;
+    if (frame.kind != PeerFrameKind::kHello && !is_control_) return bad_input();
     auto hello = decode_hello(frame.payload);
     if (!hello && hello.error().code == Errc::kUnsupported)
         return refuse(PeerRefusalReason::kOtherVersion);
@@ -85,6 +86,7 @@ void PeerVisitor::on_peer_frame(const PeerFrame& frame) {
             return;
         case PeerFrameKind::kPong: return host_.on_alive(*this);
         case PeerFrameKind::kHello:
+        case PeerFrameKind::kControlHello:
         case PeerFrameKind::kWelcome:
         case PeerFrameKind::kRefusal:
         case PeerFrameKind::kQuestion:
@@ -107,7 +109,7 @@ void PeerVisitor::welcome() {
     state_ = State::kPeer;
     since_ms_ = context_->loop.now_ms();
     wire_->set_limit(context_->options.max_frame_bytes);
-    wire_->send(PeerFrameKind::kWelcome, 0, {});
+    wire_->send(PeerFrameKind::kWelcome, 0, std::string(1, kOffersControlConnection));
 }
 
 void PeerVisitor::hold() {
@@ -139,7 +141,7 @@ void PeerVisitor::end() {
 
 void PeerVisitor::on_broken(std::string_view why) {
     const auto self = shared_from_this();
-    if (state_ == State::kPeer)
+    if (state_ == State::kPeer && !is_control_)
         log(LogLevel::kInfo, "peer: broker " + std::to_string(hello_.from) + " at " +
                                  from_address_ + " disconnected: " + std::string(why));
     close();

@@ -48,6 +48,8 @@ public:
     const PeerHello& hello() const { return hello_; }
     const std::string& from_address() const { return from_address_; }
     bool is_stranger() const { return state_ != State::kPeer; }
+    // Returns true if this is a peer's second connection, which carries its control frames.
+    bool is_control() const { return is_control_; }
     std::uint64_t since_ms() const { return since_ms_; }
 
     void on_frame(const PeerFrame& frame) override;
@@ -71,6 +73,7 @@ private:
     const std::shared_ptr<PeerWire> wire_;
     State state_ = State::kStranger;
     PeerHello hello_;
+    bool is_control_ = false;
     std::uint64_t since_ms_ = 0;  // When it came into this state.
 };
 

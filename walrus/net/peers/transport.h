@@ -60,6 +60,11 @@ public:
         for (const Payload& piece : front) frame += piece.text();
         send(to, channel, std::move(frame) + rest);
     }
+    // Sends a frame that must not wait behind data, such as a Raft message or a heartbeat.  The
+    // frame may overtake frames of send(), and the frames queued by send() never cause its loss.
+    virtual void send_control(PeerId to, std::uint8_t channel, std::string frame) {
+        send(to, channel, std::move(frame));
+    }
 
     // One question to whoever listens at `address`, before this node belongs to a cluster.
     // kTimeout: no answer; kUnsupported: it speaks another version; kIo: nobody is there;
