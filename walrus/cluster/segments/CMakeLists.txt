@@ -1,11 +1,14 @@
 set(cluster_segments_sources
   balance.cc controller.cc copy_proof.cc read_rounds.cc lost_ends.cc message_codec.cc node_damage.cc
   node_metadata.cc node_tick.cc replica.cc retention.cc rollover.cc seal_coordinator.cc
+  node_repair.cc repair_planner.cc
+
   segment_leader.cc segment_node.cc tail_copier.cc)
 
 walrus_room(cluster_segments
   HEADERS controller.h copy_proof.h read_rounds.h lost_ends.h message.h message_codec.h output.h
           replica.h rollover.h seal_coordinator.h segment_leader.h segment_node.h tail_copier.h
+          repair_planner.h
   SOURCES ${cluster_segments_sources}
   DEPS    walrus::base walrus::cluster_metadata walrus::records
   TESTS   balance_test.cc read_rounds_test.cc lost_ends_test.cc message_codec_test.cc

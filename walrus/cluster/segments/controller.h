@@ -13,6 +13,7 @@
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/segments/lost_ends.h"
 #include "walrus/cluster/segments/output.h"
+#include "walrus/cluster/segments/repair_planner.h"
 #include "walrus/cluster/segments/seal_coordinator.h"
 
 namespace walrus::cluster {
@@ -80,10 +81,6 @@ private:
     std::size_t serving() const;
     void propose_seal(const Topic& topic, const SealCoordinator::Found& found, Output& out);
     std::optional<NextSegment> place_next(const Topic& topic);
-    void repair(const Topic& topic, const Segment& segment, Output& out);
-    void ask_for_copies(const SegmentKey& key, const Segment& segment, std::size_t count,
-                        Output& out);
-    void ask_again(Output& out);
     void balance(Output& out) const;
     template <class Reply>
     void pass_on(NodeId from, const Reply& reply, Output& out);
@@ -113,15 +110,8 @@ private:
     std::optional<Index> calm_at_;  // Of the metadata, when watch() found nothing to do.
     std::uint64_t seen_tick_ = 0;   // Since when.
     std::map<SegmentKey, Running> seals_;
-    // Nodes that are to make a copy of a segment, and do not have it yet; in ticks.
-    struct Asked {
-        std::vector<NodeId> nodes = {};
-        std::uint64_t since = 0;
-        std::uint64_t wait = 0;
-        std::uint64_t next = 0;
-    };
-    std::map<SegmentKey, Asked> asked_;
     KnownLoads loads_;
+    RepairPlanner repairs_;
     LostEnds lost_ends_;
 };
 

@@ -109,16 +109,6 @@ void SegmentNode::drop_copies(TopicId id) {
     for (const SegmentKey& key : unwanted) remove_copy(key);
 }
 
-// A repair ends when the metadata names this node as a holder.
-void SegmentNode::finish_copies(TopicId topic) {
-    std::erase_if(copies_, [&](const auto& entry) {
-        if (entry.first.topic != topic) return false;
-        const Segment* segment = state_.segment(entry.first);
-        const Replica* copy = replica(entry.first);
-        return segment == nullptr || copy == nullptr || (is_member(*segment) && copy->complete());
-    });
-}
-
 void SegmentNode::update_reign(const Topic& topic) {
     const SegmentKey key{topic.id, topic.last().number};
     const bool leads =

@@ -214,36 +214,6 @@ void SegmentNode::handle(NodeId from, const NodeHeartbeat& body) {
     controller_.heard(from, body);
 }
 
-void SegmentNode::handle(NodeId, const CopyRequest& body) {
-    const Segment* segment = state_.segment(body.key);
-    if (segment == nullptr || segment->state != SegmentState::kSealed) return;
-    if (copies_.contains(body.key)) return;
-    const Replica* own = find_replica(body.key);
-    if (own != nullptr && own->damaged()) return;  // It has to go first.
-    // A source had something else.  The last copy stays, whatever it is.
-    if (own != nullptr && own->corrupt()) {
-        if (another_holder(*segment) == nullptr) return;
-        remove_copy(body.key);
-    }
-    if (find_replica(body.key) == nullptr) create_copy(body.key.topic, *segment);
-    // Another source each time, in case one cannot.
-    const std::size_t holders = segment->replicas.size();
-    for (std::size_t i = 0; i < holders; ++i) {
-        const ReplicaId& source = segment->replicas[(ticks_ + i) % holders];
-        const Node* node = state_.node(source.node);
-        if (node == nullptr || !node->serves() || source == self_) continue;
-        TailCopier copier({.self = self_.node,
-                           .key = body.key,
-                           .epoch = std::max(segment->epoch, find_replica(body.key)->promised()),
-                           .source = source,
-                           .target = self_,
-                           .end = {segment->length, segment->bytes, segment->chain}});
-        copier.start(out_);
-        copies_.emplace(body.key, std::move(copier));
-        return;
-    }
-}
-
 // --- disk ---
 
 void SegmentNode::persisted(const SegmentKey& key, std::uint64_t ticket) {

@@ -152,7 +152,6 @@ private:
     void update_reign(const Topic& topic);
     void load_producers(Reign& reign, const Topic& topic);
     void begin_reign(Reign& reign, ProducerTable producers);
-    void finish_copies(TopicId topic);
 
     // node_tick.cc
     // Something is under way there: it is looked at with every tick.
@@ -165,6 +164,9 @@ private:
     void hurry_rollover(TopicId topic);
     void propose_rollover(const Reign& reign, const Topic& topic);
     std::optional<NextSegment> place_next(const Reign& reign, const Topic& topic);
+
+    // node_repair.cc
+    void finish_copies(TopicId topic);
     bool is_hopeless(const TailCopier& copier, const Segment& segment) const;
     void tick_copies();
     void heal_copies();
