@@ -295,9 +295,8 @@ bool SegmentLoad::segment_is_whole(const cluster::Topic& topic, const cluster::S
     missing_ = topic.name + "." + std::to_string(segment.number) + ":";
     for (const cluster::ReplicaId& copy : segment.replicas) {
         SimSegments* node = running(copy.node);
-        const cluster::Replica* replica = node != nullptr ? node->node().replica(key) : nullptr;
-        const bool complete = replica != nullptr && node->self() == copy && replica->complete() &&
-                              !replica->damaged();
+        const bool complete =
+            node != nullptr && node->self() == copy && node->node().holds_complete(key);
         missing_ += " node " + std::to_string(copy.node) + (complete ? " whole" : " not whole");
         whole += complete ? 1U : 0U;
     }

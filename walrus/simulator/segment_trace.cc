@@ -198,14 +198,14 @@ void SegmentTrace::compare(Story& story, const SimSegments& node,
 }
 
 void SegmentTrace::learn(Story& story, const SimSegments& node) {
-    const cluster::Replica* replica = node.node().replica(story.key);
-    if (replica == nullptr) return;
+    const std::optional<cluster::Mark> end = node.node().stored_end(story.key);
+    if (!end) return;
     const std::uint64_t number = story.copy_number(node.self());
     Copy& copy = story.copies[number - 1];
     // Shorter: it was cut, or dropped and made anew.  Its writes tell, which come next.
-    if (copy.aware || replica->end().length < copy.length) return;
+    if (copy.aware || end->length < copy.length) return;
     copy.aware = true;
-    line(story, node.self().node, "Learn", {{"copy", number}, {"length", replica->end().length}});
+    line(story, node.self().node, "Learn", {{"copy", number}, {"length", end->length}});
 }
 
 // --- disks ---

@@ -228,11 +228,7 @@ void SimSegments::applied(const raft::Entry& entry, const cluster::CommandResult
     }
     if (options_.trace != nullptr)
         options_.trace->applied(*this, as_bytes(entry.data.text()), result);
-    if (result.topic != 0) {
-        node_->metadata_changed(result.topic);
-    } else {
-        node_->nodes_changed();
-    }
+    node_->metadata_changed(result);
     handled();
     options_.watcher->applied(*this, id, result);
 }

@@ -352,11 +352,10 @@ void ClusterMember::Impl::apply(const raft::Entry& command) {
     if (result.topic != 0) {
         tell_of_segment(result);
         changed_topics_.insert(result.topic);
-        segments_->metadata_changed(result.topic);
     } else {
         nodes_changed_ = true;
-        segments_->nodes_changed();
     }
+    segments_->metadata_changed(result);
     proposals_->applied(command, result);
 }
 

@@ -94,24 +94,6 @@ Status SegmentHost::receive(net::PeerId from, const Payload& frame) {
     return {};
 }
 
-void SegmentHost::metadata_changed(cluster::TopicId id) {
-    node_->metadata_changed(id);
-    const cluster::Topic* topic = state_.topic(id);
-    if (topic == nullptr) return;
-    // What was sealed, perhaps, and what was opened.
-    auto at = topic->segments.rbegin();
-    for (int i = 0; i < 2 && at != topic->segments.rend(); ++i, ++at) {
-        touched_.push_back({id, at->first});
-    }
-}
-
-void SegmentHost::metadata_replaced() {
-    node_->metadata_replaced();
-    for (const auto& [id, topic] : state_.data().topics) {
-        for (const auto& [number, segment] : topic.segments) touched_.push_back({id, number});
-    }
-}
-
 Status SegmentHost::work(SegmentEffects& effects) {
     do {
         WALRUS_RETURN_IF_ERROR(report_durable());
@@ -146,10 +128,12 @@ void SegmentHost::take(cluster::Output output, SegmentEffects& effects) {
     // The disk first: it works while the messages are made.
     for (cluster::DiskWrite& each : output.writes) write(std::move(each));
     send(output.messages);
+    touched_.insert(touched_.end(), output.readable.begin(), output.readable.end());
     for (const cluster::DiskRead& read : output.reads) read_for_peer(read);
     std::ranges::move(output.proposals, std::back_inserter(effects.proposals));
     answer(output.appends, effects);
     answer(output.reads_done, effects);
+    for (const cluster::SegmentKey& key : output.retired) readable_.erase(key);
     node_->recycle(std::move(output));
 }
 
@@ -325,7 +309,8 @@ void SegmentHost::read_for_peer(const cluster::DiskRead& request) {
 
 void SegmentHost::note_damage(const cluster::SegmentKey& key, const Error& error) {
     const cluster::Replica* copy = node_->replica(key);
-    if (!replica_store::is_damage(error) || copy == nullptr || copy->damaged()) return;
+    if (!replica_store::is_damage(error) || !node_->stored_end(key)) return;
+    if (copy != nullptr && copy->damaged()) return;
     log(LogLevel::kError,
         "this broker's replica of segment " + std::to_string(key.segment) + " of partition id " +
             std::to_string(key.topic) + " is corrupt: " + error.to_string() +
@@ -387,7 +372,9 @@ void SegmentHost::note_readable(SegmentEffects& effects) {
     touched_.erase(std::unique(touched_.begin(), touched_.end()), touched_.end());
     for (const cluster::SegmentKey& key : touched_) {
         const std::uint64_t length = readable_length(key);
-        if (length == 0) {
+        // A retired replica does not grow.
+        if (length == 0 || node_->replica(key) == nullptr) {
+            if (length > 0) effects.readable.push_back(key);
             readable_.erase(key);
             continue;
         }

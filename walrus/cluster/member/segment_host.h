@@ -61,9 +61,8 @@ public:
     void tick(std::uint64_t wall_ms);
     // kCorruption: no message of `from`; it was dropped.
     Status receive(net::PeerId from, const Payload& frame);
-    void metadata_changed(cluster::TopicId topic);
-    void metadata_replaced();
-    void nodes_changed() { node_->nodes_changed(); }
+    void metadata_changed(const cluster::CommandResult& result) { node_->metadata_changed(result); }
+    void metadata_replaced() { node_->metadata_replaced(); }
     void node_lost(cluster::NodeId node) { node_->node_lost(node); }
     void transfer(cluster::TopicId topic, cluster::NodeId to) { node_->transfer(topic, to); }
     void ask_for_copy(const cluster::SegmentKey& key) { node_->ask_for_copy(key); }

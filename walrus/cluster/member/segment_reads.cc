@@ -29,7 +29,7 @@ std::vector<ReadBatch> placed(replica_store::Found found, Offset base, Offset en
 
 std::uint64_t SegmentHost::readable_length(const cluster::SegmentKey& key) const {
     const cluster::Replica* copy = node_->replica(key);
-    if (copy == nullptr) return 0;
+    if (copy == nullptr) return node_->readable_length(key);
     const cluster::SegmentLeader* leader = node_->leader(key.topic);
     if (leader == nullptr || leader->key() != key) return copy->readable_length();
     // Others may be ahead of this node's own disk.
@@ -44,7 +44,7 @@ Offset SegmentHost::readable_end(cluster::TopicId id) const {
         // A copy without records still says that there is nothing before its base but what others
         // hold.
         const cluster::SegmentKey key{id, at->first};
-        if (node_->replica(key) != nullptr) return at->second.base + readable_length(key);
+        if (node_->stored_end(key)) return at->second.base + readable_length(key);
     }
     return topic->log_start_offset();
 }
@@ -103,7 +103,7 @@ std::vector<TimedStretch> SegmentHost::times(cluster::TopicId id) const {
         const replica_store::CopyIndex* index = store_->index(key);
         const std::uint64_t readable = readable_length(key);
         if (index == nullptr || readable == 0) continue;
-        replica_store::Place next{.length = readable, .bytes = node_->replica(key)->end().bytes};
+        replica_store::Place next{.length = readable, .bytes = node_->stored_end(key)->bytes};
         const std::size_t first = times.size();
         for (auto at = index->places().rbegin(); at != index->places().rend(); ++at) {
             if (at->length < next.length && at->latest_ms != replica_store::kAnyTime) {

@@ -3,10 +3,12 @@ set(cluster_segments_sources
   node_metadata.cc node_tick.cc replica.cc retention.cc rollover.cc seal_coordinator.cc
   node_repair.cc repair_planner.cc
 
+  node_producers.cc node_replicas.cc producer_scan.cc retired_replicas.cc
   segment_leader.cc segment_node.cc tail_copier.cc)
 
 walrus_room(cluster_segments
-  HEADERS controller.h copy_proof.h read_rounds.h lost_ends.h message.h message_codec.h output.h
+  HEADERS producer_scan.h retired_replicas.h
+          controller.h copy_proof.h read_rounds.h lost_ends.h message.h message_codec.h output.h
           replica.h rollover.h seal_coordinator.h segment_leader.h segment_node.h tail_copier.h
           repair_planner.h
   SOURCES ${cluster_segments_sources}

@@ -117,7 +117,7 @@ TEST(LostEnds, TheEndOfASealedSegmentIsGivenUpWhenNoCopyHasIt) {
     EXPECT_EQ(after.first().lost_records, 2U);
     EXPECT_EQ(after.segment(2)->base, Offset{3});
     EXPECT_EQ(fault_of(nodes.state().data()), std::nullopt);
-    EXPECT_TRUE(nodes.node(1).replica({topic, 1})->complete());
+    EXPECT_TRUE(nodes.node(1).holds_complete({topic, 1}));
     const auto request = nodes.append(topic, "e");
     ASSERT_TRUE(nodes.done(request));
     EXPECT_EQ(nodes.done(request)->outcome, AppendOutcome::kCommitted);
@@ -131,7 +131,7 @@ TEST(LostEnds, TheEndOfASealedSegmentComesFromACopyThatHasIt) {
     nodes.start(2);
     nodes.run(300);
     EXPECT_EQ(nodes.state().topic(topic)->first().length, 3U);
-    EXPECT_TRUE(nodes.node(2).replica({topic, 1})->complete());
+    EXPECT_TRUE(nodes.node(2).holds_complete({topic, 1}));
 }
 
 TEST(LostEnds, NothingIsGivenUpThatALiveCopyHas) {
@@ -145,7 +145,7 @@ TEST(LostEnds, NothingIsGivenUpThatALiveCopyHas) {
         nodes.start(id);
     }
     nodes.run(2 * kMinuteTicks);
-    EXPECT_FALSE(nodes.node(2).replica({topic, 1})->complete()) << "it cannot get the end";
+    EXPECT_FALSE(nodes.node(2).holds_complete({topic, 1})) << "it cannot get the end";
     EXPECT_EQ(nodes.state().topic(topic)->first().length, 3U);
     EXPECT_EQ(nodes.state().topic(topic)->first().replicas.size(), 3U);
 }

@@ -1,91 +1,93 @@
 // What a node does when the metadata has changed.
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
-#include "walrus/base/bytes.h"
-#include "walrus/cluster/metadata/mutants.h"
 #include "walrus/cluster/segments/segment_node.h"
 
 namespace walrus::cluster {
 namespace {
 
-// Who knows the producers' state where segment `number` begins.  Empty segments know nothing; the
-// last one with records knows everything before it.
-const Segment* producers_source(const Topic& topic, SegmentNumber number) {
-    const Segment* source = nullptr;
-    for (const auto& [earlier, segment] : topic.segments) {
-        if (earlier < number && segment.length > 0) source = &segment;
-    }
-    return source;
-}
+// The number of segments that one step of a sweep visits.  It takes a few milliseconds.
+constexpr std::size_t kSweepSegments = 8000;
+// What a partition costs in a sweep beyond its segments, in the same unit.
+constexpr std::size_t kSweepPartitionCost = 3;
 
 }  // namespace
 
-void SegmentNode::update_topic(TopicId id) {
+void SegmentNode::metadata_changed(const CommandResult& result) {
+    if (result.topic == 0) return nodes_changed();
+    const TopicId id = result.topic;
     controller_.update(id, out_);
-    const Topic* topic = state_.topic(id);
-    if (topic != nullptr) {
-        for (const auto& [number, segment] : topic->segments) update_copy(id, segment);
+    if (const Topic* topic = state_.topic(id)) {
+        // A command changes the segment that it names, and perhaps opens the next one.
+        const auto last = std::prev(topic->segments.end());
+        const auto first = last == topic->segments.begin() ? last : std::prev(last);
+        const Segment* named = topic->segment(result.segment);
+        if (named != nullptr && named->number < first->first) update_copy(id, *named);
+        for (auto at = first; at != topic->segments.end(); ++at) update_copy(id, at->second);
     }
+    finish_update(id);
+    settle();
+}
+
+void SegmentNode::metadata_replaced() {
+    sweep_next_ = 0;
+    // No client waits at the start, and the restored replicas serve nothing until they are visited.
+    sweep(std::exchange(has_started_, true) ? kSweepSegments : ~std::size_t{0});
+    settle();
+}
+
+void SegmentNode::continue_sweep() {
+    if (!swept_ && is_up_to_date()) {
+        swept_ = true;
+        sweep_next_ = 0;
+    }
+    sweep(kSweepSegments);
+}
+
+void SegmentNode::sweep(std::size_t max_segments) {
+    for (std::size_t cost = 0; sweep_next_ && cost < max_segments; cost += kSweepPartitionCost) {
+        const TopicId id = next_known_partition(*sweep_next_);
+        if (id == 0) return sweep_next_.reset();
+        sweep_next_ = id + 1;
+        controller_.update(id, out_);
+        if (const Topic* topic = state_.topic(id)) {
+            for (const auto& [number, segment] : topic->segments) update_copy(id, segment);
+            cost += topic->segments.size();
+        }
+        drop_retired(id, true);
+        finish_update(id);
+    }
+}
+
+TopicId SegmentNode::next_known_partition(TopicId first) const {
+    TopicId next = retired_.next_partition(first);
+    const auto consider = [&](TopicId id) { next = next == 0 ? id : std::min(next, id); };
+    if (const auto at = replicas_.lower_bound({first, 0}); at != replicas_.end())
+        consider(at->first.topic);
+    if (const auto at = restored_.lower_bound({first, 0}); at != restored_.end())
+        consider(at->first.topic);
+    if (const auto at = reigns_.lower_bound(first); at != reigns_.end()) consider(at->first);
+    const auto& topics = state_.data().topics;
+    if (const auto at = topics.lower_bound(first); at != topics.end()) consider(at->first);
+    return next;
+}
+
+void SegmentNode::finish_update(TopicId id) {
     drop_copies(id);
-    if (topic == nullptr) {
-        const auto reign = reigns_.find(id);
-        if (reign == reigns_.end()) return;
-        if (reign->second.leader) reign->second.leader->abandon(out_);
-        reigns_.erase(reign);
-        return;
-    }
+    const Topic* topic = state_.topic(id);
+    if (topic == nullptr) return end_reign(id);
     finish_copies(id);
     update_reign(*topic);
+    retire_copies(*topic);
 }
 
-void SegmentNode::update_copy(TopicId topic, const Segment& segment) {
-    const SegmentKey key{topic, segment.number};
-    // Old metadata may name this node for a copy that it has given up since, with its promises: a
-    // new one would take what the old leader still sends, and acknowledge what is lost.
-    const bool believes_it = is_up_to_date() || mutant_on(Mutant::kWipedDiskCounts);
-    const bool is_new = is_member(segment) && believes_it;
-    if (find_replica(key) == nullptr && (is_new || restored_.contains(key))) {
-        create_copy(topic, segment);
-    }
-    if (Replica* replica = find_replica(key)) replica->update(segment, out_);
-}
-
-void SegmentNode::create_copy(TopicId topic, const Segment& segment) {
-    const SegmentKey key{topic, segment.number};
-    RestoredReplica restored{.promised = segment.epoch};
-    if (auto found = restored_.extract(key); !found.empty()) {
-        restored = std::move(found.mapped());
-    } else if (segment.state == SegmentState::kSealing && is_member(segment)) {
-        // Nothing was ever stored here under this disk, so nothing was promised either.
-        restored.promised = Epoch{};
-    }
-    // The stream of writes goes on behind a removal that is under way.
-    if (const auto gone = removing_.find(key); gone != removing_.end()) {
-        restored.last_ticket = gone->second;
-    }
-    const auto [at, fresh] = replicas_.try_emplace(key, topic, segment, self_, std::move(restored));
-    at->second.update(segment, out_);
-}
-
-// Copies go only when the metadata says so: the topic or segment was deleted, or others hold the
-// sealed segment.  What it does not know (yet) is kept.
-bool SegmentNode::is_unwanted(const SegmentKey& key) const {
-    const Topic* topic = state_.topic(key.topic);
-    if (topic == nullptr) return state_.was_deleted(key.topic);
-    const Segment* segment = topic->segment(key.segment);
-    if (segment == nullptr) return key.segment < topic->first().number;
-    return segment->state == SegmentState::kSealed && !is_member(*segment) &&
-           !copies_.contains(key);
-}
-
-void SegmentNode::remove_copy(const SegmentKey& key) {
-    const Replica* copy = replica(key);
-    const std::uint64_t ticket = copy != nullptr ? copy->last_ticket() + 1 : 1;
-    out_.writes.push_back({.key = key, .ticket = ticket, .operation = RemoveCopy{}});
-    removing_[key] = ticket;
-    replicas_.erase(key);
-    restored_.erase(key);
+void SegmentNode::end_reign(TopicId id) {
+    const auto reign = reigns_.find(id);
+    if (reign == reigns_.end()) return;
+    if (reign->second.leader) reign->second.leader->abandon(out_);
+    reigns_.erase(reign);
 }
 
 // A restarted node applies old metadata again, which may not name copies that were made since.  Its
@@ -93,20 +95,6 @@ void SegmentNode::remove_copy(const SegmentKey& key) {
 bool SegmentNode::is_up_to_date() const {
     const Node* self = state_.node(options_.id);
     return self != nullptr && self->boot == options_.boot;
-}
-
-void SegmentNode::drop_copies(TopicId id) {
-    if (!is_up_to_date() && !mutant_on(Mutant::kDropByOldMetadata)) return;
-    std::vector<SegmentKey> unwanted;
-    for (auto at = replicas_.lower_bound({id, 0}); at != replicas_.end(); ++at) {
-        if (at->first.topic != id) break;
-        if (is_unwanted(at->first)) unwanted.push_back(at->first);
-    }
-    for (auto at = restored_.lower_bound({id, 0}); at != restored_.end(); ++at) {
-        if (at->first.topic != id) break;
-        if (is_unwanted(at->first)) unwanted.push_back(at->first);
-    }
-    for (const SegmentKey& key : unwanted) remove_copy(key);
 }
 
 void SegmentNode::update_reign(const Topic& topic) {
@@ -122,8 +110,7 @@ void SegmentNode::update_reign(const Topic& topic) {
         if (previous.key.segment + 1 == key.segment && previous.leader &&
             previous.leader->drained())
             settle_ticks = previous.leader->settle_ticks_left();
-        if (found->second.leader) found->second.leader->abandon(out_);
-        reigns_.erase(found);
+        end_reign(topic.id);
     }
     if (!leads || reigns_.contains(topic.id)) return;
     Reign& reign = reigns_[topic.id];
@@ -132,29 +119,6 @@ void SegmentNode::update_reign(const Topic& topic) {
     reign.settle_ticks = settle_ticks;
     wake(reign);
     load_producers(reign, topic);
-}
-
-void SegmentNode::load_producers(Reign& reign, const Topic& topic) {
-    const Segment* source = producers_source(topic, reign.key.segment);
-    if (source == nullptr || source->replicas.empty()) return begin_reign(reign, {});
-    const SegmentKey key{topic.id, source->number};
-    const Replica* own = replica(key);
-    if (own != nullptr && own->complete()) return begin_reign(reign, own->producers());
-    const ReplicaId& holder = source->replicas[reign.asked++ % source->replicas.size()];
-    send(holder.node, ProducersRequest{key, source->length});
-}
-
-void SegmentNode::handle(NodeId, const ProducersReply& body) {
-    const auto found = reigns_.find(body.key.topic);
-    const Topic* topic = state_.topic(body.key.topic);
-    if (found == reigns_.end() || topic == nullptr || found->second.leader || !body.known) return;
-    // An answer to an earlier reign of this node may come late: it does not know what was appended
-    // since, and batches would be taken twice.
-    const Segment* source = producers_source(*topic, found->second.key.segment);
-    if (source == nullptr || source->number != body.key.segment) return;
-    auto table = ProducerTable::decode(as_bytes(body.table.text()));
-    // Another holder is asked at the next tick.
-    if (table) begin_reign(found->second, *std::move(table));
 }
 
 void SegmentNode::begin_reign(Reign& reign, ProducerTable producers) {

@@ -28,10 +28,8 @@ void SegmentNode::tick(std::uint64_t wall_ms) {
         }
     }
     tick_reigns();
-    if (!swept_ && is_up_to_date()) {
-        swept_ = true;
-        metadata_replaced();
-    }
+    continue_sweep();
+    retire_idle_copies();
     tick_copies();
     controller_.tick(wall_ms, out_);
     settle();
@@ -68,7 +66,8 @@ void SegmentNode::tick_reign(Reign& reign) {
 
 void SegmentNode::look_at(Reign& reign, std::uint32_t ticks) {
     const Topic* topic = state_.topic(reign.key.topic);
-    if (topic == nullptr) return;
+    // After a snapshot, the sweep may not have ended this epoch yet.
+    if (topic == nullptr || topic->last().number != reign.key.segment) return;
     if (!reign.leader) {
         if (ticks_ % options_.propose_ticks == 0) load_producers(reign, *topic);
         return;

@@ -119,10 +119,12 @@ struct Output {
     // Replicas that hold all of their sealed segment, have no write in flight, and whose producer
     // table is no longer needed.  The store may forget the table and keep the rest on disk only.
     std::vector<SegmentKey> retired = {};
+    // Replicas of which the metadata has made more records readable.
+    std::vector<SegmentKey> readable = {};
 
     bool empty() const {
         return messages.empty() && writes.empty() && reads.empty() && proposals.empty() &&
-               appends.empty() && reads_done.empty() && retired.empty();
+               appends.empty() && reads_done.empty() && retired.empty() && readable.empty();
     }
 };
 

@@ -30,7 +30,8 @@ Replica::Replica(TopicId topic, const Segment& segment, ReplicaId self, Restored
       tail_(std::move(restored.tail)),
       ticket_(restored.last_ticket),
       persisted_(restored.last_ticket),
-      lossy_(restored.lossy) {
+      lossy_(restored.lossy),
+      knows_producers_(restored.knows_producers) {
     if (trusted_.length == 0) trusted_.chain = chain_start(key_, sealed_end(segment));
     end_ = tail_.empty() ? trusted_ : tail_.back().end;
     durable_ = end_.length;
@@ -44,6 +45,11 @@ std::uint64_t Replica::readable_length() const {
     if (sealed_) return std::min(durable_, sealed_->length);
     if (mutant_on(Mutant::kShowsWhatIsDurable)) return durable_;
     return std::min(durable_, high_watermark_);
+}
+
+void Replica::set_producers(ProducerTable producers) {
+    producers_ = std::move(producers);
+    knows_producers_ = true;
 }
 
 bool Replica::complete() const {
@@ -302,7 +308,7 @@ void Replica::on(NodeId from, const ConfirmRequest& request, Output& out) {
 
 void Replica::on(NodeId from, const ProducersRequest& request, Output& out) {
     ProducersReply reply{.key = key_};
-    reply.known = complete() && sealed_->length == request.length;
+    reply.known = complete() && knows_producers_ && sealed_->length == request.length;
     if (reply.known) reply.table = Payload(producers_.encode());
     out.messages.push_back({self_.node, from, reply});
 }

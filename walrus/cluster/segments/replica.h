@@ -100,6 +100,10 @@ public:
     bool damaged() const { return damaged_; }
     bool lossy() const { return lossy_; }
     const ProducerTable& producers() const { return producers_; }  // At trusted().
+    // Returns false if the replica was retired, and producers() is therefore incomplete.
+    bool knows_producers() const { return knows_producers_; }
+    void set_producers(ProducerTable producers);
+    bool has_writes_in_flight() const { return persisted_ < ticket_ || !waiting_.empty(); }
     std::uint64_t last_ticket() const { return ticket_; }
 
     // All of the state as bytes: copies with equal bytes behave alike.  For comparing.
@@ -159,6 +163,7 @@ private:
     std::uint64_t persisted_ = 0;
     std::vector<Waiting> waiting_;  // By ticket.
     bool lossy_ = false;
+    bool knows_producers_ = true;
     bool corrupt_ = false;
     bool failed_ = false;
     bool damaged_ = false;

@@ -9,31 +9,20 @@
 namespace walrus::cluster {
 
 SegmentNode::SegmentNode(const SegmentNodeOptions& options, const ClusterState& state,
-                         std::map<SegmentKey, RestoredReplica> restored)
+                         std::map<SegmentKey, RestoredReplica> restored,
+                         const std::vector<RetiredReplica>& retired)
     : options_(options),
       self_{options.id, options.disk},
       state_(state),
       restored_(std::move(restored)),
+      retired_(retired),
       controller_(options.controller, options.id, state) {}
 
-void SegmentNode::metadata_changed(TopicId topic) {
-    update_topic(topic);
-    settle();
-}
-
-void SegmentNode::metadata_replaced() {
-    std::vector<TopicId> topics;
-    for (const auto& [key, replica] : replicas_) topics.push_back(key.topic);
-    for (const auto& [key, replica] : restored_) topics.push_back(key.topic);
-    for (const auto& [id, reign] : reigns_) topics.push_back(id);
-    for (const auto& [id, topic] : state_.data().topics) topics.push_back(id);
-    std::ranges::sort(topics);
-    topics.erase(std::unique(topics.begin(), topics.end()), topics.end());
-    for (const TopicId id : topics) update_topic(id);
-    settle();
-}
-
 void SegmentNode::nodes_changed() {
+    // Most commands that name no partition are offset commits and steps of transactions.
+    Index newest = 0;
+    for (const auto& [id, node] : state_.data().nodes) newest = std::max(newest, node.version);
+    if (std::exchange(nodes_version_, newest) == newest) return;
     controller_.update_nodes(out_);
     const Node* self = state_.node(options_.id);
     const bool is_draining = self != nullptr && self->state == NodeState::kDraining;
@@ -95,6 +84,7 @@ void SegmentNode::recycle(Output used) {
     used.appends.clear();
     used.reads_done.clear();
     used.retired.clear();
+    used.readable.clear();
     out_ = std::move(used);
 }
 
@@ -115,11 +105,6 @@ Output SegmentNode::take_output() {
     }
     busy_.clear();
     return std::exchange(out_, {});
-}
-
-Replica* SegmentNode::find_replica(const SegmentKey& key) {
-    const auto found = replicas_.find(key);
-    return found == replicas_.end() ? nullptr : &found->second;
 }
 
 SegmentLeader* SegmentNode::find_leader(const SegmentKey& key) {
@@ -175,11 +160,6 @@ void SegmentNode::handle(NodeId from, const ConfirmRequest& body) {
     if (Replica* replica = find_replica(body.key)) replica->on(from, body, out_);
 }
 
-void SegmentNode::handle(NodeId from, const ProducersRequest& body) {
-    if (Replica* replica = find_replica(body.key)) return replica->on(from, body, out_);
-    send(from, ProducersReply{.key = body.key});
-}
-
 void SegmentNode::handle(NodeId from, const AppendReply& body) {
     if (SegmentLeader* leader = find_leader(body.key)) {
         leader->on(from, body, out_);
@@ -199,6 +179,7 @@ void SegmentNode::handle(NodeId from, const ReadReply& body) {
         proof_->on(from, body, out_);
         end_proof();
     }
+    continue_producer_scan(from, body);
     controller_.on(from, body, out_);
 }
 
@@ -217,7 +198,10 @@ void SegmentNode::handle(NodeId from, const NodeHeartbeat& body) {
 // --- disk ---
 
 void SegmentNode::persisted(const SegmentKey& key, std::uint64_t ticket) {
-    if (Replica* replica = find_replica(key)) replica->persisted(ticket, out_);
+    if (const auto found = replicas_.find(key); found != replicas_.end()) {
+        found->second.persisted(ticket, out_);
+        if (found->second.complete()) may_retire_.insert(key.topic);
+    }
     const auto gone = removing_.find(key);
     if (gone != removing_.end() && ticket >= gone->second) removing_.erase(gone);
     settle();
@@ -294,16 +278,6 @@ void SegmentNode::confirm_read(std::uint64_t request, TopicId topic) {
     wake(found->second);
     found->second.leader->confirm_read(request, out_);
     settle();
-}
-
-std::uint64_t SegmentNode::readable_length(const SegmentKey& key) const {
-    const Replica* found = replica(key);
-    return found == nullptr ? 0 : found->readable_length();
-}
-
-const Replica* SegmentNode::replica(const SegmentKey& key) const {
-    const auto found = replicas_.find(key);
-    return found == replicas_.end() ? nullptr : &found->second;
 }
 
 const SegmentLeader* SegmentNode::leader(TopicId topic) const {

@@ -7,8 +7,7 @@
 //
 //   step(message), tick(wall_ms), append(...), persisted(key, ticket), read_done(...), ...
 //   state.apply(index, entry)        the driver's ClusterState, then at once:
-//   metadata_changed(result.topic)   (metadata_replaced() after a snapshot, and once at the start;
-//                                     nodes_changed() when the command was about no topic)
+//   metadata_changed(result)         (metadata_replaced() after a snapshot, and once at the start)
 //   Output out = take_output()
 //       send(out.messages)            at once; losing, delaying, repeating them is allowed
 //       out.writes                    each segment's in order; a crash keeps a prefix;
@@ -24,13 +23,16 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/segments/controller.h"
 #include "walrus/cluster/segments/copy_proof.h"
 #include "walrus/cluster/segments/output.h"
+#include "walrus/cluster/segments/producer_scan.h"
 #include "walrus/cluster/segments/replica.h"
+#include "walrus/cluster/segments/retired_replicas.h"
 #include "walrus/cluster/segments/segment_leader.h"
 
 namespace walrus::cluster {
@@ -53,14 +55,15 @@ struct SegmentNodeOptions {
 // One thread at a time.  `state` must outlive it.
 class SegmentNode {
 public:
-    // `restored`: every copy that the store found.
+    // `restored` and `retired` are the replicas that the store found.
     SegmentNode(const SegmentNodeOptions& options, const ClusterState& state,
-                std::map<SegmentKey, RestoredReplica> restored);
+                std::map<SegmentKey, RestoredReplica> restored,
+                const std::vector<RetiredReplica>& retired = {});
 
-    void metadata_changed(TopicId topic);
+    // A command was applied with this result.
+    void metadata_changed(const CommandResult& result);
+    // Any partition may have changed.  Except at the start, a large state takes several ticks.
     void metadata_replaced();
-    // A node registered, or its state changed.
-    void nodes_changed();
     // This node leads the metadata log, or no longer.
     void set_controller(bool active);
     // The process of another node has ended, says the network.  It may be wrong.
@@ -96,7 +99,12 @@ public:
 
     // One past the last record of this copy that consumers may read; 0 without a copy.
     std::uint64_t readable_length(const SegmentKey& key) const;
+    // Returns null if there is no such replica, or if it is retired.
     const Replica* replica(const SegmentKey& key) const;
+    // Returns the end of the replica, retired or not, or nothing if there is no such replica.
+    std::optional<Mark> stored_end(const SegmentKey& key) const;
+    // Returns true if this broker holds all of the sealed segment, without known corruption.
+    bool holds_complete(const SegmentKey& key) const;
     // Copies that cannot be read whole, and are not replaced yet.
     std::size_t damaged_copies() const;
     const SegmentLeader* leader(TopicId topic) const;
@@ -134,24 +142,48 @@ private:
     void handle(NodeId from, const CopyRequest& body);
     void handle(NodeId from, const HandOver& body);
 
+    // Acts if a broker has registered or changed its state since the last call.
+    void nodes_changed();
     // Steps what this node says to itself until it has nothing more to say.
     void settle();
     void send(NodeId to, MessageBody body);
-    Replica* find_replica(const SegmentKey& key);
     SegmentLeader* find_leader(const SegmentKey& key);
     bool is_member(const Segment& segment) const;
 
     // node_metadata.cc
-    void update_topic(TopicId id);
+    // A sweep compares every partition with the metadata, a few thousand segments per step.
+    void continue_sweep();
+    void sweep(std::size_t max_segments);
+    // Returns the lowest id from `first` on that the metadata or this broker knows, or 0.
+    TopicId next_known_partition(TopicId first) const;
+    // Does what follows once the partition's replicas have seen the metadata.
+    void finish_update(TopicId id);
+    bool is_up_to_date() const;
+    void update_reign(const Topic& topic);
+    void begin_reign(Reign& reign, ProducerTable producers);
+    void end_reign(TopicId id);
+
+    // node_replicas.cc
+    // Returns the replica, which is created or revived if necessary, or null if there is none.
+    Replica* find_replica(const SegmentKey& key);
     void update_copy(TopicId topic, const Segment& segment);
     void create_copy(TopicId topic, const Segment& segment);
-    void remove_copy(const SegmentKey& key);
-    bool is_up_to_date() const;
+    // Retires the partition's complete replicas, except the one that has the newest producers.
+    void retire_copies(const Topic& topic);
+    void retire_idle_copies();
     bool is_unwanted(const SegmentKey& key) const;
+    void write_removal(const SegmentKey& key, std::uint64_t last_ticket);
+    void remove_copy(const SegmentKey& key);
+    bool may_drop_copies() const;
     void drop_copies(TopicId topic);
-    void update_reign(const Topic& topic);
+    // Removes unwanted retired replicas: all of them, or only those at the partition's start.
+    void drop_retired(TopicId id, bool check_all);
+
+    // node_producers.cc
+    // Returns the segment whose replicas know the producers at the base of segment `number`.
+    static const Segment* producers_source(const Topic& topic, SegmentNumber number);
     void load_producers(Reign& reign, const Topic& topic);
-    void begin_reign(Reign& reign, ProducerTable producers);
+    void continue_producer_scan(NodeId from, const ReadReply& reply);
 
     // node_tick.cc
     // Something is under way there: it is looked at with every tick.
@@ -187,6 +219,10 @@ private:
     const ClusterState& state_;
     std::map<SegmentKey, RestoredReplica> restored_;  // Not yet explained by the metadata.
     std::map<SegmentKey, Replica> replicas_;
+    RetiredReplicas retired_;
+    std::set<TopicId> may_retire_;  // Partitions with a replica that was revived or completed.
+    std::set<TopicId> retiring_;    // Those of them that are being checked.
+    std::optional<ProducerScan> producer_scan_;
     std::map<SegmentKey, std::uint64_t> removing_;  // Last tickets of copies that are going.
     std::map<TopicId, Reign> reigns_;
     std::vector<TopicId> awake_;
@@ -201,8 +237,11 @@ private:
     std::vector<TopicId> busy_;            // Told so by out_.
     std::vector<TopicId> unsent_;          // With batches that came since the last output.
     std::uint64_t ticks_ = 1;
-    std::uint64_t wall_ms_ = 0;  // Of the last tick.
-    bool swept_ = false;         // Since this run is registered.
+    std::uint64_t wall_ms_ = 0;          // Of the last tick.
+    Index nodes_version_ = 0;            // The highest Node::version that nodes_changed() has seen.
+    std::optional<TopicId> sweep_next_;  // Nothing: no sweep is running.
+    bool has_started_ = false;
+    bool swept_ = false;  // Since this run is registered.
 };
 
 }  // namespace walrus::cluster

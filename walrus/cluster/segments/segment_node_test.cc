@@ -283,7 +283,7 @@ TEST(SegmentNode, MissingCopiesOfSealedSegmentsAreMadeElsewhere) {
     nodes.run(300);
     const Segment& first = nodes.state().topic(topic)->first();
     EXPECT_EQ(first.replicas, (std::vector{copy_on(1), copy_on(2), copy_on(4)}));
-    EXPECT_TRUE(nodes.node(4).replica({topic, 1})->complete());
+    EXPECT_TRUE(nodes.node(4).holds_complete({topic, 1}));
     // The node comes back: its copy is no longer wanted and goes.
     nodes.start(3);
     EXPECT_FALSE(nodes.disk(3).copies.contains({topic, 1}));
@@ -314,7 +314,7 @@ TEST(SegmentNode, ARepairWhoseSourceDiesGoesOnFromAnotherHolder) {
     nodes.run(300);
     EXPECT_EQ(nodes.state().topic(topic)->first().replicas,
               (std::vector{copy_on(1), copy_on(3), copy_on(4)}));
-    EXPECT_TRUE(nodes.node(4).replica(key)->complete());
+    EXPECT_TRUE(nodes.node(4).holds_complete(key));
 }
 
 // Of two damaged copies each may have what the other lacks.
@@ -338,7 +338,7 @@ TEST(SegmentNode, ADamagedCopyIsMadeAnewOnceAnotherIsSeenToBeWhole) {
 
     last_of(3) = Payload("b");
     nodes.run(500);
-    EXPECT_TRUE(nodes.node(1).replica(key)->complete());
+    EXPECT_TRUE(nodes.node(1).holds_complete(key));
     EXPECT_FALSE(nodes.node(1).replica(key)->damaged());
     EXPECT_EQ(last_of(1).text(), "b");
     EXPECT_EQ(nodes.state().topic(topic)->first().replicas.size(), 3U);
@@ -369,7 +369,7 @@ TEST(SegmentNode, ADamagedCopyStaysWhileTheOthersAreTooFew) {
     nodes.start(2);
     nodes.run(500);
     EXPECT_FALSE(nodes.node(1).replica(key)->damaged());
-    EXPECT_TRUE(nodes.node(1).replica(key)->complete());
+    EXPECT_TRUE(nodes.node(1).holds_complete(key));
     EXPECT_GT(reads, 0U);
 }
 
@@ -381,7 +381,7 @@ TEST(SegmentNode, AnOpenSegmentWithADamagedCopyIsSucceeded) {
     nodes.node(3).found_damaged({topic, 1});
     nodes.run(500);
     EXPECT_EQ(nodes.last(topic).number, 2U);
-    EXPECT_TRUE(nodes.node(3).replica({topic, 1})->complete());
+    EXPECT_TRUE(nodes.node(3).holds_complete({topic, 1}));
     EXPECT_FALSE(nodes.node(3).replica({topic, 1})->damaged());
     EXPECT_EQ(outcome(nodes, nodes.append(topic, "b")), AppendOutcome::kCommitted);
 }

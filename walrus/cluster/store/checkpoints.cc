@@ -25,7 +25,7 @@ constexpr std::uint32_t kPatientCalls = 50;
 FindTrusted trusted_by(const cluster::SegmentNode& node) {
     return [&node](const cluster::SegmentKey& key) -> std::optional<Trusted> {
         const cluster::Replica* copy = node.replica(key);
-        if (copy == nullptr) return {};
+        if (copy == nullptr || !copy->knows_producers()) return {};
         return Trusted{copy->trusted(), &copy->producers()};
     };
 }

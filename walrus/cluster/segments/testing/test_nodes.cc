@@ -46,9 +46,7 @@ CommandResult TestNodes::apply(CommandBody body) {
         state_->apply(state_->applied_index() + 1, Command{.body = std::move(body)});
     if (!result.applied()) return result;
     for (auto& [id, member] : members_) {
-        if (!member.node) continue;
-        if (result.topic != 0) member.node->metadata_changed(result.topic);
-        if (result.topic == 0) member.node->nodes_changed();
+        if (member.node) member.node->metadata_changed(result);
     }
     return result;
 }
