@@ -223,6 +223,8 @@ void ClusterMember::Impl::tick() {
     operators_->tick();
     if (registered_) version_upgrade_->tick(leads_);
     drop_departed();
+    constexpr std::size_t kOffsetsReclaimedPerTick = 4096;
+    state_.reclaim_deleted_offsets(kOffsetsReclaimedPerTick);
     if (ticks_ % kRegisterTicks == 1) register_self();
     turn();
     const bool had_space = std::exchange(has_space_, !segments_->out_of_space());
@@ -396,6 +398,9 @@ Status ClusterMember::Impl::restore(Bytes snapshot) {
 // Registers this run until the state says so.
 void ClusterMember::Impl::register_self() {
     if (registered_ || registering_) return;
+    if (options_.is_new && cluster::cluster_origin(state_.data()) == 0)
+        proposals_->add(cluster::record_cluster_origin(options_.max_cluster_version),
+                        loop_.now_ms() + options_.propose_timeout_ms, [](const auto&) {});
     if (file_.cluster_version > cluster::kClusterVersion1 &&
         cluster::version_state(state_.data()).entry_version == 0)
         return set_first_version();

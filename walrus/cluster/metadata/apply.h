@@ -23,6 +23,7 @@ CommandResult apply_body(ClusterData& data, Index index, const DropSegments& com
 CommandResult apply_body(ClusterData& data, Index index, const AcquireCursor& command);
 CommandResult apply_body(ClusterData& data, Index index, const CommitCursors& command);
 CommandResult apply_body(ClusterData& data, Index index, const DeleteCursor& command);
+CommandResult apply_body(ClusterData& data, Index index, const ChangeOffsets& command);
 CommandResult apply_body(ClusterData& data, Index index, const InitProducer& command);
 CommandResult apply_body(ClusterData& data, Index index, const ExpireProducers& command);
 CommandResult apply_body(ClusterData& data, Index index, const TrimTopics& command);
@@ -43,6 +44,8 @@ Topic* find_topic(ClusterData& data, TopicId id);
 // The highest log end that is possible.  The high watermark of an unsealed segment is not known
 // here: who proposes an offset looks at that.
 Offset offset_limit(const Topic& topic);
+// Stores the offsets that a transaction commits, except those of deleted partitions.
+void settle_offsets(ClusterData& data, Index index, const std::vector<CursorCommit>& commits);
 // It meets the topic's sealed segments.
 bool can_begin(const Topic& topic, const Compacted& compacted);
 // kApplied: the segment may open after `base`, with the ack quorum in `ack_quorum`.

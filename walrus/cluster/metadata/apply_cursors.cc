@@ -1,4 +1,6 @@
 // Cursors: one owner at a time; but for a group's, never backwards and never beyond what exists.
+#include <algorithm>
+
 #include "walrus/cluster/metadata/apply.h"
 #include "walrus/cluster/metadata/mutants.h"
 
@@ -10,7 +12,7 @@ bool is_registered(const ClusterData& data, const LeaderId& owner) {
     return node != data.nodes.end() && node->second.boot == owner.boot && node->second.serves();
 }
 
-Outcome commit_one(ClusterData& data, const CursorCommit& commit) {
+Outcome commit_one(ClusterData& data, Index index, const CursorCommit& commit) {
     Topic* topic = find_topic(data, commit.topic);
     if (topic == nullptr) return Outcome::kNotFound;
     const auto found = topic->cursors.find(commit.consumer);
@@ -25,7 +27,55 @@ Outcome commit_one(ClusterData& data, const CursorCommit& commit) {
     if (bound && commit.offset > offset_limit(*topic)) return Outcome::kOutOfRange;
     cursor.offset = commit.offset;
     cursor.note = commit.note;
+    data.group_index.store(commit.consumer, commit.topic, index, false);
     return Outcome::kApplied;
+}
+
+// Returns true if the group's offset in the partition is newer than what the proposer has seen.
+// Changes without a guard follow the earlier changes of their own command, which the proposer knew.
+bool has_newer_offset(const ClusterData& data, Index index, const GroupOffsetChanges& changes,
+                      TopicId partition) {
+    const auto topic = data.topics.find(partition);
+    if (topic == data.topics.end()) return false;
+    const auto cursor = topic->second.cursors.find(changes.group);
+    if (cursor == topic->second.cursors.end()) return false;
+    const Index generation = cursor->second.generation;
+    return generation > changes.observed_index && (generation != index || !changes.guard.empty());
+}
+
+Outcome check_offset_changes(const ClusterData& data, Index index,
+                             const GroupOffsetChanges& changes) {
+    const auto is_too_large = [](const OffsetWrite& write) {
+        return write.note.metadata.size() > kMaxCommitMetadataBytes;
+    };
+    if (changes.group.empty() || changes.group.size() > kMaxNameBytes ||
+        std::ranges::any_of(changes.commits, is_too_large))
+        return Outcome::kInvalid;
+    const auto guard = data.notes.find(changes.guard);
+    if (guard != data.notes.end() && guard->second.version > changes.observed_index)
+        return Outcome::kStaleVersion;
+    const auto is_newer = [&](TopicId id) { return has_newer_offset(data, index, changes, id); };
+    const bool conflicts = std::ranges::any_of(changes.commits, is_newer, &OffsetWrite::topic) ||
+                           std::ranges::any_of(changes.deletions, is_newer);
+    return conflicts ? Outcome::kStaleVersion : Outcome::kApplied;
+}
+
+void apply_offset_changes(ClusterData& data, Index index, const GroupOffsetChanges& changes) {
+    for (const OffsetWrite& write : changes.commits) {
+        Topic* const topic = find_topic(data, write.topic);
+        if (topic == nullptr) continue;
+        const Cursor cursor{.offset = write.offset,
+                            .generation = index,
+                            .note = write.note,
+                            .expire_time_ms = write.expire_time_ms};
+        const bool is_new = topic->cursors.insert_or_assign(changes.group, cursor).second;
+        data.group_index.store(changes.group, write.topic, index, is_new);
+    }
+    for (const TopicId partition : changes.deletions) {
+        Topic* const topic = find_topic(data, partition);
+        if (topic != nullptr && topic->cursors.erase(changes.group) > 0)
+            data.group_index.erase(changes.group, partition, index);
+    }
 }
 
 }  // namespace
@@ -65,21 +115,22 @@ CommandResult apply_body(ClusterData& data, Index index, const AcquireCursor& co
     cursor.generation = index;
     cursor.owner = command.owner;
     topic->cursors[command.consumer] = cursor;
+    data.group_index.store(command.consumer, topic->id, index, !exists);
     return result;
 }
 
-CommandResult apply_body(ClusterData& data, Index, const CommitCursors& command) {
+CommandResult apply_body(ClusterData& data, Index index, const CommitCursors& command) {
     if (command.commits.empty() || command.commits.size() > kMaxCommitsPerCommand) {
         return rejected(Outcome::kInvalid);
     }
     CommandResult result;
     for (const CursorCommit& commit : command.commits) {
-        result.items.push_back(commit_one(data, commit));
+        result.items.push_back(commit_one(data, index, commit));
     }
     return result;
 }
 
-CommandResult apply_body(ClusterData& data, Index, const DeleteCursor& command) {
+CommandResult apply_body(ClusterData& data, Index index, const DeleteCursor& command) {
     Topic* topic = find_topic(data, command.topic);
     if (topic == nullptr) return rejected(Outcome::kNotFound);
     CommandResult result{.topic = topic->id};
@@ -90,8 +141,38 @@ CommandResult apply_body(ClusterData& data, Index, const DeleteCursor& command) 
         result.outcome = Outcome::kStaleVersion;
     } else {
         topic->cursors.erase(found);
+        data.group_index.erase(command.consumer, topic->id, index);
     }
     return result;
+}
+
+CommandResult apply_body(ClusterData& data, Index index, const ChangeOffsets& command) {
+    // An earlier release does not know this command.
+    if (version_state(data).current < kClusterVersion3) return rejected(Outcome::kMalformed);
+    if (command.groups.empty() || command.groups.size() > kMaxCommitsPerCommand)
+        return rejected(Outcome::kInvalid);
+    CommandResult result;
+    for (const GroupOffsetChanges& changes : command.groups) {
+        result.items.push_back(check_offset_changes(data, index, changes));
+        if (result.items.back() == Outcome::kApplied) apply_offset_changes(data, index, changes);
+    }
+    return result;
+}
+
+void settle_offsets(ClusterData& data, Index index, const std::vector<CursorCommit>& commits) {
+    if (commits.empty()) return;
+    const bool records_index = version_state(data).current >= kClusterVersion3;
+    for (const CursorCommit& commit : commits) {
+        Topic* const topic = find_topic(data, commit.topic);
+        if (topic == nullptr) continue;
+        const auto [entry, is_new] = topic->cursors.try_emplace(commit.consumer);
+        Cursor& cursor = entry->second;
+        if (is_new || records_index) cursor.generation = index;
+        cursor.offset = commit.offset;
+        cursor.note = commit.note;
+        cursor.expire_time_ms = 0;
+        data.group_index.store(commit.consumer, commit.topic, index, is_new);
+    }
 }
 
 }  // namespace walrus::cluster

@@ -58,14 +58,7 @@ CommandResult apply_body(ClusterData& data, Index index, const Settle& command) 
         CommandResult noted = apply_body(data, index, SetNotes{command.notes});
         if (!noted.applied()) return noted;
     }
-    for (const CursorCommit& commit : command.cursors) {
-        Topic* const topic = find_topic(data, commit.topic);
-        if (topic == nullptr) continue;
-        Cursor& cursor =
-            topic->cursors.try_emplace(commit.consumer, Cursor{.generation = index}).first->second;
-        cursor.offset = commit.offset;
-        cursor.note = commit.note;
-    }
+    settle_offsets(data, index, command.cursors);
     return {};
 }
 

@@ -114,6 +114,7 @@ CommandResult apply_body(ClusterData& data, Index, const DeleteTopic& command) {
     if (topic->version != command.expect_version) {
         result.outcome = Outcome::kStaleVersion;
     } else {
+        data.group_index.remove_partition(*topic);
         data.topic_ids.erase(topic->name);
         data.topics.erase(command.topic);
     }

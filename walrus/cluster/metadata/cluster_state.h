@@ -15,6 +15,7 @@
 #include "walrus/cluster/metadata/cluster_version.h"
 #include "walrus/cluster/metadata/command.h"
 #include "walrus/cluster/metadata/dedup_table.h"
+#include "walrus/cluster/metadata/group_index.h"
 #include "walrus/cluster/metadata/metadata.h"
 
 namespace walrus::cluster {
@@ -22,7 +23,7 @@ namespace walrus::cluster {
 // Bounds of the state.  They decide outcomes, so all nodes must have the same: constants.
 inline constexpr std::size_t kMaxNodes = 1024;
 inline constexpr std::size_t kMaxTopics = 100'000;
-inline constexpr std::size_t kMaxCursorsPerTopic = 250'000;
+inline constexpr std::size_t kMaxCursorsPerTopic = 250'000;  // Of AcquireCursor only.
 inline constexpr std::size_t kMaxNamedProducers = 100'000;
 inline constexpr std::size_t kMaxNameBytes = 1024;
 inline constexpr std::size_t kMaxAddressBytes = 512;
@@ -49,6 +50,7 @@ struct ClusterData {
     std::map<std::string, KeptNote> notes;
     std::map<std::string, TopicId, std::less<>> topic_ids;  // By name; follows from `topics`.
     std::uint64_t notes_bytes = 0;                          // Follows from `notes`.
+    GroupIndex group_index;                                 // Follows from `topics`.
 
     bool operator==(const ClusterData&) const = default;
 };
@@ -70,6 +72,11 @@ public:
     CommandResult apply(Index index, const Command& command);
     // As it comes from the log.
     CommandResult apply(Index index, Bytes encoded);
+
+    // Frees up to `max_offsets` committed offsets of deleted partitions.  The state stays the same.
+    void reclaim_deleted_offsets(std::size_t max_offsets) {
+        data_.group_index.reclaim(max_offsets);
+    }
 
     const ClusterData& data() const { return data_; }
     Index applied_index() const { return data_.applied_index; }

@@ -12,6 +12,7 @@ namespace walrus::cluster {
 namespace {
 
 constexpr const char* kVersionEntry = "cluster/version";
+constexpr const char* kOriginEntry = "cluster/origin";
 
 std::string support_entry(NodeId node) {
     return fmt::format("{}/{}", kVersionEntry, node);
@@ -94,6 +95,16 @@ SetNotes announce_version_support(NodeId node, const VersionSupport& support) {
     return {{{.name = support_entry(node),
               .text = fmt::format("boot={} max={} holds={:d} confirmed={}", support.boot,
                                   support.max, support.holds, support.confirmed)}}};
+}
+
+SetNotes record_cluster_origin(ClusterVersion version) {
+    return {{{.name = kOriginEntry, .text = fmt::format("max={}", version), .expect_version = 0}}};
+}
+
+ClusterVersion cluster_origin(const ClusterData& data) {
+    const auto found = data.notes.find(kOriginEntry);
+    if (found == data.notes.end()) return 0;
+    return entry_field(found->second.text, "max", ClusterVersion{0});
 }
 
 std::optional<SetNotes> next_version_step(const ClusterData& data) {

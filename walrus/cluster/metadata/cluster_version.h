@@ -66,6 +66,12 @@ SetNotes set_version_state(const VersionState& state);
 bool sets_version_state(const SetNotes& command);
 SetNotes announce_version_support(NodeId node, const VersionSupport& support);
 
+// Returns the command that records which release has created the cluster, by the highest cluster
+// version that the release supports.
+SetNotes record_cluster_origin(ClusterVersion version);
+// Returns the version that record_cluster_origin() has stored, or 0 if the cluster is older.
+ClusterVersion cluster_origin(const ClusterData& data);
+
 // Returns the command with which the controller begins, completes or abandons raising the version.
 // Returns nothing if the controller has to wait.
 std::optional<SetNotes> next_version_step(const ClusterData& data);

@@ -202,6 +202,37 @@ struct DeleteCursor {
     bool operator==(const DeleteCursor&) const = default;
 };
 
+// A consumer group's new committed offset in one partition.
+struct OffsetWrite {
+    TopicId topic = 0;
+    Offset offset = {};
+    CommitNote note = {};
+    std::uint64_t expire_time_ms = 0;  // See Cursor.
+
+    bool operator==(const OffsetWrite&) const = default;
+};
+
+// Commits and deletes offsets of one consumer group, atomically.  Deleted partitions are skipped.
+// Rejected if one of the offsets was committed after `observed_index`, so a delayed command of a
+// former coordinator overwrites nothing.
+struct GroupOffsetChanges {
+    std::string group = {};
+    Index observed_index = 0;  // The applied index of the state on which the proposer decided.
+    std::vector<OffsetWrite> commits = {};
+    std::vector<TopicId> deletions = {};
+    // Unless empty, a metadata entry that must not have been written after `observed_index` either.
+    std::string guard = {};
+
+    bool operator==(const GroupOffsetChanges&) const = default;
+};
+
+// Applies the changes in order, with one outcome for each.  Needs cluster version 3.
+struct ChangeOffsets {
+    std::vector<GroupOffsetChanges> groups = {};
+
+    bool operator==(const ChangeOffsets&) const = default;
+};
+
 // Gives out a producer id.  With a name: the same id with the next epoch, which fences the earlier
 // holder of the name.
 struct InitProducer {
@@ -276,7 +307,7 @@ using CommandBody =
     std::variant<UpsertNode, SetNodeState, CreateTopic, UpdateTopic, DeleteTopic, SealAndOpen,
                  BeginSeal, Seal, UncleanSeal, OpenSegment, ChangeReplicas, DropSegments,
                  AcquireCursor, CommitCursors, DeleteCursor, InitProducer, ExpireProducers,
-                 TrimTopics, SetNotes, Settle, SetCompacted>;
+                 TrimTopics, SetNotes, Settle, SetCompacted, ChangeOffsets>;
 // The first so many of them.
 inline constexpr std::size_t kCommandsOfVersion1 = 17;
 inline constexpr std::size_t kCommandsOfVersion2 = 18;

@@ -46,6 +46,7 @@ std::vector<CommandBody> one_of_each() {
         SetNotes{{{"group/a", "image", 3}, {"group/b", ""}}},
         Settle{"guard", 4, {{"a", "b"}}, {{3, "g", 0, Offset{6}}}},
         SetCompacted{3, 4, {5, Offset{6}, Offset{7}, {{Offset{7}, 8}}}},
+        ChangeOffsets{{{"g", 2, {{3, Offset{4}, {5, 6, "m"}, 7}}, {8}, "group/g"}}},
     };
 }
 

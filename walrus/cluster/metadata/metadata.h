@@ -140,9 +140,13 @@ struct Cursor {
     // Next record to read.  A group's is what its client committed, also when no record has it:
     // Kafka's negative offsets (-1: the end, -2: the start) are here in two's complement.
     Offset offset = {};
-    Index generation = 0;  // Index of the command that gave it to its owner; fences earlier ones.
+    // Index of the command that gave it to its owner, which fences earlier owners.  From cluster
+    // version 3, a consumer group's offset has the index of its last commit.
+    Index generation = 0;
     LeaderId owner = {};
     CommitNote note = {};
+    // When the offset expires, if its commit asked for a retention time.  Otherwise 0.
+    std::uint64_t expire_time_ms = 0;
 
     bool names_record() const { return offset.value >> 63 == 0; }
 

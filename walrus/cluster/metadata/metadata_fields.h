@@ -57,6 +57,7 @@ template <class Io>
 void fields(Io& io, Like<Io, Cursor>& v) {
     io(v.offset, v.generation, v.owner);
     if (io.version() >= 2) io(v.note);
+    if (io.version() >= 5) io(v.expire_time_ms);
 }
 template <class Io>
 void fields(Io& io, Like<Io, TombstoneAge>& v) {
@@ -151,6 +152,18 @@ void fields(Io& io, Like<Io, CommitCursors>& v) {
 template <class Io>
 void fields(Io& io, Like<Io, DeleteCursor>& v) {
     io(v.topic, v.consumer, v.expect_generation);
+}
+template <class Io>
+void fields(Io& io, Like<Io, OffsetWrite>& v) {
+    io(v.topic, v.offset, v.note, v.expire_time_ms);
+}
+template <class Io>
+void fields(Io& io, Like<Io, GroupOffsetChanges>& v) {
+    io(v.group, v.observed_index, v.commits, v.deletions, v.guard);
+}
+template <class Io>
+void fields(Io& io, Like<Io, ChangeOffsets>& v) {
+    io(v.groups);
 }
 template <class Io>
 void fields(Io& io, Like<Io, InitProducer>& v) {

@@ -36,13 +36,16 @@ void fields(Io& io, Like<Io, ClusterData>& v) {
 }
 
 std::string encode(const ClusterData& data) {
-    return wire::encode(kSnapshotVersion, data);
+    const bool is_extended = version_state(data).current >= kClusterVersion3;
+    return wire::encode(is_extended ? kExtendedSnapshotVersion : kSnapshotVersion, data);
 }
 
 Result<ClusterData> decode_snapshot(Bytes bytes) {
-    auto data = wire::decode<ClusterData>(1, kSnapshotVersion, bytes, "snapshot");
+    auto data = wire::decode<ClusterData>(1, kExtendedSnapshotVersion, bytes, "snapshot");
     if (!data) return data;
     for (const auto& [id, topic] : data->topics) data->topic_ids.emplace(topic.name, id);
+    for (const auto& [id, topic] : data->topics)
+        data->group_index.add_partition(topic, data->applied_index);
     for (const auto& [name, note] : data->notes) data->notes_bytes += note_bytes(name, note.text);
     if (const auto fault = fault_of(*data)) {
         return Error{Errc::kCorruption, "cluster snapshot: " + *fault};
