@@ -13,7 +13,7 @@ walrus_room(broker
           transactions/transaction_coordinator.h transactions/transaction_types.h
           transactions/transactional_ids.h
           upgrade/group_offsets.h upgrade/offset_record.h
-          partition/fetch_gaps.h partition/record_validation.h
+          partition/fetch_gaps.h partition/record_validation.h partition/segment_summary.h
   SOURCES partition/abort_search.cc groups/assignments.cc groups/assignors.cc
           partition/batch_cursor.cc call_codec.cc cluster_broker.cc topics/cluster_configs.cc
           compaction/compaction.cc compaction/compaction_plan.cc compaction/compactor.cc

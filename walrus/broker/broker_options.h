@@ -16,7 +16,7 @@ struct ClusterBrokerOptions {
     // otherwise 3, or the number of nodes if there are fewer.
     std::vector<ConfigEntry> topic_defaults = {};
     std::uint32_t max_topics = 10'000;
-    std::uint32_t max_partitions = 1'000;       // Of one topic.
+    std::uint32_t max_partitions = 10'000;      // Of one topic.
     std::uint64_t max_batch_bytes = 1'048'588;  // Of topics that do not say it; as Kafka has it.
     std::uint64_t most_batch_bytes = 4 << 20;   // That go into the nodes' logs.
     // Of appends and PUTs that wait for leaders; beyond, no more are begun (waiting_room.h).

@@ -95,6 +95,7 @@ private:
     };
 
     // --- segment_load_clients.cc ---
+    void raise_cluster_version(SimSegments& node);
     void create_data_topics(SimSegments& node);
     void remove_lost_nodes(SimSegments& node);
     void produce(SimSegments& node);
@@ -145,6 +146,8 @@ private:
     std::uint64_t requests_ = 0;
     std::uint64_t values_ = 0;
     std::uint64_t create_asked_ns_ = 0;
+    std::uint64_t version_asked_ns_ = 0;
+    bool raises_version_ = false;
     std::uint64_t remove_asked_ns_ = 0;
     std::uint64_t last_request_ns_ = 0;
     std::optional<std::uint64_t> healed_ns_;

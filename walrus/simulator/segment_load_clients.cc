@@ -17,6 +17,7 @@ void SegmentLoad::request(SimHost& host) {
     last_request_ns_ = now_ns();
     host.run([&] {
         auto& node = static_cast<SimSegments&>(host.machine(1));
+        raise_cluster_version(node);
         create_data_topics(node);
         remove_lost_nodes(node);
         const std::uint64_t kind = random_.below(100);
@@ -38,6 +39,16 @@ SimSegments& SegmentLoad::leader_or(SimSegments& node, const std::string& name) 
     if (topic == nullptr || random_.chance(1, 10)) return node;
     SimSegments* leader = running(topic->last().leader.node);
     return leader != nullptr ? *leader : node;
+}
+
+// The segment protocol behaves differently from cluster version 3 on, so most runs use it.
+void SegmentLoad::raise_cluster_version(SimSegments& node) {
+    if (!raises_version_ || node.state().cluster_version() == cluster::kMaxClusterVersion ||
+        now_ns() < version_asked_ns_ + kRetryNs)
+        return;
+    version_asked_ns_ = now_ns();
+    node.propose(cluster::set_version_state(
+        {.current = cluster::kMaxClusterVersion, .target = cluster::kMaxClusterVersion}));
 }
 
 void SegmentLoad::create_data_topics(SimSegments& node) {

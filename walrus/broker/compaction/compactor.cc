@@ -35,8 +35,7 @@ void Compactor::close() {
 }
 
 void Compactor::begin_pass() {
-    for (const auto& [id, topic] : core_.state().data().topics)
-        if (core_.leads(topic) && !topic.is_companion()) left_.push_back(id);
+    next_ = core_.state().data().next_topic;
     sweep_at_ms_ = 0;
     go_on();
 }
@@ -45,10 +44,17 @@ void Compactor::go_on() {
     running_.reset();
     // It looks at all topics, so not after each of many small compactions.
     if (core_.loop.now_ms() >= sweep_at_ms_) delete_unused();
-    while (!left_.empty()) {
-        const cluster::Topic* const topic = core_.topic(left_.back());
-        left_.pop_back();
-        if (topic != nullptr && begin(*topic)) return;
+    constexpr std::size_t kPartitionsPerStep = 2'000;
+    const auto& topics = core_.state().data().topics;
+    auto at = topics.lower_bound(next_);
+    for (std::size_t visited = 0; at != topics.begin(); ++visited) {
+        if (visited == kPartitionsPerStep) {
+            timer_ = core_.loop.after_ms(1, [this] { go_on(); });
+            return;
+        }
+        const cluster::Topic& topic = (--at)->second;
+        next_ = topic.id;
+        if (core_.leads(topic) && !topic.is_companion() && begin(topic)) return;
     }
     delete_unused();
     wait();
@@ -107,8 +113,11 @@ void Compactor::delete_unused() {
     sweep_at_ms_ = core_.loop.now_ms() + 1'000;
     std::set<cluster::TopicId> unused;
     const auto& topics = core_.state().data().topics;
-    for (const auto& [id, topic] : topics)
-        if (topic.is_companion() && core_.leads(topic)) unused.insert(id);
+    const auto& ids = core_.state().data().topic_ids;
+    for (auto at = ids.lower_bound(cluster::kCompanionPrefix);
+         at != ids.end() && at->first.starts_with(cluster::kCompanionPrefix); ++at)
+        if (core_.leads(topics.at(at->second))) unused.insert(at->second);
+    if (unused.empty()) return;
     for (const auto& [id, topic] : topics) unused.erase(topic.compacted.companion);
     for (const cluster::TopicId id : unused)
         core_.member->propose(cluster::DeleteTopic{id, topics.at(id).version}, [](const auto&) {});

@@ -33,7 +33,7 @@ private:
     Core& core_;
     std::uint64_t sweep_at_ms_ = 0;  // For delete_unused().
     net::TimerId timer_ = 0;
-    std::vector<cluster::TopicId> left_;  // Of this pass.
+    cluster::TopicId next_ = 0;  // This pass has yet to visit the partitions with lower ids.
     std::shared_ptr<Compaction> running_;
 };
 

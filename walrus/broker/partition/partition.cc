@@ -120,14 +120,15 @@ PartitionInfo ClusterPartition::info() const {
     info.leader = broker_id(core_.leader_of(*found));
     info.leader_epoch = static_cast<std::int32_t>(last.number);
     info.client_epoch = static_cast<std::int32_t>(last.leader_epoch);
-    describe_replicas(core_, *found, info);
+    if (!segments_) segments_ = summarize_segments(*found);
+    describe_replicas(core_, *found, *segments_, info);
     info.log_start_offset = found->log_start_offset();
     info.compacted_end = found->compacted.end;
     info.high_watermark = info.log_end_offset = high_watermark(*found);
     if (const auto* known = ledger())
         info.last_stable_offset =
             std::max(info.log_start_offset, known->stable_end(info.high_watermark));
-    for (const auto& [number, segment] : found->segments) info.size_bytes += segment.bytes;
+    info.size_bytes = segments_->size_bytes;
     if (const cluster::Topic* companion = core_.topic(found->compacted.companion))
         for (const auto& [number, segment] : companion->segments) info.size_bytes += segment.bytes;
     return info;
@@ -548,6 +549,7 @@ void ClusterPartition::watch_the_clock() {
 
 void ClusterPartition::changed() {
     tail_.forget();
+    segments_.reset();
     if (core_.member != nullptr) {
         note_leader();
         recall();

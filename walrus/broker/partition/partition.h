@@ -20,6 +20,7 @@
 #include "walrus/broker/core.h"
 #include "walrus/broker/partition/abort_search.h"
 #include "walrus/broker/partition/record_validation.h"
+#include "walrus/broker/partition/segment_summary.h"
 #include "walrus/broker/partition/time_index.h"
 #include "walrus/records/batch_check.h"
 
@@ -164,6 +165,7 @@ private:
 
     Core& core_;
     const PartitionPlace place_;
+    mutable std::optional<SegmentSummary> segments_;  // Kept until the metadata changes.
     std::uint64_t last_number_ = 0;
     TicketTable<Append> in_flight_;
     std::map<std::uint64_t, Append> held_;  // Found the leader busy.

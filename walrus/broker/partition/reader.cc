@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "walrus/broker/call_codec.h"
+#include "walrus/cluster/metadata/segment_list.h"
 #include "walrus/records/batch_copy.h"
 #include "walrus/records/sparse_writer.h"
 
@@ -17,15 +18,14 @@ namespace {
 
 // The segment that holds the offset, or the first behind it.
 const cluster::Segment* segment_at(const cluster::Topic& topic, Offset offset) {
-    for (auto it = topic.segments.rbegin(); it != topic.segments.rend(); ++it)
-        if (it->second.base <= offset) {
-            const bool is_sealed = it->second.state == cluster::SegmentState::kSealed;
-            const bool is_past = is_sealed && offset >= it->second.base + it->second.length;
-            if (!is_past) return &it->second;
-            if (it == topic.segments.rbegin()) return nullptr;
-            return segment_at(topic, std::prev(it)->second.base);
-        }
-    return nullptr;
+    const cluster::Segment* found = cluster::segment_containing(topic, offset);
+    while (found != nullptr && found->state == cluster::SegmentState::kSealed &&
+           offset >= found->base + found->length) {
+        const auto next = topic.segments.upper_bound(found->number);
+        found = next == topic.segments.end() ? nullptr : &next->second;
+        if (found != nullptr) offset = found->base;
+    }
+    return found;
 }
 
 // One read that goes from copy to copy.

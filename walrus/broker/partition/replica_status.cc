@@ -24,31 +24,34 @@ bool is_reported_alive(const Core& core, cluster::NodeId id) {
 }
 
 // Returns true if the broker lacks a segment that still waits for another replica.
-bool is_catching_up(const Core& core, const cluster::Topic& partition, cluster::NodeId id) {
+bool is_catching_up(const Core& core, const SegmentSummary& segments,
+                    std::uint32_t replication_factor, cluster::NodeId id) {
     const auto is_live = [&](const cluster::ReplicaId& replica) {
         return cluster::is_live_copy(core.state().data(), replica);
     };
-    return std::ranges::any_of(partition.segments, [&](const auto& entry) {
-        const cluster::Segment& segment = entry.second;
-        if (segment.length == 0) return false;
-        const cluster::ReplicaId* const own = segment.replica(id);
-        if (own != nullptr && is_live(*own)) return false;
-        return std::ranges::count_if(segment.replicas, is_live) <
-               partition.config.replication_factor;
+    return std::ranges::any_of(segments.replica_sets, [&](const auto& replicas) {
+        const auto own = std::ranges::find(replicas, id, &cluster::ReplicaId::node);
+        if (own != replicas.end() && is_live(*own)) return false;
+        return std::ranges::count_if(replicas, is_live) < replication_factor;
     });
 }
 
-bool is_in_sync(const Core& core, const cluster::Topic& partition, cluster::NodeId id) {
+bool is_in_sync(const Core& core, const cluster::Topic& partition, const SegmentSummary& segments,
+                cluster::NodeId id) {
     const cluster::ReplicaId* const replica = partition.last().replica(id);
     if (replica == nullptr || !cluster::is_live_copy(core.state().data(), *replica)) return false;
+    if (core.member->is_lagging(partition.last().leader.node, id)) return false;
     const cluster::Topic* const output = core.topic(partition.compacted.companion);
-    return is_reported_alive(core, id) && !is_catching_up(core, partition, id) &&
-           (output == nullptr || !is_catching_up(core, *output, id));
+    return is_reported_alive(core, id) &&
+           !is_catching_up(core, segments, partition.config.replication_factor, id) &&
+           (output == nullptr || !is_catching_up(core, summarize_segments(*output),
+                                                 output->config.replication_factor, id));
 }
 
 std::vector<cluster::NodeId> replica_list(const Core& core, const cluster::Topic& partition) {
     const std::size_t size = partition.config.replication_factor;
     std::vector<cluster::NodeId> list;
+    list.reserve(size);
     const auto add = [&](cluster::NodeId id) {
         const cluster::Node* const node = core.state().node(id);
         const bool is_member = node != nullptr && node->state != cluster::NodeState::kRemoved;
@@ -91,11 +94,14 @@ bool can_open_segment(const Core& core, const cluster::TopicConfig& config) {
 
 }  // namespace
 
-void describe_replicas(const Core& core, const cluster::Topic& partition, PartitionInfo& info) {
+void describe_replicas(const Core& core, const cluster::Topic& partition,
+                       const SegmentSummary& segments, PartitionInfo& info) {
+    info.replicas.reserve(partition.config.replication_factor);
+    info.in_sync.reserve(partition.config.replication_factor);
     for (const cluster::NodeId node : replica_list(core, partition)) {
         const auto id = static_cast<BrokerId>(node);
         info.replicas.push_back(id);
-        if (id == info.leader || is_in_sync(core, partition, node))
+        if (id == info.leader || is_in_sync(core, partition, segments, node))
             info.in_sync.push_back(id);
         else if (!is_reported_alive(core, node))
             info.offline.push_back(id);

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "walrus/broker/core.h"
+#include "walrus/broker/partition/segment_summary.h"
 #include "walrus/broker/types.h"
 
 namespace walrus::broker {
@@ -15,8 +16,10 @@ namespace walrus::broker {
 // The replica list has as many brokers as the replication factor.  It starts with the replicas of
 // the last segment.  Missing places go to assigned brokers, then to dead ones, then to any other.
 // A replica is in sync if it is alive, belongs to the last segment, and is not missing an older
-// segment that is under-replicated.  The leader is always in sync.
-void describe_replicas(const Core& core, const cluster::Topic& partition, PartitionInfo& info);
+// segment that is under-replicated.  A broker that has returned is in sync once it has caught up in
+// all partitions of the leader.  The leader is always in sync.
+void describe_replicas(const Core& core, const cluster::Topic& partition,
+                       const SegmentSummary& segments, PartitionInfo& info);
 
 // Succeeds if a write can be acknowledged now, or once a new segment has replaced the dead
 // replicas.  Otherwise it fails with kResourceExhausted, and the caller must not append.

@@ -10,10 +10,27 @@
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/metadata/segment_list.h"
 
 namespace walrus::broker {
 
 using cluster::Outcome;
+
+namespace {
+
+Status check_partition_limit(const cluster::ClusterState& state, std::string_view topic,
+                             std::size_t added) {
+    const std::size_t present = state.data().topics.size();
+    const std::size_t limit = cluster::max_partitions(state.data());
+    if (present + added <= limit) return {};
+    return Error{
+        Errc::kResourceExhausted,
+        fmt::format("cannot add {} partitions to topic '{}': the cluster has {} of at most "
+                    "{} partitions; delete topics first",
+                    added, topic, present, limit)};
+}
+
+}  // namespace
 
 // A creation, deletion or configuration, shared by the callbacks of its parts.
 struct ClusterBroker::Change {
@@ -55,6 +72,7 @@ Result<cluster::TopicConfig> ClusterBroker::check_new(const TopicSpec& spec) con
                      fmt::format("cannot create topic '{}': the cluster already has {} topics; "
                                  "delete a topic or raise max_topics",
                                  spec.name, topics_.size())};
+    WALRUS_RETURN_IF_ERROR(check_partition_limit(core_.state(), spec.name, spec.partitions));
     auto config = core_.configs.of_new_topic(spec.replication_factor, node_count(), spec.configs);
     if (config) enable_default_timestamp_limit(*config);
     return config;
@@ -134,7 +152,7 @@ void ClusterBroker::make_partition(const std::shared_ptr<Change>& change, std::i
         return cluster::CommandBody(cluster::CreateTopic{
             cluster_topic_name(change->spec.name, index), *config, *std::move(next)});
     };
-    proposer_.propose(
+    proposer_.enqueue(
         std::move(make), [this, change, index](const Result<cluster::CommandResult>& result) {
             if (!result) return change->end_part(result.error());
             if (result->applied()) return change->end_part();
@@ -147,7 +165,7 @@ void ClusterBroker::make_partition(const std::shared_ptr<Change>& change, std::i
 void ClusterBroker::adopt_partition(const std::shared_ptr<Change>& change, cluster::TopicId id) {
     const cluster::Topic* topic = core_.topic(id);
     if (topic == nullptr || topic->config == change->config) return change->end_part();
-    proposer_.propose(
+    proposer_.enqueue(
         [this, change, id]() -> Result<cluster::CommandBody> {
             const cluster::Topic* now = core_.topic(id);
             return cluster::CommandBody(
@@ -163,7 +181,7 @@ void ClusterBroker::adopt_partition(const std::shared_ptr<Change>& change, clust
 // --- dropping ---
 
 void ClusterBroker::drop_partition(const std::shared_ptr<Change>& change, cluster::TopicId id) {
-    proposer_.propose(
+    proposer_.enqueue(
         [this, id]() -> Result<cluster::CommandBody> {
             const cluster::Topic* topic = core_.topic(id);
             return cluster::CommandBody(
@@ -224,7 +242,7 @@ Status ClusterBroker::check_change(const Partitions& partitions, const std::stri
         return Error{Errc::kInvalidArgument,
                      fmt::format("topic '{}' can have at most {} partitions", name,
                                  core_.options.max_partitions)};
-    return {};
+    return check_partition_limit(core_.state(), name, asked.partitions - partitions.count);
 }
 
 // A partition is seen when all before it are there.  What an earlier growth left behind is empty;
@@ -265,7 +283,7 @@ void ClusterBroker::configure(const std::shared_ptr<Change>& change,
             ids.push_back(found->second.by_index[i]->place().topic);
     change->parts_left += ids.size();
     for (const cluster::TopicId id : ids)
-        proposer_.propose(
+        proposer_.enqueue(
             [this, id, configs]() -> Result<cluster::CommandBody> {
                 const cluster::Topic* topic = core_.topic(id);
                 if (topic == nullptr)

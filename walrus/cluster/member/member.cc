@@ -28,6 +28,7 @@ Result<std::unique_ptr<ClusterMember>> ClusterMember::open(const MemberOptions& 
 }
 
 void ClusterMember::step_aside(std::uint64_t timeout_ms, std::function<void(Status)> done) {
+    impl_->segments_->expect_restart();
     impl_->departure_->begin(impl_->loop_.now_ms() + timeout_ms, std::move(done));
 }
 
@@ -92,6 +93,14 @@ std::optional<Offset> ClusterMember::append_now(cluster::TopicId topic,
 void ClusterMember::confirm_read(cluster::TopicId topic, ConfirmCallback done) {
     impl_->segments_->confirm_read(topic, std::move(done));
     (*impl_->wake_)();
+}
+
+bool ClusterMember::is_lagging(cluster::NodeId leader, cluster::NodeId follower) const {
+    return impl_->segments_->node().absent_followers().is_lagging(leader, follower);
+}
+
+std::vector<cluster::NodeId> ClusterMember::lagging_followers() const {
+    return impl_->segments_->node().absent_followers().lagging();
 }
 
 bool ClusterMember::is_unreachable(cluster::NodeId node) const {

@@ -171,6 +171,11 @@ public:
     // Returns true if the broker's process has ended or its heartbeats have been missing for about
     // two seconds.  Unlike the broker's state in the metadata, this needs no Raft quorum.
     bool is_unreachable(cluster::NodeId node) const;
+    // Returns true if `follower` was absent and still lacks records of some open segment that
+    // `leader` leads.  The answer may be about a second old.
+    bool is_lagging(cluster::NodeId leader, cluster::NodeId follower) const;
+    // Returns the brokers for which that is true with any leader.
+    std::vector<cluster::NodeId> lagging_followers() const;
     // Another node that was in the cluster when this run began.
     bool knew_at_start(cluster::NodeId node) const;
     bool was_alone_at_start() const;

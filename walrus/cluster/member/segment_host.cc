@@ -139,7 +139,8 @@ void SegmentHost::take(cluster::Output output, SegmentEffects& effects) {
 
 void SegmentHost::send(const std::vector<cluster::Message>& messages) {
     for (const cluster::Message& message : messages) {
-        if (std::holds_alternative<cluster::NodeHeartbeat>(message.body)) {
+        if (std::holds_alternative<cluster::NodeHeartbeat>(message.body) ||
+            std::holds_alternative<cluster::LaggingFollowers>(message.body)) {
             transport_.send_control(message.to, kSegmentsChannel, cluster::encode(message));
             continue;
         }

@@ -62,6 +62,7 @@ public:
     // kCorruption: no message of `from`; it was dropped.
     Status receive(net::PeerId from, const Payload& frame);
     void metadata_changed(const cluster::CommandResult& result) { node_->metadata_changed(result); }
+    void expect_restart() { node_->expect_restart(); }
     void metadata_replaced() { node_->metadata_replaced(); }
     void node_lost(cluster::NodeId node) { node_->node_lost(node); }
     void transfer(cluster::TopicId topic, cluster::NodeId to) { node_->transfer(topic, to); }
@@ -130,7 +131,6 @@ private:
     void note_readable(SegmentEffects& effects);
     // Of this node's copy.  A copy learns late what is committed; its leader knows at once.
     std::uint64_t readable_length(const cluster::SegmentKey& key) const;
-    const cluster::Segment* segment_at(const cluster::Topic& topic, Offset offset) const;
     // While the other copies acknowledge, what waits here for space must not fill the memory.
     bool holds_too_much() const {
         return store_->out_of_space() && held_bytes_ > options_.store.ring_size_bytes;

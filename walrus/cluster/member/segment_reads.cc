@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "walrus/cluster/member/segment_host.h"
+#include "walrus/cluster/metadata/segment_list.h"
 
 namespace walrus::member {
 namespace {
@@ -49,27 +50,13 @@ Offset SegmentHost::readable_end(cluster::TopicId id) const {
     return topic->log_start_offset();
 }
 
-// Numbers are contiguous and bases ascend.
-const cluster::Segment* SegmentHost::segment_at(const cluster::Topic& topic, Offset offset) const {
-    if (offset >= topic.last().base) return &topic.last();
-    cluster::SegmentNumber low = topic.first().number;
-    cluster::SegmentNumber high = topic.last().number;
-    if (offset < topic.first().base) return nullptr;
-    // The base of `low` is at most the offset, that of `high` is above it.
-    while (high - low > 1) {
-        const cluster::SegmentNumber middle = low + (high - low) / 2;
-        (topic.segment(middle)->base <= offset ? low : high) = middle;
-    }
-    return topic.segment(low);
-}
-
 void SegmentHost::read(cluster::TopicId id, Offset from, std::uint64_t max_bytes,
                        ReadCallback done) {
     const cluster::Topic* topic = state_.topic(id);
     if (topic == nullptr) {
         return done(Error{Errc::kNotFound, "there is no partition with id " + std::to_string(id)});
     }
-    const cluster::Segment* segment = segment_at(*topic, from);
+    const cluster::Segment* segment = cluster::segment_containing(*topic, from);
     if (segment == nullptr) return done(not_here(from));
     const cluster::SegmentKey key{id, segment->number};
     const Offset base = segment->base;

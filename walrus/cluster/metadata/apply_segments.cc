@@ -1,9 +1,11 @@
 // The life of a segment: open, sealing, sealed; and where its copies are.
 #include <algorithm>
+#include <iterator>
 
 #include "walrus/cluster/metadata/apply.h"
 #include "walrus/cluster/metadata/mutants.h"
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/metadata/segment_list.h"
 
 namespace walrus::cluster {
 namespace {
@@ -70,13 +72,17 @@ void keep_what_follows(Topic& topic) {
 }
 
 // The opened segment, for the result.
-void open_next(Topic& topic, const NextSegment& next, Index index, CommandResult& result) {
+void open_next(const ClusterData& data, Topic& topic, const NextSegment& next, Index index,
+               CommandResult& result) {
     const Segment& last = topic.last();
     Segment opened = make_segment(topic.config, last.number + 1, last.end(), next, index);
     const bool is_same_leader = next.counts_leaders && next.leader == last.leader;
     opened.leader_epoch = last.leader_epoch + (is_same_leader ? 0 : 1);
     result.segment = opened.number;
     result.epoch = opened.epoch;
+    // Restarts would otherwise leave a trail of empty segments in an idle partition.
+    if (has_no_offsets(last) && version_state(data).current >= kClusterVersion3)
+        topic.segments.erase(std::prev(topic.segments.end()));
     topic.segments.emplace(opened.number, std::move(opened));
 }
 
@@ -132,7 +138,7 @@ CommandResult apply_body(ClusterData& data, Index index, const SealAndOpen& comm
     seal(segment, command.content, command.next.wall_ms, index);
     segment.replicas = command.holders;
     keep_what_follows(*target.topic);
-    open_next(*target.topic, command.next, index, target.result);
+    open_next(data, *target.topic, command.next, index, target.result);
     return target.result;
 }
 
@@ -169,7 +175,7 @@ CommandResult apply_body(ClusterData& data, Index index, const Seal& command) {
     seal(segment, command.content, command.wall_ms, index);
     segment.replicas = command.holders;
     keep_what_follows(*target.topic);
-    if (command.next) open_next(*target.topic, *command.next, index, target.result);
+    if (command.next) open_next(data, *target.topic, *command.next, index, target.result);
     return target.result;
 }
 
@@ -216,7 +222,7 @@ CommandResult apply_body(ClusterData& data, Index index, const OpenSegment& comm
     } else {
         result.outcome = check_next(data, topic->config, command.next);
     }
-    if (result.applied()) open_next(*topic, command.next, index, result);
+    if (result.applied()) open_next(data, *topic, command.next, index, result);
     return result;
 }
 

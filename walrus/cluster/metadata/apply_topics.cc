@@ -3,6 +3,7 @@
 
 #include "walrus/cluster/metadata/apply.h"
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/metadata/segment_list.h"
 
 namespace walrus::cluster {
 namespace {
@@ -42,14 +43,17 @@ Outcome check_next(const ClusterData& data, const TopicConfig& config, const Nex
     const auto is_leader = [&](const ReplicaId& r) { return r.node == next.leader.node; };
     if (std::ranges::none_of(replicas, is_leader)) return Outcome::kInvalid;
     if (ack_quorum(config, replicas.size()) < config.min_ack) return Outcome::kNotEnoughReplicas;
-    for (const ReplicaId& replica : replicas) {
+    const auto is_live = [&](const ReplicaId& replica) {
         const auto node = data.nodes.find(replica.node);
-        if (node == data.nodes.end() || node->second.state != NodeState::kLive ||
-            node->second.disk != replica.disk) {
-            return Outcome::kStaleNode;
-        }
-    }
-    if (data.nodes.at(next.leader.node).boot != next.leader.boot) return Outcome::kStaleNode;
+        return node != data.nodes.end() && node->second.state == NodeState::kLive &&
+               node->second.disk == replica.disk;
+    };
+    if (!std::ranges::all_of(replicas, is_live) &&
+        !may_keep_absent(data, replicas, ack_quorum(config, replicas.size())))
+        return Outcome::kStaleNode;
+    const Node& leader = data.nodes.at(next.leader.node);
+    if (leader.boot != next.leader.boot || leader.state != NodeState::kLive)
+        return Outcome::kStaleNode;
     return Outcome::kApplied;
 }
 
@@ -76,7 +80,7 @@ CommandResult apply_body(ClusterData& data, Index index, const CreateTopic& comm
     if (const auto taken = data.topic_ids.find(command.name); taken != data.topic_ids.end()) {
         return {.outcome = Outcome::kAlreadyExists, .topic = taken->second};
     }
-    if (data.topics.size() >= kMaxTopics) return rejected(Outcome::kLimit);
+    if (data.topics.size() >= max_partitions(data)) return rejected(Outcome::kLimit);
     const Outcome check = check_next(data, command.config, command.next);
     if (check != Outcome::kApplied) return rejected(check);
 
@@ -132,6 +136,12 @@ CommandResult apply_body(ClusterData& data, Index, const DropSegments& command) 
     }
     auto& segments = topic->segments;
     segments.erase(segments.begin(), segments.lower_bound(command.first_kept));
+    if (version_state(data).current >= kClusterVersion3) {
+        const SegmentNumber last = topic->last().number;
+        std::erase_if(segments, [&](const auto& entry) {
+            return entry.first != last && has_no_offsets(entry.second);
+        });
+    }
     // Retention has taken what is younger.
     if (topic->first().base > topic->compacted.end) topic->compacted = {};
     result.epoch = topic->first().epoch;

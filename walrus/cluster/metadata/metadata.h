@@ -181,8 +181,8 @@ struct Topic {
     std::string name = {};
     TopicConfig config = {};
     Index version = 0;  // Index of the last command that changed the configuration.
-    // Contiguous numbers, never empty; only the last one may be unsealed.  What retention deleted
-    // is gone: numbers below the first are state `deleted`.
+    // Never empty; only the last one may be unsealed.  A missing number below the last belongs to a
+    // segment that retention deleted, or that was removed because it was empty.
     std::map<SegmentNumber, Segment> segments = {};
     std::map<std::string, Cursor> cursors = {};
     // What is below it is deleted for readers, also where its segment is still there.

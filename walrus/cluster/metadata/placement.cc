@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 namespace walrus::cluster {
 namespace {
@@ -12,6 +13,11 @@ std::vector<const Node*> live_nodes(const ClusterData& data) {
         if (node.state == NodeState::kLive) live.push_back(&node);
     }
     return live;
+}
+
+std::size_t count_live_nodes(const ClusterData& data) {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        data.nodes, [](const auto& entry) { return entry.second.state == NodeState::kLive; }));
 }
 
 std::uint64_t copies_on(const NodeLoads& loads, NodeId node) {
@@ -31,7 +37,52 @@ const Node* after(const std::vector<const Node*>& live, NodeId before) {
     return next == live.end() ? live.front() : *next;
 }
 
+void add_loads(const Topic& topic, NodeLoads& loads) {
+    for (const auto& [number, segment] : topic.segments) {
+        for (const ReplicaId& replica : segment.replicas) ++loads[replica.node].copies;
+        if (segment.state == SegmentState::kOpen) ++loads[segment.leader.node].leads;
+    }
+}
+
+// Adds the replicas of the previous segment that are not live, if the new one may keep them.
+void add_absent(const ClusterData& data, const PlacementRequest& request, NextSegment& next) {
+    if (next.replicas.size() >= request.config.replication_factor) return;
+    std::vector<ReplicaId> replicas = next.replicas;
+    for (const ReplicaId& replica : request.previous->replicas) {
+        const bool is_placed =
+            std::ranges::find(replicas, replica.node, &ReplicaId::node) != replicas.end();
+        const bool is_wanted =
+            request.config.assigned.empty() ||
+            rank_of(request.config, replica.node) < request.config.assigned.size();
+        if (!is_placed && is_wanted && replicas.size() < request.config.replication_factor)
+            replicas.push_back(replica);
+    }
+    const auto size = static_cast<std::uint32_t>(replicas.size());
+    if (may_keep_absent(data, replicas, std::min(request.config.ack_quorum, size)))
+        next.replicas = std::move(replicas);
+}
+
 }  // namespace
+
+bool may_keep_absent(const ClusterData& data, const std::vector<ReplicaId>& replicas,
+                     std::uint32_t ack_quorum) {
+    std::size_t members = 0;
+    std::size_t live = 0;
+    std::size_t found = 0;
+    for (const auto& [id, node] : data.nodes) {
+        if (node.state == NodeState::kRemoved) continue;
+        const bool is_replica = std::ranges::count(replicas, ReplicaId{id, node.disk}) > 0;
+        if (node.state == NodeState::kLive && !is_replica) return false;
+        ++members;
+        live += node.state == NodeState::kLive ? 1 : 0;
+        found += is_replica ? 1 : 0;
+    }
+    if (found < replicas.size() || live < ack_quorum) return false;
+    const bool survives_next_failure = live > replicas.size() - ack_quorum + 1;
+    const bool raft_survives_next_failure = 2 * (live - 1) > members;
+    return (survives_next_failure || !raft_survives_next_failure) &&
+           version_state(data).current >= kClusterVersion3;
+}
 
 bool is_live_copy(const ClusterData& data, const ReplicaId& replica) {
     const auto found = data.nodes.find(replica.node);
@@ -47,7 +98,7 @@ bool is_thin(const ClusterData& data, const Topic& topic) {
     const auto live = std::ranges::count_if(
         topic.last().replicas, [&](const ReplicaId& copy) { return is_live_copy(data, copy); });
     const std::size_t possible =
-        std::min<std::size_t>(topic.config.replication_factor, live_nodes(data).size());
+        std::min<std::size_t>(topic.config.replication_factor, count_live_nodes(data));
     return static_cast<std::size_t>(live) < possible;
 }
 
@@ -66,17 +117,12 @@ bool leans_on_draining(const ClusterData& data, const Topic& topic) {
 NodeLoads node_loads(const ClusterData& data) {
     NodeLoads loads;
     for (const auto& [id, node] : data.nodes) loads[id];
-    for (const auto& [id, topic] : data.topics) {
-        for (const auto& [number, segment] : topic.segments) {
-            for (const ReplicaId& replica : segment.replicas) ++loads[replica.node].copies;
-            if (segment.state == SegmentState::kOpen) ++loads[segment.leader.node].leads;
-        }
-    }
+    for (const auto& [id, topic] : data.topics) add_loads(topic, loads);
     return loads;
 }
 
 bool can_place(const ClusterData& data, const TopicConfig& config) {
-    return live_nodes(data).size() >= std::max(1U, config.min_ack);
+    return count_live_nodes(data) >= std::max(1U, config.min_ack);
 }
 
 std::optional<NextSegment> place_segment(const ClusterData& data, const PlacementRequest& request) {
@@ -90,8 +136,8 @@ std::optional<NextSegment> place_segment(const ClusterData& data, const Placemen
         std::ranges::find_if(live, [&](const Node* node) { return node->id == request.leader; });
     if (wanted != live.end()) leader = *wanted;
 
-    const NodeLoads counted = request.loads == nullptr ? node_loads(data) : NodeLoads();
-    const NodeLoads& loads = request.loads == nullptr ? counted : *request.loads;
+    KnownLoads estimate;
+    const NodeLoads& loads = request.loads == nullptr ? estimate.at(0, data) : *request.loads;
     std::ranges::sort(live, {}, [&](const Node* node) {
         const bool had_it = request.previous != nullptr && request.previous->has_replica(node->id);
         return std::tuple(node != leader, rank_of(request.config, node->id), !had_it,
@@ -103,6 +149,7 @@ std::optional<NextSegment> place_segment(const ClusterData& data, const Placemen
         if (next.replicas.size() == request.config.replication_factor) break;
         next.replicas.push_back({node->id, node->disk});
     }
+    if (request.keeps_absent && request.previous != nullptr) add_absent(data, request, next);
     return next;
 }
 
@@ -121,9 +168,22 @@ std::optional<ReplicaId> place_copy(const ClusterData& data, const Segment& segm
 
 const NodeLoads& KnownLoads::at(std::uint64_t tick, const ClusterData& data) {
     constexpr std::uint64_t kCountTicks = 100;
-    if (!counted_at_ || tick - *counted_at_ >= kCountTicks) {
-        loads_ = node_loads(data);
+    constexpr std::size_t kSegmentsPerTick = 20'000;
+    const bool is_fresh = counted_at_ && tick - *counted_at_ < kCountTicks;
+    if (is_fresh || std::exchange(stepped_at_, tick) == tick) return loads_;
+    auto at = data.topics.lower_bound(next_);
+    for (std::size_t counted = 0; at != data.topics.end() && counted < kSegmentsPerTick; ++at) {
+        add_loads(at->second, partial_);
+        counted += at->second.segments.size();
+    }
+    if (at == data.topics.end()) {
+        loads_ = std::exchange(partial_, {});
+        for (const auto& [id, node] : data.nodes) loads_[id];
         counted_at_ = tick;
+        next_ = 0;
+    } else {
+        if (loads_.empty()) loads_ = partial_;
+        next_ = at->first;
     }
     return loads_;
 }

@@ -33,8 +33,10 @@ struct PlacementRequest {
     // Leads it, if it is live; kNobody: whoever's turn it is.
     NodeId leader = kNobody;
     std::uint64_t wall_ms = 0;
-    // node_loads(), for who places many; null: they are counted for this one.
+    // The result of KnownLoads::at().  If it is null, the loads are estimated for this request.
     const NodeLoads* loads = nullptr;
+    // Keeps the replicas of `previous` that are down or draining, if may_keep_absent() allows it.
+    bool keeps_absent = false;
 };
 // Enough nodes are live for a new segment.
 bool can_place(const ClusterData& data, const TopicConfig& config);
@@ -42,6 +44,13 @@ std::optional<NextSegment> place_segment(const ClusterData& data, const Placemen
 
 // The registered disk of a node that serves: such copies count.
 bool is_live_copy(const ClusterData& data, const ReplicaId& replica);
+
+// Returns true if an open segment with these replicas may continue while some of them are down or
+// draining, so that those catch up when they return.  This saves the two rollovers that a restart
+// would cause.  It requires cluster version 3, and that leaving them out would gain nothing: no
+// other broker could replace them, and no further failure would be survived only without them.
+bool may_keep_absent(const ClusterData& data, const std::vector<ReplicaId>& replicas,
+                     std::uint32_t ack_quorum);
 
 // The open segment has fewer live copies than its successor would get.
 bool is_thin(const ClusterData& data, const Topic& topic);
@@ -54,8 +63,8 @@ bool leans_on_draining(const ClusterData& data, const Topic& topic);
 std::optional<ReplicaId> place_copy(const ClusterData& data, const Segment& segment,
                                     const NodeLoads& loads, const std::vector<NodeId>& asked = {});
 
-// node_loads() for who places one after the other.  All segments are looked at now and then only;
-// what was placed since is added.
+// An estimate of node_loads() for a caller that places many segments.  The segments are counted
+// again every few seconds, a limited number per tick, and later placements are added.
 class KnownLoads {
 public:
     const NodeLoads& at(std::uint64_t tick, const ClusterData& data);
@@ -65,7 +74,10 @@ public:
 
 private:
     NodeLoads loads_;
-    std::optional<std::uint64_t> counted_at_;
+    std::optional<std::uint64_t> counted_at_;  // The tick at which `loads_` was completed.
+    NodeLoads partial_;                        // The count that is in progress.
+    TopicId next_ = 0;                         // The first partition that it has not counted.
+    std::optional<std::uint64_t> stepped_at_;
 };
 
 // Copies of a sealed segment that do not count: their node is gone, down, or has another disk.

@@ -53,7 +53,6 @@ Fault check_segments(const Topic& topic, Index applied) {
         if (Fault fault = check_segment(segment, applied)) return fault;
         if (before != nullptr) {
             if (before->state != SegmentState::kSealed) return "unsealed segment before the last";
-            if (number != before->number + 1) return "segments are not contiguous";
             if (segment.base != before->end()) return "segments do not meet";
             if (segment.epoch <= before->epoch) return "epochs do not rise";
             if (segment.leader_epoch < before->leader_epoch) return "leader epochs fall";

@@ -17,7 +17,7 @@ using NodeId = std::uint64_t;   // Never reused: a node that lost its disk comes
 using BootId = std::uint64_t;   // One run of a node's process; drawn at random when it starts.
 using DiskId = std::uint64_t;   // Written to a data directory when it is made; 0 is no disk.
 using TopicId = std::uint64_t;  // Never reused, unlike a topic's name.
-using SegmentNumber = std::uint64_t;  // 1-based and dense in its topic.
+using SegmentNumber = std::uint64_t;  // 1-based, and never reused in its partition.
 using Index = std::uint64_t;          // Of the metadata log; 0 is before the first command.
 
 inline constexpr NodeId kNobody = 0;

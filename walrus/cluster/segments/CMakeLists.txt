@@ -3,17 +3,20 @@ set(cluster_segments_sources
   node_metadata.cc node_tick.cc replica.cc retention.cc rollover.cc seal_coordinator.cc
   node_repair.cc repair_planner.cc
 
+  absent_followers.cc failovers.cc leader_catch_up.cc partition_window.cc
   node_producers.cc node_replicas.cc producer_scan.cc retired_replicas.cc
   segment_leader.cc segment_node.cc tail_copier.cc)
 
 walrus_room(cluster_segments
-  HEADERS producer_scan.h retired_replicas.h
+  HEADERS absent_followers.h balance.h failovers.h partition_window.h producer_scan.h
+          retired_replicas.h
           controller.h copy_proof.h read_rounds.h lost_ends.h message.h message_codec.h output.h
           replica.h rollover.h seal_coordinator.h segment_leader.h segment_node.h tail_copier.h
           repair_planner.h
   SOURCES ${cluster_segments_sources}
   DEPS    walrus::base walrus::cluster_metadata walrus::records
-  TESTS   balance_test.cc read_rounds_test.cc lost_ends_test.cc message_codec_test.cc
+  TESTS   catch_up_test.cc failovers_test.cc retired_replicas_test.cc
+          balance_test.cc read_rounds_test.cc lost_ends_test.cc message_codec_test.cc
           direct_append_test.cc rollover_test.cc segment_node_test.cc segment_protocol_test.cc
           tail_copier_test.cc testing/producer_scenario.cc testing/test_nodes.cc
   TEST_DEPS walrus::testing

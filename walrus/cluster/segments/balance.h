@@ -16,7 +16,30 @@ struct LeaderMove {
     bool operator==(const LeaderMove&) const = default;
 };
 
-// At most so many, each of which makes the shares more equal; nothing when none can.
+// Collects the leaders of all partitions in steps, and then plans moves.  The metadata may change
+// between steps, because a leader ignores a move that names an old segment.
+class BalancePlanner {
+public:
+    // Visits at most `partitions` further partitions.  Returns true once all are visited.
+    bool collect(const ClusterData& data, std::size_t partitions);
+    // Returns at most `most` moves, each of which makes the shares more equal.  Partitions return
+    // to their previous leaders first, so that a restart moves each of them twice at most.
+    std::vector<LeaderMove> plan(const ClusterData& data, std::size_t most);
+
+private:
+    struct Leadership {
+        SegmentKey key = {};
+        NodeId leader = kNobody;
+        NodeId previous = kNobody;   // The leader of the segment before.
+        NodeId preferred = kNobody;  // The first of the assigned brokers.
+        bool may_move = false;
+    };
+
+    TopicId next_ = 0;
+    std::vector<Leadership> leaderships_;
+};
+
+// Collects and plans in one step.
 std::vector<LeaderMove> plan_balance(const ClusterData& data, std::size_t most);
 
 }  // namespace walrus::cluster

@@ -7,11 +7,11 @@
 
 #include <cstdint>
 #include <map>
-#include <vector>
+#include <optional>
 
 #include "walrus/cluster/metadata/cluster_state.h"
-#include "walrus/cluster/metadata/placement.h"
-#include "walrus/cluster/segments/lost_ends.h"
+#include "walrus/cluster/segments/balance.h"
+#include "walrus/cluster/segments/failovers.h"
 #include "walrus/cluster/segments/output.h"
 #include "walrus/cluster/segments/repair_planner.h"
 #include "walrus/cluster/segments/seal_coordinator.h"
@@ -24,11 +24,13 @@ struct ControllerOptions {
     std::uint32_t propose_ticks = 5;    // An unanswered proposal is made again after so many.
     std::uint32_t monitor_ticks = 100;  // Repair and retention.
     std::uint32_t restart_ticks = 200;  // A seal that makes no end begins anew.
-    // So long all nodes must have been as they are before leaders move, and so many move at a time.
+    // So long all nodes must have been as they are before leaders move, and so many move at a time,
+    // or a fiftieth of all partitions if that is more.
     std::uint32_t balance_ticks = 600;
     std::uint32_t balance_moves = 16;
     // So long copies are waited for when those that answer may have lost their ends.
     std::uint32_t loss_ticks = 1200;
+    std::size_t failover_window = 256;  // Partitions that fail over at a time.
     CoordinatorOptions coordinator = {};
 };
 
@@ -40,7 +42,7 @@ public:
     // This node leads the metadata log, or no longer.  A new controller knows who was heard before,
     // and takes over unfinished seals with an epoch of its own.
     void set_active(bool active, Output& out);
-    bool active() const { return active_; }
+    bool active() const { return failovers_.has_value(); }
 
     void heard(NodeId node, const NodeHeartbeat& heartbeat);
     // The node's process has ended, says the network.  Believed until the node is heard again.
@@ -64,32 +66,16 @@ public:
     std::map<SegmentKey, SealCoordinator::Found> stuck() const;
 
 private:
-    struct Running {
-        SealCoordinator coordinator;
-        std::uint64_t since;  // Tick.
-    };
-
     bool due(std::uint64_t every) const { return ticks_ % every == 0; }
     bool silent(NodeId node) const;
-    bool nodes_changed();
-    void watch(Output& out);
+    // Checks the brokers, and all partitions if a broker has changed.
+    void notice_nodes(Output& out);
     void watch_nodes(Output& out);
-    bool watch_segments(Output& out);  // True: every topic has an open one.
-    void watch_open(const Topic& topic, Output& out) const;
-    void run_seal(const Topic& topic, Output& out);
-    void start_seal(const Topic& topic, Output& out);
-    std::size_t serving() const;
-    void propose_seal(const Topic& topic, const SealCoordinator::Found& found, Output& out);
-    std::optional<NextSegment> place_next(const Topic& topic);
-    void balance(Output& out) const;
-    template <class Reply>
-    void pass_on(NodeId from, const Reply& reply, Output& out);
+    void balance(Output& out);
 
     ControllerOptions options_;
     NodeId self_;
     const ClusterState& state_;
-    bool active_ = false;
-    Index active_since_ = 0;  // Seals that began later are this controller's (or as good as).
     std::uint64_t ticks_ = 0;
     std::uint64_t wall_ms_ = 0;  // Of the last tick.
     struct Heard {
@@ -107,12 +93,10 @@ private:
         bool operator==(const Seen&) const = default;
     };
     std::map<NodeId, Seen> seen_;
-    std::optional<Index> calm_at_;  // Of the metadata, when watch() found nothing to do.
-    std::uint64_t seen_tick_ = 0;   // Since when.
-    std::map<SegmentKey, Running> seals_;
-    KnownLoads loads_;
+    std::uint64_t seen_tick_ = 0;            // Since when.
+    std::optional<Failovers> failovers_;     // Only while this broker is the controller.
+    std::optional<BalancePlanner> balance_;  // Only while it collects.
     RepairPlanner repairs_;
-    LostEnds lost_ends_;
 };
 
 }  // namespace walrus::cluster

@@ -1,6 +1,7 @@
 #include "walrus/cluster/segments/lost_ends.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "walrus/cluster/metadata/placement.h"
 
@@ -18,8 +19,9 @@ constexpr const char* kReason =
 }  // namespace
 
 LostEnds::Waiting& LostEnds::waiting(const SegmentKey& key, std::uint64_t tick) {
-    std::erase_if(waiting_,
-                  [&](const auto& entry) { return tick - entry.second.last > kForgetTicks; });
+    if (std::exchange(pruned_at_, tick) != tick)
+        std::erase_if(waiting_,
+                      [&](const auto& entry) { return tick - entry.second.last > kForgetTicks; });
     const auto [found, fresh] = waiting_.try_emplace(key);
     Waiting& waiting = found->second;
     if (fresh) waiting.since = tick;

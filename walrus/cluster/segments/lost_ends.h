@@ -47,6 +47,7 @@ private:
 
     const std::uint64_t patience_ticks_;
     std::map<SegmentKey, Waiting> waiting_;
+    std::uint64_t pruned_at_ = 0;  // A tick.
 };
 
 }  // namespace walrus::cluster

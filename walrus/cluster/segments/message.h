@@ -176,9 +176,18 @@ struct HandOver {
     bool operator==(const HandOver&) const = default;
 };
 
-using MessageBody = std::variant<AppendRequest, AppendReply, FenceRequest, FenceReply, ReadRequest,
-                                 ReadReply, ConfirmRequest, ConfirmReply, ProducersRequest,
-                                 ProducersReply, NodeHeartbeat, CopyRequest, HandOver>;
+// A leader tells every broker, with each heartbeat, which of its followers are absent from an open
+// segment or still catching up.  It is sent from cluster version 3 on, and only if there are any.
+struct LaggingFollowers {
+    std::vector<NodeId> followers = {};
+
+    bool operator==(const LaggingFollowers&) const = default;
+};
+
+using MessageBody =
+    std::variant<AppendRequest, AppendReply, FenceRequest, FenceReply, ReadRequest, ReadReply,
+                 ConfirmRequest, ConfirmReply, ProducersRequest, ProducersReply, NodeHeartbeat,
+                 CopyRequest, HandOver, LaggingFollowers>;
 
 struct Message {
     NodeId from = kNobody;

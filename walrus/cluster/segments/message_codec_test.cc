@@ -24,6 +24,7 @@ std::vector<MessageBody> one_of_each_message() {
         NodeHeartbeat{1, 2},
         CopyRequest{key},
         HandOver{key, 3},
+        LaggingFollowers{{2, 3}},
     };
 }
 

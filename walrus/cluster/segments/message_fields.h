@@ -62,6 +62,10 @@ void fields(Io& io, Like<Io, HandOver>& v) {
     io(v.key, v.to);
 }
 template <class Io>
+void fields(Io& io, Like<Io, LaggingFollowers>& v) {
+    io(v.followers);
+}
+template <class Io>
 void fields(Io& io, Like<Io, Message>& v) {
     io(v.from, v.to, v.body);
 }

@@ -28,6 +28,7 @@ void SegmentNode::metadata_changed(const CommandResult& result) {
         for (auto at = first; at != topic->segments.end(); ++at) update_copy(id, at->second);
     }
     finish_update(id);
+    admit_waiting();
     settle();
 }
 
@@ -88,6 +89,8 @@ void SegmentNode::end_reign(TopicId id) {
     if (reign == reigns_.end()) return;
     if (reign->second.leader) reign->second.leader->abandon(out_);
     reigns_.erase(reign);
+    rollovers_.leave(id);
+    absent_.end_catch_up(id);
 }
 
 // A restarted node applies old metadata again, which may not name copies that were made since.  Its

@@ -10,9 +10,7 @@ namespace walrus::cluster {
 namespace {
 
 bool holds_all_of(const RetiredReplicas::Entry& replica, const Segment& segment) {
-    if (segment.state != SegmentState::kSealed || replica.end.length != segment.length)
-        return false;
-    return segment.length == 0 ||
+    return segment.state == SegmentState::kSealed && replica.end.length == segment.length &&
            is_whole(replica.end, Mark{segment.length, segment.bytes, segment.chain});
 }
 
@@ -56,7 +54,7 @@ void SegmentNode::create_copy(TopicId topic, const Segment& segment) {
                     .trusted = retired->end,
                     .last_ticket = retired->last_ticket,
                     .lossy = retired->lossy,
-                    .knows_producers = retired->end.length == 0};
+                    .knows_producers = false};
         retired_.erase(topic, key.segment, key.segment + 1);
         may_retire_.insert(topic);
     } else if (auto found = restored_.extract(key); !found.empty()) {
@@ -76,7 +74,9 @@ void SegmentNode::retire_copies(const Topic& topic) {
     while (at != replicas_.end() && at->first < SegmentKey{topic.id, topic.last().number}) {
         const auto& [key, replica] = *at;
         const Segment* segment = topic.segment(key.segment);
-        const bool is_old = segment != nullptr && segment != source && is_member(*segment);
+        // An empty segment is about to be removed.
+        const bool is_old =
+            segment != nullptr && segment != source && segment->length > 0 && is_member(*segment);
         const bool is_idle = !replica.has_writes_in_flight() && !copies_.contains(key);
         if (!is_old || !is_idle || !replica.complete() || replica.damaged()) {
             ++at;

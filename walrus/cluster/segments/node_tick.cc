@@ -27,7 +27,10 @@ void SegmentNode::tick(std::uint64_t wall_ms) {
             send(id, NodeHeartbeat{options_.boot, options_.disk});
         }
     }
+    rollovers_.tick();
+    absent_.tick(out_);
     tick_reigns();
+    admit_waiting();
     continue_sweep();
     retire_idle_copies();
     tick_copies();
@@ -73,6 +76,7 @@ void SegmentNode::look_at(Reign& reign, std::uint32_t ticks) {
         return;
     }
     SegmentLeader& leader = *reign.leader;
+    const bool lacks_follower = !absent_.check(*topic, leader, out_);
     leader.tick(out_, ticks);
     if (reign.stopped_at != 0) {
         const std::uint64_t waited = ticks_ - reign.stopped_at;
@@ -80,15 +84,50 @@ void SegmentNode::look_at(Reign& reign, std::uint32_t ticks) {
     } else {
         // Who appends finds dead copies by itself; an idle topic must be looked at.
         reign.thin_ticks = is_thin(state_.data(), *topic) ? reign.thin_ticks + ticks : 0;
-        roll_over_if_due(reign, *topic);
+        roll_over_if_due(reign, *topic, lacks_follower);
     }
 }
 
-void SegmentNode::roll_over_if_due(Reign& reign, const Topic& topic) {
+void SegmentNode::admit_waiting() {
+    const auto find_running = [&](TopicId id) -> Reign* {
+        const auto found = reigns_.find(id);
+        const Topic* topic = state_.topic(id);
+        const bool runs = found != reigns_.end() && found->second.leader && topic != nullptr &&
+                          topic->last().number == found->second.key.segment;
+        return runs ? &found->second : nullptr;
+    };
+    while (const std::optional<TopicId> id = rollovers_.admit_next()) {
+        Reign* reign = find_running(*id);
+        if (reign != nullptr && reign->stopped_at == 0) begin_rollover(*reign, *state_.topic(*id));
+        if (reign == nullptr || reign->stopped_at == 0) rollovers_.leave(*id);
+    }
+    while (const std::optional<TopicId> id = absent_.admit_next()) {
+        Reign* reign = find_running(*id);
+        if (reign != nullptr) {
+            absent_.check(*state_.topic(*id), *reign->leader, out_);
+            wake(*reign);
+        }
+        if (reign == nullptr || !reign->leader->has_catch_up()) absent_.end_catch_up(*id);
+    }
+}
+
+// The broker that started last is the least likely to be restarted next, so a rolling restart
+// moves a partition twice at most.
+NodeId SegmentNode::successor_for_restart(const Topic& topic) const {
+    const Node* best = nullptr;
+    for (const ReplicaId& replica : topic.last().replicas) {
+        const Node* node = state_.node(replica.node);
+        if (node == nullptr || node->state != NodeState::kLive) continue;
+        if (best == nullptr || node->version > best->version) best = node;
+    }
+    return best == nullptr ? kNobody : best->id;
+}
+
+void SegmentNode::roll_over_if_due(Reign& reign, const Topic& topic, bool lacks_follower) {
     const SegmentLeader& leader = *reign.leader;
     const Segment& last = topic.last();
     const Node* self = state_.node(options_.id);
-    const bool needs_other_copies = reign.thin_ticks >= options_.heal_ticks ||
+    const bool needs_other_copies = lacks_follower || reign.thin_ticks >= options_.heal_ticks ||
                                     lacks_quorum(state_.data(), last) ||
                                     leans_on_draining(state_.data(), topic);
     const SegmentUsage usage{
@@ -111,6 +150,8 @@ void SegmentNode::roll_over_if_due(Reign& reign, const Topic& topic) {
     if (stays && reign.successor == kNobody && topic.config.assigned.empty() &&
         can_place(state_.data(), topic.config))
         reign.successor = options_.id;
+    if (usage.draining && is_restarting_ && topic.config.assigned.empty())
+        reign.successor = successor_for_restart(topic);
     begin_rollover(reign, topic);
 }
 
@@ -119,6 +160,7 @@ void SegmentNode::begin_rollover(Reign& reign, const Topic& topic) {
     const bool may_go_on =
         !reign.leader->full() && reign.leader->end().length < topic.last().max_records;
     if (may_go_on && !can_place(state_.data(), topic.config)) return;
+    if (may_go_on && !rollovers_.request(topic.id)) return;
     reign.leader->stop_admitting();
     reign.stopped_at = ticks_;
     wake(reign);
@@ -161,15 +203,26 @@ void SegmentNode::handle(NodeId, const HandOver& body) {
     Reign& reign = found->second;
     if (!reign.leader || reign.key != body.key) return;
     reign.successor = body.to;
+    reign.is_handed_over = true;
     if (reign.stopped_at == 0) begin_rollover(reign, *topic);
 }
 
 std::optional<NextSegment> SegmentNode::place_next(const Reign& reign, const Topic& topic) {
+    // A hand-over is how an operator gets a broker out of a partition, and draining is how a broker
+    // stops getting new replicas, unless it merely restarts.
+    const bool keeps_absent =
+        !reign.is_handed_over && absent_.is_worth_waiting(topic.last()) &&
+        std::ranges::none_of(topic.last().replicas, [&](const ReplicaId& replica) {
+            const Node* node = state_.node(replica.node);
+            const bool restarts = is_restarting_ && replica.node == options_.id;
+            return node != nullptr && node->state == NodeState::kDraining && !restarts;
+        });
     return loads_.count(place_segment(state_.data(), {.config = topic.config,
                                                       .previous = &topic.last(),
                                                       .leader = reign.successor,
                                                       .wall_ms = wall_ms_,
-                                                      .loads = &loads_.at(ticks_, state_.data())}));
+                                                      .loads = &loads_.at(ticks_, state_.data()),
+                                                      .keeps_absent = keeps_absent}));
 }
 
 void SegmentNode::propose_rollover(const Reign& reign, const Topic& topic) {

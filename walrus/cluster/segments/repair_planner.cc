@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "walrus/cluster/metadata/segment_list.h"
 #include "walrus/cluster/segments/retention.h"
 
 namespace walrus::cluster {
@@ -35,7 +36,8 @@ void RepairPlanner::tick(std::uint64_t tick, std::uint64_t wall_ms, Output& out)
     if (ticks_ % options_.monitor_ticks != 0) return;
     for (const auto& [id, topic] : state_.data().topics) {
         const SegmentNumber first = first_kept_segment(topic, wall_ms);
-        if (first > topic.first().number) out.proposals.emplace_back(DropSegments{id, first});
+        if (first > topic.first().number || has_removable_segments(state_, topic))
+            out.proposals.emplace_back(DropSegments{id, first});
         for (const auto& [number, segment] : topic.segments) repair(topic, segment, out);
     }
 }

@@ -157,7 +157,12 @@ AppendRequest SegmentLeader::request_at(const Mark& mark) const {
 }
 
 void SegmentLeader::send_batches(Peer& peer, Output& out) {
-    if (fenced_ || peer.lost) return;
+    if (fenced_ || peer.lost || peer.presence == Presence::kAbsent) return;
+    if (peer.presence == Presence::kCatchingUp) {
+        if (peer.is_probed || peer.is_reading) return;
+        const std::uint64_t in_memory = window_.empty() ? end_.length : window_[0].before.length;
+        if (peer.next < in_memory) return read_for(peer, out);
+    }
     std::size_t index = window_index(peer.next);
     while (peer.next < end_.length &&
            bytes_between(peer.durable, peer.next) < options_.max_inflight_bytes) {
@@ -209,6 +214,7 @@ void SegmentLeader::on(NodeId from, const AppendReply& reply, Output& out) {
         case AppendStatus::kFailed: peer.lost = true; return;
         case AppendStatus::kUnknown: return;  // It will hear of the segment; tick() sends again.
         case AppendStatus::kGap:
+            if (peer.presence != Presence::kPresent) return on_catch_up(peer, reply, out);
             // Each message behind the gap is answered like this; one of the answers is enough.
             if (reply.length == peer.gap_at || reply.length >= peer.next) return;
             peer.gap_at = reply.length;
@@ -227,6 +233,7 @@ void SegmentLeader::on(NodeId from, const AppendReply& reply, Output& out) {
     }
     peer.next = std::max(peer.next, peer.durable);
     advance(out);
+    if (peer.presence != Presence::kPresent) return on_catch_up(peer, reply, out);
     send_batches(peer, out);
 }
 
@@ -257,7 +264,8 @@ void SegmentLeader::advance(Output& out) {
 void SegmentLeader::prune() {
     std::uint64_t needed = committed_.length;
     for (const Peer& peer : peers_) {
-        if (!peer.lost) needed = std::min(needed, peer.durable);
+        if (!peer.lost && peer.presence != Presence::kAbsent)
+            needed = std::min(needed, peer.durable);
     }
     while (!window_.empty()) {
         const Sent& oldest = window_.front();
@@ -271,6 +279,8 @@ void SegmentLeader::prune() {
 
 bool SegmentLeader::is_at_rest() const {
     return !fenced_ && !rounds_.has_open() && std::ranges::all_of(peers_, [&](const Peer& peer) {
+        // A batch in flight wakes the leader through the replicas that are present.
+        if (peer.presence != Presence::kPresent) return peer.presence == Presence::kAbsent;
         return peer.durable == end_.length && peer.told >= committed_.length;
     });
 }
@@ -279,7 +289,11 @@ void SegmentLeader::tick(Output& out, std::uint32_t ticks) {
     if (fenced_) return;
     age_ticks_ = std::min(age_ticks_ + ticks, options_.settle_ticks);
     for (Peer& peer : peers_) {
-        if (peer.lost) continue;
+        if (peer.lost || peer.presence == Presence::kAbsent) continue;
+        if (peer.presence == Presence::kCatchingUp) {
+            tick_catch_up(peer, out);
+            continue;
+        }
         if (peer.durable == end_.length) {
             peer.idle_ticks = 0;
             if (peer.told < committed_.length) tell(peer, out);
@@ -389,6 +403,8 @@ void SegmentLeader::append_state(std::string& out) const {
     for (const Peer& peer : peers_) {
         writer(peer.id, peer.durable, peer.next, peer.told, peer.gap_at, peer.idle_ticks,
                peer.lost);
+        writer(static_cast<std::uint8_t>(peer.presence), peer.piece_end, peer.is_probed,
+               peer.is_reading);
     }
     for (std::size_t i = 0; i < pending_.size(); ++i)
         writer(pending_[i].length, pending_[i].request);
@@ -406,7 +422,9 @@ bool SegmentLeader::replica_trouble() const {
     // Without its only copy nobody could take over: its disk may be full, and readers go on.
     const bool is_only = peers_.size() == 1;
     return std::ranges::any_of(peers_, [&](const Peer& peer) {
-        return peer.lost || (!is_only && peer.idle_ticks >= options_.trouble_ticks);
+        const bool stalls =
+            peer.presence == Presence::kPresent && peer.idle_ticks >= options_.trouble_ticks;
+        return peer.lost || (!is_only && stalls);
     });
 }
 

@@ -3,7 +3,8 @@
 // It gives out positions, sends every batch to all replicas (its own node's included) and counts
 // what they have durable.  The high watermark is the A-th largest of that; a batch is acknowledged
 // when it is covered.  It never changes the set of replicas: when one is dead or slow it asks for a
-// rollover to a healthy set.
+// rollover to a healthy set, unless the caller marks that follower as absent.  An absent follower
+// catches up from the leader's own replica when it returns (leader_catch_up.cc).
 #pragma once
 
 #include <cstdint>
@@ -38,6 +39,10 @@ struct LeaderOptions {
     // So long after its reign began a leader calls no batch of a predecessor's producers out of
     // order.
     std::uint32_t settle_ticks = 300;
+    // A returning follower catches up if it lacks at most so many bytes, and does so in this time.
+    // Otherwise the segment rolls over, so that new records have all their replicas immediately.
+    std::uint64_t max_catch_up_bytes = std::uint64_t{64} << 20;
+    std::uint32_t catch_up_ticks = 600;
 };
 
 // One thread at a time.
@@ -59,10 +64,23 @@ public:
     void confirm_read(std::uint64_t request, Output& out);
     void on(NodeId from, const AppendReply& reply, Output& out);
     void on(NodeId from, const ConfirmReply& reply, Output& out);
+    // Passes on batches that were read for a follower that is catching up.
+    void on(NodeId from, const ReadReply& reply, Output& out);
     // `ticks` have passed since the last call.
     void tick(Output& out, std::uint32_t ticks = 1);
     // Nothing is under way, so nothing changes when time passes.
     bool is_at_rest() const;
+
+    // Stops sending to the follower, and stops keeping batches in memory for it.
+    void set_absent(NodeId follower);
+    bool is_absent(NodeId follower) const;
+    // Returns true if the follower is absent or catching up, and lacks records.
+    bool is_lagging(NodeId follower) const;
+    // Returns about how many bytes an absent follower lacks.
+    std::uint64_t lag_bytes(NodeId follower) const;
+    // Resumes replication to an absent follower.
+    void begin_catch_up(NodeId follower, Output& out);
+    bool has_catch_up() const;
 
     // Graceful rollover: admits nothing more; once drained() the segment may be sealed at
     // content().
@@ -99,6 +117,7 @@ public:
     void append_state(std::string& out) const;
 
 private:
+    enum class Presence : std::uint8_t { kPresent, kAbsent, kCatchingUp };
     struct Peer {
         ReplicaId id;
         std::uint64_t durable = 0;
@@ -107,6 +126,13 @@ private:
         std::uint64_t gap_at = ~std::uint64_t{0};  // A gap that is being closed.
         std::uint32_t idle_ticks = 0;              // Without progress while something is open.
         bool lost = false;  // Failed, on another chain, or behind the window.
+        Presence presence = Presence::kPresent;
+        // The rest matters only while the follower is not present.
+        std::uint64_t durable_bytes = 0;  // When it became absent.
+        std::uint64_t piece_end = 0;      // The end of the batches last sent from the disk.
+        std::uint32_t catch_up_ticks = 0;
+        bool is_probed = false;   // It was asked for its end and has not replied.
+        bool is_reading = false;  // Its next piece is being read.
     };
     struct Sent {
         Mark before;
@@ -125,7 +151,13 @@ private:
     void finish(std::uint64_t request, AppendOutcome outcome, std::optional<Offset> offset,
                 Output& out) const;
     Peer* peer(NodeId node, DiskId disk);
+    const Peer* follower(NodeId node) const;
     void send_batches(Peer& peer, Output& out);
+    // Asks the follower where it is.
+    void probe(Peer& peer, Output& out);
+    void on_catch_up(Peer& peer, const AppendReply& reply, Output& out);
+    void read_for(Peer& peer, Output& out) const;
+    void tick_catch_up(Peer& peer, Output& out);
     void tell(Peer& peer, Output& out);
     AppendRequest request_at(const Mark& mark) const;
     std::size_t window_index(std::uint64_t length) const;

@@ -16,6 +16,8 @@ SegmentNode::SegmentNode(const SegmentNodeOptions& options, const ClusterState& 
       state_(state),
       restored_(std::move(restored)),
       retired_(retired),
+      rollovers_(options.rollover_window, options.drain_ticks),
+      absent_(options.id, state, options.absence_ticks),
       controller_(options.controller, options.id, state) {}
 
 void SegmentNode::nodes_changed() {
@@ -24,16 +26,21 @@ void SegmentNode::nodes_changed() {
     for (const auto& [id, node] : state_.data().nodes) newest = std::max(newest, node.version);
     if (std::exchange(nodes_version_, newest) == newest) return;
     controller_.update_nodes(out_);
-    const Node* self = state_.node(options_.id);
-    const bool is_draining = self != nullptr && self->state == NodeState::kDraining;
-    for (auto& [id, reign] : reigns_) {
-        const Topic* topic = state_.topic(id);
-        if (!reign.leader || topic == nullptr || reign.stopped_at != 0) continue;
-        if (is_draining || leans_on_draining(state_.data(), *topic))
-            roll_over_if_due(reign, *topic);
+    const auto is_draining = [](const auto& entry) {
+        return entry.second.state == NodeState::kDraining;
+    };
+    if (std::ranges::any_of(state_.data().nodes, is_draining)) {
+        const Node* self = state_.node(options_.id);
+        const bool self_drains = self != nullptr && self->state == NodeState::kDraining;
+        for (auto& [id, reign] : reigns_) {
+            const Topic* topic = state_.topic(id);
+            if (!reign.leader || topic == nullptr || reign.stopped_at != 0) continue;
+            if (self_drains || leans_on_draining(state_.data(), *topic))
+                roll_over_if_due(reign, *topic);
+        }
     }
     // Those that waited for a copy of a node that went.
-    for (const auto& [id, reign] : reigns_) hurry_rollover(id);
+    for (const auto& [id, since] : rollovers_.admitted()) hurry_rollover(id);
     settle();
 }
 
@@ -57,7 +64,9 @@ void SegmentNode::settle() {
     // A step may add messages to this node; they are taken in the order they were sent.
     for (;;) {
         std::vector<Message>& all = out_.messages;
-        auto others = std::ranges::find(all, options_.id, &Message::to);
+        auto others = std::ranges::find(all.begin() + static_cast<std::ptrdiff_t>(settled_),
+                                        all.end(), options_.id, &Message::to);
+        settled_ = static_cast<std::size_t>(others - all.begin());
         if (others == all.end()) return;
         std::vector<Message> mine = std::exchange(spare_messages_, {});
         for (auto at = others; at != all.end(); ++at) {
@@ -104,6 +113,7 @@ Output SegmentNode::take_output() {
         settle();
     }
     busy_.clear();
+    settled_ = 0;
     return std::exchange(out_, {});
 }
 
@@ -162,7 +172,12 @@ void SegmentNode::handle(NodeId from, const ConfirmRequest& body) {
 
 void SegmentNode::handle(NodeId from, const AppendReply& body) {
     if (SegmentLeader* leader = find_leader(body.key)) {
+        const bool was_catching_up = leader->has_catch_up();
         leader->on(from, body, out_);
+        if (was_catching_up && !leader->has_catch_up()) {
+            absent_.end_catch_up(body.key.topic);
+            admit_waiting();
+        }
         hurry_rollover(body.key.topic);
     }
     if (const auto copy = copies_.find(body.key); copy != copies_.end()) {
@@ -180,6 +195,7 @@ void SegmentNode::handle(NodeId from, const ReadReply& body) {
         end_proof();
     }
     continue_producer_scan(from, body);
+    if (SegmentLeader* leader = find_leader(body.key)) leader->on(from, body, out_);
     controller_.on(from, body, out_);
 }
 
@@ -235,10 +251,10 @@ void SegmentNode::append(std::uint64_t request, TopicId topic, Batch batch) {
         return;
     }
     // Who was told to come again has not heard it yet: those behind him must not get in before him.
-    const bool others_wait = std::ranges::find(busy_, topic) != busy_.end();
+    const bool others_wait = busy_.contains(topic);
     if (!found->second.leader || others_wait) {
         out_.appends.push_back({request, topic, AppendOutcome::kBusy, {}});
-        if (!others_wait) busy_.push_back(topic);
+        busy_.insert(topic);
         return;
     }
     Reign& reign = found->second;
@@ -246,7 +262,7 @@ void SegmentNode::append(std::uint64_t request, TopicId topic, Batch batch) {
     const std::size_t answered = out_.appends.size();
     reign.leader->append(request, std::move(batch), out_);
     const bool is_answered = out_.appends.size() > answered;
-    if (is_answered && out_.appends.back().outcome == AppendOutcome::kBusy) busy_.push_back(topic);
+    if (is_answered && out_.appends.back().outcome == AppendOutcome::kBusy) busy_.insert(topic);
     if (!is_answered && !std::exchange(reign.is_unsent, true)) unsent_.push_back(topic);
     if (reign.leader->full() && reign.stopped_at == 0) {
         if (const Topic* known = state_.topic(topic)) begin_rollover(reign, *known);

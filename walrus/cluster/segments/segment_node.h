@@ -27,9 +27,11 @@
 #include <vector>
 
 #include "walrus/cluster/metadata/cluster_state.h"
+#include "walrus/cluster/segments/absent_followers.h"
 #include "walrus/cluster/segments/controller.h"
 #include "walrus/cluster/segments/copy_proof.h"
 #include "walrus/cluster/segments/output.h"
+#include "walrus/cluster/segments/partition_window.h"
 #include "walrus/cluster/segments/producer_scan.h"
 #include "walrus/cluster/segments/replica.h"
 #include "walrus/cluster/segments/retired_replicas.h"
@@ -48,6 +50,9 @@ struct SegmentNodeOptions {
     std::uint32_t propose_ticks = 5;  // An unanswered proposal is made again after so many.
     // A rollover that does not drain in this time gives the segment up to the controller.
     std::uint32_t drain_ticks = 50;
+    // A follower that no broker could replace keeps its place for so long while it is down.
+    std::uint32_t absence_ticks = 6000;
+    std::size_t rollover_window = 256;  // Segments that roll over at a time, unless they are full.
     LeaderOptions leader = {};
     ControllerOptions controller = {};
 };
@@ -89,6 +94,9 @@ public:
 
     // Leader only: rolls over to a segment that `to` leads, or whoever's turn it is.
     void transfer(TopicId topic, NodeId to);
+    // This broker is draining because it stops, and is expected back.  Its successors keep it as a
+    // follower where they can.
+    void expect_restart() { is_restarting_ = true; }
     // Has another copy of a sealed segment made, where there is the most room.
     void ask_for_copy(const SegmentKey& key);
 
@@ -109,6 +117,7 @@ public:
     std::size_t damaged_copies() const;
     const SegmentLeader* leader(TopicId topic) const;
     const Controller& controller() const { return controller_; }
+    const AbsentFollowers& absent_followers() const { return absent_; }
 
 private:
     // A segment that this incarnation leads.
@@ -118,6 +127,7 @@ private:
         std::size_t asked = 0;                // Holders of the predecessor that were asked.
         std::uint64_t stopped_at = 0;         // Tick; 0: it admits.
         NodeId successor = kNobody;           // Who shall lead the next segment, if it can.
+        bool is_handed_over = false;          // The controller or an operator wants it to end.
         bool proposed = false;                // The rollover, since everybody has everything.
         std::uint32_t thin_ticks = 0;         // So long the next segment would have more copies.
         std::uint64_t seen_at = 0;            // Tick of the last look.
@@ -141,6 +151,7 @@ private:
     void handle(NodeId from, const NodeHeartbeat& body);
     void handle(NodeId from, const CopyRequest& body);
     void handle(NodeId from, const HandOver& body);
+    void handle(NodeId from, const LaggingFollowers& body) { absent_.on(from, body); }
 
     // Acts if a broker has registered or changed its state since the last call.
     void nodes_changed();
@@ -191,7 +202,11 @@ private:
     void tick_reigns();
     void tick_reign(Reign& reign);
     void look_at(Reign& reign, std::uint32_t ticks);
-    void roll_over_if_due(Reign& reign, const Topic& topic);
+    // Starts the catch-ups and rollovers that have waited for their turn.
+    void admit_waiting();
+    void roll_over_if_due(Reign& reign, const Topic& topic, bool lacks_follower = false);
+    NodeId successor_for_restart(const Topic& topic) const;
+    // Stops admitting, as soon as the window of rollovers has space.
     void begin_rollover(Reign& reign, const Topic& topic);
     void hurry_rollover(TopicId topic);
     void propose_rollover(const Reign& reign, const Topic& topic);
@@ -231,16 +246,20 @@ private:
     std::optional<CopyProof> proof_;           // Of another node's, before a damaged one here goes.
     std::size_t proofs_ = 0;
     KnownLoads loads_;
+    PartitionWindow rollovers_;
+    AbsentFollowers absent_;
     Controller controller_;
     Output out_;
+    std::size_t settled_ = 0;  // So many messages at the front of `out_` are for other brokers.
     std::vector<Message> spare_messages_;  // Memory for settle().
-    std::vector<TopicId> busy_;            // Told so by out_.
+    std::set<TopicId> busy_;               // Told so by out_.
     std::vector<TopicId> unsent_;          // With batches that came since the last output.
     std::uint64_t ticks_ = 1;
     std::uint64_t wall_ms_ = 0;          // Of the last tick.
     Index nodes_version_ = 0;            // The highest Node::version that nodes_changed() has seen.
     std::optional<TopicId> sweep_next_;  // Nothing: no sweep is running.
     bool has_started_ = false;
+    bool is_restarting_ = false;
     bool swept_ = false;  // Since this run is registered.
 };
 

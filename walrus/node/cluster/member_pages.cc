@@ -129,6 +129,13 @@ public:
         if (!is_known_)
             return Error{Errc::kNotFound, "the cluster has no broker " + std::to_string(node_)};
         std::vector<std::string> reasons = check_.reasons();
+        for (const cluster::NodeId follower : member_.lagging_followers()) {
+            const cluster::Node* const lagging = member_.state().node(follower);
+            if (follower == node_ || lagging == nullptr || !lagging->serves()) continue;
+            reasons.push_back("broker " + std::to_string(follower) +
+                              " has not caught up with the records that were written while it "
+                              "was down");
+        }
         if (is_lost_)
             reasons = {
                 "cannot check because no controller is known: fewer than a majority of the brokers "

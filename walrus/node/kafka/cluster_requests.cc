@@ -81,28 +81,85 @@ bool has_no_leader(const MetadataTopicResponse& topic) {
                                [](const auto& part) { return part.leader_id < 0; });
 }
 
+// So many partitions are described in one iteration of the event loop.
+constexpr std::size_t kPartitionsPerStep = 2'000;
+
+// Calls `visit` for the indexes from `first` to `count`, and then `done`.  `visit` returns how many
+// partitions it described, and the loop serves other clients after each kPartitionsPerStep.
+void visit_in_steps(const Context& context, std::size_t first, std::size_t count,
+                    std::function<std::size_t(std::size_t)> visit, std::function<void()> done) {
+    for (std::size_t described = 0; first < count && described < kPartitionsPerStep; ++first)
+        described += 1 + visit(first);
+    if (first == count) return done();
+    context.loop.after_ms(
+        0, [context, first, count, visit = std::move(visit), done = std::move(done)] {
+            if (!context.alive.expired()) visit_in_steps(context, first, count, visit, done);
+        });
+}
+
 // The last one to hold the answer sends it.  Only a controller can tell that a leader is dead, and
 // a new one needs a moment for that.
 void look_again(const Context& context, const MetadataAnswer& answer, std::uint64_t after_ms,
                 std::uint64_t until_ms) {
-    context.loop.after_ms(after_ms, [context, answer, until_ms] {
-        if (context.alive.expired()) return;
-        std::vector<MetadataTopicResponse>& topics = answer->response.topics;
-        for (MetadataTopicResponse& topic : topics)
-            if (!topic.partitions.empty()) {
-                MetadataTopicResponse now = describe_topic(context, topic.name);
-                now.authorized_operations = topic.authorized_operations;
-                topic = std::move(now);
-            }
+    const auto refresh = [context, answer](std::size_t i) {
+        MetadataTopicResponse& topic = answer->response.topics[i];
+        if (topic.partitions.empty()) return std::size_t{0};
+        MetadataTopicResponse now = describe_topic(context, topic.name);
+        now.authorized_operations = topic.authorized_operations;
+        topic = std::move(now);
+        return topic.partitions.size();
+    };
+    const auto decide = [context, answer, until_ms] {
+        const std::vector<MetadataTopicResponse>& topics = answer->response.topics;
         const std::int32_t controller = answer->response.controller_id;
         describe_cluster(context, answer->response);
         const bool is_electing = answer->response.controller_id < 0;
         if (context.loop.now_ms() >= until_ms) return;
+        // Describing many partitions again and again would slow down the failover itself.
+        constexpr std::size_t kPartitionsPerMs = 100;
+        std::size_t partitions = 0;
+        for (const MetadataTopicResponse& topic : topics) partitions += topic.partitions.size();
+        const std::uint64_t pause_ms = std::min(partitions / kPartitionsPerMs, kElectionMs);
         if (!is_electing && answer->response.controller_id != controller)
-            look_again(context, answer, kNewsMs, until_ms);
+            look_again(context, answer, std::max(kNewsMs, pause_ms), until_ms);
         else if (is_electing || std::ranges::any_of(topics, has_no_leader))
-            look_again(context, answer, kLookMs, until_ms);
+            look_again(context, answer, std::max(kLookMs, pause_ms), until_ms);
+    };
+    context.loop.after_ms(after_ms, [context, answer, refresh, decide] {
+        if (context.alive.expired()) return;
+        visit_in_steps(context, 0, answer->response.topics.size(), refresh, decide);
     });
+}
+
+// Describes the topic at `index` of the response, and creates it if it is missing and may be.
+void describe_asked(const Context& context, const MetadataAnswer& answer,
+                    const MetadataRequest& request, std::size_t index) {
+    const Asker& asker = answer->asker();
+    MetadataTopicResponse& topic = answer->response.topics[index];
+    const std::string name = topic.name;
+    if (request.topics && !asker.may(Operation::kDescribe, Resource::kTopic, name)) {
+        topic.error = ErrorCode::kTopicAuthorizationFailed;
+        return;
+    }
+    topic = describe_topic(context, name);
+    if (request.include_topic_authorized_operations)
+        topic.authorized_operations = asker.operations_on(Resource::kTopic, name);
+    const bool may_create = context.options.auto_create_topics && request.allow_auto_topic_creation;
+    if (topic.error != ErrorCode::kUnknownTopicOrPartition || !may_create || !request.topics)
+        return;
+    if (!may_create_topic(asker, name)) {
+        topic.error = ErrorCode::kTopicAuthorizationFailed;
+        return;
+    }
+    broker::TopicSpec spec{.name = name, .partitions = context.options.default_partitions};
+    context.broker.create_topic(std::move(spec), false,
+                                [context, answer, index, name](const Status& status) {
+                                    MetadataTopicResponse& made = answer->response.topics[index];
+                                    if (status || status.error().code == Errc::kAlreadyExists)
+                                        made = describe_topic(context, name);
+                                    else
+                                        made.error = admin_error(status);
+                                });
 }
 
 // What is asked for, each topic once: names, and ids that are of no topic.  Of all topics, those
@@ -183,54 +240,32 @@ void answer_unsupported_api_versions(Call call) {
 }
 
 void handle(const Context& context, MetadataRequest request, Call call) {
-    const bool may_create = context.options.auto_create_topics && request.allow_auto_topic_creation;
     const auto [names, strangers, denied] = asked_topics(context, request, call);
     auto answer = make_waiting_answer<MetadataResponse>(std::move(call));
-    describe_cluster(context, answer->response);
-    answer->response.topics.resize(names.size());
-    const Asker& asker = answer->asker();
     if (request.include_cluster_authorized_operations)
-        answer->response.cluster_authorized_operations = asker.operations_on(Resource::kCluster);
-    for (std::size_t i = 0; i < names.size(); ++i) {
-        if (request.topics && !asker.may(Operation::kDescribe, Resource::kTopic, names[i])) {
-            answer->response.topics[i] = {.error = ErrorCode::kTopicAuthorizationFailed,
-                                          .name = names[i]};
-            continue;
-        }
-        answer->response.topics[i] = describe_topic(context, names[i]);
-        if (request.include_topic_authorized_operations)
-            answer->response.topics[i].authorized_operations =
-                asker.operations_on(Resource::kTopic, names[i]);
-        const bool missing =
-            answer->response.topics[i].error == ErrorCode::kUnknownTopicOrPartition;
-        if (!missing || !may_create || !request.topics) continue;
-        if (!may_create_topic(asker, names[i])) {
-            answer->response.topics[i].error = ErrorCode::kTopicAuthorizationFailed;
-            continue;
-        }
-        broker::TopicSpec spec{.name = names[i], .partitions = context.options.default_partitions};
-        context.broker.create_topic(std::move(spec), false,
-                                    [context, answer, i, name = names[i]](const Status& status) {
-                                        MetadataTopicResponse& topic = answer->response.topics[i];
-                                        if (status || status.error().code == Errc::kAlreadyExists)
-                                            topic = describe_topic(context, name);
-                                        else
-                                            topic.error = admin_error(status);
-                                    });
-    }
-    const broker::ClusterDescription cluster = context.broker.cluster();
-    const bool is_hearsay =
-        cluster.metadata && request.topics &&
-        std::ranges::any_of(answer->response.topics, [&](const MetadataTopicResponse& topic) {
-            return is_led_elsewhere(topic, cluster.self);
-        });
+        answer->response.cluster_authorized_operations =
+            answer->asker().operations_on(Resource::kCluster);
+    std::vector<MetadataTopicResponse>& topics = answer->response.topics;
+    for (const std::string& name : names) topics.push_back({.name = name});
     for (const Uuid& id : denied)
-        answer->response.topics.push_back(
-            {.error = ErrorCode::kTopicAuthorizationFailed, .id = id});
+        topics.push_back({.error = ErrorCode::kTopicAuthorizationFailed, .id = id});
     for (const Uuid& id : strangers)
-        answer->response.topics.push_back(
-            {.error = not_there(context, ErrorCode::kUnknownTopicId), .id = id});
-    if (is_hearsay) look_again(context, answer, kNewsMs, context.loop.now_ms() + kElectionMs);
+        topics.push_back({.error = not_there(context, ErrorCode::kUnknownTopicId), .id = id});
+    const auto asked = std::make_shared<const MetadataRequest>(std::move(request));
+    const auto describe = [context, answer, asked](std::size_t i) {
+        describe_asked(context, answer, *asked, i);
+        return answer->response.topics[i].partitions.size();
+    };
+    visit_in_steps(context, 0, names.size(), describe, [context, answer, asked] {
+        describe_cluster(context, answer->response);
+        const broker::ClusterDescription cluster = context.broker.cluster();
+        const bool is_hearsay =
+            cluster.metadata && asked->topics &&
+            std::ranges::any_of(answer->response.topics, [&](const MetadataTopicResponse& topic) {
+                return is_led_elsewhere(topic, cluster.self);
+            });
+        if (is_hearsay) look_again(context, answer, kNewsMs, context.loop.now_ms() + kElectionMs);
+    });
 }
 
 void handle(const Context& context, DescribeClusterRequest request, Call call) {

@@ -112,6 +112,7 @@ bool TestNodes::collect(NodeId id) {
     for (const DiskRead& operation : out.reads) read(id, operation);
     for (const AppendDone& done : out.appends) appends_[done.request] = done;
     for (const ReadDone& done : out.reads_done) reads_[done.request] = done;
+    if (watch_proposals) watch_proposals(out.proposals);
     for (CommandBody& body : out.proposals) apply(std::move(body));
     return true;
 }

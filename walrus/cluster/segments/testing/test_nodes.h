@@ -38,6 +38,11 @@ public:
     void settle();
 
     CommandResult apply(CommandBody body);
+    void set_cluster_version(ClusterVersion version) {
+        apply(set_version_state({.current = version,
+                                 .target = version,
+                                 .entry_version = version_state(state_->data()).entry_version}));
+    }
     TopicId create_topic(NodeId leader, TopicConfig config = {});
     // Appends through the present leader; the answer is in done() once it is there.
     std::uint64_t append(TopicId topic, Batch batch);
@@ -57,6 +62,8 @@ public:
 
     // True: the message is lost.
     std::function<bool(const Message&)> lose;
+    // Sees the proposals of each output before they are applied.
+    std::function<void(const std::vector<CommandBody>&)> watch_proposals;
     std::uint64_t wall_ms = 1000;
 
 private:

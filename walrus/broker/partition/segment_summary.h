@@ -1,0 +1,33 @@
+// SegmentSummary: what Metadata responses need to know about all segments of a partition.
+//
+// A partition can have thousands of segments, but they have few distinct replica sets.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
+#include "walrus/cluster/metadata/metadata.h"
+
+namespace walrus::broker {
+
+struct SegmentSummary {
+    std::uint64_t size_bytes = 0;
+    // The distinct replica sets of the sealed segments that have records.
+    std::vector<std::vector<cluster::ReplicaId>> replica_sets = {};
+};
+
+inline SegmentSummary summarize_segments(const cluster::Topic& partition) {
+    SegmentSummary summary;
+    for (const auto& [number, segment] : partition.segments) {
+        summary.size_bytes += segment.bytes;
+        const auto is_same = [&replicas = segment.replicas](const auto& known) {
+            return std::ranges::is_permutation(known, replicas);
+        };
+        if (segment.length > 0 && std::ranges::none_of(summary.replica_sets, is_same))
+            summary.replica_sets.push_back(segment.replicas);
+    }
+    return summary;
+}
+
+}  // namespace walrus::broker
