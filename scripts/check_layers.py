@@ -43,7 +43,7 @@ ROOMS = {
     "tests": "wal cluster/metadata",
     # Whole clusters in virtual time.
     "simulator": "env net wal raft raft/storage records cluster/metadata cluster/segments"
-    " cluster/store testing",
+    " cluster/store cluster/member broker testing",
 }
 MAY_INCLUDE = {
     **{

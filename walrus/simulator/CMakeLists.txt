@@ -16,6 +16,8 @@ if(NOT WALRUS_SANITIZE)
   set(allocator mimalloc)
 endif()
 if(WALRUS_BUILD_TESTS)
+  add_subdirectory(broker)
+
   walrus_test(walrus_sim_cluster_test LABEL sim SOURCES sim_cluster_test.cc sim_commit_test.cc
               DEPS walrus::simulator ${allocator})
   walrus_test(walrus_sim_segments_test LABEL sim SOURCES sim_segments_test.cc

@@ -146,7 +146,7 @@ TEST(SimSegments, SeedsThatFoundBugsAreSilent) {
     for (const std::uint64_t seed : kSeeds) run_seed(seed, totals);
 }
 
-// Until the first failure.
+// Runs until the first failure, or for WALRUS_SIM_SEEDS seeds.
 TEST(SimSegments, Soak) {
     if (!test_switch("WALRUS_SIM_SOAK")) GTEST_SKIP() << "for scripts/soak.sh";
     const std::uint64_t first = test_seed();
@@ -154,7 +154,8 @@ TEST(SimSegments, Soak) {
     const std::uint64_t began_ns = clock.monotonic_ns();
     Totals totals;
     std::uint64_t print_at_ns = began_ns;
-    while (run_seed(first + totals.seeds, totals)) {
+    const std::uint64_t max_seeds = test_number("WALRUS_SIM_SEEDS", UINT64_MAX);
+    while (run_seed(first + totals.seeds, totals) && totals.seeds < max_seeds) {
         if (clock.monotonic_ns() < print_at_ns) continue;
         print(totals, first, clock.monotonic_ns() - began_ns);
         print_at_ns += 30'000'000'000;

@@ -1,0 +1,147 @@
+#include "walrus/simulator/broker/broker_host.h"
+
+#include <optional>
+#include <utility>
+
+namespace walrus::broker_sim {
+
+BrokerHost::BrokerHost(SimContext& context, PeerNetwork& network, NodeId id,
+                       BrokerSettings settings, std::function<void(BrokerHost&)> after_work)
+    : context_(context),
+      network_(network),
+      id_(id),
+      settings_(std::move(settings)),
+      random_(context.random().next()),
+      loop_(context,
+            [this, after_work = std::move(after_work)] {
+                if (is_running_) after_work(*this);
+            }),
+      disk_(std::make_unique<testing::SimEnv>(context.random().next())) {
+    member::MemberOptions& options = settings_.member;
+    options.directory = "data";
+    options.id = id;
+    options.peer_address = PeerNetwork::address_of(id);
+    options.text_address = options.peer_address + ":8080";
+    options.kafka_address = options.peer_address + ":9092";
+    options.backend = wal::Backend::kDirect;
+    options.threading = wal::Threading::kInline;
+    options.latest_ms = &broker::latest_ms;
+    options.stamp_of = &broker::stamp_of;
+    options.env = disk_.get();
+    options.clock = &context.schedule().clock();
+    options.random = &random_;
+    options.run_elsewhere = [this](std::function<void()> job) { run_job(std::move(job)); };
+    settings_.broker.clock = options.clock;
+    settings_.broker.failed = [this](const Error& error) { on_failure(error); };
+    settings_.broker.coordinator_changed = [this] {
+        if (groups_ != nullptr) groups_->forget_members();
+    };
+}
+
+BrokerHost::~BrokerHost() {
+    destroy_process();
+}
+
+Status BrokerHost::format() {
+    if (id_ == 1) return member::ClusterMember::bootstrap(settings_.member);
+    transport_ = network_.attach(id_, loop_);
+    std::optional<Status> joined;
+    member::ClusterMember::join(settings_.member, {PeerNetwork::address_of(1)}, loop_, *transport_,
+                                [&joined](Status status) { joined = std::move(status); });
+    context_.run_until([&] { return joined.has_value(); }, 2 * settings_.member.join_timeout_ms);
+    destroy_process();
+    return joined.value_or(Error{Errc::kTimeout, "the join did not finish"});
+}
+
+Status BrokerHost::start() {
+    auto broker = broker::ClusterBroker::open(settings_.broker, loop_);
+    if (!broker) return broker.error();
+    broker_ = *std::move(broker);
+    transport_ = network_.attach(id_, loop_);
+    auto member =
+        member::ClusterMember::open(settings_.member, loop_, *transport_, broker_->watcher());
+    if (!member) {
+        destroy_process();
+        return member.error();
+    }
+    member_ = *std::move(member);
+    broker_->start(*member_);
+    groups_ = std::make_unique<broker::GroupCoordinator>(loop_, random_, broker_->offsets(),
+                                                         settings_.groups);
+    is_running_ = true;
+    context_.trace("broker {} starts, and supports cluster version {}", id_, max_version());
+    return {};
+}
+
+void BrokerHost::crash(testing::CrashKind kind) {
+    if (!is_running_) return;
+    if (disk_->dead()) kind = testing::CrashKind::kPower;
+    context_.trace("broker {} {}", id_,
+                   kind == testing::CrashKind::kKill ? "is killed" : "loses power");
+    const auto unsynced = static_cast<testing::Unsynced>(context_.between(0, 3));
+    auto survivor = disk_->after_crash({kind, unsynced, context_.random().next()});
+    destroy_process();
+    disk_ = std::move(survivor);
+    settings_.member.env = disk_.get();
+    if (kind == testing::CrashKind::kKill) network_.report_exit(id_);
+}
+
+void BrokerHost::cut_power_during_write() {
+    if (!is_running_) return;
+    disk_->cut_after(disk_->operation_count() + context_.between(0, 8));
+    unless_ended(200, [this] { crash(testing::CrashKind::kPower); });
+}
+
+void BrokerHost::shut_down() {
+    constexpr std::uint64_t kHandOverTimeoutMs = 1'500;
+    if (!is_running_) return;
+    loop_.post([this] {
+        member_->step_aside(kHandOverTimeoutMs, [this](const Status&) {
+            unless_ended(context_.between(0, 200), [this] { close(); });
+        });
+    });
+}
+
+void BrokerHost::run_job(std::function<void()> job) {
+    const std::uint64_t number = ++last_job_;
+    jobs_.emplace(number, std::move(job));
+    loop_.after_ms(context_.one_in(20) ? context_.between(1, 100) : 1,
+                   [this, number] { jobs_.extract(number).mapped()(); });
+}
+
+void BrokerHost::unless_ended(std::uint64_t delay_ms, std::function<void()> action) {
+    context_.after_ms(delay_ms, [this, incarnation = incarnation_, action = std::move(action)] {
+        if (incarnation == incarnation_) action();
+    });
+}
+
+void BrokerHost::on_failure(const Error& error) {
+    if (disk_->dead()) return unless_ended(0, [this] { crash(testing::CrashKind::kPower); });
+    context_.fail("broker-failed", "broker {} gave up: {}", id_, error.to_string());
+}
+
+void BrokerHost::close() {
+    context_.trace("broker {} shuts down", id_);
+    broker_->close();
+    const Status closed = member_->close();
+    if (!closed && !disk_->dead())
+        context_.fail("broker-failed", "broker {} did not close: {}", id_,
+                      closed.error().to_string());
+    crash(testing::CrashKind::kKill);
+}
+
+// The incarnation changes first, so that no client receives what close() responds.
+void BrokerHost::destroy_process() {
+    is_running_ = false;
+    ++incarnation_;
+    if (broker_ != nullptr) broker_->close();
+    groups_.reset();
+    jobs_.clear();
+    member_.reset();
+    loop_.clear();  // Pending work holds partitions, which refer to the broker.
+    broker_.reset();
+    transport_.reset();
+    loop_.clear();
+}
+
+}  // namespace walrus::broker_sim

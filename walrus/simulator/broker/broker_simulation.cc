@@ -1,0 +1,109 @@
+#include "walrus/simulator/broker/broker_simulation.h"
+
+#include <memory>
+
+#include "walrus/base/log.h"
+#include "walrus/simulator/broker/compaction_workload.h"
+#include "walrus/simulator/broker/fault_injector.h"
+#include "walrus/simulator/broker/group_workload.h"
+#include "walrus/simulator/broker/transaction_workload.h"
+
+namespace walrus::broker_sim {
+namespace {
+
+constexpr std::uint64_t kFaultPeriodMs = 12'000;
+// The time that the cluster, and then the workload, gets to finish after the last fault.
+constexpr std::uint64_t kRecoveryTimeoutMs = 40'000;
+
+// Files, snapshots and intervals are small, so that a short run crosses their boundaries.
+BrokerSettings settings_for(const SimulationOptions& options, SimContext& context) {
+    BrokerSettings settings;
+    settings.member.ring_size_bytes = settings.member.log_file_bytes = 256 << 10;
+    settings.member.snapshot_entries = context.one_in(2) ? 40 : 400;
+    settings.member.monitor_ticks = 40;
+    if (options.first_cluster_version != 0)
+        settings.member.max_cluster_version = options.first_cluster_version;
+    settings.broker.compaction_interval_ms = 700;
+    if (context.one_in(4)) settings.broker.compaction_key_bytes = 400;
+    settings.groups.min_session_timeout_ms = kSessionTimeoutMs;
+    return settings;
+}
+
+std::unique_ptr<Workload> start_workload(WorkloadKind kind, BrokerCluster& cluster) {
+    switch (kind) {
+        case WorkloadKind::kTransactions: return std::make_unique<TransactionWorkload>(cluster);
+        case WorkloadKind::kGroups: return std::make_unique<GroupWorkload>(cluster);
+        case WorkloadKind::kCompaction: return std::make_unique<CompactionWorkload>(cluster);
+    }
+    return nullptr;
+}
+
+// Calls `step` until it returns "".  Records a violation with its last result if it never does.
+void await_progress(SimContext& context, const std::function<std::string()>& step) {
+    std::string missing;
+    const auto is_done = [&] {
+        missing = step();
+        return missing.empty();
+    };
+    if (!context.run_until(is_done, kRecoveryTimeoutMs))
+        context.fail("no-progress", "{} ms after the last fault, {}", kRecoveryTimeoutMs, missing);
+}
+
+// Returns "" once all brokers have applied the same commands, and checks that their states agree.
+std::string compare_states(BrokerCluster& cluster) {
+    const cluster::ClusterState& first = cluster.host(1).member().state();
+    for (NodeId id = 2; id <= cluster.size(); ++id)
+        if (cluster.host(id).member().state().applied_index() != first.applied_index())
+            return "the brokers have not applied the same metadata";
+    for (NodeId id = 2; id <= cluster.size(); ++id)
+        if (cluster.host(id).member().state().state_hash() != first.state_hash())
+            cluster.context().fail("history-hash", "the states of brokers 1 and {} differ", id);
+    return "";
+}
+
+}  // namespace
+
+SimulationOptions options_for_seed(std::uint64_t seed) {
+    SeededRandom random(seed ^ 0x6f7074696f6e73);
+    SimulationOptions options{.seed = seed};
+    options.workload = static_cast<WorkloadKind>(seed % kWorkloadNames.size());
+    if (random.chance(1, 8)) options.brokers = 5;
+    if (random.chance(1, 3))
+        options.first_cluster_version =
+            static_cast<std::uint32_t>(1 + random.below(cluster::kMaxClusterVersion - 1));
+    options.mean_fault_interval_ms = 600 + random.below(1'400);
+    return options;
+}
+
+SimulationResult simulate(const SimulationOptions& options) {
+    SimContext context(options.seed, options.traces);
+    if (options.traces)
+        set_log_sink(
+            [&context](LogLevel, std::string_view line) { context.trace("log: {}", line); });
+    const BrokerSettings settings = settings_for(options, context);
+    SimulationResult result;
+    std::unique_ptr<Workload> workload;  // Brokers complete its requests when they are destroyed.
+    BrokerCluster cluster(context, options.brokers, settings);
+    if (cluster.form()) {
+        workload = start_workload(options.workload, cluster);
+        FaultInjector faults(cluster, {.seed = options.seed,
+                                       .duration_ms = kFaultPeriodMs,
+                                       .mean_interval_ms = options.mean_fault_interval_ms,
+                                       .oldest_version = settings.member.max_cluster_version,
+                                       .only = options.only_faults});
+        result.planned_faults = faults.planned();
+        context.run_until([] { return false; }, kFaultPeriodMs);
+        await_progress(context, [&] { return faults.repair(); });
+        context.trace("the cluster is healthy again");
+        await_progress(context, [&] { return workload->finish(); });
+        await_progress(context, [&] { return compare_states(cluster); });
+    }
+    if (options.traces) set_log_sink({});
+    result.violation = context.violation();
+    result.simulated_ms = context.now_ms();
+    result.fingerprint = cluster.versions().last_history_hash() ^ context.random().next();
+    result.counts = context.counts();
+    return result;
+}
+
+}  // namespace walrus::broker_sim

@@ -1,0 +1,195 @@
+#include "walrus/simulator/broker/fault_injector.h"
+
+#include <algorithm>
+#include <array>
+
+namespace walrus::broker_sim {
+
+enum class FaultInjector::Kind : std::uint8_t {
+    kKill,
+    kPowerCut,
+    kPowerCutDuringWrite,
+    kClusterPowerCut,
+    kGracefulRestart,
+    kPause,
+    kIsolation,
+    kOneWayPartition,
+    kBadWeather,
+    kControllerTransfer,
+    kLeaderTransfer,
+    kUpgrade,
+    kRollback,
+};
+
+namespace {
+
+// In the order of Kind.
+constexpr std::array<std::string_view, 13> kFaultNames = {
+    "kills",
+    "power cuts",
+    "power cuts during a write",
+    "power cuts of all brokers",
+    "graceful restarts",
+    "pauses",
+    "isolations",
+    "one-way partitions",
+    "periods of message loss",
+    "controller transfers",
+    "leader transfers",
+    "upgrades",
+    "rollbacks",
+};
+
+}  // namespace
+
+FaultInjector::FaultInjector(BrokerCluster& cluster, const FaultOptions& options)
+    : cluster_(cluster), context_(cluster.context()), oldest_version_(options.oldest_version) {
+    for (NodeId id = 1; id <= cluster.size(); ++id) builds_[id] = cluster.host(id).max_version();
+    if (options.mean_interval_ms == 0) return;
+    SeededRandom random(~options.seed);
+    for (std::uint64_t at_ms = random.below(2 * options.mean_interval_ms);
+         at_ms < options.duration_ms; at_ms += random.below(2 * options.mean_interval_ms)) {
+        Fault fault;
+        fault.kind = static_cast<Kind>(random.below(static_cast<std::uint64_t>(Kind::kUpgrade)));
+        // A long fault outlasts a request timeout, a session and the rebalance after it.
+        const std::uint64_t long_ms = random.chance(1, 3) ? 6'000 : 2'500;
+        fault.duration_ms = 20 + random.below(random.chance(1, 2) ? 400 : long_ms);
+        fault.broker = 1 + random.below(cluster.size());
+        fault.hits_controller = random.chance(1, 2);
+        fault.choice = random.next();
+        if (oldest_version_ < cluster::kMaxClusterVersion && random.chance(1, 2))
+            fault.kind = random.chance(3, 4) ? Kind::kUpgrade : Kind::kRollback;
+        const std::uint32_t number = planned_++;
+        if (options.only && std::ranges::count(*options.only, number) == 0) continue;
+        context_.after_ms(at_ms, [this, fault] { inject(fault); });
+    }
+}
+
+std::string FaultInjector::repair() {
+    if (unrepaired_ > 0) return "a fault has not ended";
+    if (!cluster_.is_healthy()) return "a broker is not live";
+    for (NodeId id = 1; id <= cluster_.size(); ++id) {
+        if (cluster_.host(id).max_version() == cluster::kMaxClusterVersion) continue;
+        change_build({}, cluster_.host(id), cluster::kMaxClusterVersion);
+        return "a broker runs an older build";
+    }
+    for (NodeId id = 1; id <= cluster_.size(); ++id)
+        if (cluster_.host(id).member().state().cluster_version() < cluster::kMaxClusterVersion)
+            return "the cluster version was not raised";
+    return "";
+}
+
+void FaultInjector::inject(const Fault& fault) {
+    BrokerHost* const controller = fault.hits_controller ? cluster_.controller() : nullptr;
+    BrokerHost& target = controller != nullptr ? *controller : cluster_.host(fault.broker);
+    const std::string_view name = kFaultNames.at(static_cast<std::size_t>(fault.kind));
+    context_.count(name);
+    context_.trace("FAULT {}: broker {}, {} ms", name, target.id(), fault.duration_ms);
+    switch (fault.kind) {
+        case Kind::kKill: target.crash(testing::CrashKind::kKill); break;
+        case Kind::kPowerCut: target.crash(testing::CrashKind::kPower); break;
+        case Kind::kPowerCutDuringWrite: target.cut_power_during_write(); break;
+        case Kind::kGracefulRestart: target.shut_down(); break;
+        case Kind::kClusterPowerCut:
+            for (NodeId id = 1; id <= cluster_.size(); ++id) {
+                cluster_.host(id).crash(testing::CrashKind::kPower);
+                restart_after(cluster_.host(id), context_.between(1, 300));
+            }
+            return;
+        case Kind::kPause:
+        case Kind::kIsolation:
+        case Kind::kOneWayPartition:
+        case Kind::kBadWeather: return inject_network_fault(fault, target);
+        case Kind::kControllerTransfer:
+        case Kind::kLeaderTransfer: return transfer(fault, cluster_.host(fault.broker));
+        case Kind::kUpgrade: {
+            const auto oldest =
+                std::ranges::min_element(builds_, {}, [](const auto& each) { return each.second; });
+            const auto next = std::min(oldest->second + 1, cluster::kMaxClusterVersion);
+            return change_build(fault, cluster_.host(oldest->first),
+                                fault.choice % 4 == 0 ? next : cluster::kMaxClusterVersion);
+        }
+        case Kind::kRollback: return change_build(fault, target, oldest_version_);
+    }
+    restart_after(target, fault.duration_ms);
+}
+
+// The end of one network partition also ends those that overlap with it.
+void FaultInjector::inject_network_fault(const Fault& fault, BrokerHost& target) {
+    PeerNetwork& network = cluster_.network();
+    std::vector<testing::SimAddress> all;
+    for (NodeId id = 1; id <= cluster_.size(); ++id) all.push_back(id);
+    if (fault.kind == Kind::kPause && target.is_running()) target.loop().set_paused(true);
+    if (fault.kind == Kind::kBadWeather) network.set_bad_weather(true);
+    if (fault.kind == Kind::kIsolation) network.links().partition(all, {target.id()});
+    if (fault.kind == Kind::kOneWayPartition) {
+        const bool is_deaf = fault.choice % 2 == 0;
+        for (const NodeId other : all)
+            network.links().cut(is_deaf ? other : target.id(), is_deaf ? target.id() : other);
+    }
+    ++unrepaired_;
+    context_.after_ms(fault.duration_ms, [this, &network, &target, kind = fault.kind] {
+        --unrepaired_;
+        context_.trace("END of {}: broker {}", kFaultNames.at(static_cast<std::size_t>(kind)),
+                       target.id());
+        if (kind == Kind::kPause) return target.loop().set_paused(false);
+        if (kind == Kind::kBadWeather) return network.set_bad_weather(false);
+        network.links().heal();
+    });
+}
+
+void FaultInjector::transfer(const Fault& fault, BrokerHost& target) {
+    constexpr std::uint64_t kTransferTimeoutMs = 2'000;
+    if (!target.is_running()) return;
+    member::Operation operation{member::OperationKind::kTransferController, target.id()};
+    if (fault.kind == Kind::kLeaderTransfer) {
+        const std::vector<std::string> topics = target.broker().topic_names();
+        if (topics.empty()) return;
+        operation.kind = member::OperationKind::kTransferTopic;
+        operation.topic = topics[fault.choice % topics.size()];  // The name of its partition 0.
+    }
+    target.loop().post([&target, operation] {
+        target.member().operate(operation, kTransferTimeoutMs, [](const Result<std::string>&) {});
+    });
+}
+
+void FaultInjector::change_build(const Fault& fault, BrokerHost& host,
+                                 cluster::ClusterVersion version) {
+    cluster_.versions().check_disk(host);
+    builds_[host.id()] = version;
+    if (fault.choice % 3 == 1)
+        host.crash(testing::CrashKind::kPower);
+    else
+        host.shut_down();
+    restart_after(host, fault.duration_ms / 4);
+}
+
+void FaultInjector::restart_after(BrokerHost& host, std::uint64_t delay_ms) {
+    constexpr std::uint64_t kPollMs = 50;
+    ++unrepaired_;
+    context_.after_ms(
+        delay_ms, [this, &host, incarnation = host.incarnation(), was_running = host.is_running()] {
+            --unrepaired_;
+            if (!host.is_running()) return start(host);
+            if (was_running && host.incarnation() == incarnation) restart_after(host, kPollMs);
+        });
+}
+
+void FaultInjector::start(BrokerHost& host) {
+    cluster::ClusterVersion& build = builds_[host.id()];
+    const bool is_rollback = build < host.max_version();
+    host.install(build);
+    Status started = host.start();
+    if (started && is_rollback) context_.count("rollbacks accepted");
+    if (!started && started.error().code == Errc::kUnsupported) {
+        cluster_.versions().check_rejected_rollback(host, started.error());
+        build = cluster::kMaxClusterVersion;
+        host.install(build);
+        started = host.start();
+    }
+    if (!started)
+        context_.fail("broker-failed", "broker {} did not restart: {}", host.id(),
+                      started.error().to_string());
+}
+
+}  // namespace walrus::broker_sim

@@ -1,0 +1,117 @@
+#include "walrus/simulator/broker/partition_reader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "walrus/base/text.h"
+#include "walrus/broker/partition/batch_cursor.h"
+#include "walrus/records/record_reader.h"
+
+namespace walrus::broker_sim {
+namespace {
+
+bool is_aborted(const records::RecordBatchView& batch,
+                const std::vector<records::AbortedRange>& aborted) {
+    const Offset offset{static_cast<std::uint64_t>(batch.base_offset())};
+    return batch.is_transactional() && std::ranges::any_of(aborted, [&](const auto& range) {
+               return std::cmp_equal(range.producer, batch.producer_id()) &&
+                      range.first <= offset && offset < range.marker;
+           });
+}
+
+// Adds the batch's records from `range.from` on to `range`.
+Status decode_records(const records::RecordBatchView& batch, FetchedRange& range) {
+    auto reader = records::RecordReader::open(batch);
+    if (!reader) return reader.error();
+    for (records::Record record;;) {
+        const Result<bool> has_record = reader->next(record);
+        if (!has_record) return has_record.error();
+        if (!*has_record) return {};
+        const auto offset = static_cast<std::uint64_t>(record.offset);
+        if (offset < range.from) continue;
+        if (record.headers.size() != 1 || !record.key ||
+            (record.value && as_text(*record.value) != as_text(*record.headers[0].value)))
+            return Error{Errc::kCorruption, "a record differs from the one that was produced"};
+        const auto id = parse_number<std::uint64_t>(as_text(*record.headers[0].value));
+        range.records.push_back(
+            {offset, {id.value_or(0), std::string(as_text(*record.key)), !record.value}});
+    }
+}
+
+}  // namespace
+
+PartitionReader::PartitionReader(BrokerCluster& cluster, const broker::TopicPartition& partition,
+                                 std::uint64_t idle_ms, Consumer consumer)
+    : context_(cluster.context()),
+      partition_(partition),
+      idle_ms_(idle_ms),
+      consumer_(std::move(consumer)),
+      connection_(cluster, partition) {
+    fetch();
+}
+
+void PartitionReader::rewind() {
+    position_ = 0;
+    is_at_end_ = false;
+    ++rewinds_;
+}
+
+PartitionReader::Response PartitionReader::decode(broker::FetchedBatches fetched,
+                                                  std::uint64_t from) {
+    Response response{fetched.status, {from, from}, fetched.high_watermark.value};
+    if (!response.status) return response;
+    const std::vector<records::AbortedRange> aborted = std::move(fetched.aborted);
+    broker::BatchCursor cursor(std::move(fetched));
+    while (response.status) {
+        const auto next = cursor.next();
+        if (!next) return {next.error()};
+        if (!*next) break;
+        const records::RecordBatchView& batch = **next;
+        if (std::cmp_greater(batch.base_offset(), response.range.end))
+            return {Error{Errc::kCorruption, "the batches of a response leave out offsets"}};
+        response.range.end = static_cast<std::uint64_t>(batch.last_offset()) + 1;
+        if (!batch.is_control() && !is_aborted(batch, aborted))
+            response.status = decode_records(batch, response.range);
+    }
+    return response;
+}
+
+void PartitionReader::fetch() {
+    const std::uint64_t max_bytes = context_.one_in(4) ? 300 : 1 << 16;
+    connection_.request<Response>(
+        [this, from = position_, max_bytes](BrokerHost& host, const Respond<Response>& respond) {
+            broker::Partition* partition =
+                host.broker().find(partition_.topic, partition_.partition);
+            if (partition == nullptr) return respond({broker::no_topic(partition_.topic)});
+            partition->fetch_committed(partition->weak_from_this(), Offset{from}, max_bytes,
+                                       [respond, from](broker::FetchedBatches fetched) {
+                                           respond(decode(std::move(fetched), from));
+                                       });
+        },
+        [this, rewinds = rewinds_](const std::optional<Response>& response) {
+            context_.after_ms(rewinds == rewinds_ ? on_response(response) : 0, [this] { fetch(); });
+        });
+}
+
+std::uint64_t PartitionReader::on_response(const std::optional<Response>& response) {
+    constexpr std::uint64_t kRetryMs = 100;
+    is_at_end_ = false;
+    if (!response) return kRetryMs;
+    if (!response->status) {
+        // No workload deletes records, and no fault corrupts a disk.
+        const Error& error = response->status.error();
+        if (error.code == Errc::kOutOfRange || error.code == Errc::kCorruption)
+            context_.fail("fetch-failed", "a fetch of {}-{} at offset {} failed: {}",
+                          partition_.topic, partition_.partition, position_, error.to_string());
+        connection_.disconnect();
+        return kRetryMs;
+    }
+    const FetchedRange& range = response->range;
+    position_ = range.end;
+    is_at_end_ = position_ >= response->high_watermark;
+    consumer_(range);
+    const bool has_more = range.end > range.from && !is_at_end_;
+    return has_more ? 2 : context_.between(idle_ms_ / 2, idle_ms_ * 3 / 2);
+}
+
+}  // namespace walrus::broker_sim

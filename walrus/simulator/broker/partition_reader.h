@@ -1,0 +1,61 @@
+// PartitionReader: a read_committed consumer of one partition.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "walrus/simulator/broker/partition_writer.h"
+
+namespace walrus::broker_sim {
+
+struct FetchedRecord {
+    std::uint64_t offset = 0;
+    SimRecord record = {};
+};
+
+// The records that the consumer's application gets for the offsets [from, end).
+struct FetchedRange {
+    std::uint64_t from = 0;
+    std::uint64_t end = 0;
+    std::vector<FetchedRecord> records = {};
+};
+
+// Fetches from offset 0 on.  It drops markers and aborted batches, as a Kafka client does.
+class PartitionReader {
+public:
+    using Consumer = std::function<void(const FetchedRange&)>;
+
+    // Starts fetching.  Fetches again after about `idle_ms` when there was nothing new.
+    PartitionReader(BrokerCluster& cluster, const broker::TopicPartition& partition,
+                    std::uint64_t idle_ms, Consumer consumer);
+
+    // Starts again at offset 0, and ignores the fetch that is in flight.
+    void rewind();
+    // Returns true if the latest fetch since the last rewind reached the high watermark.
+    bool is_at_end() const { return is_at_end_; }
+    std::uint64_t position() const { return position_; }
+
+private:
+    struct Response {
+        Status status = {};
+        FetchedRange range = {};
+        std::uint64_t high_watermark = 0;
+    };
+
+    static Response decode(broker::FetchedBatches fetched, std::uint64_t from);
+    void fetch();
+    // Passes the response to the consumer.  Returns the delay before the next fetch.
+    std::uint64_t on_response(const std::optional<Response>& response);
+
+    SimContext& context_;
+    const broker::TopicPartition partition_;
+    const std::uint64_t idle_ms_;
+    const Consumer consumer_;
+    ClientConnection connection_;
+    std::uint64_t position_ = 0;
+    std::uint64_t rewinds_ = 0;
+    bool is_at_end_ = false;
+};
+
+}  // namespace walrus::broker_sim

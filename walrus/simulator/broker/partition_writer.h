@@ -1,0 +1,67 @@
+// PartitionWriter: the part of an idempotent or transactional producer that serves one partition.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "walrus/records/record_batch_builder.h"
+#include "walrus/simulator/broker/client_connection.h"
+
+namespace walrus::broker_sim {
+
+struct SimRecord {
+    std::uint64_t id = 0;  // Unique in a run.  It travels in a header, so tombstones have one too.
+    std::string key = {};
+    bool is_tombstone = false;
+
+    bool operator==(const SimRecord&) const = default;
+};
+
+// Sends batches in order, several at a time, and retries each with the same sequence number until
+// its outcome is known.
+class PartitionWriter {
+public:
+    // Receives kAppended or kDuplicate with the offset, or the reason for a final rejection.
+    using Done = std::function<void(const broker::AppendResult&)>;
+
+    PartitionWriter(BrokerCluster& cluster, const broker::TopicPartition& partition);
+
+    // Continues as this producer from sequence number 0.  Requires is_idle().
+    void set_producer(std::int64_t id, std::int16_t epoch, bool is_transactional);
+    void write(const std::vector<SimRecord>& records, Done done);
+    bool is_idle() const { return queue_.empty(); }
+    std::size_t queued() const { return queue_.size(); }
+
+private:
+    struct QueuedBatch {
+        std::string bytes;
+        Done done;
+        std::optional<broker::AppendResult> result = {};  // Of the latest attempt.
+    };
+
+    // Sends the first few queued batches unless some are in flight.
+    void send_window();
+    // Completes the batches at the front of the queue that have a final result, and continues.
+    void end_window();
+
+    SimContext& context_;
+    const broker::TopicPartition partition_;
+    ClientConnection connection_;
+    records::BatchProducer producer_;
+    std::deque<QueuedBatch> queue_;
+    std::size_t in_flight_ = 0;
+    bool is_sending_ = false;  // A window is in flight, or a retry is scheduled.
+    bool is_known_ = false;    // The partition has acknowledged a batch of this producer.
+};
+
+// Returns true if the batch is stored at `result.base_offset`.
+bool is_acknowledged(const broker::AppendResult& result);
+
+// Obtains a producer id for an idempotent producer, and retries until it has one.
+void init_producer_id(SimContext& context, ClientConnection& connection,
+                      const std::function<void(std::int64_t)>& done);
+
+}  // namespace walrus::broker_sim

@@ -1,0 +1,49 @@
+// PeerNetwork: gives simulated brokers a net::Transport on a testing::SimNetwork.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "walrus/net/loop.h"
+#include "walrus/net/peers/transport.h"
+#include "walrus/simulator/broker/sim_context.h"
+#include "walrus/testing/sim_network.h"
+
+namespace walrus::broker_sim {
+
+// In good weather, the frames between two brokers arrive in order, as on a TCP connection.  In bad
+// weather, frames are also lost, repeated and overtaken, as the Transport contract allows.
+class PeerNetwork {
+public:
+    using Observer = std::function<void(net::PeerId from, std::uint8_t channel, std::string_view)>;
+
+    explicit PeerNetwork(SimContext& context);
+
+    static std::string address_of(net::PeerId broker);
+    // Returns the transport of a broker's process.  It receives on `loop` until it is destroyed.
+    std::unique_ptr<net::Transport> attach(net::PeerId self, net::Loop& loop);
+    // Notifies the brokers that can reach `broker` that its process has exited.
+    void report_exit(net::PeerId broker);
+
+    // The links, for network partitions.
+    testing::SimNetwork& links() { return links_; }
+    void set_bad_weather(bool is_bad);
+    bool has_bad_weather() const { return has_bad_weather_; }
+    // `observer` sees every frame when it is sent.
+    void observe(Observer observer) { observer_ = std::move(observer); }
+
+private:
+    class Endpoint;
+
+    SimContext& context_;
+    testing::SimNetwork links_;
+    const std::uint64_t latency_ns_;
+    std::map<net::PeerId, Endpoint*> endpoints_;
+    Observer observer_;
+    bool has_bad_weather_ = false;
+};
+
+}  // namespace walrus::broker_sim

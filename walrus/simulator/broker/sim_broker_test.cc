@@ -1,0 +1,162 @@
+// Random faults against clusters of real brokers.  README.md describes the environment variables.
+#include <gtest/gtest.h>
+
+#include <csignal>
+#include <cstdio>
+#include <ctime>
+
+#include "walrus/base/clock.h"
+#include "walrus/simulator/broker/broker_simulation.h"
+#include "walrus/simulator/sim_shrink.h"
+#include "walrus/testing/seed.h"
+
+namespace walrus::broker_sim {
+namespace {
+
+using testing::test_number;
+using testing::test_switch;
+
+// The command that replays the seed that is running.
+std::string replay_command;
+
+struct sigaction previous_abort_action;
+struct sigaction previous_fault_action;
+
+void restore_signal_actions() {
+    sigaction(SIGABRT, &previous_abort_action, nullptr);
+    sigaction(SIGSEGV, &previous_fault_action, nullptr);
+}
+
+// A failed WALRUS_ASSERT or an invalid access ends the process, so the test cannot report its seed
+// in the usual way.  Both signals are raised again when this returns.
+void print_replay_command(int) {
+    std::fflush(stdout);
+    std::fprintf(stderr, "replay: %s\n", replay_command.c_str());
+    restore_signal_actions();
+}
+
+std::string invariant_of(const std::string& violation) {
+    return violation.substr(0, violation.find(':'));
+}
+
+// Returns the smallest set of faults with which the run violates the same invariant.
+std::string necessary_faults(SimulationOptions options, const SimulationResult& failed) {
+    options.traces = false;
+    return testing::join(testing::shrink_faults(failed.planned_faults, [&](const auto& only) {
+        options.only_faults = only;
+        const auto violation = simulate(options).violation;
+        return violation && invariant_of(*violation) == invariant_of(*failed.violation);
+    }));
+}
+
+class SimBroker : public ::testing::Test {
+protected:
+    SimBroker() {
+        struct sigaction action = {};
+        action.sa_handler = print_replay_command;
+        sigaction(SIGABRT, &action, &previous_abort_action);
+        sigaction(SIGSEGV, &action, &previous_fault_action);
+    }
+    ~SimBroker() override { restore_signal_actions(); }
+
+    SimulationResult replayable_run(const SimulationOptions& options) {
+        replay_command = fmt::format(
+            "WALRUS_SIM_SEEDS=1 WALRUS_SEED={} walrus_sim_broker_test --gtest_filter='*EveryFault'",
+            options.seed);
+        return simulate(options);
+    }
+
+    // Returns false, after reporting how to replay the seed, if the run violates an invariant.
+    bool run_seed(std::uint64_t seed) {
+        SimulationOptions options = options_for_seed(seed);
+        options.only_faults = testing::test_numbers("WALRUS_SIM_FAULTS");
+        options.traces = test_switch("WALRUS_SIM_TRACE");
+        const SimulationResult result = replayable_run(options);
+        ++seeds_;
+        simulated_ms_ += result.simulated_ms;
+        for (const auto& [event, count] : result.counts) counts_[event] += count;
+        if (!result.violation) return true;
+        const bool shrinks = !options.only_faults && !options.traces;
+        ADD_FAILURE() << fmt::format(
+            "seed {} ({}): {}\nreplay: {}{}", seed,
+            kWorkloadNames.at(static_cast<std::size_t>(options.workload)), *result.violation,
+            replay_command,
+            shrinks ? "\n  fewest faults: WALRUS_SIM_FAULTS=" + necessary_faults(options, result)
+                    : "");
+        return false;
+    }
+
+    std::uint64_t elapsed_s() const {
+        return (system_clock().monotonic_ns() - began_ns_) / testing::kSecondNs;
+    }
+
+    void print_progress(std::uint64_t first) const {
+        const double cpu_ms = 1e3 * static_cast<double>(std::clock() - began_cpu_) / CLOCKS_PER_SEC;
+        fmt::print("{} seeds from {} in {} s: {:.0f} ms of CPU time and {} simulated s per seed\n",
+                   seeds_, first, elapsed_s(), cpu_ms / static_cast<double>(seeds_),
+                   simulated_ms_ / seeds_ / 1'000);
+        std::fflush(stdout);
+    }
+
+    std::uint64_t seeds() const { return seeds_; }
+    EventCounts& counts() { return counts_; }
+
+private:
+    const std::uint64_t began_ns_ = system_clock().monotonic_ns();
+    const std::clock_t began_cpu_ = std::clock();
+    std::uint64_t seeds_ = 0;
+    std::uint64_t simulated_ms_ = 0;
+    EventCounts counts_;
+};
+
+TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
+    const std::uint64_t first = test_number("WALRUS_SEED", 1);
+    const std::uint64_t max_seeds = test_number("WALRUS_SIM_SEEDS", 300);
+    // scripts/check.sh sets WALRUS_SIM_SECONDS for the longer simulations of Raft and of segments,
+    // so the variable extends this test only together with a number of seeds.
+    const std::uint64_t max_s =
+        test_switch("WALRUS_SIM_SEEDS")
+            ? test_number("WALRUS_SIM_SECONDS", UINT64_MAX)
+            : std::min<std::uint64_t>(test_number("WALRUS_SIM_SECONDS", 12), 12);
+    while (run_seed(first + seeds()) && seeds() < max_seeds && elapsed_s() < max_s) continue;
+    print_progress(first);
+    for (const auto& [event, count] : counts()) fmt::print("{:>10} {}\n", count, event);
+    if (HasFailure() || seeds() < 150) return;
+    // A run in which nothing happens proves nothing.
+    for (const std::string_view event :
+         {"transactions committed", "transactions aborted", "zombies fenced",
+          "transactional offsets read", "aborted records found hidden",
+          "retried batches recognized", "classic assignments", "KIP-848 assignments",
+          "offset commits acknowledged", "stale commits rejected",
+          "superseded records found removed", "tombstones found removed", "rollbacks accepted",
+          "rollbacks rejected", "frames checked for an older release"})
+        EXPECT_GT(counts()[event], 0U) << event;
+}
+
+TEST_F(SimBroker, TheSameSeedIsTheSameRun) {
+    const std::uint64_t first = testing::test_seed();
+    std::uint64_t previous = 0;
+    for (std::uint64_t i = 0; i < kWorkloadNames.size(); ++i) {
+        const SimulationOptions options = options_for_seed(first + i);
+        const std::uint64_t fingerprint = replayable_run(options).fingerprint;
+        EXPECT_EQ(simulate(options).fingerprint, fingerprint) << "seed " << options.seed;
+        EXPECT_NE(std::exchange(previous, fingerprint), fingerprint);
+    }
+}
+
+// Runs until the first failure, or for WALRUS_SIM_SEEDS seeds.
+TEST_F(SimBroker, Soak) {
+    if (!test_switch("WALRUS_SIM_SOAK")) GTEST_SKIP() << "scripts/soak.sh runs this test";
+    const std::uint64_t first = testing::test_seed();
+    const std::uint64_t max_seeds = test_number("WALRUS_SIM_SEEDS", UINT64_MAX);
+    std::uint64_t print_at_s = 30;
+    while (run_seed(first + seeds()) && seeds() < max_seeds) {
+        if (elapsed_s() < print_at_s) continue;
+        print_progress(first);
+        print_at_s += 30;
+    }
+    print_progress(first);
+}
+
+}  // namespace
+}  // namespace walrus::broker_sim
