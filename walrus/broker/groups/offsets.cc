@@ -52,6 +52,8 @@ struct ClusterOffsets::Job {
     StatusCallback done;
     std::size_t parts_left = 1;  // And who makes the parts.
     Status status = {};
+    // The coordinator's term.  A deposed coordinator must not overwrite its successor's offsets.
+    std::uint64_t term = 0;
 
     void end_part(Status ended = {}) {
         if (status && !ended) status = std::move(ended);
@@ -80,6 +82,7 @@ void ClusterOffsets::commit(std::string_view group, std::vector<OffsetCommit> of
             loaded ? commit(group, offsets, done) : done(loaded);
         });
     const auto job = std::make_shared<Job>(Job{std::string(group), std::move(done)});
+    if (!is_shared(group)) job->term = core_.member->controller_term();
     std::set<PendingOffsets::Key> superseded;
     std::vector<cluster::CursorCommit> superseding;
     for (auto& [name, partition, committed] : offsets) {
@@ -139,8 +142,9 @@ void ClusterOffsets::take_over(Part part, const cluster::Cursor* found) {
                                    .anywhere = true,
                                    .note = note_of(part.committed)};
     taking_[{part.topic, part.job->group}] = {};
-    core_.member->propose(
-        std::move(command),
+    const std::uint64_t term = part.job->term;
+    core_.member->propose_in_term(
+        term, std::move(command),
         [this, part = std::move(part)](const Result<cluster::CommandResult>& result) mutable {
             on_taken_over(std::move(part), result);
         });
@@ -172,6 +176,7 @@ void ClusterOffsets::flush() {
     std::size_t bytes = 0;
     while (!waiting_.empty() && parts.size() < cluster::kMaxCommitsPerCommand &&
            bytes < kMaxCommandBytes) {
+        if (!parts.empty() && waiting_.front().job->term != parts.front().job->term) break;
         Part part = std::move(waiting_.front());
         waiting_.pop_front();
         const cluster::Topic* topic = core_.topic(part.topic);
@@ -194,8 +199,9 @@ void ClusterOffsets::flush() {
     }
     if (parts.empty()) return;
     flushing_ = true;
-    core_.member->propose(
-        std::move(command),
+    const std::uint64_t term = parts.front().job->term;
+    core_.member->propose_in_term(
+        term, std::move(command),
         [this, parts = std::move(parts)](const Result<cluster::CommandResult>& result) mutable {
             flushing_ = false;
             on_flushed(std::move(parts), result);

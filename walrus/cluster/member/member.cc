@@ -63,9 +63,18 @@ bool ClusterMember::knew_at_start(cluster::NodeId node) const {
 }
 
 void ClusterMember::propose(cluster::CommandBody body, ProposeCallback done) {
+    propose_in_term(0, std::move(body), std::move(done));
+}
+
+std::uint64_t ClusterMember::controller_term() const {
+    return impl_->raft_->leads() ? impl_->raft_->raft().term() : 0;
+}
+
+void ClusterMember::propose_in_term(std::uint64_t term, cluster::CommandBody body,
+                                    ProposeCallback done) {
     impl_->proposals_->add(std::move(body),
                            impl_->loop_.now_ms() + impl_->options_.propose_timeout_ms,
-                           std::move(done));
+                           std::move(done), term);
     (*impl_->wake_)();
 }
 

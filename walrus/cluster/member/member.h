@@ -182,6 +182,11 @@ public:
     // Commits a command and applies it here.  From any node.  kTimeout: the outcome is unknown;
     // commands are idempotent or compare, so the caller looks at state() and asks again.
     void propose(cluster::CommandBody body, ProposeCallback done);
+    // Returns the Raft term in which this broker is the controller, or 0 if it is not.
+    std::uint64_t controller_term() const;
+    // Like propose(), but the command is never applied after a command of a later controller.
+    // kNotLeader: `term` has ended, and the outcome is unknown.  A `term` of 0 sets no condition.
+    void propose_in_term(std::uint64_t term, cluster::CommandBody body, ProposeCallback done);
     // state() then holds everything that was committed before this call.  kTimeout.
     void read_barrier(std::function<void(Status)> done);
 

@@ -11,12 +11,14 @@ constexpr std::uint64_t kAgainTicks = 10;
 
 }  // namespace
 
-void Proposals::add(cluster::CommandBody body, std::uint64_t deadline_ms, ProposeCallback done) {
+void Proposals::add(cluster::CommandBody body, std::uint64_t deadline_ms, ProposeCallback done,
+                    raft::Term leader_term) {
     const cluster::Command command{{client_, ++sequence_}, std::move(body)};
     Open open;
     open.command = Payload(cluster::encode(command));
     open.deadline_ms = deadline_ms;
     open.done = std::move(done);
+    open.leader_term = leader_term;
     open_.emplace(sequence_, std::move(open));
     any_due_ = true;
 }
@@ -32,6 +34,13 @@ void Proposals::make(raft::Raft& raft) {
         const auto here = at++;
         Open& open = here->second;
         if (!open.due) continue;
+        if (open.leader_term != 0 &&
+            (raft.role() != raft::Role::kLeader || raft.term() != open.leader_term)) {
+            decide(here, Error{Errc::kNotLeader,
+                               "metadata: this broker is no longer the controller; the outcome of "
+                               "the command is unknown; retry at the new controller"});
+            continue;
+        }
         const Result<raft::Proposed> made = raft.propose(open.command);
         if (made) {
             open.due = false;

@@ -21,7 +21,9 @@ public:
     // `client` is this run's boot id.
     explicit Proposals(std::uint64_t client) : client_(client) {}
 
-    void add(cluster::CommandBody body, std::uint64_t deadline_ms, ProposeCallback done);
+    // Unless `leader_term` is 0, the command is proposed only while this broker leads that term.
+    void add(cluster::CommandBody body, std::uint64_t deadline_ms, ProposeCallback done,
+             raft::Term leader_term = 0);
     // Nobody waits for it: made once.
     void propose_once(raft::Raft& raft, cluster::CommandBody body);
 
@@ -40,6 +42,7 @@ private:
         Payload command;
         std::uint64_t deadline_ms = 0;
         ProposeCallback done;
+        raft::Term leader_term = 0;
         bool due = true;
         raft::Proposed made = {};
         std::uint64_t made_tick = 0;

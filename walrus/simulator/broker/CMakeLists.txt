@@ -7,5 +7,6 @@ add_library(walrus_broker_simulator STATIC EXCLUDE_FROM_ALL
 walrus_target(walrus_broker_simulator COLD)
 target_link_libraries(walrus_broker_simulator PUBLIC walrus::broker walrus::testing fmt::fmt)
 
-walrus_test(walrus_sim_broker_test LABEL sim SOURCES sim_broker_test.cc ../sim_shrink.cc
+walrus_test(walrus_sim_broker_test LABEL sim
+            SOURCES deposed_coordinator_test.cc sim_broker_test.cc ../sim_shrink.cc
             DEPS walrus_broker_simulator ${allocator})
