@@ -1,6 +1,7 @@
 #include "walrus/records/producer_table.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "walrus/base/wire.h"
@@ -10,6 +11,7 @@ namespace {
 
 constexpr std::uint8_t kTableVersion = 1;
 constexpr std::uint8_t kTableWithTransactions = 2;
+constexpr std::uint8_t kTableWithIdleTimes = 3;
 constexpr std::uint32_t kSequences = std::uint32_t{1} << 31;
 
 std::uint32_t sequence_after(std::uint32_t first, std::uint32_t records) {
@@ -32,6 +34,7 @@ void fields(Io& io, wire::Like<Io, ProducerTable::Remembered>& v) {
 template <class Io>
 void fields(Io& io, wire::Like<Io, ProducerTable::Producer>& v) {
     io(v.epoch, v.next_sequence, v.window);
+    if (io.version() >= kTableWithIdleTimes) io(v.idle_since_ms);
 }
 
 template <class Io>
@@ -81,16 +84,48 @@ void ProducerTable::record(const ProducerStamp& stamp, std::uint32_t records, Of
         transactions_.record(stamp, offset);
         if (transactions_.aborted.size() > kMaxAborts)
             transactions_.forget_before(transactions_.aborted.front().marker + 1);
-        if (stamp.is_marker()) return;
+    }
+    if (stamp.is_marker()) {
+        if (const auto found = producers_.find(stamp.id); found != producers_.end())
+            found->second.idle_since_ms = 0;
+        return;
     }
     Producer& producer = producers_[stamp.id];
-    if (producer.epoch != stamp.bare_epoch()) producer.window.clear();
+    // A leader appends a batch out of sequence only after it has forgotten the producer.  A replica
+    // that kept the old window could later take a new batch for a duplicate.
+    if (producer.epoch != stamp.bare_epoch() || producer.next_sequence != stamp.first_sequence)
+        producer.window.clear();
+    producer.idle_since_ms = 0;
     producer.epoch = stamp.bare_epoch();
     producer.next_sequence = sequence_after(stamp.first_sequence, records);
     producer.window.push_back({stamp.first_sequence, records, offset});
     if (producer.window.size() > kWindow) producer.window.erase(producer.window.begin());
     oldest_.wrote(offset);
     if (producers_.size() > kMaxProducers) forget_oldest();
+}
+
+void ProducerTable::expire(std::uint64_t wall_ms, std::uint64_t expiration_ms,
+                           Offset committed_end) {
+    for (auto at = producers_.begin(); at != producers_.end();) {
+        auto& [id, producer] = *at;
+        if (producer.idle_since_ms == 0 && producer.window.back().offset < committed_end)
+            producer.idle_since_ms = wall_ms;
+        const bool has_expired = producer.idle_since_ms != 0 && wall_ms > producer.idle_since_ms &&
+                                 wall_ms - producer.idle_since_ms >= expiration_ms &&
+                                 !transactions_.open.contains(id);
+        at = has_expired ? producers_.erase(at) : std::next(at);
+    }
+}
+
+void ProducerTable::copy_expiry(const ProducerTable& leader) {
+    for (auto at = producers_.begin(); at != producers_.end();) {
+        auto& [id, producer] = *at;
+        const auto known = leader.producers_.find(id);
+        const bool is_known = known != leader.producers_.end();
+        if (is_known && known->second.window.back() == producer.window.back())
+            producer.idle_since_ms = known->second.idle_since_ms;
+        at = is_known || transactions_.open.contains(id) ? std::next(at) : producers_.erase(at);
+    }
 }
 
 void ProducerTable::forget_oldest() {
@@ -109,13 +144,16 @@ void ProducerTable::forget_oldest() {
 }
 
 std::string ProducerTable::encode() const {
+    const auto is_timed = [](const auto& entry) { return entry.second.idle_since_ms != 0; };
+    if (std::ranges::any_of(producers_, is_timed))
+        return wire::encode(kTableWithIdleTimes, StoredTable{producers_, transactions_});
     if (transactions_ == TransactionLedger()) return wire::encode(kTableVersion, producers_);
     return wire::encode(kTableWithTransactions, StoredTable{producers_, transactions_});
 }
 
 Result<ProducerTable> ProducerTable::decode(Bytes bytes) {
     auto stored =
-        wire::decode<StoredTable>(kTableVersion, kTableWithTransactions, bytes, "producer table");
+        wire::decode<StoredTable>(kTableVersion, kTableWithIdleTimes, bytes, "producer table");
     if (!stored) return std::move(stored).error();
     if (!std::ranges::is_sorted(stored->transactions.aborted, {}, &AbortedRange::marker))
         return Error{Errc::kCorruption, "producer table: aborts are out of order"};

@@ -7,6 +7,9 @@
 //
 // As with Kafka, a producer that the table does not know may begin at any sequence: its topic was
 // made anew, or it was forgotten.  A known one that comes with a new epoch begins at 0.
+//
+// Only a leader expires producers, in its own table and by its own clock.  The replicas take over
+// the result with the first batch of the next segment (spec/transactions.md).
 #pragma once
 
 #include <cstdint>
@@ -48,6 +51,15 @@ public:
     // Remembers an appended batch, whatever check() would say: the log is the truth.
     void record(const ProducerStamp& stamp, std::uint32_t records, Offset offset);
 
+    // Forgets the producers that have been idle for `expiration_ms` and have no open transaction.
+    // A producer's idle time starts at the first call that finds its last batch below
+    // `committed_end`, so the timestamps in a client's records have no effect.  Afterwards the
+    // table has an encoding that requires cluster version 3.
+    void expire(std::uint64_t wall_ms, std::uint64_t expiration_ms, Offset committed_end);
+    // Repeats the effect of expire() on `leader`, which is the table of the broker that appended
+    // the batches that this table has recorded.
+    void copy_expiry(const ProducerTable& leader);
+
     struct Remembered {
         std::uint32_t first_sequence = 0;
         std::uint32_t records = 0;
@@ -59,6 +71,8 @@ public:
         std::uint16_t epoch = 0;
         std::uint32_t next_sequence = 0;
         std::vector<Remembered> window = {};  // Oldest first, never empty, at most kWindow.
+        // The leader's wall clock when expire() first saw the last batch or marker; 0 until then.
+        std::uint64_t idle_since_ms = 0;
 
         bool operator==(const Producer&) const = default;
     };

@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "walrus/base/test_hex.h"
+
 namespace walrus::records {
 namespace {
 
@@ -130,6 +132,69 @@ TEST(ForgetQueue, WhoWroteSinceIsPassedOverAndWhatWasWrittenBeforeIsSeen) {
     EXPECT_EQ(queue.take(all, but_two).second, 3u);
     queue.wrote(Offset{5});
     EXPECT_EQ(queue.take(all, but_two).second, 3u) << "made anew";
+}
+
+TEST(ProducerTable, AProducerExpiresAfterItsLastCommittedBatch) {
+    ProducerTable table;
+    table.record(stamp(0), 1, Offset{0});
+    table.expire(1'000, 100, Offset{0});
+    table.expire(2'000, 100, Offset{0});
+    ASSERT_EQ(table.check(stamp(0), 1).verdict, Verdict::kDuplicate) << "it is not committed";
+    table.expire(3'000, 100, Offset{1});
+    table.expire(3'099, 100, Offset{1});
+    table.record(stamp(1), 1, Offset{1});
+    table.expire(3'150, 100, Offset{2});
+    table.expire(5, 100, Offset{2});  // The clock has gone back.
+    table.expire(3'249, 100, Offset{2});
+    ASSERT_EQ(table.check(stamp(1), 1).verdict, Verdict::kDuplicate);
+    table.expire(3'250, 100, Offset{2});
+    EXPECT_EQ(table, ProducerTable());
+    EXPECT_EQ(table.check(stamp(2), 1).verdict, Verdict::kUnknownProducer);
+}
+
+TEST(ProducerTable, AProducerExpiresOnlyAfterTheMarkerOfItsTransaction) {
+    ProducerTable table;
+    table.record(stamp(0, ProducerStamp::kTransactional), 1, Offset{0});
+    table.expire(1'000, 100, Offset{1});
+    table.expire(2'000, 100, Offset{1});
+    table.record(stamp(ProducerStamp::kAbortMarker, ProducerStamp::kTransactional), 1, Offset{1});
+    table.expire(2'001, 100, Offset{2});
+    EXPECT_EQ(table.producers().size(), 1U);
+    table.expire(2'101, 100, Offset{2});
+    EXPECT_TRUE(table.producers().empty());
+    EXPECT_EQ(table.transactions().aborted.size(), 1U);
+}
+
+TEST(ProducerTable, AReplicaDropsTheOldBatchesOfAProducerThatStartsOver) {
+    ProducerTable replica;
+    for (std::uint32_t i = 0; i < 3; ++i) replica.record(stamp(i), 1, Offset{i});
+    replica.record(stamp(0), 1, Offset{3});  // The leader has expired the producer.
+    EXPECT_EQ(replica.check(stamp(0), 1).offset, Offset{3});
+    EXPECT_EQ(replica.check(stamp(2), 1).verdict, Verdict::kOutOfOrder);
+}
+
+TEST(ProducerTable, CopyingTheExpiryMakesAReplicasTableEqualToTheLeaders) {
+    ProducerTable leader;
+    ProducerTable replica;
+    for (std::uint64_t id = 1; id <= 5; ++id) {
+        leader.expire(id * 60, 100, Offset{id});
+        for (ProducerTable* table : {&leader, &replica}) table->record({.id = id}, 1, Offset{id});
+    }
+    ASSERT_EQ(leader.producers().size(), 3U);
+    replica.copy_expiry(leader);
+    EXPECT_EQ(replica, leader);
+}
+
+TEST(ProducerTable, OnlyIdleTimesNeedFormatVersion3) {
+    ProducerTable table;
+    table.record(stamp(0), 1, Offset{2});
+    const std::string producer =
+        "01000000 0700000000000000 0000 01000000 01000000 00000000 01000000 0200000000000000";
+    EXPECT_EQ(table.encode(), from_hex("01" + producer));
+    table.expire(0x1234, 100, Offset{3});
+    EXPECT_EQ(table.encode(),
+              from_hex("03" + producer + "3412000000000000 00000000 00000000 0000000000000000"));
+    EXPECT_EQ(*ProducerTable::decode(as_bytes(table.encode())), table);
 }
 
 TEST(ProducerTable, SurvivesTheRoundTripAndRefusesOtherBytes) {

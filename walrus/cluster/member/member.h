@@ -43,7 +43,8 @@ struct MemberOptions {
     std::uint32_t suspect_ticks = 10;   // A node that is silent for so long is taken for dead.
     std::uint32_t monitor_ticks = 200;  // Limits, repair, retention.
     std::uint64_t propose_timeout_ms = 5'000;
-    std::uint64_t ring_size_bytes = 32 << 20;  // Of the records' log.
+    std::uint64_t producer_id_expiration_ms = 86'400'000;  // As in cluster::SegmentNodeOptions.
+    std::uint64_t ring_size_bytes = 32 << 20;              // Of the records' log.
     std::uint64_t log_file_bytes = 64 << 20;
     std::uint32_t sort_percent = 10;       // As in wal::Options.
     std::uint64_t sync_interval_ms = 200;  // For the durability class os-interval.

@@ -97,6 +97,7 @@ raft::Options raft_options(const MemberOptions& options) {
 cluster::SegmentNodeOptions segment_options(const MemberOptions& options) {
     cluster::SegmentNodeOptions node;
     node.id = options.id;
+    node.producer_id_expiration_ms = options.producer_id_expiration_ms;
     node.controller.suspect_ticks = options.suspect_ticks;
     node.controller.monitor_ticks = options.monitor_ticks;
     return node;

@@ -107,12 +107,15 @@ void SegmentNode::update_reign(const Topic& topic) {
     const auto found = reigns_.find(topic.id);
     const bool other = found != reigns_.end() && (found->second.key != key || !leads);
     std::optional<std::uint32_t> settle_ticks;
+    std::shared_ptr<const ProducerTable> previous_producers;
     if (other) {
         // After a graceful rollover without a leader change, no batch is with another leader.
         const Reign& previous = found->second;
         if (previous.key.segment + 1 == key.segment && previous.leader &&
-            previous.leader->drained())
+            previous.leader->drained()) {
             settle_ticks = previous.leader->settle_ticks_left();
+            previous_producers = std::make_shared<ProducerTable>(previous.leader->producers());
+        }
         end_reign(topic.id);
     }
     if (!leads || reigns_.contains(topic.id)) return;
@@ -120,6 +123,7 @@ void SegmentNode::update_reign(const Topic& topic) {
     reign.key = key;
     reign.seen_at = ticks_;
     reign.settle_ticks = settle_ticks;
+    reign.previous_producers = std::move(previous_producers);
     wake(reign);
     load_producers(reign, topic);
 }
@@ -132,7 +136,15 @@ void SegmentNode::begin_reign(Reign& reign, ProducerTable producers) {
     // What an unclean seal gave up is with nobody who could send it again.
     const Segment* before = state_.segment({reign.key.topic, reign.key.segment - 1});
     if (before != nullptr && before->lost_records > 0) options.settle_ticks = 0;
-    reign.leader.emplace(options, reign.key.topic, *segment, std::move(producers));
+    if (const auto previous = std::exchange(reign.previous_producers, nullptr))
+        producers.copy_expiry(*previous);
+    expire_producers(
+        reign.leader.emplace(options, reign.key.topic, *segment, std::move(producers)));
+}
+
+void SegmentNode::expire_producers(SegmentLeader& leader) const {
+    if (state_.cluster_version() >= kClusterVersion3)
+        leader.expire_producers(wall_ms_, options_.producer_id_expiration_ms);
 }
 
 }  // namespace walrus::cluster

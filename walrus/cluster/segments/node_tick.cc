@@ -78,6 +78,7 @@ void SegmentNode::look_at(Reign& reign, std::uint32_t ticks) {
     SegmentLeader& leader = *reign.leader;
     const bool lacks_follower = !absent_.check(*topic, leader, out_);
     leader.tick(out_, ticks);
+    expire_producers(leader);
     if (reign.stopped_at != 0) {
         const std::uint64_t waited = ticks_ - reign.stopped_at;
         if (waited > 0 && waited % options_.propose_ticks == 0) propose_rollover(reign, *topic);

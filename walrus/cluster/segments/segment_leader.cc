@@ -84,7 +84,8 @@ bool SegmentLeader::admit(std::uint64_t request, const Batch& batch, Output& out
 
 void SegmentLeader::append(std::uint64_t request, Batch batch, Output& out) {
     if (!admit(request, batch, out)) return;
-    batch.preamble = end_.length == 0 && !producers_.producers().empty()
+    // The aborted transactions must be passed on even if all producers have expired.
+    batch.preamble = end_.length == 0 && producers_ != ProducerTable()
                          ? Payload(producers_.encode())
                          : Payload();
     if (batch.data.size() + batch.preamble.size() > options_.max_batch_bytes)
@@ -307,6 +308,15 @@ void SegmentLeader::tick(Output& out, std::uint32_t ticks) {
     }
     // Questions may be lost like any message, so an open round is asked again.
     begin_round(out);
+}
+
+void SegmentLeader::expire_producers(std::uint64_t wall_ms, std::uint64_t expiration_ms) {
+    // Kafka's default for producer.id.expiration.check.interval.ms.
+    constexpr std::uint64_t kMaxIntervalMs = 600'000;
+    const std::uint64_t interval_ms = std::min(expiration_ms / 8, kMaxIntervalMs);
+    if (wall_ms >= expiry_checked_ms_ && wall_ms - expiry_checked_ms_ < interval_ms) return;
+    expiry_checked_ms_ = wall_ms;
+    producers_.expire(wall_ms, expiration_ms, segment_.base + committed_.length);
 }
 
 // A graceful seal fences nobody: once the leader may have proposed it, a round proves nothing.

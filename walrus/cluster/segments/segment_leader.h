@@ -68,6 +68,8 @@ public:
     void on(NodeId from, const ReadReply& reply, Output& out);
     // `ticks` have passed since the last call.
     void tick(Output& out, std::uint32_t ticks = 1);
+    // Expires idle producers (ProducerTable::expire) unless it has done so recently.
+    void expire_producers(std::uint64_t wall_ms, std::uint64_t expiration_ms);
     // Nothing is under way, so nothing changes when time passes.
     bool is_at_rest() const;
 
@@ -182,6 +184,7 @@ private:
     std::uint64_t unacked_bytes_ = 0;
     RingQueue<Pending> pending_;  // By the length that commits them.
     ProducerTable producers_;     // At end_.
+    std::uint64_t expiry_checked_ms_ = 0;
     ReadRounds rounds_;
     std::uint64_t rounds_asked_ = 0;
     // What waits for a round, by its id there: the requests of reads, and of appends that look out

@@ -22,6 +22,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <vector>
@@ -53,6 +54,8 @@ struct SegmentNodeOptions {
     // A follower that no broker could replace keeps its place for so long while it is down.
     std::uint32_t absence_ticks = 6000;
     std::size_t rollover_window = 256;  // Segments that roll over at a time, unless they are full.
+    // Kafka: producer.id.expiration.ms.  It has no effect below cluster version 3.
+    std::uint64_t producer_id_expiration_ms = 86'400'000;
     LeaderOptions leader = {};
     ControllerOptions controller = {};
 };
@@ -135,6 +138,8 @@ private:
         bool is_unsent = false;               // It is among unsent_.
         // Replaces LeaderOptions::settle_ticks if this broker led the previous segment to its end.
         std::optional<std::uint32_t> settle_ticks;
+        // In the same case, the table of that leader, until `leader` has taken over its expiry.
+        std::shared_ptr<const ProducerTable> previous_producers;
     };
 
     // What a message does, by its type.
@@ -172,6 +177,8 @@ private:
     bool is_up_to_date() const;
     void update_reign(const Topic& topic);
     void begin_reign(Reign& reign, ProducerTable producers);
+    // Lets the segment's leader expire idle producers, if the cluster version allows that.
+    void expire_producers(SegmentLeader& leader) const;
     void end_reign(TopicId id);
 
     // node_replicas.cc
