@@ -35,11 +35,6 @@ inline CommandResult rejected(Outcome outcome) {
     return {.outcome = outcome};
 }
 
-// What a note takes of kMaxNotesBytes.
-inline std::uint64_t note_bytes(const std::string& name, const std::string& text) {
-    return name.size() + text.size();
-}
-
 Topic* find_topic(ClusterData& data, TopicId id);
 // The highest log end that is possible.  The high watermark of an unsealed segment is not known
 // here: who proposes an offset looks at that.

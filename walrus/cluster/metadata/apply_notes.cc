@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "walrus/cluster/metadata/apply.h"
+#include "walrus/cluster/metadata/note_budget.h"
 
 namespace walrus::cluster {
 namespace {
@@ -14,7 +15,7 @@ bool is_possible(const Note& note) {
 void forget(ClusterData& data, const std::string& name) {
     const auto found = data.notes.find(name);
     if (found == data.notes.end()) return;
-    data.notes_bytes -= note_bytes(found->first, found->second.text);
+    uncount_note(data, found->first, found->second.text);
     data.notes.erase(found);
 }
 
@@ -30,16 +31,12 @@ CommandResult apply_body(ClusterData& data, Index index, const SetNotes& command
         return !note.expect_version || *note.expect_version == version;
     };
     if (!std::ranges::all_of(command.notes, is_expected)) return rejected(Outcome::kStaleVersion);
-    std::uint64_t added = 0;
-    for (const Note& note : command.notes)
-        if (!note.text.empty()) added += note_bytes(note.name, note.text);
-    // What is replaced is not counted: who is at the limit has to forget something first.
-    if (added > 0 && data.notes_bytes + added > kMaxNotesBytes) return rejected(Outcome::kLimit);
+    if (!notes_fit(data, command.notes)) return rejected(Outcome::kLimit);
     for (const Note& note : command.notes) {
         forget(data, note.name);
         if (note.text.empty()) continue;
         data.notes.emplace(note.name, KeptNote{note.text, index});
-        data.notes_bytes += note_bytes(note.name, note.text);
+        count_note(data, note.name, note.text);
     }
     return {};
 }

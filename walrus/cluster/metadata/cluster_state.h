@@ -34,7 +34,8 @@ inline constexpr std::size_t kMaxCommitMetadataBytes = 32'767;
 inline constexpr std::size_t kMaxNotesPerCommand = 1024;
 inline constexpr std::size_t kMaxNoteNameBytes = 1536;
 inline constexpr std::size_t kMaxNoteBytes = 512 << 10;
-inline constexpr std::size_t kMaxNotesBytes = 64 << 20;  // Of all of them, with their names.
+// Of all notes with their names, below cluster version 3.  Later limits are in note_budget.h.
+inline constexpr std::size_t kMaxNotesBytes = 64 << 20;
 
 // The whole state as a value: what a snapshot holds.
 struct ClusterData {
@@ -50,7 +51,10 @@ struct ClusterData {
     std::map<std::string, KeptNote> notes;
     std::map<std::string, TopicId, std::less<>> topic_ids;  // By name; follows from `topics`.
     std::uint64_t notes_bytes = 0;                          // Follows from `notes`.
-    GroupIndex group_index;                                 // Follows from `topics`.
+    // Two parts of `notes_bytes`.  count_note() in note_budget.h maintains all three.
+    std::uint64_t transaction_notes_bytes = 0;
+    std::uint64_t cluster_notes_bytes = 0;
+    GroupIndex group_index;  // Follows from `topics`.
 
     bool operator==(const ClusterData&) const = default;
 };

@@ -2,6 +2,7 @@
 
 #include "walrus/cluster/metadata/apply.h"
 #include "walrus/cluster/metadata/metadata_fields.h"
+#include "walrus/cluster/metadata/note_budget.h"
 
 namespace walrus::cluster {
 
@@ -46,7 +47,7 @@ Result<ClusterData> decode_snapshot(Bytes bytes) {
     for (const auto& [id, topic] : data->topics) data->topic_ids.emplace(topic.name, id);
     for (const auto& [id, topic] : data->topics)
         data->group_index.add_partition(topic, data->applied_index);
-    for (const auto& [name, note] : data->notes) data->notes_bytes += note_bytes(name, note.text);
+    for (const auto& [name, note] : data->notes) count_note(*data, name, note.text);
     if (const auto fault = fault_of(*data)) {
         return Error{Errc::kCorruption, "cluster snapshot: " + *fault};
     }
