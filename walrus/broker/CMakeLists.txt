@@ -11,7 +11,8 @@ walrus_room(broker
           topics/topic_config_table.h topics/topic_names.h topics/topic_uuids.h
           transactions/pending_offsets.h transactions/transaction.h
           transactions/transaction_coordinator.h transactions/transaction_types.h
-          transactions/transactional_ids.h
+          transactions/transactional_ids.h transactions/check_queue.h
+          transactions/open_transaction_index.h
           upgrade/group_offsets.h upgrade/offset_record.h
           partition/fetch_gaps.h partition/record_validation.h partition/segment_summary.h
   SOURCES partition/abort_search.cc groups/assignments.cc groups/assignors.cc
@@ -27,7 +28,8 @@ walrus_room(broker
           partition/time_search.cc timed_env.cc topics/topic_config_table.cc topics/topic_names.cc
           topics/topic_uuids.cc topics/topics.cc transactions/transaction.cc
           transactions/forced_abort.cc transactions/pending_offsets.cc
-          transactions/transactional_ids.cc
+          transactions/transactional_ids.cc transactions/open_transaction_index.cc
+          transactions/transactional_id_removal.cc
           transactions/transaction_coordinator.cc transactions/transaction_views.cc types.cc
           partition/waiting_room.cc worker_pool.cc groups/offsets_feed.cc partition/tail_cache.cc
           partition/fetch_gaps.cc partition/record_validation.cc partition/replica_status.cc
@@ -41,6 +43,7 @@ walrus_room(broker
           partition/placed_batches_test.cc testing/test_world.cc partition/time_index_test.cc
           timed_env_test.cc partition/times_test.cc topics/topic_names_test.cc
           transactions/pending_offsets_test.cc transactions/transactional_ids_test.cc
+          transactions/open_transactions_test.cc transactions/producer_expiry_test.cc
           topics/topic_uuids_test.cc transactions/transactions_test.cc turns_test.cc
           partition/only_copy_test.cc partition/tail_cache_test.cc partition/waiting_room_test.cc
           text/shared_cursor_test.cc partition/replica_status_test.cc

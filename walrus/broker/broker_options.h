@@ -33,9 +33,13 @@ struct ClusterBrokerOptions {
     std::uint64_t transaction_max_timeout_ms = 900'000;
     // Kafka: transactional.id.expiration.ms.
     std::uint64_t transactional_id_expiration_ms = 604'800'000;
-    // Metadata bytes for transactional ids.  Near this limit, the least recently used ids are
-    // evicted.
-    std::uint64_t transactional_id_bytes = 32 << 20;
+    // At this number of transactional ids, a new id evicts the least recently used ones.
+    std::uint64_t max_transactional_ids = 2'000'000;
+    // Metadata bytes for transactional ids, if the metadata's budget allows as many.  Near this
+    // limit, the least recently used ids are evicted.
+    std::uint64_t transactional_id_bytes = 896 << 20;
+    // Kafka: producer.id.expiration.ms.  It must equal the value in member::MemberOptions.
+    std::uint64_t producer_id_expiration_ms = 86'400'000;
 
     // This node begins or ends to coordinate groups: their members in memory are to be forgotten.
     std::function<void()> coordinator_changed = {};

@@ -27,6 +27,11 @@ inline std::string producer_note(std::uint64_t producer) {
     return "producer/" + std::to_string(producer);
 }
 
+// Exists while the transactional id has an unfinished transaction (open_transaction_index.h).
+inline constexpr std::string_view kOpenTransactionNotes = "transaction-open/";
+// Exists once every unfinished transaction has such a note.
+inline constexpr const char* kOpenTransactionsIndexedNote = "cluster/transactions/indexed";
+
 // Written by each node that begins to coordinate transactions; its version fences the one before.
 inline constexpr const char* kTransactionReignNote = "cluster/transactions";
 

@@ -30,6 +30,7 @@ void World::enter(cluster::NodeId id) {
     node.options.directory = "member";
     node.options.id = id;
     node.options.hold_cluster_version = holds_cluster_version;
+    node.options.producer_id_expiration_ms = broker_options.producer_id_expiration_ms;
     node.options.peer_address = address_of(id);
     node.options.text_address = address_of(id) + ":8080";
     node.options.kafka_address = address_of(id) + ":9092";

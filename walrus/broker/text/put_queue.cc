@@ -85,6 +85,14 @@ void PutQueue::drop_late() {
 bool PutQueue::make_flight() {
     drop_late();
     if (waiting_.empty()) return false;
+    // A new leader delays an expired producer's batch for longer than a PUT waits, unless the batch
+    // starts at sequence 0.
+    const std::uint64_t idle_ms =
+        core_.loop.now_ms() - std::exchange(last_batch_ms_, core_.loop.now_ms());
+    if (next_sequence_ != 0 && idle_ms >= core_.options.producer_id_expiration_ms) {
+        producer_ = 0;
+        needs_fresh_producer_ = true;
+    }
     if (producer_ == 0) ask_for_producer();
     if (producer_ == 0) return false;  // It has to be asked for elsewhere first.
     records::RecordBatchBuilder builder;

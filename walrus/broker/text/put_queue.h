@@ -73,6 +73,7 @@ private:
     std::size_t calls_ = 0;             // Attempts that are not answered.
     cluster::ProducerId producer_ = 0;  // 0: none yet.
     std::uint32_t next_sequence_ = 0;
+    std::uint64_t last_batch_ms_ = 0;  // When the last batch was made, by the loop's clock.
     bool needs_fresh_producer_ = false;
     bool asking_ = false;
     bool pumping_ = false;

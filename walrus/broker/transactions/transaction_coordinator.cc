@@ -11,6 +11,7 @@
 #include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/transactions/forced_abort.h"
+#include "walrus/cluster/metadata/note_budget.h"
 
 namespace walrus::broker {
 namespace {
@@ -19,8 +20,8 @@ constexpr std::uint64_t kCoordinatorRetryMs = 20;
 constexpr std::uint64_t kCoordinatorTickMs = 250;
 // A request waits at most this long for the markers of a decided transaction.
 constexpr std::uint64_t kMarkersMs = 1'000;
-// Transactional ids that a new coordinator loads in one event-loop iteration.
-constexpr std::size_t kLoadSliceIds = 4096;
+// Unfinished transactions that are loaded, checked or polled in one event-loop iteration.
+constexpr std::size_t kSliceTransactions = 256;
 
 using Applied = Result<cluster::CommandResult>;
 
@@ -29,11 +30,22 @@ Error coordinator_changed() {
             "cannot change committed offsets: the coordinator has changed; retry the request"};
 }
 
+void log_full_budget(const cluster::ClusterState& state, const std::string& name) {
+    const cluster::NoteBudget budget =
+        cluster::note_budget(state, cluster::NoteKind::kTransactions);
+    log(LogLevel::kWarn,
+        fmt::format("cannot store the transaction of transactional id '{}': the cluster metadata "
+                    "has {} of the {} bytes that transactions may use; the client retries until "
+                    "other transactions end",
+                    name, budget.used_bytes, budget.limit_bytes));
+}
+
 }  // namespace
 
 TransactionCoordinator::TransactionCoordinator(Core& core)
     : core_(core),
-      ids_(core.options.transactional_id_expiration_ms, core.options.transactional_id_bytes) {}
+      ids_(core.options.transactional_id_expiration_ms, core.options.max_transactional_ids,
+           core.options.transactional_id_bytes) {}
 
 // --- requests ---
 
@@ -119,16 +131,14 @@ void TransactionCoordinator::hold_commits(std::optional<std::uint64_t> hold_ms, 
         // A hold is never extended, and a commit that waited for one does not wait for the next.
         const std::uint64_t now_ms = core_.loop.now_ms();
         if (*hold_ms == 0) held_until_ms_ = 0;
-        advance_all();
+        release_commits();
         if (held_until_ms_ <= now_ms) held_until_ms_ = now_ms + *hold_ms;
     }
     core_.member->read_barrier(
         [this, alive = std::weak_ptr(alive_), done = std::move(done)](const Status& status) {
             if (!status || alive.expired() || !is_coordinator() || stage_ == Stage::kLoading)
                 return done(ErrorCode::kNotCoordinator, 0);
-            for (const auto& [name, active] : active_)
-                if (active.stored.state == TransactionState::kCommitting)
-                    return done(ErrorCode::kConcurrentTransactions, 0);
+            if (committing_ > 0) return done(ErrorCode::kConcurrentTransactions, 0);
             done(ErrorCode::kNone, std::max(epoch_, last_commit_));
         });
 }
@@ -172,6 +182,8 @@ void TransactionCoordinator::submit(const std::string& name, Request request) {
     Active& active = activate(name);
     active.requests.push_back(std::move(request));
     if (!active.requests.back().offsets.empty()) index_offsets(name, active.stored);
+    if (active.stored.is_decided()) schedule_check(name);
+    if (stage_ != Stage::kRunning) checks_.schedule(name, 0);  // The first tick() resumes it.
     if (stage_ == Stage::kUnused) claim_epoch();
     advance(name);
 }
@@ -186,6 +198,10 @@ void TransactionCoordinator::reset() {
     alive_ = std::make_shared<int>();
     stage_ = Stage::kLoading;
     pending_ = {};
+    held_.clear();
+    counters_.open_transactions = committing_ = 0;
+    checks_ = {};
+    open_index_ = {};
     ids_.clear();
     is_removing_ = false;
     space_waiters_.clear();
@@ -217,41 +233,53 @@ void TransactionCoordinator::claim_epoch() {
         }
         epoch_ = result->index;
         // The previous coordinator may have changed the ids of requests that arrived early.
+        counters_.open_transactions = committing_ = 0;
         for (auto& [name, early] : active_) {
             early = {.requests = std::move(early.requests)};
             refresh(name, early);
             index_offsets(name, early.stored);
         }
-        load_ids(std::string(kTransactionNotes));
+        OpenTransactionIndex::is_complete(core_.state()) ? load_open_transactions("") : load_ids();
     };
     core_.member->propose(cluster::SetNotes{{note}}, in_epoch(on_claimed));
 }
 
-// No id is created or deleted between the slices, because only the coordinator does that.
-void TransactionCoordinator::load_ids(const std::string& from) {
-    const auto& notes = core_.state().data().notes;
-    std::size_t loaded = 0;
-    for (auto at = notes.lower_bound(from);
-         at != notes.end() && at->first.starts_with(kTransactionNotes); ++at) {
-        if (loaded++ == kLoadSliceIds) {
-            core_.loop.after_ms(1, in_epoch([this, next = at->first] { load_ids(next); }));
-            return;
-        }
-        const std::optional<Transaction> stored = decode_transaction(at->second.text);
-        if (!stored) continue;
-        const std::string_view name = std::string_view(at->first).substr(kTransactionNotes.size());
-        ids_.added(name, {stored->began_ms, stored->producer});
-        if (stored->is_unfinished()) activate(std::string(name));
+// No transaction begins or finishes between the slices, because only the coordinator does that.
+void TransactionCoordinator::load_open_transactions(const std::string& after) {
+    const std::vector<std::string> names =
+        OpenTransactionIndex::names_after(core_.state(), after, kSliceTransactions);
+    for (const std::string& name : names) load_transaction(name);
+    if (names.size() == kSliceTransactions) {
+        core_.loop.after_ms(
+            1, in_epoch([this, last = names.back()] { load_open_transactions(last); }));
+        return;
     }
-    core_.loop.after_ms(kCoordinatorTickMs, in_epoch([this] { tick(); }));
+    core_.loop.after_ms(1, in_epoch([this] { load_ids(); }));
     finish_loading(Stage::kRunning);
+}
+
+void TransactionCoordinator::load_ids() {
+    ids_.load_slice(core_.state(), [this](const std::string& name) {
+        if (stage_ == Stage::kLoading) load_transaction(name);
+    });
+    if (!ids_.is_loaded())
+        core_.loop.after_ms(1, in_epoch([this] { load_ids(); }));
+    else if (stage_ == Stage::kLoading)
+        finish_loading(Stage::kRunning);
+}
+
+void TransactionCoordinator::load_transaction(const std::string& name) {
+    const Transaction& stored = activate(name).stored;
+    open_index_.update(core_.state(), name, stored.is_unfinished());
+    if (stored.is_decided()) checks_.schedule(name, 0);
 }
 
 void TransactionCoordinator::finish_loading(Stage stage) {
     stage_ = stage;
+    const auto first_tick = in_epoch([this] { tick(); });
     // Offset commits resume first, because they arrived before any transaction could finish.
     for (const StatusCallback& waiter : std::exchange(load_waiters_, {})) waiter({});
-    advance_all();
+    if (stage == Stage::kRunning) first_tick();
 }
 
 // --- the cached state of active ids ---
@@ -276,8 +304,13 @@ void TransactionCoordinator::set_stored(const std::string& name, Active& active,
         active.deadline_ms =
             core_.loop.now_ms() + stored.timeout_ms - std::min(age_ms, stored.timeout_ms);
     }
+    if (active.stored.is_unfinished()) --counters_.open_transactions;
+    if (active.stored.state == TransactionState::kCommitting) --committing_;
     active.stored = std::move(stored);
+    if (active.stored.is_unfinished()) ++counters_.open_transactions;
+    if (active.stored.state == TransactionState::kCommitting) ++committing_;
     index_offsets(name, active.stored);
+    schedule_check(name);
 }
 
 // Queued offsets count too: their member has passed the group's check and may be replaced by now.
@@ -292,11 +325,9 @@ void TransactionCoordinator::index_offsets(const std::string& name, const Transa
 
 // --- the steps of one id ---
 
-void TransactionCoordinator::advance_all() {
-    std::vector<std::string> names;
-    names.reserve(active_.size());
-    for (const auto& [name, active] : active_) names.push_back(name);
-    for (const std::string& name : names) advance(name);
+void TransactionCoordinator::release_commits() {
+    if (core_.loop.now_ms() < held_until_ms_) return;
+    for (const std::string& name : std::exchange(held_, {})) advance(name);
 }
 
 void TransactionCoordinator::advance(const std::string& name) {
@@ -314,20 +345,24 @@ void TransactionCoordinator::advance(const std::string& name) {
     if (active.requests.empty()) {
         if (active.stored.is_unfinished()) return;
         ids_.release(name);
+        checks_.cancel(name);
+        open_index_.update(core_.state(), name, false);
         active_.erase(found);
         return;
     }
     const Request& request = active.requests.front();
     if (request.is_accepted) return respond(name, ErrorCode::kNone);
-    if (request.commits && core_.loop.now_ms() < held_until_ms_) return;
+    if (request.commits && core_.loop.now_ms() < held_until_ms_) {
+        held_.insert(name);
+        return;
+    }
     active.is_busy = true;
     if (request.takes_producer && active.stored.needs_producer()) return allocate_producer(name);
     run(name, 0);
 }
 
 void TransactionCoordinator::allocate_producer(const std::string& name) {
-    const std::uint64_t limit_bytes = ids_.limit_bytes(core_.state());
-    if (active_.at(name).stored.producer != 0 || ids_.bytes() < limit_bytes) {
+    if (active_.at(name).stored.producer != 0 || ids_.request_space(core_.state())) {
         const auto on_allocated = [this, name](const Applied& result) {
             result && result->applied() ? run(name, result->producer) : reset();
         };
@@ -338,9 +373,11 @@ void TransactionCoordinator::allocate_producer(const std::string& name) {
     ++counters_.rejections;
     if (log_limiter_.is_due("no space", core_.loop.now_ms()))
         log(LogLevel::kWarn,
-            fmt::format("cannot create transactional id '{}': {} ids use {} of {} bytes and all of "
-                        "them have open transactions; the client retries until one ends",
-                        name, ids_.count(), ids_.bytes(), limit_bytes));
+            fmt::format("cannot create transactional id '{}': there are {} ids "
+                        "(max_transactional_ids is {}) that use {} of {} bytes, and all of them "
+                        "have open transactions; the client retries until one ends",
+                        name, ids_.count(), core_.options.max_transactional_ids, ids_.bytes(),
+                        ids_.limit_bytes(core_.state())));
     core_.loop.post(in_epoch([this, name] {
         active_.at(name).is_busy = false;
         respond(name, ErrorCode::kCoordinatorNotAvailable);
@@ -394,12 +431,17 @@ void TransactionCoordinator::store(const std::string& name, Transaction next,
             command.notes.push_back({producer_note(before.stored.producer), ""});
         command.notes.push_back({producer_note(next.producer), name});
     }
+    if (auto change = open_index_.change_for(core_.state(), name, next.is_unfinished()))
+        command.notes.push_back(*std::move(change));
     auto on_result = [this, name, next = std::move(next),
                       then = std::move(then)](const Applied& result) {
         if (result && result->outcome == cluster::Outcome::kStaleVersion)
             return then(StoreResult::kConflict);
-        if (result && result->outcome == cluster::Outcome::kLimit)
+        if (result && result->outcome == cluster::Outcome::kLimit) {
+            if (log_limiter_.is_due("full budget", core_.loop.now_ms()))
+                log_full_budget(core_.state(), name);
             return then(StoreResult::kNoSpace);
+        }
         if (!result && result.error().code == Errc::kTooLarge) return then(StoreResult::kTooLarge);
         if (!result || !result->applied()) return reset();
         Active& active = active_.at(name);
@@ -412,6 +454,7 @@ void TransactionCoordinator::store(const std::string& name, Transaction next,
             active.version = result->index;
             set_stored(name, active, next);
         }
+        open_index_.update(core_.state(), name, next.is_unfinished());
         if (next.state == TransactionState::kCommitting) last_commit_ = result->index;
         then(StoreResult::kStored);
     };
@@ -468,19 +511,51 @@ void TransactionCoordinator::finish(const std::string& name) {
 // --- timeouts ---
 
 void TransactionCoordinator::tick() {
-    core_.loop.after_ms(kCoordinatorTickMs, in_epoch([this] { tick(); }));
-    advance_all();  // A hold may have ended, or an operator may have aborted a transaction.
+    const std::uint64_t now_ms = core_.loop.now_ms();
+    const std::vector<std::string> due = checks_.take_due(now_ms, kSliceTransactions);
+    core_.loop.after_ms(checks_.has_due(now_ms) ? 1 : kCoordinatorTickMs,
+                        in_epoch([this] { tick(); }));
+    const auto is_active = [this](const std::string& name) {
+        return stage_ == Stage::kRunning && active_.contains(name);
+    };
+    for (const std::string& name : due) {
+        advance(name);
+        if (is_active(name)) check_timeouts(name);
+        if (is_active(name)) schedule_check(name, now_ms + kCoordinatorTickMs);
+    }
+    release_commits();
+    poll_metadata();
+    if (stage_ != Stage::kRunning) return;
+    start_removal();
+    // If this command fails, the next tick repeats it.
+    if (auto completion = open_index_.completion(core_.state()))
+        core_.member->propose(
+            cluster::Settle{kTransactionReignNote, epoch_, {*std::move(completion)}},
+            [](const Applied&) {});
+}
+
+void TransactionCoordinator::poll_metadata() {
     std::vector<std::string> names;
-    for (const auto& [name, active] : active_)
-        if (active.stored.is_unfinished()) names.push_back(name);
-    for (const std::string& name : names)
-        if (stage_ == Stage::kRunning && active_.contains(name)) check_timeouts(name);
-    if (stage_ == Stage::kRunning) start_removal();
+    auto at = active_.upper_bound(last_polled_);
+    for (; at != active_.end() && names.size() < kSliceTransactions; ++at)
+        names.push_back(at->first);
+    last_polled_ = at == active_.end() ? "" : names.back();
+    for (const std::string& name : names) advance(name);
+}
+
+void TransactionCoordinator::schedule_check(const std::string& name, std::uint64_t earliest_ms) {
+    const Active& active = active_.at(name);
+    if (active.stored.state == TransactionState::kOngoing)
+        checks_.schedule(name, std::max(earliest_ms, active.deadline_ms));
+    else if (active.stored.is_decided() && !active.requests.empty())
+        checks_.schedule(name,
+                         std::max(earliest_ms, active.requests.front().arrived_ms + kMarkersMs));
 }
 
 void TransactionCoordinator::check_timeouts(const std::string& name) {
     Active& active = active_.at(name);
     const std::uint64_t now_ms = core_.loop.now_ms();
+    if (!active.stored.is_unfinished()) return;
     if (active.stored.is_decided()) {
         while (!active.requests.empty() &&
                now_ms - active.requests.front().arrived_ms >= kMarkersMs)
@@ -502,63 +577,6 @@ void TransactionCoordinator::check_timeouts(const std::string& name) {
         return ErrorCode::kNone;
     };
     submit(name, {.rule = rule});
-}
-
-// --- expiration and eviction ---
-
-void TransactionCoordinator::start_removal() {
-    if (is_removing_ || !ids_.has_work(core_.state(), core_.loop.wall_ms())) return;
-    is_removing_ = true;
-    core_.loop.after_ms(1, in_epoch([this] { remove_ids(); }));
-}
-
-// A request that arrives while its id is being removed races with the removal.  Both name the
-// version that they replace, so either the id survives or the request finds it gone.
-void TransactionCoordinator::remove_ids() {
-    std::vector<TransactionalIds::Removal> removals =
-        ids_.take_removable(core_.state(), core_.loop.wall_ms(),
-                            [this](const std::string& name) { return active_.contains(name); });
-    if (removals.empty()) return end_removal({}, true);
-    cluster::Settle command{kTransactionReignNote, epoch_};
-    for (const TransactionalIds::Removal& removal : removals) {
-        command.notes.push_back({transaction_note(removal.name), "", removal.version});
-        command.notes.push_back({producer_note(removal.candidate.producer), ""});
-    }
-    auto on_result = [this, removals = std::move(removals)](const Applied& result) {
-        if (!result || (!result->applied() && result->outcome != cluster::Outcome::kStaleVersion))
-            return reset();
-        end_removal(removals, result->applied());
-    };
-    core_.member->propose(std::move(command), in_epoch(std::move(on_result)));
-}
-
-void TransactionCoordinator::end_removal(const std::vector<TransactionalIds::Removal>& removals,
-                                         bool was_applied) {
-    for (const TransactionalIds::Removal& removal : removals) {
-        if (!was_applied) {
-            ids_.put_back(removal);
-            continue;
-        }
-        ids_.removed(removal.name, removal.candidate.producer);
-        ++(removal.is_expired ? counters_.expirations : counters_.evictions);
-        if (removal.is_expired || !log_limiter_.is_due("eviction", core_.loop.now_ms())) continue;
-        const std::uint64_t wall_ms =
-            std::max(core_.loop.wall_ms(), removal.candidate.last_used_ms);
-        log(LogLevel::kInfo,
-            fmt::format("evicted transactional id '{}' after {} s without use: {} ids use {} of {} "
-                        "bytes; this broker has evicted {} ids since it started",
-                        removal.name, (wall_ms - removal.candidate.last_used_ms) / 1000,
-                        ids_.count(), ids_.bytes(), ids_.limit_bytes(core_.state()),
-                        counters_.evictions));
-    }
-    is_removing_ = false;
-    start_removal();
-    for (const std::string& name : std::exchange(space_waiters_, {})) {
-        const auto waiter = active_.find(name);
-        if (waiter == active_.end()) continue;
-        waiter->second.is_busy = false;
-        advance(name);
-    }
 }
 
 }  // namespace walrus::broker

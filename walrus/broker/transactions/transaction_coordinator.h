@@ -6,11 +6,13 @@
 // When the outcome of a command is unknown, it begins a new epoch, which fences that command.
 #pragma once
 
-#include <deque>
+#include <list>
 #include <map>
 #include <memory>
 #include <set>
 
+#include "walrus/broker/transactions/check_queue.h"
+#include "walrus/broker/transactions/open_transaction_index.h"
 #include "walrus/broker/transactions/pending_offsets.h"
 #include "walrus/broker/transactions/transaction.h"
 #include "walrus/broker/transactions/transactional_ids.h"
@@ -82,6 +84,9 @@ public:
                             std::function<void(ErrorCode)> done);
     // Returns up to `limit` transactional ids that follow `after` in ascending order.
     std::vector<std::string> names_after(std::string_view after, std::size_t limit) const;
+    // Like names_after(), but may skip the ids that have no unfinished transaction.
+    std::vector<std::string> unfinished_names_after(std::string_view after,
+                                                    std::size_t limit) const;
     std::optional<TransactionDescription> describe(const std::string& name) const;
     // Returns the transactional id of a producer id, or "" if there is none.
     std::string_view name_of(std::int64_t producer) const;
@@ -106,7 +111,7 @@ private:
     struct Active {
         Transaction stored = {};
         cluster::Index version = 0;  // The version of the metadata entry that `stored` reflects.
-        std::deque<Request> requests = {};
+        std::list<Request> requests = {};
         bool is_busy = false;  // It waits for a command, for markers or for an eviction.
         std::size_t markers_left = 0;
         std::uint64_t deadline_ms = 0;  // When the open transaction times out, by the loop's clock.
@@ -122,10 +127,15 @@ private:
     }
 
     bool is_coordinator() const;
-    // Fences earlier coordinators, and then loads the transactional ids.
+    // Fences earlier coordinators, and then loads the unfinished transactions.
     void claim_epoch();
-    // Loads one slice of the metadata entries, starting at `from`, and schedules the next slice.
-    void load_ids(const std::string& from);
+    // Loads one slice of the OpenTransactionIndex, and schedules the next slice.
+    void load_open_transactions(const std::string& after);
+    // Counts one slice of all ids, and schedules the next slice.  Without a complete index, this is
+    // also how the unfinished transactions are found.
+    void load_ids();
+    // Takes over an unfinished transaction of an earlier coordinator.
+    void load_transaction(const std::string& name);
     // Ends the loading stage and resumes everything that has waited for it.
     void finish_loading(Stage stage);
 
@@ -133,7 +143,7 @@ private:
     Active& activate(const std::string& name);
     // Reads the id's state again if the metadata has another version of it.
     void refresh(const std::string& name, Active& active);
-    // Replaces the cached state, and updates the deadline and the pending offsets.
+    // Replaces the cached state, and updates the deadline, the counts and the pending offsets.
     void set_stored(const std::string& name, Active& active, Transaction stored);
     // Records the offsets of `stored` and of the id's queued requests as pending.
     void index_offsets(const std::string& name, const Transaction& stored);
@@ -144,7 +154,8 @@ private:
     void add_participants(const Transactor& who, Participants more, Done done);
     // Starts the id's next step unless one is in flight.  Deactivates an id with nothing to do.
     void advance(const std::string& name);
-    void advance_all();
+    // Resumes the commits that hold_commits() has delayed, unless the hold still lasts.
+    void release_commits();
     // Obtains a producer id for the first request, after waiting for space if the id is new.
     void allocate_producer(const std::string& name);
     // Applies the first request's rule and stores the result.
@@ -162,8 +173,13 @@ private:
     // Stores the end of a transaction that has all its markers, and applies its offsets.
     void finish(const std::string& name);
 
-    // Periodically checks timeouts and expiration for as long as this epoch lasts.
+    // Periodically checks timeouts and expiration for as long as this epoch lasts.  One call
+    // examines a bounded number of ids.
     void tick();
+    // Rereads the next slice of active ids in turn, because any broker can store a forced abort.
+    void poll_metadata();
+    // Schedules the id's next check_timeouts(), if it needs one, for `earliest_ms` or later.
+    void schedule_check(const std::string& name, std::uint64_t earliest_ms = 0);
     // Aborts the id's transaction if it has timed out, and responds to overdue requests.
     void check_timeouts(const std::string& name);
     // Schedules remove_ids() if ids must expire or be evicted and no removal is in flight.
@@ -178,7 +194,12 @@ private:
     cluster::Index epoch_ = 0;        // The version of kTransactionReignNote.
     cluster::Index last_commit_ = 0;  // The index of the command that decided the last commit.
     std::uint64_t held_until_ms_ = 0;
+    std::set<std::string> held_;  // The ids whose commit waits for `held_until_ms_`.
     std::map<std::string, Active> active_;
+    std::uint64_t committing_ = 0;  // The number of active ids in the state kCommitting.
+    CheckQueue checks_;
+    std::string last_polled_;
+    OpenTransactionIndex open_index_;
     PendingOffsets pending_;
     TransactionalIds ids_;
     bool is_removing_ = false;

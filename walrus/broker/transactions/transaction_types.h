@@ -23,10 +23,11 @@ struct TransactionDescription {
     std::vector<TopicPartition> partitions = {};
 };
 
-// The gauges other than the limit are 0 on a broker that is not the coordinator.  The counters
+// The gauges other than the limits are 0 on a broker that is not the coordinator.  The counters
 // count what this broker has done since it started.
 struct TransactionStats {
     std::uint64_t ids = 0;
+    std::uint64_t id_limit = 0;
     std::uint64_t id_bytes = 0;
     std::uint64_t id_limit_bytes = 0;
     std::uint64_t open_transactions = 0;

@@ -29,10 +29,12 @@ TransactionStats TransactionCoordinator::stats() const {
     TransactionStats stats = counters_;
     stats.ids = ids_.count();
     stats.id_bytes = ids_.bytes();
-    stats.id_limit_bytes = stage_ == Stage::kRunning ? ids_.limit_bytes(core_.state())
-                                                     : core_.options.transactional_id_bytes;
-    for (const auto& [name, active] : active_)
-        if (active.stored.is_unfinished()) ++stats.open_transactions;
+    stats.id_limit = core_.options.max_transactional_ids;
+    stats.id_limit_bytes = core_.options.transactional_id_bytes;
+    if (core_.member == nullptr) return stats;
+    // The ids' share of the metadata is known only when all of them are counted.
+    stats.id_limit_bytes =
+        ids_.is_loaded() ? ids_.limit_bytes(core_.state()) : ids_.max_bytes(core_.state());
     return stats;
 }
 
@@ -46,6 +48,13 @@ std::vector<std::string> TransactionCoordinator::names_after(std::string_view af
          ++at)
         names.push_back(at->first.substr(kTransactionNotes.size()));
     return names;
+}
+
+std::vector<std::string> TransactionCoordinator::unfinished_names_after(std::string_view after,
+                                                                        std::size_t limit) const {
+    if (core_.member == nullptr || !OpenTransactionIndex::is_complete(core_.state()))
+        return names_after(after, limit);
+    return OpenTransactionIndex::names_after(core_.state(), after, limit);
 }
 
 std::optional<TransactionDescription> TransactionCoordinator::describe(

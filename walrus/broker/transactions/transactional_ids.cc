@@ -5,10 +5,15 @@
 
 #include "walrus/broker/notes.h"
 #include "walrus/broker/transactions/transaction.h"
+#include "walrus/cluster/metadata/note_budget.h"
 
 namespace walrus::broker {
 namespace {
 
+// The rest of the transactions' budget is for the partitions and offsets of open transactions.
+constexpr std::uint64_t kMaxIdBytes = cluster::kTransactionNotesBudgetBytes / 8 * 7;
+// The next three apply below cluster version 3, where all metadata entries share one budget.
+constexpr std::uint64_t kMaxSharedIdBytes = cluster::kMaxNotesBytes / 2;
 // Eviction keeps this much of the metadata free for consumer groups and transactions to grow.
 constexpr std::uint64_t kFreeBytes = 4 << 20;
 // Other metadata entries cannot push the limit below this size.
@@ -29,21 +34,63 @@ std::uint64_t minus_or_zero(std::uint64_t left, std::uint64_t right) {
 
 }  // namespace
 
+void TransactionalIds::load_slice(const cluster::ClusterState& state,
+                                  const std::function<void(const std::string&)>& on_unfinished) {
+    if (!next_to_load_) return;
+    const auto& notes = state.data().notes;
+    auto at = notes.lower_bound(transaction_note(*next_to_load_));
+    next_to_load_.reset();
+    for (std::size_t loaded = 0; at != notes.end() && at->first.starts_with(kTransactionNotes);
+         ++at, ++loaded) {
+        const std::string_view name = std::string_view(at->first).substr(kTransactionNotes.size());
+        if (loaded == kLoadSliceIds) {
+            next_to_load_ = name;
+            return;
+        }
+        const std::optional<Transaction> stored = decode_transaction(at->second.text);
+        if (!stored) continue;
+        added(name, {stored->began_ms, stored->producer});
+        if (stored->is_unfinished()) on_unfinished(std::string(name));
+    }
+}
+
 void TransactionalIds::added(std::string_view name, const Candidate& candidate) {
+    if (!is_counted(name)) return;
     ++count_;
     bytes_ += id_bytes(name, candidate.producer);
     oldest_first_.push(candidate);
 }
 
 void TransactionalIds::removed(std::string_view name, cluster::ProducerId producer) {
+    if (!is_counted(name)) return;
+    needs_space_ = false;
     count_ = minus_or_zero(count_, 1);
     bytes_ = minus_or_zero(bytes_, id_bytes(name, producer));
 }
 
+std::uint64_t TransactionalIds::max_bytes(const cluster::ClusterState& state) const {
+    const bool has_own_budget = state.cluster_version() >= cluster::kClusterVersion3;
+    return std::min(max_bytes_, has_own_budget ? kMaxIdBytes : kMaxSharedIdBytes);
+}
+
 std::uint64_t TransactionalIds::limit_bytes(const cluster::ClusterState& state) const {
+    if (state.cluster_version() >= cluster::kClusterVersion3) return max_bytes(state);
     const std::uint64_t other_bytes = minus_or_zero(state.data().notes_bytes, bytes_);
     const std::uint64_t left = minus_or_zero(cluster::kMaxNotesBytes - kFreeBytes, other_bytes);
-    return std::min(max_bytes_, std::max(left, kMinLimitBytes));
+    return std::min(max_bytes(state), std::max(left, kMinLimitBytes));
+}
+
+bool TransactionalIds::request_space(const cluster::ClusterState& state) {
+    if (!is_loaded() || (count_ < max_ids_ && bytes_ < limit_bytes(state))) return true;
+    needs_space_ = true;
+    return false;
+}
+
+// Exactly `max_ids` ids are all kept.  An id beyond that number evicts up to a slice, so that the
+// next new ids do not have to wait.
+std::uint64_t TransactionalIds::target_count() const {
+    if (count_ + (needs_space_ ? 1 : 0) <= max_ids_) return max_ids_;
+    return minus_or_zero(max_ids_, std::clamp<std::uint64_t>(max_ids_ / 32, 1, kSliceIds));
 }
 
 // Eviction starts below the limit, so that a request for a new id seldom has to wait for it.
@@ -57,8 +104,9 @@ bool TransactionalIds::is_expired(const Candidate& candidate, std::uint64_t wall
 }
 
 bool TransactionalIds::has_work(const cluster::ClusterState& state, std::uint64_t wall_ms) const {
-    return has_candidates() &&
-           (bytes_ >= target_bytes(state) || is_expired(oldest_first_.top(), wall_ms));
+    return is_loaded() && has_candidates() &&
+           (count_ > target_count() || bytes_ >= target_bytes(state) ||
+            is_expired(oldest_first_.top(), wall_ms));
 }
 
 std::vector<TransactionalIds::Removal> TransactionalIds::take_removable(
@@ -66,11 +114,13 @@ std::vector<TransactionalIds::Removal> TransactionalIds::take_removable(
     const std::function<bool(const std::string&)>& is_in_use) {
     std::vector<Removal> removals;
     const std::uint64_t target = target_bytes(state);
+    const std::uint64_t excess_ids = minus_or_zero(count_, target_count());
     std::uint64_t bytes_left = bytes_;
     for (std::size_t examined = 0; examined < kSliceIds && has_candidates(); ++examined) {
         const Candidate oldest = oldest_first_.top();
         const bool expired = is_expired(oldest, wall_ms);
-        if ((!expired && bytes_left < target) || bytes_ - bytes_left >= kSliceBytes) break;
+        const bool is_in_excess = removals.size() < excess_ids || bytes_left >= target;
+        if ((!expired && !is_in_excess) || bytes_ - bytes_left >= kSliceBytes) break;
         oldest_first_.pop();
         const std::string& name = state.note(producer_note(oldest.producer)).text;
         const Transaction stored = find_transaction(state, name);

@@ -3,8 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <queue>
 #include <string>
 #include <string_view>
@@ -19,6 +21,8 @@ class TransactionalIds {
 public:
     // One call of take_removable() examines at most this many ids.
     static constexpr std::size_t kSliceIds = 256;
+    // One call of load_slice() reads at most this many ids.
+    static constexpr std::size_t kLoadSliceIds = 4096;
 
     struct Candidate {
         std::uint64_t last_used_ms = 0;  // The id may have been used again since.
@@ -33,20 +37,31 @@ public:
         bool is_expired = false;     // If false, the id is evicted for lack of space.
     };
 
-    TransactionalIds(std::uint64_t expiration_ms, std::uint64_t max_bytes)
-        : expiration_ms_(expiration_ms), max_bytes_(max_bytes) {}
+    TransactionalIds(std::uint64_t expiration_ms, std::uint64_t max_ids, std::uint64_t max_bytes)
+        : expiration_ms_(expiration_ms), max_ids_(max_ids), max_bytes_(max_bytes) {}
+
+    // Counts the next ids of the metadata, and reports those with an unfinished transaction.  Ids
+    // may be added between the slices.  Nothing expires or is evicted before the last slice.
+    void load_slice(const cluster::ClusterState& state,
+                    const std::function<void(const std::string&)>& on_unfinished);
+    bool is_loaded() const { return !next_to_load_.has_value(); }
 
     // Records that the metadata has gained or lost an id with this producer id.
     void added(std::string_view name, const Candidate& candidate);
     void removed(std::string_view name, cluster::ProducerId producer);
-    void clear() { *this = TransactionalIds(expiration_ms_, max_bytes_); }
+    void clear() { *this = TransactionalIds(expiration_ms_, max_ids_, max_bytes_); }
 
     std::uint64_t count() const { return count_; }
     // Excludes the partitions and offsets of unfinished transactions, so that a few large
     // transactions cannot displace the ids of other applications.
     std::uint64_t bytes() const { return bytes_; }
-    // Returns `max_bytes`, or less if the other metadata entries leave less space than that.
+    // Returns `max_bytes`, or less if the cluster version allows less.
+    std::uint64_t max_bytes(const cluster::ClusterState& state) const;
+    // Returns max_bytes(), or less if the other metadata entries leave less space than that, which
+    // they can only below cluster version 3.
     std::uint64_t limit_bytes(const cluster::ClusterState& state) const;
+    // Returns true if another id may be added.  Otherwise take_removable() makes space for it.
+    bool request_space(const cluster::ClusterState& state);
 
     // Returns false if every id is known to be in use.
     bool has_candidates() const { return !oldest_first_.empty(); }
@@ -63,14 +78,22 @@ public:
 private:
     // Returns the size above which ids are evicted.
     std::uint64_t target_bytes(const cluster::ClusterState& state) const;
+    // Returns the number of ids above which ids are evicted.
+    std::uint64_t target_count() const;
+    // Returns true if load_slice() has passed the id.
+    bool is_counted(std::string_view name) const { return !next_to_load_ || name < *next_to_load_; }
     bool is_expired(const Candidate& candidate, std::uint64_t wall_ms) const;
 
     std::uint64_t expiration_ms_;
+    std::uint64_t max_ids_;
     std::uint64_t max_bytes_;
+    std::optional<std::string> next_to_load_ = std::string();  // Not set after the last slice.
+    bool needs_space_ = false;  // request_space() has failed, and no id was removed since.
     std::uint64_t count_ = 0;
     std::uint64_t bytes_ = 0;
-    // Invariant: each id is in one of these two, or is being removed.
-    std::priority_queue<Candidate, std::vector<Candidate>, std::greater<>> oldest_first_;
+    // Invariant: each id is in one of these two, or is being removed.  A deque grows without
+    // copying millions of candidates in one event-loop iteration.
+    std::priority_queue<Candidate, std::deque<Candidate>, std::greater<>> oldest_first_;
     std::map<std::string, Candidate> in_use_;
 };
 

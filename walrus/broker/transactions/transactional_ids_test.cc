@@ -163,10 +163,10 @@ TEST_F(ExpirationTest, ANewCoordinatorLoadsAndExpiresManyIdsInSlices) {
     loading.reset();
     std::set<std::uint64_t> counts;
     for (int ms = 0; ms < 100; ++ms) {
-        counts.insert(loading.stats().ids);
+        if (!loading.is_loading()) counts.insert(loading.stats().ids);
         world_.run_for(1);
     }
-    EXPECT_GT(counts.size(), 2U);
+    EXPECT_GT(counts.size(), 2U) << "it serves requests before it has counted the ids";
     EXPECT_EQ(loading.stats().ids, kIds + 1);
     EXPECT_EQ(loading.stats().open_transactions, 1U);
     ASSERT_TRUE(world_.run_until([&] { return loading.stats().expirations > 0; }));
@@ -195,7 +195,7 @@ TEST_F(FullOfOpenTransactionsTest, ANewIdIsRejectedUntilATransactionEnds) {
 }
 
 TEST(TransactionalIds, TheLimitShrinksWhenConsumerGroupsNeedTheSpace) {
-    const TransactionalIds ids(kExpirationMs, 32 << 20);
+    const TransactionalIds ids(kExpirationMs, 1'000'000, 512 << 20);
     cluster::ClusterState state;
     EXPECT_EQ(ids.limit_bytes(state), 32U << 20);
     for (cluster::Index index = 1; index <= 80; ++index) {
@@ -204,6 +204,55 @@ TEST(TransactionalIds, TheLimitShrinksWhenConsumerGroupsNeedTheSpace) {
         ASSERT_TRUE(state.apply(index, cluster::Command{.body = group}).applied());
     }
     EXPECT_EQ(ids.limit_bytes(state), 20U << 20);
+    const cluster::SetNotes raise = cluster::set_version_state(
+        {.current = cluster::kClusterVersion3, .target = cluster::kClusterVersion3});
+    ASSERT_TRUE(state.apply(81, cluster::Command{.body = raise}).applied());
+    EXPECT_EQ(ids.limit_bytes(state), 512U << 20);
+}
+
+TEST(TransactionalIds, AnIdThatIsCreatedDuringLoadingIsCountedOnce) {
+    TransactionalIds ids(kExpirationMs, 1'000'000, 512 << 20);
+    cluster::ClusterState state;
+    const auto create = [&](const std::string& name) {
+        const cluster::Index index = state.applied_index() + 1;
+        const cluster::SetNotes note{
+            {{transaction_note(name), encode(Transaction{.producer = index})}}};
+        ASSERT_TRUE(state.apply(index, cluster::Command{.body = note}).applied());
+        ids.added(name, {0, index});
+    };
+    for (std::size_t i = 0; i <= TransactionalIds::kLoadSliceIds; ++i)
+        create("m" + std::to_string(i));
+    ids.load_slice(state, [](const std::string&) {});
+    EXPECT_EQ(ids.count(), TransactionalIds::kLoadSliceIds);
+    EXPECT_FALSE(ids.has_work(state, 2 * kExpirationMs));
+    create("a");
+    create("z");
+    ids.load_slice(state, [](const std::string&) {});
+    EXPECT_EQ(ids.count(), TransactionalIds::kLoadSliceIds + 3);
+    EXPECT_TRUE(ids.has_work(state, 2 * kExpirationMs));
+}
+
+class IdCountTest : public TransactionalWorld {
+protected:
+    IdCountTest() : TransactionalWorld({.max_transactional_ids = 3}) { make("a"); }
+};
+
+TEST_F(IdCountTest, OnlyAnIdBeyondTheLimitEvictsAndOpenTransactionsAreKept) {
+    ASSERT_EQ(add(init("1"), "a"), ErrorCode::kNone);
+    init("2");
+    const Transactor third = init("3");
+    world_.run_for(1'000);
+    EXPECT_EQ(coordinator().stats().evictions, 0U);
+    ASSERT_EQ(add(init("4"), "a"), ErrorCode::kNone);
+    EXPECT_EQ(coordinator().names_after("", 10), (Texts{"1", "3", "4"}));
+
+    ASSERT_EQ(add(third, "a"), ErrorCode::kNone);
+    Transactor next{"5"};
+    const auto init_next = [&](const auto& done) { coordinator().init(next, 1'000, done); };
+    EXPECT_EQ(ask(next, init_next), ErrorCode::kCoordinatorNotAvailable);
+    ASSERT_EQ(end(third, true), ErrorCode::kNone);
+    EXPECT_EQ(ask(next, init_next), ErrorCode::kNone);
+    EXPECT_EQ(coordinator().names_after("", 10), (Texts{"1", "4", "5"}));
 }
 
 }  // namespace
