@@ -142,6 +142,7 @@ public:
     bool done() const { return from_.done(); }
     bool ok() const { return from_.ok(); }
     void fail() { from_.fail(); }
+    std::size_t left() const { return from_.left(); }  // The number of unread bytes.
 
     template <class... T>
     void operator()(T&... values) {
@@ -196,7 +197,10 @@ private:
     }
     template <class T>
     void one(std::vector<T>& values) {
+        // A short list gets exactly the memory that it needs.  A long count may be corrupt.
+        constexpr std::uint32_t kReservedElements = 16;
         const std::uint32_t size = count();
+        if (size <= kReservedElements) values.reserve(size);
         for (std::uint32_t i = 0; i < size && ok(); ++i) one(values.emplace_back());
     }
     template <class T>

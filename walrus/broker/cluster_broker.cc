@@ -93,6 +93,7 @@ void ClusterBroker::start(member::ClusterMember& member) {
         [this](cluster::NodeId, std::string_view request, std::function<void(std::string)> answer) {
             records_.on_call(request, std::move(answer));
         });
+    for (const auto& [id, topic] : core_.state().data().topics) topic_changed(id);
     state_replaced();
     controller_changed();
     compactor_.wait();
@@ -162,9 +163,8 @@ void ClusterBroker::free_retired() {
 void ClusterBroker::state_replaced() {
     if (core_.member == nullptr) return;
     std::vector<cluster::TopicId> ids;
-    for (const auto& [id, partition] : partitions_) ids.push_back(id);
-    for (const auto& [id, topic] : core_.state().data().topics)
-        if (!partitions_.contains(id)) ids.push_back(id);
+    for (const auto& [id, partition] : partitions_)
+        if (core_.topic(id) == nullptr) ids.push_back(id);
     for (const cluster::TopicId id : ids) topic_changed(id);
 }
 

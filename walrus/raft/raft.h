@@ -21,6 +21,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -86,7 +87,10 @@ public:
     // This node's snapshot at `meta` is durable, file and directory; older entries may go.  A meta
     // that is not newer than the last one is ignored.  Its conf is conf_at(its index), which must
     // have voters: a joiner cannot snapshot what came before the first configuration it knows.
-    void snapshot_saved(const SnapshotMeta& meta);
+    // `trailing_entries` overrides Options::trailing_entries.  Returns the entries that were
+    // removed.
+    std::deque<Entry> snapshot_saved(const SnapshotMeta& meta,
+                                     std::optional<std::uint64_t> trailing_entries = {});
     // Answers Ready::snapshot_reads.  `done`: nothing follows `data`.
     void provide_chunk(const SnapshotRead& read, Payload data, bool done);
     // That snapshot is gone; the transfer starts again with the present one.

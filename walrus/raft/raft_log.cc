@@ -1,6 +1,7 @@
 #include "walrus/raft/raft_log.h"
 
 #include <algorithm>
+#include <iterator>
 #include <string>
 #include <utility>
 
@@ -31,6 +32,14 @@ Status check_contiguous(const std::vector<Entry>& entries, const HardState& hard
 }
 
 }  // namespace
+
+std::deque<Entry> split_off_front(std::deque<Entry>& entries, std::size_t count) {
+    const auto first_kept = entries.begin() + static_cast<std::ptrdiff_t>(count);
+    std::deque<Entry> kept(std::make_move_iterator(first_kept),
+                           std::make_move_iterator(entries.end()));
+    entries.erase(first_kept, entries.end());
+    return std::exchange(entries, std::move(kept));
+}
 
 Result<RaftLog> RaftLog::restore(const SnapshotMeta& snapshot, std::vector<Entry> entries,
                                  const HardState& hard_state, Index applied) {
@@ -152,17 +161,17 @@ void RaftLog::install(const SnapshotMeta& meta) {
     commit_ = applied_ = applying_ = meta.index;
 }
 
-void RaftLog::compact(const SnapshotMeta& meta, std::uint64_t trailing_entries) {
-    if (meta.index <= snapshot_.index || meta.index > applied_) return;
+std::deque<Entry> RaftLog::compact(const SnapshotMeta& meta, std::uint64_t trailing_entries) {
+    if (meta.index <= snapshot_.index || meta.index > applied_) return {};
     WALRUS_ASSERT(matches(meta.index, meta.term));
     snapshot_ = meta;
     const Index keep_from = meta.index > trailing_entries ? meta.index - trailing_entries : 0;
     const Index through = std::min(keep_from, durable_);
-    if (through <= base_index_) return;
+    if (through <= base_index_) return {};
     base_term_ = at(through).term;
-    entries_.erase(entries_.begin(),
-                   entries_.begin() + static_cast<std::ptrdiff_t>(through - base_index_));
+    const std::size_t removed = through - base_index_;
     base_index_ = through;
+    return split_off_front(entries_, removed);
 }
 
 std::vector<Entry> RaftLog::take_unwritten(std::uint64_t batch) {

@@ -20,6 +20,10 @@
 
 namespace walrus::raft {
 
+// Removes the first `count` entries and returns them, without touching them.  Freeing a long log
+// takes too long for an event loop, so the caller may want to do that on another thread.
+std::deque<Entry> split_off_front(std::deque<Entry>& entries, std::size_t count);
+
 // One thread.  Memory: the entries after base_index(), nothing else that grows.
 class RaftLog {
 public:
@@ -62,7 +66,8 @@ public:
     // Replaces everything by a snapshot that was received.
     void install(const SnapshotMeta& meta);
     // Notes a snapshot of this node's own state machine and forgets entries it makes superfluous.
-    void compact(const SnapshotMeta& meta, std::uint64_t trailing_entries);
+    // Returns those entries.  The cost depends only on the number of entries that remain.
+    std::deque<Entry> compact(const SnapshotMeta& meta, std::uint64_t trailing_entries);
 
     // Entries not handed out for writing yet.
     bool has_unwritten() const { return handed_ < last_index(); }

@@ -6,10 +6,13 @@
 
 namespace walrus::raft {
 
-void Raft::snapshot_saved(const SnapshotMeta& meta) {
+std::deque<Entry> Raft::snapshot_saved(const SnapshotMeta& meta,
+                                       std::optional<std::uint64_t> trailing_entries) {
     WALRUS_ASSERT(!meta.conf.voters.empty());
-    log_.compact(meta, options_.trailing_entries);
+    std::deque<Entry> removed =
+        log_.compact(meta, trailing_entries.value_or(options_.trailing_entries));
     confs_.compact(log_.snapshot().index);
+    return removed;
 }
 
 // Leader side.

@@ -2,8 +2,9 @@ walrus_room(cluster_member
   HEADERS batch_limit.h claims.h first_member.h member.h trace.h
   SOURCES admission.cc calls.cc claims.cc departure.cc first_member.cc join_message.cc joining.cc
           member.cc member_file.cc member_impl.cc operation_codec.cc operators.cc proposals.cc
-          raft_host.cc raft_reads.cc raft_snapshots.cc segment_host.cc segment_reads.cc settings.cc
+          raft_host.cc raft_reads.cc segment_host.cc segment_reads.cc settings.cc
           trace.cc version_upgrade.cc
+          snapshots/snapshot_taker.cc snapshots/snapshot_transfer.cc
   DEPS    walrus::base walrus::cluster_segments walrus::env walrus::net walrus::net_peers
           walrus::raft walrus::raft_storage
           walrus::cluster_store walrus::wal
@@ -13,6 +14,7 @@ if(WALRUS_BUILD_TESTS)
   walrus_test(walrus_cluster_member_test LABEL unit
               SOURCES claims_test.cc departure_test.cc join_test.cc member_test.cc operators_test.cc
                       replica_limit_test.cc test_members.cc trace_test.cc version_upgrade_test.cc
+                      snapshots/metadata_log_test.cc
               DEPS walrus::cluster_member walrus::testing)
   walrus_test(walrus_cluster_threads_test LABEL unit SOURCES test_members.cc threads_test.cc
               DEPS walrus::cluster_member walrus::testing)

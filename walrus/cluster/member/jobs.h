@@ -3,7 +3,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "walrus/base/mutex.h"
@@ -28,29 +30,50 @@ public:
     template <class Work, class Done>
     void run(Work work, Done done) {
         if (!runner_) return done(work());
-        runner_([&loop = loop_, gate = gate_, work = std::move(work), done = std::move(done)] {
-            if (!gate->enter()) return;
-            auto result = std::make_shared<decltype(work())>(work());
-            loop.post([gate, result, done] {
-                if (gate->is_open()) done(std::move(*result));
+        run_and_forget(
+            [&loop = loop_, gate = gate_, work = std::move(work), done = std::move(done)] {
+                auto result = std::make_shared<decltype(work())>(work());
+                loop.post([gate, result, done] {
+                    if (gate->is_open()) done(std::move(*result));
+                });
             });
-            gate->leave();
-        });
+    }
+
+    // Destroys `value` in a job.  For values that take long to free.
+    template <class Value>
+    void discard(Value value) {
+        const auto held = std::make_shared<std::optional<Value>>(std::move(value));
+        run_and_forget([held] { held->reset(); });
+    }
+    // As run(), for work without a result.
+    void run_and_forget(std::function<void()> work) {
+        if (!runner_) return work();
+        runner_([gate = gate_, id = gate_->add(std::move(work))] { gate->run(id); });
     }
 
     // Waits for what has begun.  What has not never begins, and no `done` is called any more.
     void stop() { gate_->close(); }
 
 private:
+    // Owns the work that has not begun.  The destructors of what a job has captured may use the
+    // member, so they must run before close() returns, however long the runner keeps its queue.
     class Gate {
     public:
-        bool enter() {
+        std::uint64_t add(std::function<void()> work) {
             const MutexLock lock(mutex_);
-            if (!open_) return false;
-            ++inside_;
-            return true;
+            if (open_) queued_.emplace(++last_id_, std::move(work));
+            return last_id_;
         }
-        void leave() {
+        void run(std::uint64_t id) {
+            std::function<void()> work;
+            {
+                const MutexLock lock(mutex_);
+                auto found = queued_.extract(id);
+                if (found.empty()) return;
+                work = std::move(found.mapped());
+                ++inside_;
+            }
+            std::exchange(work, nullptr)();
             const MutexLock lock(mutex_);
             if (--inside_ == 0) left_.notify_all();
         }
@@ -59,14 +82,18 @@ private:
             return open_;
         }
         void close() {
+            std::map<std::uint64_t, std::function<void()>> dropped;  // Destroyed without the lock.
             MutexLock lock(mutex_);
             open_ = false;
+            dropped.swap(queued_);
             while (inside_ > 0) left_.wait(lock);
         }
 
     private:
         Mutex mutex_;
         CondVar left_;
+        std::map<std::uint64_t, std::function<void()>> queued_;
+        std::uint64_t last_id_ = 0;
         std::uint64_t inside_ = 0;
         bool open_ = true;
     };

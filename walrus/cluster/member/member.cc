@@ -170,6 +170,9 @@ ClusterMember::MetadataFacts ClusterMember::metadata_facts() const {
                         .applied_index = impl_->raft_->applied_index(),
                         .voters = raft.conf().voters,
                         .learners = raft.conf().learners};
+    facts.log_entries = raft.log().last_index() - raft.log().base_index();
+    facts.snapshot_bytes = impl_->raft_->store().snapshot().size_bytes;
+    facts.snapshots_taken = impl_->raft_->snapshots_taken();
     if (impl_->raft_->leads()) {
         facts.replicated[impl_->options_.id] = facts.commit_index;
         for (const auto& [node, progress] : raft.progress())

@@ -56,7 +56,7 @@ struct MemberOptions {
     std::int64_t (*latest_ms)(std::string_view data) = nullptr;
     std::string adopted_directory = {};
     cluster::ProducerStamp (*stamp_of)(std::string_view data) = nullptr;
-    std::uint64_t snapshot_entries = 10'000;  // Of the metadata log, between two snapshots of it.
+    std::uint64_t snapshot_entries = 10'000;  // Between two snapshots of a small metadata state.
     std::uint64_t join_timeout_ms = 10'000;
     bool is_new = false;  // The cluster was made for this run, on an empty disk (claims.h).
     // The highest cluster version that this broker supports.  Only tests change it.
@@ -101,7 +101,9 @@ public:
     virtual ~MemberWatcher() = default;
     // The topic is new, gone, or changed (segments, leader, configuration).
     virtual void topic_changed(cluster::TopicId topic) = 0;
-    // Everything may have changed: a snapshot came.
+    // A snapshot was installed, so everything may have changed.  topic_changed() follows, in
+    // slices, for each partition that exists, but not for those that are gone.  Neither is called
+    // for the state with which the member was opened.
     virtual void state_replaced() = 0;
     // More of this segment can be read from this node's copy.
     virtual void readable(const cluster::SegmentKey& key) = 0;
@@ -236,6 +238,9 @@ public:
         std::vector<cluster::NodeId> learners = {};
         // Up to which index each node has the log, itself included; only the leader knows.
         std::map<cluster::NodeId, std::uint64_t> replicated = {};
+        std::uint64_t log_entries = 0;      // The number of entries that this broker keeps.
+        std::uint64_t snapshot_bytes = 0;   // The size of this broker's newest snapshot.
+        std::uint64_t snapshots_taken = 0;  // Since this broker started.
     };
     MetadataFacts metadata_facts() const;
     // What this node shall write waits until its disk has space again.

@@ -258,8 +258,8 @@ Status ClusterMember::Impl::work(SegmentEffects& effects) {
         if (raft_->unsynced()) WALRUS_RETURN_IF_ERROR(raft_->flush());
         if (segments_->unsynced()) WALRUS_RETURN_IF_ERROR(segments_->flush());
     }
+    if (proposals_->make(raft_->raft())) (*wake_)();
     do {
-        proposals_->make(raft_->raft());
         WALRUS_RETURN_IF_ERROR(raft_->work());
         notice_leader();
         WALRUS_RETURN_IF_ERROR(segments_->work(effects));
@@ -288,18 +288,21 @@ void ClusterMember::Impl::notice_leader() {
     leader_ = raft.leader();
     leader_term_ = raft.term();
     controller_changed_ = true;
-    if (leader_ != raft::kNobody) proposals_->make_all_again();
+    if (leader_ != raft::kNobody && proposals_->make_all_again()) (*wake_)();
 }
 
 // The order is that of causes: who asked finds the watchers informed.
 void ClusterMember::Impl::tell(SegmentEffects& effects) {
     if (std::exchange(state_replaced_, false)) watcher_.state_replaced();
+    announce_partitions();
     for (const cluster::TopicId topic : std::exchange(changed_topics_, {})) {
         watcher_.topic_changed(topic);
     }
     if (std::exchange(controller_changed_, false)) watcher_.controller_changed();
-    for (const auto& answer : proposals_->take_decided()) answer();
-    for (const auto& answer : std::exchange(answers_, {})) answer();
+    if (!next_to_announce_) {
+        for (const auto& answer : proposals_->take_decided()) answer();
+        for (const auto& answer : std::exchange(answers_, {})) answer();
+    }
     for (const SegmentEffects::Appended& append : effects.appended) append.done(append.result);
     for (const auto& answer : effects.answers) answer();
     for (const cluster::SegmentKey& key : effects.readable) watcher_.readable(key);
@@ -386,13 +389,25 @@ void ClusterMember::Impl::tell_of_segment(const cluster::CommandResult& result) 
     }
 }
 
-Status ClusterMember::Impl::restore(Bytes snapshot) {
-    Result<cluster::ClusterState> state = cluster::ClusterState::restore(snapshot);
-    if (!state) return std::move(state).error();
-    state_ = *std::move(state);
+cluster::ClusterState ClusterMember::Impl::replace_state(cluster::ClusterState state) {
+    std::swap(state_, state);
+    if (!segments_) return state;  // The member is being opened.
     nodes_changed_ = state_replaced_ = true;
-    if (segments_) segments_->metadata_replaced();
-    return {};
+    next_to_announce_ = 0;
+    segments_->metadata_replaced();
+    return state;
+}
+
+void ClusterMember::Impl::announce_partitions() {
+    constexpr std::size_t kPartitionsPerTurn = 500;
+    if (!next_to_announce_) return;
+    const auto& topics = state_.data().topics;
+    auto at = topics.lower_bound(*next_to_announce_);
+    for (std::size_t i = 0; i < kPartitionsPerTurn && at != topics.end(); ++i, ++at)
+        changed_topics_.insert(at->first);
+    if (at == topics.end()) return next_to_announce_.reset();
+    next_to_announce_ = at->first;
+    (*wake_)();
 }
 
 // Registers this run until the state says so.

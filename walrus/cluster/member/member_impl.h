@@ -40,8 +40,8 @@ public:
 
     // --- StateMachine ---
     void apply(const raft::Entry& command) override;
-    std::string snapshot() const override { return state_.snapshot(); }
-    Status restore(Bytes snapshot) override;
+    const cluster::ClusterState& state() const override { return state_; }
+    cluster::ClusterState replace_state(cluster::ClusterState state) override;
 
 private:
     friend class ClusterMember;
@@ -59,6 +59,8 @@ private:
     void turn();
     Status work(SegmentEffects& effects);
     void tell(SegmentEffects& effects);
+    // After a snapshot was installed, marks the next slice of its partitions as changed.
+    void announce_partitions();
     void notice_leader();
     void tell_of_segment(const cluster::CommandResult& result) const;
     void receive(net::PeerId from, std::uint8_t channel, const Payload& frame);
@@ -119,6 +121,7 @@ private:
     // To be told at the end of the turn.
     std::set<cluster::TopicId> changed_topics_;
     bool state_replaced_ = false;
+    std::optional<cluster::TopicId> next_to_announce_;  // See announce_partitions().
     bool controller_changed_ = false;
     std::vector<std::function<void()>> answers_;
     bool has_space_ = true;         // When last looked at.

@@ -27,10 +27,11 @@ public:
     // Nobody waits for it: made once.
     void propose_once(raft::Raft& raft, cluster::CommandBody body);
 
-    // Makes those that are due.
-    void make(raft::Raft& raft);
-    // Somebody else leads: what was made may be lost.
-    void make_all_again();
+    // Passes a slice of the due proposals to Raft, in order.  Returns true if the caller should
+    // call again in the next event-loop iteration.
+    bool make(raft::Raft& raft);
+    // Somebody else leads: what was made may be lost.  Returns true if any proposal is open.
+    bool make_all_again();
     void applied(const raft::Entry& entry, const cluster::CommandResult& result);
     void tick(std::uint64_t now_ms, const raft::Raft& raft);
 
@@ -46,16 +47,21 @@ private:
         bool due = true;
         raft::Proposed made = {};
         std::uint64_t made_tick = 0;
+        // The end of the local log when the proposal became overdue, or 0 if it is not overdue.
+        raft::Index overdue_at = 0;
     };
 
-    bool is_lost(const Open& open, const raft::Raft& raft) const;
+    // Returns true if the proposal has to be made again.
+    bool check_lost(std::uint64_t sequence, Open& open, const raft::Raft& raft) const;
     void decide(std::map<std::uint64_t, Open>::iterator which,
                 Result<cluster::CommandResult> result);
 
     const std::uint64_t client_;
     std::uint64_t sequence_ = 0;
     std::uint64_t ticks_ = 0;
-    bool any_due_ = false;
+    std::uint64_t first_due_ = 1;         // No proposal with a lower sequence is due.
+    std::uint64_t last_applied_ = 0;      // The highest sequence that was applied.
+    std::uint64_t progress_tick_ = 0;     // When last_applied_ last rose.
     std::map<std::uint64_t, Open> open_;  // By sequence.
     std::vector<std::function<void()>> decided_;
 };

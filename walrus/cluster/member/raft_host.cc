@@ -1,5 +1,6 @@
 #include "walrus/cluster/member/raft_host.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "walrus/raft/codec.h"
@@ -9,6 +10,9 @@ namespace {
 
 constexpr std::uint64_t kStandTicks = 20;
 constexpr std::uint64_t kTurnTicks = 2;  // More than an election takes.
+// One call of work() applies at most this much, so that heartbeats and clients get their turn.
+constexpr raft::Index kApplySliceEntries = 256;
+constexpr std::uint64_t kApplySliceNs = 2'000'000;
 
 }  // namespace
 
@@ -21,29 +25,61 @@ Result<std::unique_ptr<RaftHost>> RaftHost::open(RaftHostOptions options, StateM
 }
 
 Status RaftHost::open_all(Random& random) {
-    Result<std::unique_ptr<raft_storage::Storage>> store =
-        raft_storage::Storage::open(options_.store);
+    raft_storage::Options store_options = options_.store;
+    store_options.run_cleanup = [&jobs = jobs_](std::function<void()> cleanup) {
+        jobs.run_and_forget(std::move(cleanup));
+    };
+    auto store = raft_storage::Storage::open(std::move(store_options));
     if (!store) return std::move(store).error();
     store_ = *std::move(store);
-    const raft::Restored restored = store_->restored();
-    if (restored.snapshot.index > 0) {
-        WALRUS_RETURN_IF_ERROR(restore(store_->open_snapshot(), restored.snapshot.index));
-    }
+    raft::Restored restored = store_->restored();
+    restored.applied = std::max(restored.snapshot.index, restored.hard_state.commit);
     raft::Options options = options_.raft;
     options.id = options_.store.node;
     options.max_payload_bytes = store_->max_payload_bytes();
-    Result<raft::Raft> raft = raft::Raft::open(options, restored, random);
+    Result<raft::Raft> raft = raft::Raft::open(options, std::move(restored), random);
     if (!raft) return std::move(raft).error();
     raft_.emplace(*std::move(raft));
+    const SnapshotParts parts{*raft_, *store_, jobs_, options_.wake,
+                              [this](const Error& error) { failed_ = error; }};
+    taker_ = std::make_unique<SnapshotTaker>(parts, options_.snapshot_entries);
+    sender_ = std::make_unique<SnapshotSender>(parts);
+    loader_ = std::make_unique<SnapshotLoader>(parts);
+    WALRUS_RETURN_IF_ERROR(recover_state());
     // Nobody else can lead: no reason to wait.
     const raft::ConfState& conf = raft_->conf();
     if (!conf.joint() && conf.voters.size() == 1 && conf.is_voter(options.id)) raft_->campaign();
     return {};
 }
 
+// The entries are applied to the bare state, because nothing observes it yet.
+Status RaftHost::recover_state() {
+    const raft::RaftLog& log = raft_->log();
+    Result<cluster::ClusterState> state = cluster::ClusterState();
+    if (log.snapshot().index > 0) state = load_snapshot(*store_, store_->snapshot());
+    if (!state) return std::move(state).error();
+    applied_ = applicable_ = log.applied_index();
+    for (raft::Index index = log.snapshot().index + 1; index <= applied_; ++index) {
+        const raft::Entry& entry = log.at(index);
+        taker_->note_applied(entry);
+        if (entry.kind == raft::EntryKind::kCommand)
+            state->apply(index, as_bytes(entry.data.text()));
+    }
+    if (applied_ > 0) machine_.replace_state(*std::move(state));
+    return {};
+}
+
+void RaftHost::install(raft::Index index) {
+    taker_->note_installed();  // Its encoder must not observe a state that a job frees.
+    applied_ = applicable_ = index;
+    jobs_.discard(machine_.replace_state(loader_->take_state()));
+}
+
 void RaftHost::tick() {
     ++ticks_;
     raft_->tick();
+    taker_->tick();
+    sender_->tick();
     stand_for_election();
     tick_reads();
 }
@@ -94,17 +130,19 @@ Status RaftHost::work() {
         if (!raft_->has_ready()) break;
         WALRUS_RETURN_IF_ERROR(take(raft_->ready()));
     }
+    apply_slice();
     settle_reads();
-    return maybe_snapshot();
+    // The store must have every earlier batch, such as an install, before it hears of a snapshot.
+    if (!waiting_.empty()) return {};
+    return taker_->work(machine_.state().data(), sender_->is_sending());
 }
 
 Status RaftHost::take(raft::Ready ready) {
     send(ready.messages);
-    if (ready.install) {
-        WALRUS_ASSERT(received_ && received_->meta == *ready.install);
-        WALRUS_RETURN_IF_ERROR(restore(store_->open_snapshot(*received_), ready.install->index));
-    }
-    apply(ready.committed);
+    if (ready.install) install(ready.install->index);
+    // apply_slice() takes the entries from Raft's log, which keeps them until they are applied.
+    if (!ready.committed.empty()) applicable_ = ready.committed.back().index;
+    ready.committed.clear();
     for (const raft::ReadState& read : ready.reads) {
         if (const auto found = reads_.find(read.id); found != reads_.end()) {
             found->second.index = read.index;
@@ -113,11 +151,9 @@ Status RaftHost::take(raft::Ready ready) {
     for (const raft::ReadId id : ready.failed_reads) {
         if (auto found = reads_.extract(id)) unasked_.push_back(std::move(found.mapped()));
     }
-    for (const raft::SnapshotRead& read : ready.snapshot_reads) {
-        WALRUS_RETURN_IF_ERROR(answer(read));
-    }
+    for (const raft::SnapshotRead& read : ready.snapshot_reads) sender_->read_chunk(read);
     for (const raft::SnapshotPiece& piece : ready.snapshot_pieces) {
-        WALRUS_RETURN_IF_ERROR(receive_piece(piece));
+        WALRUS_RETURN_IF_ERROR(loader_->receive(piece));
     }
     if (ready.batch == 0) return {};
     waiting_.push_back(std::move(ready));
@@ -127,7 +163,10 @@ Status RaftHost::take(raft::Ready ready) {
 Status RaftHost::submit_waiting() {
     while (!waiting_.empty()) {
         raft::Ready& ready = waiting_.front();
-        const Status submitted = store_->submit(ready);
+        const Result<bool> is_prepared = ready.must_sync ? store_->prepare_write() : true;
+        if (is_prepared && !*is_prepared) return {};  // The store's progress wakes the loop.
+        const Status submitted = is_prepared ? store_->submit(ready) : is_prepared.error();
+        out_of_space_ = !submitted;
         if (!submitted) return unless_full(submitted);
         if (ready.must_sync) submitted_ = ready.batch;
         promises_.push_back({ready.batch, std::move(ready.messages_after_persist)});
@@ -153,13 +192,18 @@ void RaftHost::send(const std::vector<raft::Message>& messages) {
     }
 }
 
-void RaftHost::apply(const std::vector<raft::Entry>& entries) {
-    for (const raft::Entry& entry : entries) {
-        WALRUS_ASSERT(entry.index == applied_ + 1);
-        applied_ = entry.index;
+void RaftHost::apply_slice() {
+    if (applied_ == applicable_) return;
+    Clock& clock = *options_.store.clock;
+    const std::uint64_t deadline_ns = clock.monotonic_ns() + kApplySliceNs;
+    const raft::Index last = std::min(applicable_, applied_ + kApplySliceEntries);
+    do {
+        const raft::Entry& entry = raft_->log().at(++applied_);
+        taker_->note_applied(entry);
         if (entry.kind == raft::EntryKind::kCommand) machine_.apply(entry);
-    }
-    if (!entries.empty()) raft_->applied(applied_);
+    } while (applied_ < last && clock.monotonic_ns() < deadline_ns);
+    raft_->applied(applied_);
+    if (applied_ < applicable_) options_.wake();
 }
 
 Status RaftHost::flush() {

@@ -15,6 +15,8 @@
 
 #include "walrus/cluster/member/channels.h"
 #include "walrus/cluster/member/jobs.h"
+#include "walrus/cluster/member/snapshots/snapshot_taker.h"
+#include "walrus/cluster/member/snapshots/snapshot_transfer.h"
 #include "walrus/net/peers/transport.h"
 #include "walrus/raft/raft.h"
 #include "walrus/raft/storage/storage.h"
@@ -26,15 +28,16 @@ class StateMachine {
 public:
     virtual ~StateMachine() = default;
     virtual void apply(const raft::Entry& command) = 0;
-    virtual std::string snapshot() const = 0;
-    // In place of everything applied so far.
-    virtual Status restore(Bytes snapshot) = 0;
+    virtual const cluster::ClusterState& state() const = 0;
+    // Replaces everything that was applied so far, and returns the old state for the caller to
+    // free.
+    virtual cluster::ClusterState replace_state(cluster::ClusterState state) = 0;
 };
 
 struct RaftHostOptions {
     raft_storage::Options store;
     raft::Options raft;
-    raft::Index snapshot_entries = 10'000;  // Applied ones between two snapshots.
+    raft::Index snapshot_entries = 10'000;  // As `min_entries` of SnapshotTaker.
     std::uint64_t read_timeout_ticks = 100;
     std::function<void()> wake;  // A job has left something for work().
 };
@@ -42,8 +45,8 @@ struct RaftHostOptions {
 // All on the loop.  After calls that may cause effects, work() must follow.
 class RaftHost {
 public:
-    // Recovers the store and restores `machine` from the newest snapshot.  All references outlive
-    // the host.
+    // Recovers the store, and gives `machine` the state after the last entry that the store knows
+    // to be committed.  All references outlive the host.
     static Result<std::unique_ptr<RaftHost>> open(RaftHostOptions options, StateMachine& machine,
                                                   net::Transport& transport, Jobs& jobs,
                                                   Random& random);
@@ -53,7 +56,8 @@ public:
     void lost(net::PeerId node);
     // kCorruption: no message of `from`; it was dropped.
     Status receive(net::PeerId from, std::string_view frame);
-    // Does all that can be done now.  An error: the node cannot go on.
+    // Does the work that is due.  Applies only a slice of a long backlog, and calls `wake` for the
+    // rest.  An error: the node cannot go on.
     Status work();
 
     Result<raft::Proposed> propose(Payload command) { return raft_->propose(std::move(command)); }
@@ -62,14 +66,15 @@ public:
     void read_barrier(std::function<void(Status)> done);
 
     bool leads() const { return raft_->role() == raft::Role::kLeader; }
-    bool out_of_space() const { return !waiting_.empty(); }
+    bool out_of_space() const { return out_of_space_; }
     raft::Raft& raft() { return *raft_; }
     const raft::Raft& raft() const { return *raft_; }
     const raft_storage::Storage& store() const { return *store_; }
     raft::Index applied_index() const { return applied_; }
+    std::uint64_t snapshots_taken() const { return taker_->snapshots_taken(); }
 
     // Something waits for the disk, with Threading::kInline for flush().
-    bool unsynced() const { return persisted_ < submitted_; }
+    bool unsynced() const { return persisted_ < submitted_ || store_->is_writing_checkpoint(); }
     // A full disk is no error.
     Status flush();
     // Tells the best voter to take over, when this node leads.  It may not hear it.
@@ -81,20 +86,17 @@ private:
         : options_(std::move(options)), machine_(machine), transport_(transport), jobs_(jobs) {}
 
     Status open_all(Random& random);
+    // Builds the state from the newest snapshot and the committed entries after it.
+    Status recover_state();
+    // Replaces the state by the snapshot that was received.
+    void install(raft::Index index);
     void stand_for_election();
     Status take(raft::Ready ready);
     Status submit_waiting();
     void release_promises();
     void send(const std::vector<raft::Message>& messages);
-    void apply(const std::vector<raft::Entry>& entries);
-
-    // raft_snapshots.cc
-    Status restore(const Result<raft_storage::SnapshotReader>& reader, raft::Index index);
-    Status answer(const raft::SnapshotRead& read);
-    Status receive_piece(const raft::SnapshotPiece& piece);
-    void finish_receiving(const raft::SnapshotMeta& meta);
-    Status maybe_snapshot();
-    void written(const raft::SnapshotMeta& meta, const Result<raft_storage::SnapshotFile>& file);
+    // Applies the next slice of the committed entries.
+    void apply_slice();
     // Success too when the disk is full: then the thing is tried again.
     static Status unless_full(const Status& status);
 
@@ -122,7 +124,9 @@ private:
     std::unique_ptr<raft_storage::Storage> store_;
     std::optional<raft::Raft> raft_;
     raft::Index applied_ = 0;
-    std::deque<raft::Ready> waiting_;  // For space on the disk; else empty.
+    raft::Index applicable_ = 0;  // Entries up to it are committed, and durable on this broker.
+    bool out_of_space_ = false;
+    std::deque<raft::Ready> waiting_;  // Until the store can take them without blocking.
     std::deque<Promise> promises_;     // Submitted, not durable.
     std::uint64_t submitted_ = 0;
     std::uint64_t persisted_ = 0;
@@ -130,9 +134,9 @@ private:
     raft::NodeId lost_leader_ = raft::kNobody;  // Not replaced yet.
     std::uint64_t lost_tick_ = 0;
 
-    std::optional<raft_storage::SnapshotReceiver> receiver_;
-    std::optional<raft_storage::SnapshotFile> received_;
-    bool snapshotting_ = false;
+    std::unique_ptr<SnapshotTaker> taker_;
+    std::unique_ptr<SnapshotSender> sender_;
+    std::unique_ptr<SnapshotLoader> loader_;
     std::optional<Error> failed_;  // Found by a job.
 
     std::map<raft::ReadId, Reads> reads_;  // Asked.

@@ -89,7 +89,6 @@ raft::Options raft_options(const MemberOptions& options) {
     raft::Options raft;
     raft.id = options.id;
     raft.election_ticks = options.election_ticks;
-    raft.trailing_entries = options.snapshot_entries / 2;
     raft.auto_promote = true;
     return raft;
 }

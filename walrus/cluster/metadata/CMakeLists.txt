@@ -8,12 +8,13 @@ walrus_room(cluster_metadata
   HEADERS segment_list.h
           cluster_state.h cluster_version.h command.h command_codec.h command_result.h dedup_table.h
           metadata.h metadata_fields.h mutants.h placement.h snapshot_codec.h types.h
-          group_index.h note_budget.h
+          group_index.h note_budget.h snapshot_map.h
   SOURCES ${cluster_metadata_sources}
   DEPS    walrus::base walrus::records
   TESTS   cluster_state_random_test.cc cluster_state_test.cc command_codec_test.cc placement_test.cc
-          group_offsets_test.cc note_budget_test.cc
+          group_offsets_test.cc note_budget_test.cc snapshot_codec_test.cc
   TEST_DEPS walrus::testing
+  BENCHES snapshot_bench.cc
   FUZZERS apply_fuzz.cc
 )
 

@@ -95,9 +95,8 @@ CommandResult apply_body(ClusterData& data, Index index, const InitProducer& com
 }
 
 CommandResult apply_body(ClusterData& data, Index, const ExpireProducers& command) {
-    std::erase_if(data.producers, [&](const auto& entry) {
-        return entry.second.last_used <= command.unused_since;
-    });
+    data.producers.erase_if(
+        [&](const auto& entry) { return entry.second.last_used <= command.unused_since; });
     return {};
 }
 

@@ -138,9 +138,8 @@ CommandResult apply_body(ClusterData& data, Index, const DropSegments& command) 
     segments.erase(segments.begin(), segments.lower_bound(command.first_kept));
     if (version_state(data).current >= kClusterVersion3) {
         const SegmentNumber last = topic->last().number;
-        std::erase_if(segments, [&](const auto& entry) {
-            return entry.first != last && has_no_offsets(entry.second);
-        });
+        segments.erase_if(
+            [&](const auto& entry) { return entry.first != last && has_no_offsets(entry.second); });
     }
     // Retention has taken what is younger.
     if (topic->first().base > topic->compacted.end) topic->compacted = {};

@@ -9,7 +9,10 @@
 namespace walrus::cluster {
 
 Result<ClusterState> ClusterState::restore(Bytes snapshot) {
-    auto data = decode_snapshot(snapshot);
+    return restore(decode_snapshot(snapshot));
+}
+
+Result<ClusterState> ClusterState::restore(Result<ClusterData> data) {
     if (!data) return std::move(data).error();
     ClusterState state;
     state.data_ = *std::move(data);
@@ -83,7 +86,7 @@ const Topic* ClusterState::find_topic(std::string_view name) const {
 
 const KeptNote& ClusterState::note(std::string_view name) const {
     static const KeptNote kNone;
-    const auto found = data_.notes.find(std::string(name));
+    const auto found = data_.notes.find(name);
     return found == data_.notes.end() ? kNone : found->second;
 }
 

@@ -37,7 +37,8 @@ inline constexpr std::size_t kMaxNoteBytes = 512 << 10;
 // Of all notes with their names, below cluster version 3.  Later limits are in note_budget.h.
 inline constexpr std::size_t kMaxNotesBytes = 64 << 20;
 
-// The whole state as a value: what a snapshot holds.
+// The whole state as a value: what a snapshot holds.  A stored collection that can grow large must
+// be a SnapshotMap, because a snapshot encodes every other field in one step.
 struct ClusterData {
     Index applied_index = 0;
     // Over all commands and outcomes so far: two nodes with the same index must have the same.
@@ -45,10 +46,10 @@ struct ClusterData {
     TopicId next_topic = 1;
     ProducerId next_producer = 1;
     std::map<NodeId, Node> nodes;
-    std::map<TopicId, Topic> topics;
-    std::map<std::string, NamedProducer> producers;
+    SnapshotMap<TopicId, Topic> topics;
+    SnapshotMap<std::string, NamedProducer> producers;
     DedupTable dedup;
-    std::map<std::string, KeptNote> notes;
+    SnapshotMap<std::string, KeptNote> notes;
     std::map<std::string, TopicId, std::less<>> topic_ids;  // By name; follows from `topics`.
     std::uint64_t notes_bytes = 0;                          // Follows from `notes`.
     // Two parts of `notes_bytes`.  count_note() in note_budget.h maintains all three.
@@ -70,6 +71,9 @@ public:
 
     // kCorruption: not a snapshot of this version, or an impossible state.
     static Result<ClusterState> restore(Bytes snapshot);
+    // The same for the result of decode_snapshot().
+    static Result<ClusterState> restore(Result<ClusterData> data);
+    // Encodes the whole state in one step.  An event loop must use a SnapshotEncoder instead.
     std::string snapshot() const;
 
     // Applies the command at `index`, which must be above applied_index().

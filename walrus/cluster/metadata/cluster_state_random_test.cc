@@ -245,5 +245,24 @@ TEST(ClusterStateRandom, AnyCommandsLeadToPossibleStatesAndTheSameOnEveryNode) {
     }
 }
 
+TEST(ClusterStateRandom, ASnapshotInSlicesEqualsTheAtomicOneWhileCommandsAreApplied) {
+    SeededRandom random(testing::test_seed());
+    for (int round = 0; round < 10; ++round) {
+        ClusterState state;
+        CommandSource source(random, state);
+        while (state.applied_index() < 1000) {
+            const std::string expected = state.snapshot();
+            SnapshotEncoder encoder(state.data());
+            std::string sliced;
+            while (!encoder.is_done()) {
+                for (std::uint64_t i = random.below(8); i > 0; --i)
+                    state.apply(state.applied_index() + 1, source.draw());
+                sliced += encoder.next_slice(1 + random.below(600));
+            }
+            ASSERT_EQ(sliced, expected) << "index " << state.applied_index();
+        }
+    }
+}
+
 }  // namespace
 }  // namespace walrus::cluster

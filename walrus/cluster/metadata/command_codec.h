@@ -23,6 +23,8 @@ std::string encode(const CommandResult& result);
 // kCorruption: not exactly one value of a known version.  What decodes from the newest version
 // encodes to the same bytes.
 Result<Command> decode_command(Bytes bytes);
+// Returns the id of an encoded command without decoding its body, or no id if it is too short.
+CommandId peek_command_id(Bytes bytes);
 Result<CommandResult> decode_command_result(Bytes bytes);
 
 }  // namespace walrus::cluster

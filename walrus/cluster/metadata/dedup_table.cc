@@ -8,13 +8,12 @@ const CommandResult* DedupTable::find(const CommandId& id) const {
 }
 
 bool DedupTable::remember(const CommandId& id, const CommandResult& result) {
-    const bool in_order = entries_.empty() || result.index > entries_.rbegin()->first;
-    if (!in_order || by_id_.contains(id)) return false;
-    entries_.emplace(result.index, Entry{id, result});
-    by_id_.emplace(id, result.index);
+    const bool in_order = entries_.empty() || result.index > entries().rbegin()->first;
+    if (!in_order || !by_id_.try_emplace(id, result.index).second) return false;
+    entries_.append(result.index, Entry{id, result});
     if (entries_.size() > kCapacity) {
-        by_id_.erase(entries_.begin()->second.id);
-        entries_.erase(entries_.begin());
+        by_id_.erase(entries().begin()->second.id);
+        entries_.erase(entries().begin());
     }
     return true;
 }

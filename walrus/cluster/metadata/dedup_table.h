@@ -8,6 +8,7 @@
 #include <map>
 
 #include "walrus/cluster/metadata/command.h"
+#include "walrus/cluster/metadata/snapshot_map.h"
 
 namespace walrus::cluster {
 
@@ -27,12 +28,12 @@ public:
         bool operator==(const Entry&) const = default;
     };
     // By index, which is the order of forgetting.
-    const std::map<Index, Entry>& entries() const { return entries_; }
+    const SnapshotMap<Index, Entry>& entries() const { return entries_; }
 
     bool operator==(const DedupTable&) const = default;
 
 private:
-    std::map<Index, Entry> entries_;
+    SnapshotMap<Index, Entry> entries_;
     std::map<CommandId, Index> by_id_;
 };
 

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "walrus/cluster/metadata/snapshot_map.h"
 #include "walrus/cluster/metadata/types.h"
 
 namespace walrus::cluster {
@@ -183,8 +184,8 @@ struct Topic {
     Index version = 0;  // Index of the last command that changed the configuration.
     // Never empty; only the last one may be unsealed.  A missing number below the last belongs to a
     // segment that retention deleted, or that was removed because it was empty.
-    std::map<SegmentNumber, Segment> segments = {};
-    std::map<std::string, Cursor> cursors = {};
+    SnapshotMap<SegmentNumber, Segment> segments = {};
+    SnapshotMap<std::string, Cursor> cursors = {};
     // What is below it is deleted for readers, also where its segment is still there.
     Offset trimmed = {};
     // Invariant: with a companion, first().base <= compacted.end <= last().base.

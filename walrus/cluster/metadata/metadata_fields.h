@@ -8,6 +8,13 @@ namespace walrus::cluster {
 
 using wire::Like;
 
+// Encodes like a std::map.  StreamDecoder decodes it.
+template <class Key, class Value>
+void fields(wire::Writer& io, const SnapshotMap<Key, Value>& map) {
+    io(static_cast<std::uint32_t>(map.size()));
+    for (const auto& [key, value] : map) io(key, value);
+}
+
 template <class Io>
 void fields(Io& io, Like<Io, SegmentKey>& v) {
     io(v.topic, v.segment);

@@ -3,6 +3,8 @@
 #include "walrus/cluster/metadata/apply.h"
 #include "walrus/cluster/metadata/metadata_fields.h"
 #include "walrus/cluster/metadata/note_budget.h"
+#include "walrus/cluster/metadata/sliced_encoder.h"
+#include "walrus/cluster/metadata/stream_decoder.h"
 
 namespace walrus::cluster {
 
@@ -36,13 +38,53 @@ void fields(Io& io, Like<Io, ClusterData>& v) {
     if (io.version() >= 3) io(v.notes);
 }
 
-std::string encode(const ClusterData& data) {
+namespace {
+
+// Returns the format version in which both encoders write `data`.
+std::uint8_t version_to_write(const ClusterData& data) {
     const bool is_extended = version_state(data).current >= kClusterVersion3;
-    return wire::encode(is_extended ? kExtendedSnapshotVersion : kSnapshotVersion, data);
+    return is_extended ? kExtendedSnapshotVersion : kSnapshotVersion;
+}
+
+Result<ClusterData> decode_stored_fields(const SnapshotSource& source) {
+    StreamDecoder io(source);
+    if (io.version() < 1 || io.version() > kExtendedSnapshotVersion) io.fail();
+    ClusterData data;
+    fields(io, data);
+    if (io.finish()) return data;
+    return io.read_error().value_or(Error{Errc::kCorruption, "cluster codec: malformed snapshot"});
+}
+
+}  // namespace
+
+std::string encode(const ClusterData& data) {
+    return wire::encode(version_to_write(data), data);
+}
+
+SnapshotEncoder::SnapshotEncoder(const ClusterData& data)
+    : rest_(std::make_unique<sliced::CapturedValue>()) {
+    sliced::Capture io(rest_->first_bytes, rest_->parts, version_to_write(data));
+    io(io.version());
+    fields(io, data);
+}
+
+SnapshotEncoder::~SnapshotEncoder() = default;
+
+std::string SnapshotEncoder::next_slice(std::size_t max_bytes) {
+    sliced::Slice slice{.max_bytes = max_bytes};
+    slice.bytes.reserve(max_bytes);
+    if (rest_ != nullptr && rest_->encode(slice)) rest_.reset();
+    return std::move(slice.bytes);
 }
 
 Result<ClusterData> decode_snapshot(Bytes bytes) {
-    auto data = wire::decode<ClusterData>(1, kExtendedSnapshotVersion, bytes, "snapshot");
+    return decode_snapshot([bytes](std::uint64_t position, std::uint64_t max_bytes) {
+        return Result<std::string>(std::string(as_text(bytes).substr(position, max_bytes)));
+    });
+}
+
+Result<ClusterData> decode_snapshot(const SnapshotSource& source) {
+    auto data = decode_stored_fields(source);
     if (!data) return data;
     for (const auto& [id, topic] : data->topics) data->topic_ids.emplace(topic.name, id);
     for (const auto& [id, topic] : data->topics)

@@ -1,7 +1,10 @@
 // A snapshot of the cluster's state as bytes.  Layout: spec/metadata.md.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <string>
 
 #include "walrus/base/bytes.h"
@@ -18,5 +21,37 @@ inline constexpr std::uint8_t kExtendedSnapshotVersion = 5;
 std::string encode(const ClusterData& data);
 // kCorruption: not a snapshot of a known version, or a state that no commands lead to.
 Result<ClusterData> decode_snapshot(Bytes bytes);
+
+// Returns up to `max_bytes` of a snapshot from `position` on, and an empty string at its end.
+using SnapshotSource =
+    std::function<Result<std::string>(std::uint64_t position, std::uint64_t max_bytes)>;
+// Decodes without holding all of the bytes in memory.  Also fails with the error of `source`.
+Result<ClusterData> decode_snapshot(const SnapshotSource& source);
+
+namespace sliced {
+struct CapturedValue;
+}
+
+// Produces, in slices, the bytes that encode() would have returned when the encoder was
+// constructed. Between slices the state may be changed, moved or destroyed.  The encoder keeps the
+// old value of each entry that changes before it is encoded, so its memory depends only on those
+// changes.
+//
+// Used on the thread that changes the state.  A state has at most one encoder at a time.
+class SnapshotEncoder {
+public:
+    explicit SnapshotEncoder(const ClusterData& data);
+    ~SnapshotEncoder();
+    SnapshotEncoder(const SnapshotEncoder&) = delete;
+    SnapshotEncoder& operator=(const SnapshotEncoder&) = delete;
+
+    // Returns the next slice, which may be empty.  It ends with the entry that reaches `max_bytes`,
+    // which must be positive.
+    std::string next_slice(std::size_t max_bytes);
+    bool is_done() const { return rest_ == nullptr; }
+
+private:
+    std::unique_ptr<sliced::CapturedValue> rest_;
+};
 
 }  // namespace walrus::cluster

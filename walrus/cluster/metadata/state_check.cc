@@ -9,9 +9,10 @@ namespace {
 
 using Fault = std::optional<std::string>;
 
-bool distinct(std::vector<ReplicaId> replicas) {
-    std::ranges::sort(replicas);
-    return std::ranges::adjacent_find(replicas, {}, &ReplicaId::node) == replicas.end();
+bool distinct(const std::vector<ReplicaId>& replicas) {
+    return std::ranges::all_of(replicas, [&](const ReplicaId& replica) {
+        return std::ranges::count(replicas, replica.node, &ReplicaId::node) == 1;
+    });
 }
 
 Fault check_nodes(const ClusterData& data) {

@@ -18,6 +18,12 @@ std::string MemberAdmin::metrics(const ClusterFacts& facts) const {
     out.one("walrus_raft_applied_index", kGauge,
             "Index of the last entry of the metadata log that this broker has applied.",
             log.applied_index);
+    out.one("walrus_raft_log_entries", kGauge,
+            "Number of entries of the metadata log that this broker keeps.", log.log_entries);
+    out.one("walrus_raft_snapshot_bytes", kGauge,
+            "Size of this broker's newest metadata snapshot, in bytes.", log.snapshot_bytes);
+    out.one("walrus_raft_snapshots_total", kCounter,
+            "Number of metadata snapshots that this broker has taken.", log.snapshots_taken);
     out.one(
         "walrus_is_controller", kGauge,
         "1 if this broker is the controller (the Raft leader of the metadata log), otherwise 0.",

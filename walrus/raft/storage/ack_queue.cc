@@ -63,7 +63,7 @@ void AckQueue::acknowledge(const Status& status) {
             failed_ = true;
         } else if (!failed_) {
             ++acknowledged_;
-            tell = batch > durable_batch_;
+            tell = true;
             durable_batch_ = std::max(durable_batch_, batch);
         }
     }

@@ -16,7 +16,7 @@ namespace walrus::raft_storage {
 // thread.
 class AckQueue {
 public:
-    // `on_progress` is called without the lock when the watermark moved or a frame failed.
+    // `on_progress` is called without the lock when a batch or a frame completes or fails.
     explicit AckQueue(std::function<void()> on_progress) : on_progress_(std::move(on_progress)) {}
 
     // A frame is about to go out; with it everything up to `batch` is complete (0: nothing is).

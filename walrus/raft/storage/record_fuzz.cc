@@ -15,10 +15,9 @@ namespace {
 void check_state(const StoredState& state) {
     if (!state.complete()) return;
     StoredState copy;
-    const Status copied = state.checkpoint(state.identity(), state.boot(), [&](Record record) {
-        return copy.apply(std::move(record));
-    });
-    if (!copied || copy.entries() != state.entries()) std::abort();
+    for (std::size_t i = 0; i < state.checkpoint_records(); ++i)
+        if (!copy.apply(state.checkpoint_record(i, state.boot()))) std::abort();
+    if (copy.entries() != state.entries()) std::abort();
     raft::Index expected = state.entries().empty() ? 0 : state.entries().front().index;
     for (const raft::Entry& entry : state.entries()) {
         if (entry.index != expected++) std::abort();

@@ -16,6 +16,8 @@ constexpr std::string_view kMagic = "WALRSNP1";
 constexpr std::uint64_t kFixedHeaderSize = 48;
 constexpr std::uint64_t kMaxMetaSize = 64 << 10;
 constexpr std::uint64_t kBodyPiece = 1 << 20;
+// One sync of a whole large snapshot would delay the syncs of the logs on the same disk.
+constexpr std::uint64_t kSyncIntervalBytes = 16 << 20;
 
 // The fixed part of the header; its own checksum also covers the metadata behind it.
 std::string encode_header(const SnapshotFile& file, std::uint64_t cluster,
@@ -93,7 +95,9 @@ SnapshotWriter::~SnapshotWriter() {
 
 Status SnapshotWriter::append(Bytes body) {
     if (file_ == nullptr) return Error{Errc::kClosed, "snapshot: finished or failed already"};
-    const Status wrote = file_->write_at(body, written_.size_bytes, env::Durability::kNone);
+    Status wrote = file_->write_at(body, written_.size_bytes, env::Durability::kNone);
+    if (wrote && written_.size_bytes % kSyncIntervalBytes + body.size() >= kSyncIntervalBytes)
+        wrote = file_->sync_data();
     if (!wrote) {
         give_up(place_, file_);
         return wrote;

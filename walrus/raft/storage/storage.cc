@@ -169,7 +169,7 @@ Status Storage::remove_leftovers() {
 // Every opening writes everything anew: then however many openings there are, the log holds what
 // one of them wrote and what came after it.
 Status Storage::begin_boot() {
-    WALRUS_RETURN_IF_ERROR(write_checkpoint(state_.identity(), state_.boot() + 1));
+    WALRUS_RETURN_IF_ERROR(write_checkpoint(state_.boot() + 1));
     return flush();
 }
 
@@ -224,7 +224,7 @@ Status Storage::submit(const raft::Ready& ready) {
 
 Status Storage::write(const raft::Ready& ready) {
     if (checkpoint_due()) {
-        WALRUS_RETURN_IF_ERROR(write_checkpoint(state_.identity(), state_.boot()));
+        WALRUS_RETURN_IF_ERROR(write_checkpoint(state_.boot()));
     }
     if (ready.hard_state) deferred_ = ready.hard_state;
     if (deferred_) WALRUS_RETURN_IF_ERROR(emit(*std::exchange(deferred_, std::nullopt)));
@@ -251,6 +251,7 @@ Status Storage::install(const raft::SnapshotMeta& meta) {
     adopted_.erase(adopted_.begin(), file + 1);
     WALRUS_RETURN_IF_ERROR(emit(SnapshotInstalled{installed}));
     superseded_.push_back(replaced);
+    free_obsolete_entries();
     return {};
 }
 
@@ -271,7 +272,7 @@ Status Storage::emit(Record record) {
 
 Status Storage::send_frame(std::uint64_t batch) {
     const std::vector<std::string> frame = std::exchange(frame_, {});
-    frame_bytes_ = 0;
+    const std::uint64_t size_bytes = std::exchange(frame_bytes_, 0);
     if (frame.empty()) {
         acks_.complete_with_last(batch);
         return {};
@@ -288,6 +289,8 @@ Status Storage::send_frame(std::uint64_t batch) {
         return ticket.error();
     }
     last_frame_ = number;
+    in_flight_bytes_ = bytes_in_flight() + size_bytes;
+    in_flight_.push_back({number, size_bytes});
     frame_offset_ = ticket->first_offset;
     end_ = ticket->end;
     if (!checkpoint_needed_) retire_superseded();
@@ -307,26 +310,62 @@ bool Storage::checkpoint_due() const {
            std::max(2 * options_.file_size_bytes, 4 * state_.live_bytes());
 }
 
-Status Storage::write_checkpoint(const Identity& identity, std::uint64_t boot) {
+Status Storage::write_checkpoint(std::uint64_t boot, std::uint64_t max_bytes) {
+    // After a failure the checkpoint starts again from its first record.
+    Checkpoint checkpoint = std::exchange(checkpoint_, std::nullopt).value_or(Checkpoint{boot});
     checkpoint_needed_ = true;  // Until the whole of it went out.
     WALRUS_RETURN_IF_ERROR(send_frame(0));
-    std::optional<Offset> begin;
     const bool forgets = mutant_on(Mutant::kForgetsAtSecondRestart) && boot > 2;
-    const auto write_record = [&](Record record) -> Status {
-        if (forgets && std::holds_alternative<raft::Entry>(record)) return {};
+    const std::size_t records = state_.checkpoint_records();
+    const std::uint64_t frames_before = last_frame_;
+    const Lsn start = end_;
+    while (checkpoint.next_record < records && (end_ - start) + frame_bytes_ < max_bytes) {
+        Record record = state_.checkpoint_record(checkpoint.next_record++, checkpoint.boot);
+        if (forgets && std::holds_alternative<raft::Entry>(record)) continue;
         if (forgets && std::holds_alternative<CheckpointEnd>(record)) record = CheckpointEnd{0};
-        const std::uint64_t frames = last_frame_;
         WALRUS_RETURN_IF_ERROR(emit(std::move(record)));
-        if (!begin && last_frame_ != frames) begin = frame_offset_;
-        return {};
-    };
-    WALRUS_RETURN_IF_ERROR(state_.checkpoint(identity, boot, write_record));
+        if (!checkpoint.begin && last_frame_ != frames_before) checkpoint.begin = frame_offset_;
+    }
     WALRUS_RETURN_IF_ERROR(send_frame(0));
+    if (!checkpoint.begin) checkpoint.begin = frame_offset_;
+    if (checkpoint.next_record < records) {
+        checkpoint_ = checkpoint;
+        return {};
+    }
     checkpoint_needed_ = false;
     checkpoint_end_ = end_;
     retire_superseded();
-    chores_.push_back({last_frame_, 0, begin.value_or(frame_offset_)});
+    chores_.push_back({last_frame_, 0, checkpoint.begin});
     return {};
+}
+
+std::uint64_t Storage::bytes_in_flight() {
+    const std::uint64_t durable = acks_.durable_frame();
+    for (; !in_flight_.empty() && in_flight_.front().number <= durable; in_flight_.pop_front())
+        in_flight_bytes_ -= in_flight_.front().size_bytes;
+    return in_flight_bytes_;
+}
+
+Result<bool> Storage::prepare_write() {
+    WALRUS_RETURN_IF_ERROR(status());
+    // The ring holds four of the largest frames, and an append blocks while the ring is full.
+    const std::uint64_t max_in_flight = checkpoint_ ? 0 : max_frame_bytes(options_);
+    if (options_.threading == wal::Threading::kBackground && bytes_in_flight() > max_in_flight)
+        return false;
+    if (!checkpoint_due()) return true;
+    WALRUS_RETURN_IF_ERROR(note(do_chores()));
+    WALRUS_RETURN_IF_ERROR(note(write_checkpoint(state_.boot(), max_frame_bytes(options_) / 2)));
+    return !checkpoint_;
+}
+
+void Storage::clean_up(std::function<void()> cleanup) const {
+    if (options_.run_cleanup) return options_.run_cleanup(std::move(cleanup));
+    cleanup();
+}
+
+void Storage::free_obsolete_entries() {
+    const auto entries = std::make_shared<std::deque<raft::Entry>>(state_.take_obsolete_entries());
+    clean_up([entries] { entries->clear(); });
 }
 
 Status Storage::flush() {
@@ -387,10 +426,11 @@ Status Storage::save(const SnapshotFile& file, raft::Index first_kept) {
     }
     WALRUS_RETURN_IF_ERROR(note(do_chores()));
     if (checkpoint_due()) {
-        WALRUS_RETURN_IF_ERROR(note(write_checkpoint(state_.identity(), state_.boot())));
+        WALRUS_RETURN_IF_ERROR(note(write_checkpoint(state_.boot())));
     }
     WALRUS_RETURN_IF_ERROR(note(emit(SnapshotSaved{file, first_kept})));
     superseded_.push_back(replaced.serial);
+    free_obsolete_entries();
     return note(send_frame(0));
 }
 
@@ -404,10 +444,12 @@ void Storage::adopt(const SnapshotFile& file) {
 // Nothing names it any more; when this fails, the next opening does it.
 void Storage::remove_snapshot(std::uint64_t serial) {
     if (serial == 0) return;
-    const Status removed = options_.env->remove(snapshot_path(options_, serial));
-    if (!removed && removed.error().code != Errc::kNotFound) {
-        log(LogLevel::kWarn, "raft store: " + removed.error().to_string());
-    }
+    clean_up([env = options_.env, path = snapshot_path(options_, serial)] {
+        const Status removed = env->remove(path);
+        if (!removed && removed.error().code != Errc::kNotFound) {
+            log(LogLevel::kWarn, "raft store: " + removed.error().to_string());
+        }
+    });
 }
 
 Result<SnapshotReader> Storage::open_snapshot(const SnapshotFile& file) const {

@@ -34,9 +34,12 @@ struct Options {
     std::uint64_t file_size_bytes = 16 << 20;
     wal::Backend backend = wal::Backend::kAuto;
     wal::Threading threading = wal::Threading::kBackground;
-    // Called when durable_batch() moved or the store failed: by the engine's thread, or inside
+    // Called when a write became durable or the store failed: by the engine's thread, or inside
     // submit() and flush().  Must not block or call the store, but for durable_batch().
     std::function<void()> on_progress;
+    // Runs a cleanup that may take long, such as removing a large snapshot, on another thread.  It
+    // may drop the cleanup, and must not run it once `env` is gone.  Null: cleanups run in place.
+    std::function<void(std::function<void()>)> run_cleanup;
 
     // The seams; null means the real one.  They must outlive the store.
     env::Env* env = nullptr;
@@ -88,6 +91,12 @@ public:
     // For raft::Options::max_payload_bytes.
     std::uint64_t max_payload_bytes() const { return options_.file_size_bytes / 8; }
 
+    // Returns true if submit() and save() will neither write a checkpoint nor wait for earlier
+    // writes.  Otherwise it writes one slice of the checkpoint, if the disk has caught up, and must
+    // be called again after Options::on_progress.  Only a caller that must not block needs it.
+    // kNoSpace: call it again when space has returned.
+    Result<bool> prepare_write();
+    bool is_writing_checkpoint() const { return checkpoint_.has_value(); }
     // Takes what a Ready wants persisted; batches come in order, each once.  Returns before it is
     // durable.  What fits one frame (an eighth of a file, and more) is written whole or not at all.
     // A batch that keeps no promise (not must_sync) counts as durable with the one before it, and
@@ -116,9 +125,12 @@ public:
     // Takes a finished one over, before Raft::snapshot_received(): an install may name it.
     void adopt(const SnapshotFile& file);
 
+    // Describes the newest snapshot.  Its serial is 0 if there is none yet.
+    const SnapshotFile& snapshot() const { return state_.snapshot(); }
     // The newest snapshot.  kNotFound: there is none yet.
     Result<SnapshotReader> open_snapshot() const { return open_snapshot(state_.snapshot()); }
     // One that was finished: the state machine reads it before Raft's install is submitted.
+    // Reads the whole file to verify it.  May be called from any thread.
     Result<SnapshotReader> open_snapshot(const SnapshotFile& file) const;
     // For Raft::provide_chunk().  kNotFound: it is not the newest any more.
     Result<SnapshotBytes> read_snapshot(const raft::SnapshotRead& read);
@@ -129,6 +141,17 @@ private:
         std::uint64_t frame = 0;
         std::uint64_t remove_serial = 0;  // Of a snapshot file; 0: none.
         std::optional<Offset> new_head;   // The log begins here.
+    };
+
+    // A checkpoint that is partly written.
+    struct Checkpoint {
+        std::uint64_t boot = 0;
+        std::size_t next_record = 0;
+        std::optional<Offset> begin = {};  // Of its first frame.
+    };
+    struct SentFrame {
+        std::uint64_t number = 0;
+        std::uint64_t size_bytes = 0;
     };
 
     explicit Storage(Options options);
@@ -150,7 +173,12 @@ private:
     Status emit(Record record);
     // Sends the frame; with it everything up to `batch` is complete.
     Status send_frame(std::uint64_t batch);
-    Status write_checkpoint(const Identity& identity, std::uint64_t boot);
+    // Begins or continues a checkpoint, and stops once it has written `max_bytes`.
+    Status write_checkpoint(std::uint64_t boot, std::uint64_t max_bytes = ~std::uint64_t{0});
+    // Returns the size of the frames that are not durable yet.
+    std::uint64_t bytes_in_flight();
+    void clean_up(std::function<void()> cleanup) const;
+    void free_obsolete_entries();
     bool checkpoint_due() const;
     void retire_superseded();
     Status do_chores();
@@ -178,6 +206,9 @@ private:
     bool checkpoint_needed_ = false;         // state_ is ahead of the log.
     std::vector<std::uint64_t> superseded_;  // Snapshot files that the log may still name.
     std::deque<Chore> chores_;
+    std::optional<Checkpoint> checkpoint_;
+    std::deque<SentFrame> in_flight_;
+    std::uint64_t in_flight_bytes_ = 0;
     std::unique_ptr<wal::Wal> wal_;  // Last: its threads call acks_.
 };
 

@@ -280,6 +280,32 @@ TEST_F(StorageTest, ALongLifeTakesBoundedSpace) {
     EXPECT_EQ(store_->restored().entries, commands(next - 11, next - 1, 1));
 }
 
+TEST_F(StorageTest, ACheckpointIsWrittenInSlicesAndSurvivesACrashAfterAnyOfThem) {
+    raft::Index last = 0;
+    bool is_prepared = false;
+    int slices = 0;
+    open();
+    while (!is_prepared) {
+        ++slices;
+        const raft::Index first = last + 1;
+        for (int i = 0; i < 200; ++i, ++last) {
+            submit_durably(
+                batches_.sync({1, 2, last}, {command(last + 1, 1, std::string(900, 'x'))}));
+        }
+        ASSERT_TRUE(store_->prepare_write().value()) << "not due while the entries are live";
+        const raft::SnapshotMeta meta{last - 1, 1, three_voters()};
+        ASSERT_TRUE(store_->save(write_snapshot(*store_, meta, "s").value(), first + 180));
+        const std::vector<raft::Entry> expected = store_->restored().entries;
+        for (int i = 0; i < slices && !is_prepared; ++i)
+            is_prepared = store_->prepare_write().value();
+        EXPECT_NE(store_->is_writing_checkpoint(), is_prepared);
+        ASSERT_TRUE(store_->flush());
+        crash_and_open();
+        ASSERT_EQ(store_->restored().entries, expected);
+    }
+    EXPECT_GT(slices, 2);
+}
+
 TEST_F(StorageTest, ABatchLargerThanAFrameIsKeptInSeveral) {
     open();
     std::vector<raft::Entry> entries;

@@ -1,12 +1,17 @@
 #include "walrus/raft/storage/stored_state.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
 #include "walrus/base/assert.h"
+#include "walrus/raft/raft_log.h"
 
 namespace walrus::raft_storage {
 namespace {
+
+// A checkpoint has its begin record, the snapshot and the hard state before the entries.
+constexpr std::size_t kRecordsBeforeEntries = 3;
 
 Error corrupt(std::string what) {
     return {Errc::kCorruption, "raft store: " + std::move(what)};
@@ -56,11 +61,6 @@ void StoredState::Contents::drop_back() {
     entries.pop_back();
 }
 
-void StoredState::Contents::drop_front() {
-    entry_bytes -= raft::cost_bytes(entries.front());
-    entries.pop_front();
-}
-
 Status StoredState::Contents::apply(raft::HardState state) {
     if (state.term < hard_state.term) return corrupt("the term decreases");
     if (state.commit < hard_state.commit) return corrupt("the commit index decreases");
@@ -83,10 +83,10 @@ Status StoredState::Contents::apply(SnapshotSaved saved) {
     }
     snapshot = std::move(saved.file);
     // The entry at first_kept is needed for its term; what follows the snapshot always stays.
-    while (!entries.empty() && entries.front().index < saved.first_kept &&
-           entries.front().index < index) {
-        drop_front();
-    }
+    const raft::Index first_kept = std::clamp(saved.first_kept, entries.front().index, index);
+    obsolete = raft::split_off_front(entries, first_kept - entries.front().index);
+    entry_bytes = 0;
+    for (const raft::Entry& entry : entries) entry_bytes += raft::cost_bytes(entry);
     return {};
 }
 
@@ -95,7 +95,7 @@ Status StoredState::Contents::apply(SnapshotInstalled installed) {
         return corrupt("an older snapshot is installed");
     }
     snapshot = std::move(installed.file);
-    entries.clear();
+    obsolete = std::exchange(entries, {});
     entry_bytes = 0;
     return {};
 }
@@ -143,13 +143,17 @@ raft::Restored StoredState::restored() const {
     return restored;
 }
 
-Status StoredState::checkpoint(const Identity& identity, std::uint64_t boot,
-                               const std::function<Status(Record)>& emit) const {
-    WALRUS_RETURN_IF_ERROR(emit(CheckpointBegin{kFormatVersion, identity, boot}));
-    WALRUS_RETURN_IF_ERROR(emit(SnapshotInstalled{now_.snapshot}));
-    WALRUS_RETURN_IF_ERROR(emit(now_.hard_state));
-    for (const raft::Entry& entry : now_.entries) WALRUS_RETURN_IF_ERROR(emit(entry));
-    return emit(CheckpointEnd{now_.entries.size()});
+std::size_t StoredState::checkpoint_records() const {
+    return kRecordsBeforeEntries + now_.entries.size() + 1;
+}
+
+Record StoredState::checkpoint_record(std::size_t position, std::uint64_t boot) const {
+    if (position == 0) return CheckpointBegin{kFormatVersion, now_.identity, boot};
+    if (position == 1) return SnapshotInstalled{now_.snapshot};
+    if (position == 2) return now_.hard_state;
+    const std::size_t entry = position - kRecordsBeforeEntries;
+    if (entry < now_.entries.size()) return now_.entries[entry];
+    return CheckpointEnd{now_.entries.size()};
 }
 
 }  // namespace walrus::raft_storage

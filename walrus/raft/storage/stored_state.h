@@ -4,8 +4,8 @@
 
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <optional>
+#include <utility>
 
 #include "walrus/base/result.h"
 #include "walrus/raft/message.h"
@@ -35,9 +35,12 @@ public:
     std::uint64_t live_bytes() const { return now_.entry_bytes; }
 
     raft::Restored restored() const;
-    // Calls `emit` for every record of a checkpoint of this state; stops at the first error.
-    Status checkpoint(const Identity& identity, std::uint64_t boot,
-                      const std::function<Status(Record)>& emit) const;
+    // A checkpoint of this state consists of the records at the positions [0,
+    // checkpoint_records()).
+    std::size_t checkpoint_records() const;
+    Record checkpoint_record(std::size_t position, std::uint64_t boot) const;
+    // Returns the entries that the last snapshot made obsolete, for the caller to free.
+    std::deque<raft::Entry> take_obsolete_entries() { return std::exchange(now_.obsolete, {}); }
 
 private:
     struct Contents {
@@ -47,13 +50,13 @@ private:
         SnapshotFile snapshot;
         std::deque<raft::Entry> entries;  // Contiguous; may begin before the snapshot's index.
         std::uint64_t entry_bytes = 0;
+        std::deque<raft::Entry> obsolete;
         bool in_checkpoint = false;
 
         raft::Index last_index() const {
             return entries.empty() ? snapshot.meta.index : entries.back().index;
         }
         void drop_back();
-        void drop_front();
 
         Status apply(raft::HardState state);
         Status apply(SnapshotSaved saved);

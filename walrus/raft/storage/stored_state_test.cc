@@ -78,8 +78,8 @@ TEST_F(StoredStateTest, ACheckpointMeansTheSameAsAllThatCameBefore) {
     take(raft::HardState{3, 1, 9});
     take(SnapshotSaved{file_at(8, 3), 5});
     StoredState other;
-    ASSERT_TRUE(
-        state_.checkpoint(kIdentity, 7, [&](const Record& record) { return other.apply(record); }));
+    for (std::size_t i = 0; i < state_.checkpoint_records(); ++i)
+        ASSERT_TRUE(other.apply(state_.checkpoint_record(i, 7)));
     EXPECT_EQ(other.entries(), state_.entries());
     EXPECT_EQ(other.hard_state(), state_.hard_state());
     EXPECT_EQ(other.snapshot(), state_.snapshot());

@@ -1,0 +1,137 @@
+#include "walrus/cluster/member/snapshots/snapshot_taker.h"
+
+#include <algorithm>
+#include <string>
+
+namespace walrus::member {
+namespace {
+
+// A snapshot is taken only when the log after the previous one has this fraction of that one's
+// size.  The work for snapshots is therefore proportional to the log that is written.
+constexpr std::uint64_t kSnapshotBytesPerLogByte = 8;
+// A log of this size is long enough for a snapshot even if it has few entries.
+constexpr std::uint64_t kLongLogBytes = 32 << 20;
+// A snapshot is postponed for a transfer until the log is this many times as long as usual.
+constexpr std::uint64_t kPostponeFactor = 4;
+constexpr std::uint64_t kSnapshotSliceBytes = 512 << 10;
+constexpr std::uint64_t kFullDiskRetryTicks = 20;
+
+}  // namespace
+
+void SnapshotTaker::note_installed() {
+    log_bytes_ = 0;
+    // A finished file stays in the attempt, so that save() removes it.
+    if (attempt_ && attempt_->file) {
+        attempt_->log_bytes = 0;
+    } else {
+        abandon();
+    }
+}
+
+Status SnapshotTaker::work(const cluster::ClusterData& data, bool is_sending) {
+    if (is_writing_ || ticks_ < retry_tick_) return {};
+    if (!attempt_ && is_due(is_sending)) WALRUS_RETURN_IF_ERROR(begin(data));
+    if (!attempt_) return {};
+    if (attempt_->file) return save();
+    write_slice();
+    return {};
+}
+
+bool SnapshotTaker::is_due(bool is_sending) const {
+    const raft::RaftLog& log = parts_.raft.log();
+    const std::uint64_t factor = is_sending ? kPostponeFactor : 1;
+    const std::uint64_t entries = (log.applied_index() - log.snapshot().index) / factor;
+    const std::uint64_t bytes = log_bytes_ / factor;
+    if (entries < min_entries_ && bytes < kLongLogBytes) return false;
+    if (bytes < parts_.store.snapshot().size_bytes / kSnapshotBytesPerLogByte) return false;
+    // A joining broker cannot know which configuration was in force before the first one it has.
+    return !parts_.raft.conf_at(log.applied_index()).voters.empty();
+}
+
+Status SnapshotTaker::begin(const cluster::ClusterData& data) {
+    const raft::Index index = parts_.raft.log().applied_index();
+    const std::optional<raft::Term> term = parts_.raft.log().term(index);
+    WALRUS_ASSERT(term.has_value());
+    auto writer = parts_.store.create_snapshot({index, *term, parts_.raft.conf_at(index)});
+    if (!writer) return retry_if_full(writer.error());
+    attempt_ = Attempt{.log_bytes = log_bytes_,
+                       .encoder = std::make_unique<cluster::SnapshotEncoder>(data),
+                       .writer = std::make_shared<raft_storage::SnapshotWriter>(*std::move(writer)),
+                       .file = {}};
+    return {};
+}
+
+void SnapshotTaker::write_slice() {
+    using Written = Result<std::optional<raft_storage::SnapshotFile>>;
+    WALRUS_ASSERT(attempt_.has_value());
+    // The slices shrink with `min_entries_`, so that tests with small states also use several.
+    const std::uint64_t max_bytes = std::min(kSnapshotSliceBytes / 64, min_entries_) * 64;
+    const auto slice = std::make_shared<std::string>(attempt_->encoder->next_slice(max_bytes));
+    is_writing_ = true;
+    parts_.jobs.run(
+        [slice, writer = attempt_->writer, is_last = attempt_->encoder->is_done()]() -> Written {
+            WALRUS_RETURN_IF_ERROR(writer->append(as_bytes(*slice)));
+            if (!is_last) return std::optional<raft_storage::SnapshotFile>();
+            Result<raft_storage::SnapshotFile> file = writer->finish();
+            if (!file) return std::move(file).error();
+            return std::optional(*std::move(file));
+        },
+        [this](const Written& written) {
+            is_writing_ = false;
+            parts_.wake();
+            if (!written) {
+                abandon();
+                if (const Status status = retry_if_full(written.error()); !status)
+                    parts_.fail(status.error());
+            } else if (written->has_value()) {
+                if (!attempt_) attempt_ = Attempt{};  // The file of an abandoned one must go too.
+                attempt_->file = *written;
+            }
+        });
+}
+
+Status SnapshotTaker::save() {
+    const Result<bool> is_prepared = parts_.store.prepare_write();
+    if (!is_prepared) return retry_if_full(is_prepared.error());
+    if (!*is_prepared) return {};
+    WALRUS_ASSERT(attempt_.has_value() && attempt_->file.has_value());
+    const raft_storage::SnapshotFile file = *attempt_->file;
+    log_bytes_ -= attempt_->log_bytes;
+    attempt_.reset();
+    if (file.meta.index > parts_.raft.log().snapshot().index) {
+        const std::uint64_t trailing = trailing_entries(file.meta.index, file.size_bytes);
+        parts_.jobs.discard(parts_.raft.snapshot_saved(file.meta, trailing));
+        ++snapshots_taken_;
+    }
+    const Status saved = parts_.store.save(file, parts_.raft.log().base_index());
+    return saved ? saved : retry_if_full(saved.error());
+}
+
+// The entries that stay are half of what is_due() requires.
+std::uint64_t SnapshotTaker::trailing_entries(raft::Index index,
+                                              std::uint64_t snapshot_bytes) const {
+    const raft::RaftLog& log = parts_.raft.log();
+    std::uint64_t entries = 0;
+    std::uint64_t bytes = 0;
+    for (; index - entries > log.base_index(); ++entries) {
+        const bool is_long = entries >= min_entries_ / 2 || bytes >= kLongLogBytes / 2;
+        if (is_long && bytes >= snapshot_bytes / kSnapshotBytesPerLogByte / 2) break;
+        bytes += raft::cost_bytes(log.at(index - entries));
+    }
+    return entries;
+}
+
+void SnapshotTaker::abandon() {
+    if (!attempt_) return;
+    // The writer's destructor removes the unfinished file, which may be large.
+    parts_.jobs.discard(std::move(attempt_->writer));
+    attempt_.reset();
+}
+
+Status SnapshotTaker::retry_if_full(const Error& error) {
+    if (error.code != Errc::kNoSpace) return error;
+    retry_tick_ = ticks_ + kFullDiskRetryTicks;
+    return {};
+}
+
+}  // namespace walrus::member
