@@ -1,11 +1,13 @@
 walrus_room(wal
-  HEADERS format.h options.h record.h verify.h wal.h
+  HEADERS format.h journal_file.h many_topics.h options.h record.h verify.h wal.h
   SOURCES format.cc frame.cc write/group_gate.cc log_directory.cc read/log_fetcher.cc log_files.cc
           read/log_index.cc read/log_reader.cc recovery/log_walk.cc write/log_writer.cc
           write/log_writer_commit.cc options.cc recovery/recovery.cc recovery/repair.cc shard.cc
           recovery/shard_check.cc shard_driver.cc shard_chores.cc keeper.cc shard_read.cc
           shard_retention.cc shard_sort.cc rewrite/sort_plan.cc rewrite/sorted_writer.cc
           rewrite/sorter.cc write/staging.cc read/topic_reader.cc topic_table.cc verify.cc wal.cc
+          catalog/shard_catalog.cc catalog/topic_catalog.cc catalog/volume_finder.cc journal_file.cc
+          rewrite/volume_uses.cc
   DEPS    walrus::base walrus::env
   TESTS   file_zeros_test.cc format_test.cc frame_test.cc write/group_gate_test.cc log_files_test.cc
           read/log_index_test.cc read/log_reader_test.cc read/mixed_read_test.cc options_test.cc
@@ -28,6 +30,8 @@ if(WALRUS_BUILD_TESTS)
   walrus_test(walrus_wal_crash_test LABEL sim
               SOURCES testing/crash_script.cc crash_test.cc damage_test.cc fault_test.cc
                       weak_ground_test.cc
+              DEPS walrus::wal walrus::testing)
+  walrus_test(walrus_wal_catalog_test LABEL sim SOURCES catalog/topic_catalog_test.cc
               DEPS walrus::wal walrus::testing)
   # Second copies of what asks for a defect; the linker takes them instead of the archive's, where
   # they must be objects of their own (as for walrusd-mutant).

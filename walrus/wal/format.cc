@@ -124,11 +124,11 @@ Result<LogFormat> decode_log_format(std::string_view text) {
     unsigned long long file_size = 0;
     if (std::sscanf(copy.c_str(), "walrus-wal %u\n", &format.version) != 1)
         return Error{Errc::kCorruption, "FORMAT: not the FORMAT file of a walrus log"};
-    if (format.version < kFormatVersion || format.version > kSortedFormatVersion)
+    if (format.version < kFormatVersion || format.version > kCatalogFormatVersion)
         return Error{Errc::kUnsupported, "FORMAT: format version " +
                                              std::to_string(format.version) +
                                              ", but this build supports versions up to " +
-                                             std::to_string(kSortedFormatVersion)};
+                                             std::to_string(kCatalogFormatVersion)};
     if (std::sscanf(copy.c_str(), "walrus-wal %*u\nshards %u\nfile_size %llu\n", &format.shards,
                     &file_size) != 2)
         return Error{Errc::kCorruption, "FORMAT: unreadable"};

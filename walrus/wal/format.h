@@ -17,6 +17,8 @@ namespace walrus::wal {
 inline constexpr std::uint32_t kFormatVersion = 1;  // Of files and frames.
 // Of a directory that may have sorted files, which 0.1.0 would take for missing data.
 inline constexpr std::uint32_t kSortedFormatVersion = 2;
+// The version of a directory whose topics may be in a topic catalog (many_topics.h).
+inline constexpr std::uint32_t kCatalogFormatVersion = 3;
 
 // Every frame begins at a multiple of this.
 inline constexpr std::uint64_t kFrameAlignment = 8;
@@ -53,6 +55,8 @@ inline constexpr std::uint8_t kBatchOpaque = 1;
 // Flags of a kSnapshot frame: the table is the concatenation of the frames from first to last.
 inline constexpr std::uint8_t kSnapshotFirst = 1;
 inline constexpr std::uint8_t kSnapshotLast = 2;
+// The snapshot has no entries, because the topics are in the topic catalog.
+inline constexpr std::uint8_t kSnapshotInCatalog = 4;
 
 // A full header, decoded.
 struct FrameHeader {
@@ -123,7 +127,7 @@ struct Volume {
 
 // The FORMAT file of a log directory.
 struct LogFormat {
-    std::uint32_t version = kFormatVersion;  // Or kSortedFormatVersion.
+    std::uint32_t version = kFormatVersion;  // Up to kCatalogFormatVersion.
     std::uint32_t shards = 1;
     std::uint64_t file_size = 0;
 };
@@ -146,6 +150,7 @@ constexpr std::uint64_t first_sorted_number(std::uint64_t file_size) {
     return ((std::uint64_t{1} << 63) - 1) / file_size + 1;
 }
 inline constexpr std::string_view kRingFileName = "ring";
+inline constexpr std::string_view kCatalogFileName = "catalog";
 inline constexpr std::string_view kLockFileName = "LOCK";
 inline constexpr std::string_view kFormatFileName = "FORMAT";
 

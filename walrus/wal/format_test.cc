@@ -268,7 +268,7 @@ TEST(Format, FormatFileSaysWhetherItIsDamagedOrOfAnotherVersion) {
     const std::string good = encode_log_format({1, 2, 1 << 20});
     EXPECT_EQ(decode_log_format("").error().code, Errc::kCorruption);
     EXPECT_EQ(decode_log_format("something else\n").error().code, Errc::kCorruption);
-    EXPECT_EQ(decode_log_format("walrus-wal 3\nshards 2\n").error().code, Errc::kUnsupported);
+    EXPECT_EQ(decode_log_format("walrus-wal 4\nshards 2\n").error().code, Errc::kUnsupported);
     EXPECT_EQ(decode_log_format(good.substr(0, good.size() - 1)).error().code, Errc::kCorruption);
     EXPECT_EQ(decode_log_format(good + "x").error().code, Errc::kCorruption);
     std::string edited = good;

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <vector>
 
 #include "walrus/wal/read/log_index.h"
@@ -13,7 +14,8 @@ namespace walrus::wal {
 // Thread-safe.
 class LeftFile {
 public:
-    LeftFile(std::unique_ptr<IndexBuilder> builder, std::vector<IndexTopic> topics,
+    // Without `topics`, the index is sparse.
+    LeftFile(std::unique_ptr<IndexBuilder> builder, std::optional<std::vector<IndexTopic>> topics,
              std::uint32_t epoch, std::uint64_t wall_ms)
         : builder_(std::move(builder)),
           topics_(std::move(topics)),
@@ -24,7 +26,8 @@ public:
     std::shared_ptr<const FileIndex> index() {
         const std::lock_guard lock(mutex_);
         if (index_ == nullptr) {
-            index_ = std::move(*builder_).finish(epoch_, wall_ms_, std::move(topics_));
+            index_ = topics_ ? std::move(*builder_).finish(epoch_, wall_ms_, std::move(*topics_))
+                             : std::move(*builder_).finish_sparse(epoch_, wall_ms_);
             builder_.reset();
         }
         return index_;
@@ -33,7 +36,7 @@ public:
 private:
     std::mutex mutex_;
     std::unique_ptr<IndexBuilder> builder_;
-    std::vector<IndexTopic> topics_;
+    std::optional<std::vector<IndexTopic>> topics_;
     std::uint32_t epoch_ = 0;
     std::uint64_t wall_ms_ = 0;
     std::shared_ptr<const FileIndex> index_;

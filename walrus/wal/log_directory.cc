@@ -103,11 +103,11 @@ std::string LogDirectory::shard_path(std::uint32_t shard) const {
     return env::join_path(path_, shard_dir_name(shard));
 }
 
-Status LogDirectory::allow_sorted() {
+Status LogDirectory::raise_version(std::uint32_t version) {
     const std::lock_guard lock(mutex_);
-    if (format_.version == kSortedFormatVersion) return {};
+    if (format_.version >= version) return {};
     LogFormat raised = format_;
-    raised.version = kSortedFormatVersion;
+    raised.version = version;
     WALRUS_RETURN_IF_ERROR(write_format(env_, path_, raised));
     format_ = raised;
     return {};

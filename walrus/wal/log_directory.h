@@ -34,8 +34,9 @@ public:
     const std::string& path() const { return path_; }
     const LogFormat& format() const { return format_; }
     std::string shard_path(std::uint32_t shard) const;
-    // The directory may have sorted files from now on, which 0.1.0 would not open.  Thread-safe.
-    Status allow_sorted();
+    // Raises the version in the FORMAT file, so that releases which do not know that version reject
+    // the directory.  It never lowers the version.  Thread-safe.
+    Status raise_version(std::uint32_t version);
 
 private:
     LogDirectory(env::Env& env, std::string path, LogFormat format, std::unique_ptr<env::File> lock)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <tuple>
 
 #include "walrus/base/aligned_buffer.h"
 #include "walrus/wal/format.h"
@@ -73,16 +74,21 @@ Status LogFiles::find_files() {
 
 // A sorted file has its name only when it is whole, so what it stands for can go.
 Status LogFiles::drop_replaced() {
-    const auto is_replaced = [&](const Volume& volume) {
-        return std::any_of(sorted_.begin(), sorted_.end(), [&](const auto& sorted) {
-            return sorted.second != volume && stands_for(sorted.second, volume);
-        });
-    };
+    Volumes all;
+    for (const std::uint64_t number : live_) all.push_back({number, number, number});
+    for (const auto& [number, volume] : sorted_) all.push_back(volume);
+    // In this order, a volume comes before all those that it stands for.
+    std::ranges::sort(all, [](const Volume& a, const Volume& b) {
+        return std::tie(a.first, b.last, b.number) < std::tie(b.first, a.last, a.number);
+    });
     Volumes replaced;
-    for (const auto& [number, volume] : sorted_)
-        if (is_replaced(volume)) replaced.push_back(volume);
-    for (const std::uint64_t number : live_)
-        if (is_replaced({number, number, number})) replaced.push_back({number, number, number});
+    const Volume* kept = nullptr;
+    for (const Volume& volume : all) {
+        if (kept != nullptr && stands_for(*kept, volume))
+            replaced.push_back(volume);
+        else
+            kept = &volume;
+    }
     for (const Volume& volume : replaced) {
         const std::string name = name_of(volume.number);
         live_.erase(volume.number);
@@ -108,6 +114,17 @@ void LogFiles::update_volumes() {
     for (const auto& [number, volume] : sorted_) volumes->push_back(volume);
     std::sort(volumes->begin(), volumes->end(),
               [](const Volume& a, const Volume& b) { return a.first < b.first; });
+    volumes_ = std::move(volumes);
+}
+
+void LogFiles::splice_volumes(std::size_t position, std::size_t count,
+                              const std::optional<Volume>& added) {
+    const auto begin = volumes_->begin() + static_cast<std::ptrdiff_t>(position);
+    auto volumes = std::make_shared<Volumes>();
+    volumes->reserve(volumes_->size() + 1);
+    volumes->assign(volumes_->begin(), begin);
+    if (added) volumes->push_back(*added);
+    volumes->insert(volumes->end(), begin + static_cast<std::ptrdiff_t>(count), volumes_->end());
     volumes_ = std::move(volumes);
 }
 
@@ -254,7 +271,7 @@ Status LogFiles::make_live(std::uint64_t number,
     const std::lock_guard lock(mutex_);
     WALRUS_ASSERT(live_.empty() || *live_.rbegin() + 1 == number);
     live_.insert(number);
-    update_volumes();
+    splice_volumes(volumes_->size(), 0, Volume{number, number, number});
     return {};
 }
 
@@ -321,7 +338,7 @@ Status LogFiles::recycle_first() {
         // Not before: a file that kept its name must stay the first, or there would be a gap.
         live_.erase(number);
         sorted_.erase(number);
-        update_volumes();
+        splice_volumes(0, 1, std::nullopt);
     }
     return config_.env->sync_dir(config_.directory);
 }
@@ -367,7 +384,8 @@ Status LogFiles::replace(const Volumes& sources, std::uint64_t number) {
             sorted_.erase(source.number);
         }
         leftovers_are_gone_ = false;
-        update_volumes();
+        const auto first = std::ranges::lower_bound(*volumes_, made.first, {}, &Volume::first);
+        splice_volumes(static_cast<std::size_t>(first - volumes_->begin()), sources.size(), made);
     }
     // Now or later.
     static_cast<void>(drop_leftovers());

@@ -17,6 +17,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -135,6 +136,9 @@ private:
     Status drop_replaced();
     Status check_volumes() const;
     void update_volumes();
+    // Replaces `count` volumes at `position`, which is much cheaper than update_volumes().
+    void splice_volumes(std::size_t position, std::size_t count,
+                        const std::optional<Volume>& added);
     std::string name_of(std::uint64_t number) const;
     // Of a file that is in no list any more.
     Status give_up(const std::string& name, std::uint64_t number, bool reusable);

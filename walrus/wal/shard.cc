@@ -3,6 +3,7 @@
 #include "walrus/wal/shard.h"
 
 #include <algorithm>
+#include <limits>
 
 #include "walrus/base/log.h"
 #include "walrus/wal/recovery/recovery.h"
@@ -30,7 +31,10 @@ Shard::Shard(ShardConfig config)
       durability_(options_.durability),
       buffers_(std::make_shared<BufferPool>(
           kReadBuffer, kIdleReaders * (options_.read_ahead_bytes / kReadBuffer + 2))),
-      index_cache_(options_.index_cache_bytes) {}
+      index_cache_(options_.index_cache_bytes),
+      catalog_(*options_.env, config_.directory),
+      finder_(catalog_, [this](std::uint64_t number) { return index_of(number); }),
+      has_catalog_(config_.has_catalog) {}
 
 Result<std::unique_ptr<Shard>> Shard::open(ShardConfig config) {
     std::unique_ptr<Shard> shard(new Shard(std::move(config)));
@@ -60,7 +64,8 @@ Result<std::unique_ptr<env::MappedRing>> Shard::recover_log(RecoveredLog& recove
     if (!former) return std::move(former).error();
     std::unique_ptr<env::MappedRing> ring = std::move(former->ring);
     const std::uint64_t ring_size = former->file_size;
-    Result<RecoveredLog> found = recover(*files_, ring.get(), *options_.clock);
+    if (has_catalog_) WALRUS_RETURN_IF_ERROR(catalog_.load(false));
+    Result<RecoveredLog> found = recover(*files_, ring.get(), *options_.clock, &catalog_);
     if (!found) return std::move(found).error();
     recovered = std::move(*found);
     if (ring != nullptr && ring->failed() && durability_ != DurabilityClass::kDisk) {
@@ -73,7 +78,7 @@ Result<std::unique_ptr<env::MappedRing>> Shard::recover_log(RecoveredLog& recove
     if (ring != nullptr && ring_size == options_.ring_size && !in_memory) return ring;
     // Every file begins with the whole topic table, which has to pass through the ring at once.
     const std::uint64_t share = ring_size == 0 ? kSnapshotShareAtMost : kSnapshotShareOfRing;
-    if (ring_size != options_.ring_size &&
+    if (ring_size != options_.ring_size && !has_catalog_ &&
         recovered.table.snapshot_bytes() > options_.ring_size / share)
         return Error{Errc::kInvalidArgument,
                      path + ": the stored topics and cursors need a ring_size of at least " +
@@ -189,7 +194,7 @@ Status Shard::recover_and_start() {
 Status Shard::begin_reign(MutexLock& lock) {
     if (!reign_pending_) return {};
     std::byte body[4];
-    const std::uint64_t snapshot_bytes = snapshot_pending_ ? table_.snapshot_bytes() : 0;
+    const std::uint64_t snapshot_bytes = snapshot_pending_ ? roll_bytes() : 0;
     WALRUS_RETURN_IF_ERROR(writer_->reserve(lock, full_frame_size(sizeof body) + snapshot_bytes,
                                             LogWriter::Admission::kControl));
     if (!reign_pending_) return {};
@@ -206,20 +211,27 @@ Status Shard::begin_reign(MutexLock& lock) {
 void Shard::stage_snapshot() {
     snapshot_pending_ = false;
     const Lsn durable = writer_->durable();
-    table_.write_snapshot(calendar_ms(), [&](std::uint8_t flags, std::uint32_t count, Bytes body) {
+    const auto emit = [&](std::uint8_t flags, std::uint32_t count, Bytes body) {
         FrameHeader header;
         header.control = ControlKind::kSnapshot;
         header.flags = flags;
         header.record_count = count;
         header.first_offset = Offset{table_.next_id()};
         writer_->staging().control(header, body, durable);
-    });
+    };
+    // The first file begins with the table, which is empty, so that recovery needs no catalog yet.
+    if (!has_catalog_ || builder_->number() == 0) return table_.write_snapshot(calendar_ms(), emit);
+    table_.use_catalog();
+    TopicTable::write_empty_snapshot(calendar_ms(), emit);
 }
 
 void Shard::entered_file(std::uint64_t left) {
-    left_[left] = std::make_shared<LeftFile>(std::move(builder_), table_.index_topics(),
-                                             file_epoch_, calendar_ms());
+    std::optional<std::vector<IndexTopic>> topics;
+    if (!table_.uses_catalog()) topics = table_.index_topics();
+    left_[left] = std::make_shared<LeftFile>(std::move(builder_), std::move(topics), file_epoch_,
+                                             calendar_ms());
     builder_ = std::make_unique<IndexBuilder>(left + 1);
+    table_.enter_file(left + 1);
     file_epoch_ = writer_->staging().epoch();
     stage_snapshot();
 }
@@ -251,23 +263,32 @@ Status Shard::close() {
 
 // --- appending ---
 
+Status Shard::check_topic_limits(std::string_view name) const {
+    if (table_.next_id() == std::numeric_limits<std::uint32_t>::max())
+        return Error{Errc::kResourceExhausted,
+                     "topic " + std::string(name) +
+                         ": the log has used all 4294967294 topic ids; move its data to a new log"};
+    const std::uint64_t table_limit =
+        std::min(options_.ring_size, config_.file_size) / 12 * kTableTwelfths;
+    const bool fits =
+        has_catalog_ || table_.snapshot_bytes() + full_frame_size(name.size()) <= table_limit;
+    if (fits && table_.size() < options_.limits.max_topics) return {};
+    return Error{Errc::kResourceExhausted,
+                 "topic " + std::string(name) + ": the log holds " + std::to_string(table_.size()) +
+                     " topics already; raise max_topics, ring_size or file_size"};
+}
+
 Result<TopicState*> Shard::find_or_create(MutexLock& lock, std::string_view name,
                                           std::uint64_t more_bytes, Admission admission) {
     const std::uint64_t create_bytes = full_frame_size(name.size());
     for (;;) {
         WALRUS_RETURN_IF_ERROR(begin_reign(lock));
-        const bool creating = table_.peek(name) == nullptr;
+        const bool creating = table_.load(name) == nullptr;
         WALRUS_RETURN_IF_ERROR(
             writer_->reserve(lock, more_bytes + (creating ? create_bytes : 0), admission));
-        if (TopicState* topic = table_.peek(name)) return topic;
+        if (TopicState* topic = table_.load(name)) return topic;
         if (!creating) continue;  // Deleted while we waited for room.
-        if (table_.size() >= options_.limits.max_topics ||
-            table_.snapshot_bytes() + create_bytes >
-                std::min(options_.ring_size, config_.file_size) / 12 * kTableTwelfths)
-            return Error{Errc::kResourceExhausted,
-                         "topic " + std::string(name) + ": the log holds " +
-                             std::to_string(table_.size()) +
-                             " topics already; raise max_topics, ring_size or file_size"};
+        WALRUS_RETURN_IF_ERROR(check_topic_limits(name));
         FrameHeader header;
         header.control = ControlKind::kCreateTopic;
         header.topic_id = table_.next_id();
@@ -305,7 +326,8 @@ Result<Shard::Appended> Shard::append_locked(MutexLock& lock, std::string_view n
     appended.first_offset = topic.log_end;
     const Staging::Placed placed =
         writer_->staging().batch(topic.id, topic.log_end, source, writer_->durable());
-    builder_->add(topic.chain, {topic.id, topic.log_end, placed.lsn, placed.end, !placed.anchor});
+    builder_->add(topic.chain, {topic.id, topic.log_end, placed.lsn, placed.end, !placed.anchor,
+                                source.record_count});
     appended.end = placed.end;
     appended.group = writer_->staged(waits);
     topic.log_end = topic.log_end + source.record_count;
@@ -401,6 +423,8 @@ Result<Shard::Appended> Shard::stage_control(MutexLock& lock, TopicState& topic,
     WALRUS_RETURN_IF_ERROR(
         writer_->reserve(lock, full_frame_size(frame.body.size()), LogWriter::Admission::kControl));
     if (topic.deleted) return Error{Errc::kNotFound, "topic " + topic.name + ": was deleted"};
+    if (frame.kind != ControlKind::kDeleteTopic)
+        WALRUS_RETURN_IF_ERROR(check_no_catalog(topic.name));
     FrameHeader header;
     header.control = frame.kind;
     header.topic_id = topic.id;
@@ -421,7 +445,7 @@ Status Shard::control(MutexLock& lock, TopicState& topic, const ControlFrame& fr
 
 Status Shard::create_topic(std::string_view name) {
     MutexLock lock(writer_->mutex());
-    if (table_.peek(name) != nullptr) return writer_->wait_progress(lock, writer_->staging().end());
+    if (table_.find(name) != nullptr) return writer_->wait_progress(lock, writer_->staging().end());
     const Result<TopicState*> topic = find_or_create(lock, name, 0);
     if (!topic) return topic.error();
     const Lsn end = writer_->staging().end();
@@ -429,16 +453,41 @@ Status Shard::create_topic(std::string_view name) {
     return writer_->wait_acknowledged(lock, group, end);
 }
 
+void Shard::erase_topic(std::uint32_t id) {
+    // Once there is a catalog, a topic that it lacks is only in files that were not measured yet.
+    if (catalog_.empty())
+        lost_records_ = FileRange::all();
+    else if (const std::optional<CatalogTopic> topic = catalog_.find(id))
+        lost_records_.extend({topic->first_file, topic->last_file});
+    table_.erase(id);
+    ++given_up_;
+    // Who deletes a topic wants its room; the topics that are deleted next go with it.
+    keeper_->look_at_retention_within(kRoomSoonMs);
+}
+
 Status Shard::delete_topic(std::string_view name) {
     MutexLock lock(writer_->mutex());
+    if (table_.load(name) == nullptr) return Error{Errc::kNotFound, "topic " + std::string(name)};
     const TopicPtr topic = table_.find(name);
-    if (topic == nullptr) return Error{Errc::kNotFound, "topic " + std::string(name)};
-    return control(lock, *topic, {ControlKind::kDeleteTopic, Offset{}, {}}, [&] {
-        table_.erase(topic->id);
-        ++given_up_;
-        // Who deletes a topic wants its room; the topics that are deleted next go with it.
-        keeper_->look_at_retention_within(kRoomSoonMs);
-    });
+    return control(lock, *topic, {ControlKind::kDeleteTopic, Offset{}, {}},
+                   [&] { erase_topic(topic->id); });
+}
+
+Result<Lsn> Shard::start_deleting(std::string_view name) {
+    MutexLock lock(writer_->mutex());
+    if (table_.load(name) == nullptr) return Error{Errc::kNotFound, "topic " + std::string(name)};
+    const TopicPtr topic = table_.find(name);
+    const Result<Appended> staged =
+        stage_control(lock, *topic, {ControlKind::kDeleteTopic, Offset{}, {}});
+    if (!staged) return staged.error();
+    erase_topic(topic->id);
+    writer_->staged(false);
+    return staged->end;
+}
+
+Status Shard::wait_deleted(Lsn end) {
+    MutexLock lock(writer_->mutex());
+    return writer_->wait_progress(lock, end);
 }
 
 Status Shard::mark(std::string_view name, bool clean) {

@@ -14,6 +14,8 @@
 
 #include "walrus/base/plausible_time.h"
 #include "walrus/base/ring_queue.h"
+#include "walrus/wal/catalog/topic_catalog.h"
+#include "walrus/wal/catalog/volume_finder.h"
 #include "walrus/wal/keeper.h"
 #include "walrus/wal/left_file.h"
 #include "walrus/wal/log_files.h"
@@ -21,6 +23,7 @@
 #include "walrus/wal/read/topic_reader.h"
 #include "walrus/wal/rewrite/sort_plan.h"
 #include "walrus/wal/rewrite/sorter.h"
+#include "walrus/wal/rewrite/volume_uses.h"
 #include "walrus/wal/space.h"
 #include "walrus/wal/topic_table.h"
 #include "walrus/wal/wal.h"
@@ -39,6 +42,9 @@ struct ShardConfig {
     bool uring = false;
     // Called before the directory gets its first sorted file.
     std::function<Status()> allow_sorted;
+    // Raises the directory to format 3.
+    std::function<Status()> allow_catalog;
+    bool has_catalog = false;  // The directory has format 3 already.
 };
 
 // Transfers of a log in flight at a time.
@@ -75,8 +81,11 @@ public:
 
     Status create_topic(std::string_view topic);
     Status delete_topic(std::string_view topic);
+    // Stages the deletion.  It is acknowledged when wait_deleted() returns for the result.
+    Result<Lsn> start_deleting(std::string_view topic);
+    Status wait_deleted(Lsn end);
     Result<Offset> end_offset(std::string_view topic);
-    void add_topics(std::vector<TopicInfo>& to);
+    Status for_each_topic(const std::function<Status(const TopicInfo&)>& visit);
     Result<TopicInfo> topic(std::string_view topic);
     Status mark(std::string_view topic, bool clean);
     Status truncate_head(std::string_view topic, Offset offset);
@@ -85,6 +94,8 @@ public:
     Result<std::unique_ptr<Driver>> make_driver(std::function<void()> wake);
     void add_stats(Stats& to);
     Status space() const;
+    void request_catalog();
+    bool has_catalog() const { return has_catalog_; }
 
 private:
     // What becomes readable or durable when the log is so up to `end`.
@@ -108,7 +119,9 @@ private:
     explicit Shard(ShardConfig config);
 
     // --- LogOwner ---
-    std::uint64_t roll_bytes() override { return table_.snapshot_bytes(); }
+    std::uint64_t roll_bytes() override {
+        return has_catalog_ ? TopicTable::empty_snapshot_bytes() : table_.snapshot_bytes();
+    }
     void entered_file(std::uint64_t left) override;
     void progressed() override;
     bool deliver(std::size_t at_most) override { return deliveries_.deliver(at_most); }
@@ -120,6 +133,20 @@ private:
     Result<std::uint64_t> try_retention() override;
     Result<bool> try_sorting(bool space_only) override;
     void store_index(const FileIndex& index);
+
+    // --- topic catalog (catalog/shard_catalog.cc) ---
+    // Raises the directory to format 3 if that was requested.  The next file uses the catalog.
+    Status adopt_catalog();
+    // Fails with kUnsupported in a log of format 3.
+    Status check_no_catalog(std::string_view topic) const;
+    // Stores the sparse index of a durable file, adds the file to the catalog, and drops the topics
+    // from the table that have not changed since.  Without the lock.
+    Status commit_to_catalog(const FileIndex& index);
+    // Returns true if the volume must be neither deleted nor rewritten yet.  Under the lock.
+    bool is_needed_for_recovery(const Volume& volume) const;
+    // As locate(), in the files that the catalog has.  Returns false if the offset is older.
+    Result<bool> locate_by_catalog(const Volumes& volumes, std::uint32_t topic_id, Offset offset,
+                                   std::uint64_t bytes, Stretches& out);
 
     // --- opening (shard.cc) ---
     Status recover_and_start();
@@ -140,6 +167,10 @@ private:
     Result<TopicState*> find_or_create(MutexLock& lock, std::string_view topic,
                                        std::uint64_t more_bytes,
                                        Admission admission = Admission::kData);
+    // Fails with kResourceExhausted if the log cannot hold a further topic.
+    Status check_topic_limits(std::string_view topic) const;
+    // Removes a topic whose deletion was staged.
+    void erase_topic(std::uint32_t id);
     Result<Appended> stage_control(MutexLock& lock, TopicState& topic, const ControlFrame& frame);
     // Stages the frame, applies `change` under the same lock and waits for the acknowledgement.
     Status control(MutexLock& lock, TopicState& topic, const ControlFrame& frame,
@@ -159,11 +190,12 @@ private:
     Status locate(std::uint32_t topic_id, Offset offset, std::uint64_t bytes, Stretches& out);
     Status locate_in_memory(std::uint32_t topic_id, Offset offset, std::uint64_t bytes,
                             Stretches& out);
-    Result<std::shared_ptr<const FileIndex>> index_of(std::uint64_t number);
+    Result<std::shared_ptr<const FileIndex>> index_of(std::uint64_t number, bool cache = true);
     // Everything before the file that is written.
     Volumes left_volumes();
     // Position of the first of them that ends behind the topic's offset; their number if none does.
-    Result<std::size_t> find_volume(const Volumes& left, std::uint32_t topic_id, Offset offset);
+    Result<std::size_t> find_volume(std::span<const Volume> left, std::uint32_t topic_id,
+                                    Offset offset);
     Result<std::shared_ptr<CursorState>> cursor_of(TopicState& topic, std::string_view consumer);
     Status check_range(const TopicState& topic, Offset offset) const;
     TopicInfo info(const TopicState& topic) const;
@@ -172,6 +204,8 @@ private:
     Result<Offset> retained_from(const TopicState& topic, const Retention& policy);
     Status truncate_by_policy();
     Result<std::uint64_t> retention_pass();  // Under retention_mutex_.
+    // Takes the lock for one topic only, so that appends do not wait for a whole index.
+    std::optional<Offset> log_start_of(std::uint32_t topic_id);
     Result<bool> is_first_volume_dead();
     Result<std::uint64_t> bytes_before(std::uint32_t topic_id, Offset offset);
 
@@ -179,7 +213,11 @@ private:
     // A small step.  False: nothing is worth it.
     Result<bool> sort_some(bool space_only);
     Result<std::optional<SortJob>> plan_sorting(bool space_only);
+    // Brings uses_ up to date, or as far as one pass may.  Returns true if it is up to date.
+    Result<bool> measure_volumes(std::span<const Volume> volumes, const FileRange& changed);
     Result<SortJob> make_job(const Volumes& sources, std::vector<std::uint64_t> to_read);
+    // Fills in the live topics of a job whose sources have sparse indexes.
+    Status link_topics(SortJob& job);
     Status put_in_place(const Sorter& sorter);
 
     const ShardConfig config_;
@@ -191,6 +229,11 @@ private:
     std::optional<Keeper> keeper_;  // As soon as there is a writer.
     std::shared_ptr<BufferPool> buffers_;
     IndexCache index_cache_;
+    TopicCatalog catalog_;
+    VolumeFinder finder_;
+    std::atomic<bool> has_catalog_;  // The directory has format 3.  It changes under the lock.
+    std::atomic<bool> wants_catalog_ = false;
+    std::mutex committing_mutex_;  // One file is added to the catalog at a time.
 
     // Guarded by writer_->mutex().
     TopicTable table_;
@@ -205,7 +248,9 @@ private:
     std::uint64_t followers_ = 0;
     CondVar follow_;
     std::uint64_t given_up_ =
-        0;  // Truncations and deletions: what may have made a volume worth it.
+        0;                    // Truncations and deletions: what may have made a volume worth it.
+    FileRange lost_records_;  // Files in which records died since the last plan.
+    bool catalog_failed_ = false;  // The next retention pass allows another attempt.
     bool closing_ = false;
     Stats stats_;
 
@@ -215,6 +260,7 @@ private:
     std::mutex retention_mutex_;                         // One retention pass at a time.
     // Guarded by retention_mutex_.
     std::unique_ptr<Sorter> sorter_;
+    VolumeUses uses_;
     std::set<std::uint64_t> left_as_it_is_;       // Volumes that could not be sorted.
     std::shared_ptr<const Volumes> planned_for_;  // Nothing was worth it then,
     std::uint64_t planned_given_up_ = 0;          // nor with so much given up.

@@ -15,7 +15,7 @@ Result<bool> Shard::try_sorting(bool space_only) {
 }
 
 bool Shard::has_index_to_store() {
-    return !left_.empty() && writer_->state() &&
+    return !left_.empty() && !catalog_failed_ && writer_->state() &&
            writer_->written() >= files_->base(left_.begin()->first + 1);
 }
 
@@ -45,9 +45,23 @@ void Shard::store_left_indexes(MutexLock& lock) {
         if (!durable || !*durable) return;
         lock.unlock();
         const std::shared_ptr<const FileIndex> index = left->index();
-        store_index(*index);
-        index_cache_.insert(index);
+        Status committed;
+        if (index->is_sparse()) {
+            committed = commit_to_catalog(*index);
+        } else {
+            store_index(*index);
+            index_cache_.insert(index);
+        }
         lock.lock();
+        if (!committed) {
+            catalog_failed_ = true;
+            if (committed.error().code == Errc::kNoSpace) return;
+            log(LogLevel::kWarn,
+                "cannot write the topic catalog, so recent WAL files are kept until it can be "
+                "written: " +
+                    committed.error().to_string());
+            return;
+        }
         left_.erase(number);
         it = left_.upper_bound(number);
     }

@@ -22,7 +22,7 @@ Result<TopicPtr> Shard::existing(std::string_view name) {
 
 // --- locating ---
 
-Result<std::shared_ptr<const FileIndex>> Shard::index_of(std::uint64_t number) {
+Result<std::shared_ptr<const FileIndex>> Shard::index_of(std::uint64_t number, bool cache) {
     std::shared_ptr<LeftFile> left;
     {
         const MutexLock lock(writer_->mutex());
@@ -45,7 +45,7 @@ Result<std::shared_ptr<const FileIndex>> Shard::index_of(std::uint64_t number) {
             Result<std::shared_ptr<const FileIndex>> index =
                 FileIndex::decode(bytes, number, (*log_file)->epoch);
             if (index) {
-                index_cache_.insert(*index);
+                if (cache) index_cache_.insert(*index);
                 return index;
             }
             trouble = index.error().message;
@@ -65,7 +65,8 @@ Volumes Shard::left_volumes() {
     return left;
 }
 
-Result<std::size_t> Shard::find_volume(const Volumes& left, std::uint32_t topic_id, Offset offset) {
+Result<std::size_t> Shard::find_volume(std::span<const Volume> left, std::uint32_t topic_id,
+                                       Offset offset) {
     std::size_t low = 0;
     std::size_t high = left.size();
     while (low < high) {
@@ -84,15 +85,27 @@ Result<std::size_t> Shard::find_volume(const Volumes& left, std::uint32_t topic_
 Status Shard::locate(std::uint32_t topic_id, Offset offset, std::uint64_t bytes, Stretches& out) {
     for (;;) {
         std::uint64_t current = 0;
+        std::uint64_t listed_end = 0;  // The indexes before this file list all topics.
+        std::vector<std::shared_ptr<LeftFile>> uncommitted;  // The newest file is first.
         {
             const MutexLock lock(writer_->mutex());
             const TopicPtr topic = table_.find(topic_id);
             if (topic == nullptr) return Error{Errc::kNotFound, "topic: was deleted"};
             if (builder_->locate(topic->chain, offset, bytes, out)) return {};
             current = builder_->number();
+            listed_end = table_.uses_catalog() ? table_.catalog_from() : current;
+            for (auto it = left_.rbegin(); it != left_.rend() && it->first >= listed_end; ++it)
+                uncommitted.push_back(it->second);
         }
+        for (const std::shared_ptr<LeftFile>& file : uncommitted)
+            if (file->index()->locate(topic_id, offset, bytes, out)) return {};
         const std::shared_ptr<const Volumes> volumes = files_->volumes();
-        const Volumes left = left_volumes();
+        const Result<bool> located = locate_by_catalog(*volumes, topic_id, offset, bytes, out);
+        if (!located && files_->volumes() != volumes) continue;
+        if (!located) return located.error();
+        if (*located) return {};
+        const std::span<const Volume> left(
+            volumes->begin(), std::ranges::lower_bound(*volumes, listed_end, {}, &Volume::last));
         const Result<std::size_t> found = find_volume(left, topic_id, offset);
         // Something was given up or sorted meanwhile.
         if (!found && files_->volumes() != volumes) continue;
@@ -106,6 +119,7 @@ Status Shard::locate(std::uint32_t topic_id, Offset offset, std::uint64_t bytes,
                          "offset " + std::to_string(offset.value) + ": before the log start"};
         }
         const MutexLock lock(writer_->mutex());
+        if (!table_.log_start(topic_id)) return Error{Errc::kNotFound, "topic: was deleted"};
         if (builder_->number() == current)
             return Error{Errc::kCorruption, "index: offset " + std::to_string(offset.value) +
                                                 " of topic #" + std::to_string(topic_id) +
@@ -223,7 +237,7 @@ Result<bool> Shard::wait_for(std::string_view name, Offset offset, std::uint64_t
     const std::uint64_t deadline_ns =
         options_.clock->monotonic_ns() + timeout_ms * std::uint64_t{1'000'000};
     const auto reached = [&] {
-        const TopicState* topic = table_.peek(name);
+        const TopicPtr topic = table_.find(name);
         return topic != nullptr && topic->readable > offset;
     };
     while (!reached()) {
@@ -242,6 +256,7 @@ Result<bool> Shard::wait_for(std::string_view name, Offset offset, std::uint64_t
 
 Result<std::shared_ptr<CursorState>> Shard::cursor_of(TopicState& topic,
                                                       std::string_view consumer) {
+    WALRUS_RETURN_IF_ERROR(check_no_catalog(topic.name));
     if (const auto it = topic.cursors.find(consumer); it != topic.cursors.end()) return it->second;
     if (topic.cursors.size() >= options_.limits.max_consumers_per_topic)
         return Error{Errc::kResourceExhausted,
@@ -371,11 +386,6 @@ TopicInfo Shard::info(const TopicState& topic) const {
     info.size_bytes = topic.end_bytes - topic.start_bytes;
     info.clean = topic.clean;
     return info;
-}
-
-void Shard::add_topics(std::vector<TopicInfo>& to) {
-    const MutexLock lock(writer_->mutex());
-    for (const auto& [id, topic] : table_.all()) to.push_back(info(*topic));
 }
 
 Result<TopicInfo> Shard::topic(std::string_view name) {

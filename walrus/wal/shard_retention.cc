@@ -40,6 +40,7 @@ Status Shard::truncate_head(std::string_view name, Offset offset) {
         const Result<TopicPtr> topic = existing(name);
         if (!topic) return topic.error();
         if (offset <= (*topic)->log_start) return {};
+        WALRUS_RETURN_IF_ERROR(check_no_catalog(name));
         WALRUS_RETURN_IF_ERROR(check_range(**topic, offset));
         id = (*topic)->id;
     }
@@ -54,6 +55,7 @@ Status Shard::truncate_head(std::string_view name, Offset offset) {
         topic->log_start = std::max(topic->log_start, offset);
         topic->start_bytes = std::max(*bytes, topic->start_bytes);
         ++given_up_;
+        lost_records_ = FileRange::all();
     });
 }
 
@@ -101,6 +103,7 @@ Result<Offset> Shard::retained_from(const TopicState& topic, const Retention& po
 
 // Truncates the topics whose policy lets go of all they have in a volume.
 Status Shard::truncate_by_policy() {
+    if (has_catalog_) return {};
     std::vector<std::pair<TopicPtr, Retention>> policies;
     const Volumes left = left_volumes();
     if (left.empty()) return {};
@@ -131,20 +134,23 @@ Status Shard::truncate_by_policy() {
     return {};
 }
 
+std::optional<Offset> Shard::log_start_of(std::uint32_t topic_id) {
+    const MutexLock lock(writer_->mutex());
+    return table_.log_start(topic_id);
+}
+
 // True when no record of the first volume is kept any more.
 Result<bool> Shard::is_first_volume_dead() {
-    const Volumes left = left_volumes();
-    if (left.empty()) return false;
+    const Volume first = files_->volumes()->front();
     {
         const MutexLock lock(writer_->mutex());
-        if (left_.contains(left.front().number)) return false;
+        if (first.last >= builder_->number() || is_needed_for_recovery(first)) return false;
     }
-    const Result<std::shared_ptr<const FileIndex>> index = index_of(left.front().number);
+    const Result<std::shared_ptr<const FileIndex>> index = index_of(first.number);
     if (!index) return index.error();
-    const MutexLock lock(writer_->mutex());
     for (const IndexTopic& entry : (*index)->topics()) {
-        const TopicPtr topic = table_.find(entry.topic_id);
-        if (topic != nullptr && topic->log_start < entry.end_offset) return false;
+        const std::optional<Offset> start = log_start_of(entry.topic_id);
+        if (start && *start < entry.end_offset) return false;
     }
     return true;
 }
@@ -155,10 +161,12 @@ Result<std::uint64_t> Shard::run_retention() {
 }
 
 Result<std::uint64_t> Shard::retention_pass() {
-    if (!threaded()) {
+    {
         MutexLock lock(writer_->mutex());
-        store_left_indexes(lock);
+        catalog_failed_ = false;
+        if (!threaded()) store_left_indexes(lock);
     }
+    const Status adopted = adopt_catalog();  // Its failure must not keep space from being freed.
     WALRUS_RETURN_IF_ERROR(truncate_by_policy());
     std::uint64_t recycled = 0;
     for (;;) {
@@ -185,6 +193,7 @@ Result<std::uint64_t> Shard::retention_pass() {
         recycled += stats_.files_recycled - before;
         while (files_->has_surplus()) WALRUS_RETURN_IF_ERROR(files_->shrink_surplus());
     }
+    WALRUS_RETURN_IF_ERROR(adopted);
     return recycled;
 }
 

@@ -1,7 +1,7 @@
 // Sorting: what is kept of old files is written once more, by topic, so that their space comes back
 // and a topic is read in long requests.
 #include <algorithm>
-#include <unordered_map>
+#include <utility>
 
 #include "walrus/base/log.h"
 #include "walrus/wal/shard.h"
@@ -11,6 +11,10 @@ namespace {
 
 // Runs of a topic are as long as its part of this.
 constexpr std::uint64_t kSortMemory = 32 << 20;
+
+// One planning pass reads at most this much of the indexes.  Opening one counts as kIndexOpenBytes.
+constexpr std::uint64_t kIndexBytesPerPass = 32 << 20;
+constexpr std::uint64_t kIndexOpenBytes = 32 << 10;
 
 // What will be true next time, too.
 bool is_lasting(Errc code) {
@@ -47,11 +51,37 @@ Result<bool> Shard::sort_some(bool space_only) {
     return true;
 }
 
+Result<bool> Shard::measure_volumes(std::span<const Volume> volumes, const FileRange& changed) {
+    std::uint64_t read_bytes = 0;
+    std::shared_ptr<const FileIndex> last;
+    const auto measure = [&](std::size_t i) -> Result<std::optional<VolumeUse>> {
+        const Result<std::shared_ptr<const FileIndex>> index = index_of(volumes[i].number, false);
+        if (!index && !is_lasting(index.error().code)) return index.error();
+        if (!index) {
+            left_as_it_is_.insert(volumes[i].number);
+            return std::optional<VolumeUse>{};
+        }
+        read_bytes += kIndexOpenBytes + (*index)->memory_bytes();
+        // An index that lists all topics counts their bytes from the beginning of the log.
+        std::shared_ptr<const FileIndex> before = std::exchange(last, *index);
+        if (i == 0 || last->is_sparse() || left_as_it_is_.contains(volumes[i - 1].number)) {
+            before = nullptr;
+        } else if (before == nullptr || before->number() != volumes[i - 1].number) {
+            const auto loaded = index_of(volumes[i - 1].number, false);
+            before = loaded ? *loaded : nullptr;
+        }
+        return std::optional(use_of(*last, before.get(),
+                                    volumes[i].is_sorted() ? 0 : config_.file_size,
+                                    [this](std::uint32_t id) { return log_start_of(id); }));
+    };
+    return uses_.update(volumes, changed, measure,
+                        [&] { return !threaded() || read_bytes < kIndexBytesPerPass; });
+}
+
 Result<std::optional<SortJob>> Shard::plan_sorting(bool space_only) {
     const std::shared_ptr<const Volumes> volumes = files_->volumes();
     std::uint64_t given_up = 0;
     std::uint64_t writing = 0;  // The file that is in use.
-    std::unordered_map<std::uint32_t, Offset> starts;
     {
         // Then all indexes were stored, too.
         const MutexLock lock(writer_->mutex());
@@ -63,33 +93,30 @@ Result<std::optional<SortJob>> Shard::plan_sorting(bool space_only) {
     }
     std::size_t stored = 0;  // Volumes whose index is stored.
     const Volumes left = left_volumes();
+    FileRange changed;
+    std::uint64_t catalog_from = 0;
     {
         const MutexLock lock(writer_->mutex());
-        while (stored < left.size() && !left_.contains(left[stored].number)) ++stored;
-        for (const auto& [id, topic] : table_.all()) starts[id] = topic->log_start;
+        // Recovery needs only some of the newest files.
+        for (stored = left.size(); stored > 0 && is_needed_for_recovery(left[stored - 1]);)
+            --stored;
+        changed = std::exchange(lost_records_, {});
+        catalog_from = table_.catalog_from();
     }
-    const auto log_start = [&](std::uint32_t id) -> std::optional<Offset> {
-        const auto found = starts.find(id);
-        return found == starts.end() ? std::nullopt : std::optional(found->second);
-    };
-    std::vector<std::optional<VolumeUse>> uses(left.size());
-    std::shared_ptr<const FileIndex> before;
-    for (std::size_t i = 0; i < stored; ++i) {
-        const Result<std::shared_ptr<const FileIndex>> index = index_of(left[i].number);
-        if (!index && is_lasting(index.error().code)) left_as_it_is_.insert(left[i].number);
-        if (!index && !is_lasting(index.error().code)) return index.error();
-        if (!left_as_it_is_.contains(left[i].number))
-            uses[i] = use_of(**index, before.get(), left[i].is_sorted() ? 0 : config_.file_size,
-                             log_start);
-        before = index ? *index : nullptr;
-    }
-    const SortChoice choice = choose_volumes(left, uses, config_.file_size, space_only);
+    const Result<bool> measured = measure_volumes(std::span(left).first(stored), changed);
+    if (!measured) return measured.error();
+    std::vector<std::optional<VolumeUse>> uses = uses_.uses();
+    uses.resize(left.size());
+    for (std::size_t i = 0; i < stored; ++i)
+        if (left_as_it_is_.contains(left[i].number)) uses[i].reset();
+    const SortChoice choice =
+        choose_volumes(left, uses, config_.file_size, space_only, catalog_from);
     {
         const MutexLock lock(writer_->mutex());
         stats_.sort_waiting_bytes = choice.waiting_bytes;
     }
     if (choice.empty()) {
-        planned_for_ = stored == left.size() ? volumes : nullptr;
+        planned_for_ = stored == left.size() && *measured ? volumes : nullptr;
         planned_given_up_ = given_up;
         planned_writing_ = writing;
         planned_space_only_ = space_only;
@@ -110,15 +137,19 @@ Result<std::optional<SortJob>> Shard::plan_sorting(bool space_only) {
 }
 
 Result<SortJob> Shard::make_job(const Volumes& sources, std::vector<std::uint64_t> to_read) {
-    const Result<std::shared_ptr<const FileIndex>> last = index_of(sources.back().number);
+    const Result<std::shared_ptr<const FileIndex>> last = index_of(sources.back().number, false);
     if (!last) return last.error();
     SortJob job;
     job.sources = sources;
     job.to_read = std::move(to_read);
     job.left_wall_ms = (*last)->left_wall_ms();
     job.memory_bytes = kSortMemory;
-    const MutexLock lock(writer_->mutex());
+    if ((*last)->is_sparse()) {
+        WALRUS_RETURN_IF_ERROR(link_topics(job));
+        return job;
+    }
     for (const IndexTopic& left : (*last)->topics()) {
+        const MutexLock lock(writer_->mutex());
         const TopicPtr topic = table_.find(left.topic_id);
         if (topic == nullptr) continue;
         const TopicPtr kept = job.topics.create(topic->id, topic->name);
@@ -130,6 +161,21 @@ Result<SortJob> Shard::make_job(const Volumes& sources, std::vector<std::uint64_
     return job;
 }
 
+Status Shard::link_topics(SortJob& job) {
+    job.links.emplace();
+    for (const Volume& source : job.sources) {
+        const Result<std::shared_ptr<const FileIndex>> index = index_of(source.number, false);
+        if (!index) return index.error();
+        const std::uint64_t inside = source.first - job.sources.front().first;
+        for (const IndexTopic& topic : (*index)->topics()) {
+            if (!log_start_of(topic.topic_id)) continue;
+            const std::uint64_t distance = topic.previous_distance;
+            job.links->try_emplace(topic.topic_id, distance - std::min(distance, inside));
+        }
+    }
+    return {};
+}
+
 Status Shard::put_in_place(const Sorter& sorter) {
     if (config_.allow_sorted) WALRUS_RETURN_IF_ERROR(config_.allow_sorted());
     store_index(*sorter.index());
@@ -138,7 +184,7 @@ Status Shard::put_in_place(const Sorter& sorter) {
     WALRUS_RETURN_IF_ERROR(sync());
     const Volumes& sources = sorter.job().sources;
     WALRUS_RETURN_IF_ERROR(files_->replace(sources, sorter.number()));
-    index_cache_.insert(sorter.index());
+    if (!sorter.index()->is_sparse()) index_cache_.insert(sorter.index());
     std::uint64_t log_files = 0;
     for (const Volume& source : sources) {
         index_cache_.erase(source.number);

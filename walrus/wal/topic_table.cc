@@ -1,6 +1,7 @@
 #include "walrus/wal/topic_table.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace walrus::wal {
 namespace {
@@ -69,39 +70,147 @@ void encode_retention(const Retention& retention, std::byte* to) {
     store_le<std::uint64_t>(to + 24, retention.reclaim_read ? 1 : 0);
 }
 
-TopicPtr TopicTable::find(std::string_view name) const {
-    const auto it = by_name_.find(name);
-    return it == by_name_.end() ? nullptr : it->second;
+TopicPtr TopicTable::state_of(CatalogTopic topic) {
+    auto state = std::make_shared<TopicState>();
+    state->id = topic.id;
+    state->name = std::move(topic.name);
+    state->clean = topic.log_end == Offset{};
+    state->log_end = state->readable = state->durable = topic.log_end;
+    state->end_bytes = topic.end_bytes;
+    return state;
 }
 
-TopicState* TopicTable::peek(std::string_view name) const {
-    const auto it = by_name_.find(name);
-    return it == by_name_.end() ? nullptr : it->second.get();
+TopicPtr TopicTable::find(std::string_view name) const {
+    if (const auto it = by_name_.find(name); it != by_name_.end()) return it->second;
+    if (!reads_catalog()) return nullptr;
+    std::optional<CatalogTopic> topic = catalog_->find(name);
+    return topic && !deleted_.contains(topic->id) ? state_of(*std::move(topic)) : nullptr;
 }
 
 TopicPtr TopicTable::find(std::uint32_t id) const {
-    const auto it = by_id_.find(id);
-    return it == by_id_.end() ? nullptr : it->second;
+    if (const auto it = by_id_.find(id); it != by_id_.end()) return it->second;
+    if (!reads_catalog() || deleted_.contains(id)) return nullptr;
+    std::optional<CatalogTopic> topic = catalog_->find(id);
+    return topic ? state_of(*std::move(topic)) : nullptr;
 }
 
-TopicPtr TopicTable::create(std::uint32_t id, std::string_view name) {
-    auto topic = std::make_shared<TopicState>();
-    topic->id = id;
-    topic->name = name;
+TopicState* TopicTable::load(std::string_view name) {
+    if (const auto it = by_name_.find(name); it != by_name_.end()) return it->second.get();
+    TopicPtr topic = find(name);
+    return topic == nullptr ? nullptr : insert(std::move(topic)).get();
+}
+
+TopicPtr TopicTable::load(std::uint32_t id) {
+    if (const auto it = by_id_.find(id); it != by_id_.end()) return it->second;
+    TopicPtr topic = find(id);
+    return topic == nullptr ? nullptr : insert(std::move(topic));
+}
+
+std::optional<Offset> TopicTable::log_start(std::uint32_t id) const {
+    if (const auto it = by_id_.find(id); it != by_id_.end()) return it->second->log_start;
+    if (reads_catalog() && !deleted_.contains(id) && catalog_->contains(id)) return Offset{};
+    return std::nullopt;
+}
+
+void TopicTable::visit(std::uint64_t from, std::uint64_t to,
+                       const std::function<void(const TopicState&)>& visit) const {
+    for (auto it = by_id_.lower_bound(static_cast<std::uint32_t>(from));
+         it != by_id_.end() && it->first < to; ++it)
+        visit(*it->second);
+    if (!reads_catalog()) return;
+    for (CatalogTopic& topic : catalog_->list(from, to))
+        if (!by_id_.contains(topic.id) && !deleted_.contains(topic.id))
+            visit(*state_of(std::move(topic)));
+}
+
+TopicPtr TopicTable::insert(TopicPtr topic) {
     by_name_[topic->name] = topic;
-    by_id_[id] = topic;
-    next_id_ = std::max(next_id_, id + 1);
+    by_id_[topic->id] = topic;
     entry_bytes_ += entry_size(*topic);
     return topic;
 }
 
+void TopicTable::remove(TopicState& topic) {
+    const std::uint32_t id = topic.id;
+    entry_bytes_ -= entry_size(topic);
+    by_name_.erase(topic.name);
+    by_id_.erase(id);
+}
+
+TopicPtr TopicTable::create(std::uint32_t id, std::string_view name) {
+    CatalogTopic created{
+        .id = id, .name = std::string(name), .first_file = file_, .last_file = file_};
+    if (reads_catalog()) changes().created.push_back(created);
+    TopicPtr topic = insert(state_of(std::move(created)));
+    if (reads_catalog()) topic->chain.file = file_;
+    next_id_ = std::max(next_id_, id + 1);
+    ++size_;
+    return topic;
+}
+
 void TopicTable::erase(std::uint32_t id) {
-    const auto it = by_id_.find(id);
-    if (it == by_id_.end()) return;
-    it->second->deleted = true;
-    entry_bytes_ -= entry_size(*it->second);
-    by_name_.erase(it->second->name);
-    by_id_.erase(it);
+    const TopicPtr topic = load(id);
+    if (topic == nullptr) return;
+    topic->deleted = true;
+    remove(*topic);
+    --size_;
+    if (!reads_catalog()) return;
+    deleted_.insert(id);
+    changes().deleted.push_back(id);
+}
+
+// --- catalog ---
+
+void TopicTable::attach(const TopicCatalog& catalog) {
+    catalog_ = &catalog;
+    if (catalog.empty()) return;
+    uses_catalog_ = complete_ = true;
+    catalog_from_ = catalog.first_file();
+    size_ = catalog.size();
+}
+
+void TopicTable::use_catalog() {
+    if (std::exchange(uses_catalog_, true)) return;
+    catalog_from_ = file_;
+    if (catalog_ == nullptr) return;
+    for (const auto& [id, topic] : by_id_) {
+        topic->chain = {.file = file_};
+        changes().created.push_back({.id = id,
+                                     .name = topic->name,
+                                     .log_end = topic->log_end,
+                                     .end_bytes = topic->end_bytes,
+                                     .last_file = file_ - 1});
+    }
+}
+
+TopicChanges& TopicTable::changes() {
+    std::shared_ptr<TopicChanges>& changes = changes_[file_];
+    if (changes == nullptr) changes = std::make_shared<TopicChanges>();
+    return *changes;
+}
+
+std::shared_ptr<const TopicChanges> TopicTable::changes_in(std::uint64_t file) const {
+    const auto found = changes_.find(file);
+    return found == changes_.end() ? std::make_shared<TopicChanges>() : found->second;
+}
+
+void TopicTable::forget_deleted(std::span<const std::uint32_t> ids) {
+    for (const std::uint32_t id : ids) deleted_.erase(id);
+}
+
+std::optional<std::uint32_t> TopicTable::evict(std::uint64_t file, std::uint32_t from,
+                                               std::size_t count) {
+    constexpr long kOwnReferences = 2;
+    for (auto it = by_id_.lower_bound(from); it != by_id_.end(); --count) {
+        if (count == 0) return it->first;
+        const TopicPtr& topic = (it++)->second;
+        // The index chain names the last file in which the topic has changed.
+        const bool unchanged =
+            topic->chain.file <= file || topic->chain.file == IndexBuilder::Chain{}.file;
+        // A call that waits without the lock relies on seeing changes of its topic.
+        if (unchanged && topic.use_count() == kOwnReferences) remove(*topic);
+    }
+    return std::nullopt;
 }
 
 std::shared_ptr<CursorState> TopicTable::cursor(TopicState& topic, std::string_view consumer) {
@@ -159,6 +268,23 @@ std::vector<IndexTopic> TopicTable::index_topics() const {
     return topics;
 }
 
+std::uint64_t TopicTable::empty_snapshot_bytes() {
+    return full_frame_size(kSnapshotPrefix);
+}
+
+void TopicTable::write_empty_snapshot(std::uint64_t wall_ms, const EmitSnapshot& emit) {
+    std::byte body[kSnapshotPrefix];
+    store_le(body, wall_ms);
+    emit(kSnapshotFirst | kSnapshotLast | kSnapshotInCatalog, 0, body);
+}
+
+std::shared_ptr<const FileIndex> TopicTable::finish_index(IndexBuilder&& builder,
+                                                          std::uint32_t epoch,
+                                                          std::uint64_t left_wall_ms) const {
+    if (uses_catalog_) return std::move(builder).finish_sparse(epoch, left_wall_ms);
+    return std::move(builder).finish(epoch, left_wall_ms, index_topics());
+}
+
 Status TopicTable::apply(const Frame& frame) {
     switch (frame.header.type) {
         case FrameType::kBatch: return apply_batch(frame);
@@ -170,7 +296,11 @@ Status TopicTable::apply(const Frame& frame) {
 }
 
 Status TopicTable::apply_batch(const Frame& frame) {
-    const TopicPtr topic = find(frame.header.topic_id);
+    TopicPtr topic = load(frame.header.topic_id);
+    if (topic == nullptr && is_partial_) {
+        topic = create(frame.header.topic_id, "#" + std::to_string(frame.header.topic_id));
+        topic->log_end = frame.header.first_offset;
+    }
     if (topic == nullptr)
         return contradiction(
             frame, "topic #" + std::to_string(frame.header.topic_id) + " was never created");
@@ -188,7 +318,7 @@ Status TopicTable::apply_create(const Frame& frame) {
     const std::string_view name = as_text(frame.body);
     if (name.empty() || name.size() > kMaxName)
         return contradiction(frame, "a topic name of " + std::to_string(name.size()) + " bytes");
-    if (find(frame.header.topic_id) != nullptr || peek(name) != nullptr)
+    if (find(frame.header.topic_id) != nullptr || find(name) != nullptr)
         return contradiction(frame, "topic " + std::string(name) + " exists already");
     create(frame.header.topic_id, name);
     return {};
@@ -201,7 +331,8 @@ Status TopicTable::apply_control(const Frame& frame) {
     if (header.control == ControlKind::kCreateTopic) return apply_create(frame);
     if (header.control == ControlKind::kNone || header.control > ControlKind::kClose)
         return contradiction(frame, "unknown control frame");
-    const TopicPtr topic = find(header.topic_id);
+    const TopicPtr topic = load(header.topic_id);
+    if (topic == nullptr && is_partial_) return {};
     if (topic == nullptr)
         return contradiction(frame,
                              "topic #" + std::to_string(header.topic_id) + " was never created");
@@ -238,8 +369,22 @@ Status TopicTable::apply_control(const Frame& frame) {
     return {};
 }
 
+Status TopicTable::apply_empty_snapshot(const Frame& frame) {
+    if (frame.body.size() != kSnapshotPrefix || frame.header.record_count != 0)
+        return contradiction(frame, "a snapshot that refers to the topic catalog has entries");
+    incoming_.reset();
+    if (!std::exchange(complete_, true)) is_partial_ = true;
+    use_catalog();
+    next_id_ = std::max(next_id_, static_cast<std::uint32_t>(frame.header.first_offset.value));
+    entered_wall_ms_ = load_le<std::uint64_t>(frame.body.data());
+    return {};
+}
+
 Status TopicTable::apply_snapshot(const Frame& frame) {
     const std::uint8_t flags = frame.header.flags;
+    if ((flags & kSnapshotInCatalog) != 0) return apply_empty_snapshot(frame);
+    if (uses_catalog_)
+        return contradiction(frame, "a snapshot lists topics, but the log has a topic catalog");
     if ((flags & kSnapshotFirst) != 0) incoming_ = std::make_unique<TopicTable>();
     if (incoming_ == nullptr || frame.body.size() < kSnapshotPrefix)
         return contradiction(frame, "a snapshot without its beginning");
@@ -251,6 +396,8 @@ Status TopicTable::apply_snapshot(const Frame& frame) {
     if (!body.empty()) return contradiction(frame, "snapshot longer than its entries");
     if ((flags & kSnapshotLast) == 0) return {};
     const std::unique_ptr<TopicTable> whole = std::move(incoming_);
+    whole->catalog_ = catalog_;
+    whole->file_ = file_;
     *this = std::move(*whole);
     complete_ = true;
     return {};
@@ -271,7 +418,7 @@ Status TopicTable::decode_entry(Bytes& body) {
     if (name_length == 0 || body.size() < name_length) return bad;
     const std::string_view name = as_text(take(name_length));
     const auto id = load_le<std::uint32_t>(at);
-    if (find(id) != nullptr || peek(name) != nullptr) return bad;
+    if (find(id) != nullptr || find(name) != nullptr) return bad;
     const TopicPtr topic = create(id, name);
     topic->clean = (flags & kEntryClean) != 0;
     topic->log_start = Offset{load_le<std::uint64_t>(at + 8)};

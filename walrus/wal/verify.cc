@@ -37,11 +37,12 @@ std::string type_name(const FrameHeader& header) {
     return "unknown";
 }
 
-std::string topic_name(const Frame& frame, const TopicTable& table) {
+std::string topic_name(const Frame& frame, const TopicTable& table, const TopicCatalog& catalog) {
     if (frame.header.topic_id == 0) return {};
     if (frame.header.type == FrameType::kControl &&
         frame.header.control == ControlKind::kCreateTopic)
         return std::string(as_text(frame.body));
+    if (const auto topic = catalog.find(frame.header.topic_id)) return topic->name;
     if (const TopicPtr topic = table.find(frame.header.topic_id)) return topic->name;
     return "#" + std::to_string(frame.header.topic_id);
 }
@@ -71,7 +72,7 @@ public:
         dumped.short_form = frame.is_short;
         dumped.opaque = is_opaque(header);
         dumped.from_ring = reader.from_ring();
-        dumped.topic = topic_name(frame, table);
+        dumped.topic = topic_name(frame, table, *shard_.catalog);
         dumped.epoch = header.epoch;
         dumped.first_offset = header.first_offset;
         dumped.record_count = header.record_count;

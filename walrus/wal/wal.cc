@@ -4,6 +4,7 @@
 #include <atomic>
 
 #include "walrus/wal/log_directory.h"
+#include "walrus/wal/many_topics.h"
 #include "walrus/wal/shard.h"
 #include "walrus/wal/space.h"
 
@@ -162,7 +163,11 @@ public:
 
     std::vector<TopicInfo> topics() override {
         std::vector<TopicInfo> all;
-        for (const auto& shard : shards_) shard->add_topics(all);
+        const auto add = [&](const TopicInfo& topic) {
+            all.push_back(topic);
+            return Status{};
+        };
+        for (const auto& shard : shards_) static_cast<void>(shard->for_each_topic(add));
         std::sort(all.begin(), all.end(),
                   [](const TopicInfo& a, const TopicInfo& b) { return a.name < b.name; });
         return all;
@@ -209,6 +214,21 @@ public:
         for (const auto& shard : shards_) shard->add_stats(stats);
         stats.backend = backend_name(backend_);
         return stats;
+    }
+
+    const std::vector<std::unique_ptr<Shard>>& shards() const { return shards_; }
+
+    Status delete_topics(std::span<const std::string> topics) {
+        WALRUS_RETURN_IF_ERROR(check_open());
+        std::vector<Lsn> ends(shards_.size());
+        for (const std::string& topic : topics) {
+            const Result<Lsn> end = shard(topic).start_deleting(topic);
+            if (!end && end.error().code != Errc::kNotFound) return end.error();
+            if (end) ends[shard_of(topic, shards_.size())] = *end;
+        }
+        for (std::size_t i = 0; i < shards_.size(); ++i)
+            if (ends[i] != Lsn{}) WALRUS_RETURN_IF_ERROR(shards_[i]->wait_deleted(ends[i]));
+        return {};
     }
 
     Status space() const {
@@ -318,7 +338,10 @@ Result<std::unique_ptr<Wal>> Wal::open(Options given) {
         config.direct = backend->direct;
         config.mapped = backend->mapped;
         config.uring = backend->uring;
-        config.allow_sorted = [directory = &wal->directory()] { return directory->allow_sorted(); };
+        LogDirectory* const root = &wal->directory();
+        config.allow_sorted = [root] { return root->raise_version(kSortedFormatVersion); };
+        config.allow_catalog = [root] { return root->raise_version(kCatalogFormatVersion); };
+        config.has_catalog = format.version >= kCatalogFormatVersion;
         Result<std::unique_ptr<Shard>> shard = Shard::open(std::move(config));
         if (!shard) return std::move(shard).error();
         wal->add_shard(std::move(*shard));
@@ -329,6 +352,25 @@ Result<std::unique_ptr<Wal>> Wal::open(Options given) {
 // open() makes no other kind.
 Status space_of(const Wal& log) {
     return static_cast<const WalImpl&>(log).space();
+}
+
+void request_topic_catalog(Wal& log) {
+    for (const auto& shard : static_cast<WalImpl&>(log).shards()) shard->request_catalog();
+}
+
+bool has_topic_catalog(const Wal& log) {
+    return std::ranges::all_of(static_cast<const WalImpl&>(log).shards(),
+                               [](const auto& shard) { return shard->has_catalog(); });
+}
+
+Status for_each_topic(Wal& log, const std::function<Status(const TopicInfo&)>& visit) {
+    for (const auto& shard : static_cast<WalImpl&>(log).shards())
+        WALRUS_RETURN_IF_ERROR(shard->for_each_topic(visit));
+    return {};
+}
+
+Status delete_topics(Wal& log, std::span<const std::string> topics) {
+    return static_cast<WalImpl&>(log).delete_topics(topics);
 }
 
 }  // namespace walrus::wal

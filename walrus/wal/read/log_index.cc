@@ -11,7 +11,8 @@ namespace walrus::wal {
 namespace {
 
 // Stored form: header, topics, entries, checksum over all before it.  Little-endian.
-constexpr std::uint64_t kIndexMagic = 0x3158444E494C4157;  // "WALINDX1" in file order.
+constexpr std::uint64_t kIndexMagic = 0x3158444E494C4157;        // "WALINDX1" in file order.
+constexpr std::uint64_t kSparseIndexMagic = 0x3258444E494C4157;  // "WALINDX2"
 constexpr std::size_t kHeaderSize = 48;
 constexpr std::size_t kTopicSize = 32;
 constexpr std::size_t kEntrySize = 24;
@@ -64,15 +65,19 @@ bool by_topic_and_offset(const IndexEntry& a, const IndexEntry& b) {
 }  // namespace
 
 FileIndex::FileIndex(std::uint64_t number, std::uint32_t epoch, std::uint64_t left_wall_ms,
-                     std::vector<IndexTopic> topics, std::vector<IndexEntry> entries)
+                     std::vector<IndexTopic> topics, std::vector<IndexEntry> entries,
+                     bool is_sparse)
     : number_(number),
       epoch_(epoch),
       left_wall_ms_(left_wall_ms),
       topics_(std::move(topics)),
-      entries_(std::move(entries)) {
-    std::sort(topics_.begin(), topics_.end(),
-              [](const IndexTopic& a, const IndexTopic& b) { return a.topic_id < b.topic_id; });
-    std::sort(entries_.begin(), entries_.end(), by_topic_and_offset);
+      entries_(std::move(entries)),
+      is_sparse_(is_sparse) {
+    // A stored index is sorted already.
+    if (!std::ranges::is_sorted(topics_, {}, &IndexTopic::topic_id))
+        std::ranges::sort(topics_, {}, &IndexTopic::topic_id);
+    if (!std::ranges::is_sorted(entries_, by_topic_and_offset))
+        std::sort(entries_.begin(), entries_.end(), by_topic_and_offset);
     // Entries of topics that are gone stay unreachable: no IndexTopic points at them.
     std::size_t at = 0;
     for (IndexTopic& topic : topics_) {
@@ -81,6 +86,16 @@ FileIndex::FileIndex(std::uint64_t number, std::uint32_t epoch, std::uint64_t le
         while (at < entries_.size() && entries_[at].topic_id == topic.topic_id) ++at;
         topic.entry_count = static_cast<std::uint32_t>(at - topic.first_entry);
     }
+}
+
+std::shared_ptr<const FileIndex> FileIndex::with_links(
+    const std::function<std::uint64_t(std::uint32_t topic_id)>& previous_distance) const {
+    auto linked = std::make_shared<FileIndex>(*this);
+    // A distance that is too short only makes a search visit more files.
+    for (IndexTopic& topic : linked->topics_)
+        topic.previous_distance = static_cast<std::uint32_t>(
+            std::min<std::uint64_t>(previous_distance(topic.topic_id), 0xFFFF'FFFF));
+    return linked;
 }
 
 const IndexTopic* FileIndex::find(std::uint32_t topic_id) const {
@@ -125,6 +140,7 @@ bool FileIndex::agrees_with(const FileIndex& rebuilt) const {
         return !stretch.end || (stretch.lsn <= entry.lsn && entry.lsn < *stretch.end);
     };
     if (number_ != rebuilt.number_ || epoch_ != rebuilt.epoch_ ||
+        is_sparse_ != rebuilt.is_sparse_ ||
         !std::equal(topics_.begin(), topics_.end(), rebuilt.topics_.begin(), rebuilt.topics_.end(),
                     same_topic))
         return false;
@@ -139,7 +155,7 @@ std::vector<std::byte> FileIndex::encode() const {
         kHeaderSize + topics_.size() * kTopicSize + entries_.size() * kEntrySize;
     std::vector<std::byte> bytes(used + sizeof(std::uint32_t));
     std::byte* at = bytes.data();
-    store_le(at, kIndexMagic);
+    store_le(at, is_sparse_ ? kSparseIndexMagic : kIndexMagic);
     store_le(at + 8, number_);
     store_le(at + 16, epoch_);
     store_le(at + 20, kFormatVersion);
@@ -151,6 +167,7 @@ std::vector<std::byte> FileIndex::encode() const {
         store_le(at, topic.topic_id);
         store_le(at + 4, topic.entry_count);
         store_le(at + 8, topic.first_entry);
+        store_le(at + 12, topic.previous_distance);
         store_le(at + 16, topic.end_offset.value);
         store_le(at + 24, topic.end_bytes);
         at += kTopicSize;
@@ -174,7 +191,8 @@ Result<std::shared_ptr<const FileIndex>> FileIndex::decode(Bytes bytes, std::uin
     if (bytes.size() < kHeaderSize + sizeof(std::uint32_t)) return damaged("too short");
     const std::size_t used = bytes.size() - sizeof(std::uint32_t);
     const std::byte* at = bytes.data();
-    if (load_le<std::uint64_t>(at) != kIndexMagic) return damaged("bad magic");
+    const bool is_sparse = load_le<std::uint64_t>(at) == kSparseIndexMagic;
+    if (!is_sparse && load_le<std::uint64_t>(at) != kIndexMagic) return damaged("bad magic");
     if (load_le<std::uint32_t>(at + used) != crc32c(bytes.first(used)))
         return damaged("checksum mismatch");
     const bool made_for_it =
@@ -191,6 +209,7 @@ Result<std::shared_ptr<const FileIndex>> FileIndex::decode(Bytes bytes, std::uin
     std::vector<IndexTopic> topics(topic_count);
     for (IndexTopic& topic : topics) {
         topic.topic_id = load_le<std::uint32_t>(at);
+        topic.previous_distance = load_le<std::uint32_t>(at + 12);
         topic.end_offset = Offset{load_le<std::uint64_t>(at + 16)};
         topic.end_bytes = load_le<std::uint64_t>(at + 24);
         at += kTopicSize;
@@ -204,7 +223,7 @@ Result<std::shared_ptr<const FileIndex>> FileIndex::decode(Bytes bytes, std::uin
         at += kEntrySize;
     }
     return std::shared_ptr<const FileIndex>(std::make_shared<FileIndex>(
-        number, epoch, left_wall_ms, std::move(topics), std::move(entries)));
+        number, epoch, left_wall_ms, std::move(topics), std::move(entries), is_sparse));
 }
 
 std::uint32_t IndexBuilder::jump_from(std::uint32_t previous) const {
@@ -216,6 +235,13 @@ std::uint32_t IndexBuilder::jump_from(std::uint32_t previous) const {
 
 void IndexBuilder::add(Chain& chain, const IndexedFrame& frame) {
     if (chain.file != number_) chain = Chain{number_, 0};
+    if (chain.totals == 0) {
+        totals_.emplace_back().topic_id = frame.topic_id;
+        chain.totals = static_cast<std::uint32_t>(totals_.size());
+    }
+    IndexTopic& totals = totals_[chain.totals - 1];
+    totals.end_offset = frame.offset + frame.record_count;
+    totals.end_bytes += frame.end - frame.lsn;
     if (chain.last != 0) {
         IndexEntry& last = nodes_[chain.last - 1].entry;
         if (belongs_to(last, frame)) {
@@ -256,14 +282,23 @@ bool IndexBuilder::locate(const Chain& chain, Offset offset, std::uint64_t bytes
     return true;
 }
 
-std::shared_ptr<const FileIndex> IndexBuilder::finish(std::uint32_t epoch,
-                                                      std::uint64_t left_wall_ms,
-                                                      std::vector<IndexTopic> topics) && {
+std::vector<IndexEntry> IndexBuilder::entries() const {
     std::vector<IndexEntry> entries;
     entries.reserve(nodes_.size());
     for (const Node& each : nodes_) entries.push_back(each.entry);
-    return std::make_shared<FileIndex>(number_, epoch, left_wall_ms, std::move(topics),
-                                       std::move(entries));
+    return entries;
+}
+
+std::shared_ptr<const FileIndex> IndexBuilder::finish(std::uint32_t epoch,
+                                                      std::uint64_t left_wall_ms,
+                                                      std::vector<IndexTopic> topics) && {
+    return std::make_shared<FileIndex>(number_, epoch, left_wall_ms, std::move(topics), entries());
+}
+
+std::shared_ptr<const FileIndex> IndexBuilder::finish_sparse(std::uint32_t epoch,
+                                                             std::uint64_t left_wall_ms) && {
+    return std::make_shared<FileIndex>(number_, epoch, left_wall_ms, std::move(totals_), entries(),
+                                       true);
 }
 
 std::shared_ptr<const FileIndex> IndexCache::find(std::uint64_t number) {

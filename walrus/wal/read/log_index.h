@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <memory>
 #include <mutex>
@@ -49,6 +50,7 @@ struct IndexedFrame {
     Lsn lsn;
     Lsn end;
     bool is_short = false;  // It continues the frame before it, so nobody may enter there.
+    std::uint32_t record_count = 1;
 };
 
 // What a file knows about a topic that existed when the file was left.
@@ -57,21 +59,33 @@ struct IndexTopic {
     std::uint32_t entry_count = 0;  // Of this topic in this file.
     std::uint32_t first_entry = 0;  // In the entries, which are sorted by topic and offset.
     Offset end_offset;              // The topic's log end when the file was left.
-    std::uint64_t end_bytes = 0;    // Bytes ever appended to the topic by then.
+    // Bytes ever appended to the topic by then.  A sparse index counts only those in its own file.
+    std::uint64_t end_bytes = 0;
+    // In a sparse index, the topic's previous records are this many WAL files before the first file
+    // of the volume.  0 means that this is not known.
+    std::uint32_t previous_distance = 0;
 };
 
 // A left file's index.  Immutable, so any thread may read it.
 class FileIndex {
 public:
     FileIndex(std::uint64_t number, std::uint32_t epoch, std::uint64_t left_wall_ms,
-              std::vector<IndexTopic> topics, std::vector<IndexEntry> entries);
+              std::vector<IndexTopic> topics, std::vector<IndexEntry> entries,
+              bool is_sparse = false);
+
+    // Returns true if the index lists only the topics that have records in its file, as in a log
+    // with a topic catalog.  Other indexes list all topics that existed.
+    bool is_sparse() const { return is_sparse_; }
+    // Returns a copy of a sparse index in which each topic has the given previous_distance.
+    std::shared_ptr<const FileIndex> with_links(
+        const std::function<std::uint64_t(std::uint32_t topic_id)>& previous_distance) const;
 
     std::uint64_t number() const { return number_; }
     std::uint32_t epoch() const { return epoch_; }  // Of the file's header.
     std::uint64_t left_wall_ms() const { return left_wall_ms_; }
     const std::vector<IndexTopic>& topics() const { return topics_; }
 
-    // Null: the topic did not exist when the file was left.
+    // Returns null if the index does not list the topic.
     const IndexTopic* find(std::uint32_t topic_id) const;
     // Of one of topics(), in order.
     std::span<const IndexEntry> entries(const IndexTopic& topic) const {
@@ -96,6 +110,7 @@ private:
     std::uint64_t left_wall_ms_;
     std::vector<IndexTopic> topics_;  // Sorted by topic_id.
     std::vector<IndexEntry> entries_;
+    bool is_sparse_;
 };
 
 // The index of the file that is being written.  The shard's lock guards it.
@@ -109,13 +124,17 @@ public:
     // topic's slot for this builder.
     struct Chain {
         std::uint64_t file = ~std::uint64_t{0};
-        std::uint32_t last = 0;  // 1 + position of the topic's last entry.
+        std::uint32_t last = 0;    // 1 + position of the topic's last entry.
+        std::uint32_t totals = 0;  // 1 + position of the topic's totals.
     };
     void add(Chain& chain, const IndexedFrame& frame);
     bool locate(const Chain& chain, Offset offset, std::uint64_t bytes, Stretches& out) const;
     // Sorts the entries under the topics' totals as of now.
     std::shared_ptr<const FileIndex> finish(std::uint32_t epoch, std::uint64_t left_wall_ms,
                                             std::vector<IndexTopic> topics) &&;
+    // Sorts the entries into a sparse index.
+    std::shared_ptr<const FileIndex> finish_sparse(std::uint32_t epoch,
+                                                   std::uint64_t left_wall_ms) &&;
 
 private:
     // An entry among those of its topic.  Numbers are 1 + position; 0: none.
@@ -130,9 +149,11 @@ private:
     };
     const Node& node(std::uint32_t number) const { return nodes_[number - 1]; }
     std::uint32_t jump_from(std::uint32_t previous) const;
+    std::vector<IndexEntry> entries() const;
 
     std::uint64_t number_;
     std::vector<Node> nodes_;
+    std::vector<IndexTopic> totals_;  // One for each topic with records in this file.
 };
 
 // Indexes of left files, up to a budget of bytes; the least recently used go first.  Thread-safe.

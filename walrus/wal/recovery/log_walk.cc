@@ -82,6 +82,11 @@ Result<OfflineShard> OfflineShard::open(const OfflineLog& log, std::uint32_t num
         copy_ring(log.env(), env::join_path(shard.directory, kRingFileName));
     if (!ring) return std::move(ring).error();
     shard.ring = std::move(*ring);
+    shard.catalog = std::make_unique<TopicCatalog>(log.env(), shard.directory);
+    shard.catalog_status = shard.catalog->load(true);
+    if (shard.catalog_status) shard.catalog_status = check_catalog(*shard.files, *shard.catalog);
+    if (!shard.catalog_status && !is_damage(shard.catalog_status.error().code))
+        return shard.catalog_status.error();
     return shard;
 }
 
@@ -145,7 +150,7 @@ Result<LogWalk::Step> LogWalk::enter_file() {
     if (builder_ != nullptr) {
         const Result<std::shared_ptr<LogFile>> file = files_.open_file(builder_->number());
         if (!file) return file.error();
-        visitor_.left(*std::move(*builder_).finish((*file)->epoch, 0, table_.index_topics()));
+        visitor_.left(*table_.finish_index(std::move(*builder_), (*file)->epoch, 0));
         builder_.reset();
     }
     if (number > files_.last()) return Step::kFrame;
@@ -197,7 +202,7 @@ Status LogWalk::apply(const Frame& frame) {
     const bool snapshot_end = frame.header.type == FrameType::kControl &&
                               frame.header.control == ControlKind::kSnapshot &&
                               (frame.header.flags & kSnapshotLast) != 0;
-    const bool known = table_.complete();
+    const bool known = table_.complete() && (frame.header.flags & kSnapshotInCatalog) == 0;
     const std::vector<IndexTopic> before =
         snapshot_end && known ? table_.index_topics() : std::vector<IndexTopic>{};
     WALRUS_RETURN_IF_ERROR(table_.apply(frame));

@@ -46,6 +46,8 @@ struct OfflineShard {
     std::string directory;
     std::unique_ptr<LogFiles> files;        // Offline.
     std::unique_ptr<env::MappedRing> ring;  // Null: there is none.
+    std::unique_ptr<TopicCatalog> catalog;  // Empty if the log has none.
+    Status catalog_status;  // kCorruption if the catalog prevents the log from opening.
 };
 
 // What a walk finds, in log order.

@@ -122,6 +122,7 @@ std::optional<Lsn> snapshot_durable_upto(LogFiles& files, std::uint64_t number) 
         if (!may_precede_snapshot(frame) || !table.apply(frame)) return std::nullopt;
         durable = std::max(durable, frame.header.durable_upto);
     }
+    if (table.is_partial()) return std::nullopt;
     return durable;
 }
 
@@ -145,8 +146,7 @@ public:
 
     Status apply(const Frame& frame) {
         const std::uint64_t number = files_.number_of(frame.header.lsn);
-        if (out_.builder == nullptr || out_.builder->number() != number)
-            WALRUS_RETURN_IF_ERROR(enter(number));
+        WALRUS_RETURN_IF_ERROR(enter(number));
         WALRUS_RETURN_IF_ERROR(out_.table.apply(frame));
         if (frame.header.type == FrameType::kControl &&
             frame.header.control == ControlKind::kSnapshot &&
@@ -160,19 +160,21 @@ public:
     // `number` is the last file whose snapshot was found whole.
     bool has_snapshot(std::uint64_t number) const { return snapshot_file_ == number; }
 
-private:
+    // Closes the index of the previous file, unless the replay is in file `number` already.
     Status enter(std::uint64_t number) {
+        if (out_.builder != nullptr && out_.builder->number() == number) return {};
         if (out_.builder != nullptr) {
             const Result<std::shared_ptr<LogFile>> file = files_.open_file(out_.builder->number());
             if (!file) return file.error();
-            out_.left.push_back(
-                std::move(*out_.builder)
-                    .finish((*file)->epoch, clock_.wall_ms(), out_.table.index_topics()));
+            out_.left.push_back(out_.table.finish_index(std::move(*out_.builder), (*file)->epoch,
+                                                        clock_.wall_ms()));
         }
         out_.builder = std::make_unique<IndexBuilder>(number);
+        out_.table.enter_file(number);
         return {};
     }
 
+private:
     LogFiles& files_;
     RecoveredLog& out_;
     Clock& clock_;
@@ -212,8 +214,23 @@ Result<FormerRing> map_former_ring(env::Env& env, const std::string& path) {
     return former;
 }
 
-Result<RecoveredLog> recover(LogFiles& files, env::MappedRing* ring, Clock& clock) {
+Status check_catalog(const LogFiles& files, const TopicCatalog& catalog) {
+    const std::uint64_t next = catalog.next_file();
+    if (catalog.empty() || (!files.empty() && files.first() <= next && next <= files.last()))
+        return {};
+    return Error{Errc::kCorruption, catalog.path() +
+                                        ": the topic catalog is valid only up to the WAL file " +
+                                        log_file_name(next) +
+                                        ", which does not exist; restore the log from a replica"};
+}
+
+Result<RecoveredLog> recover(LogFiles& files, env::MappedRing* ring, Clock& clock,
+                             const TopicCatalog* catalog) {
     RecoveredLog out;
+    if (catalog != nullptr) {
+        WALRUS_RETURN_IF_ERROR(check_catalog(files, *catalog));
+        out.table.attach(*catalog);
+    }
     if (files.empty()) {
         out.needs_snapshot = true;
         return out;
@@ -222,7 +239,8 @@ Result<RecoveredLog> recover(LogFiles& files, env::MappedRing* ring, Clock& cloc
     LogWindow window(files);
     TailCopy tail(files, window);
     Replay replay(files, out, clock);
-    const std::uint64_t first_scanned = scan_start(files);
+    const std::uint64_t first_scanned =
+        out.table.uses_catalog() ? catalog->next_file() : scan_start(files);
     reader.seek_file(first_scanned);
     for (;;) {
         Frame frame;
@@ -236,6 +254,9 @@ Result<RecoveredLog> recover(LogFiles& files, env::MappedRing* ring, Clock& cloc
     out.end = reader.lsn();
     out.epoch = reader.epoch();
     out.scanned_bytes = reader.bytes_read();
+    if (out.table.is_partial())
+        return Error{Errc::kCorruption,
+                     files.config().directory + ": the topic catalog is missing or corrupt"};
     if (!out.table.complete() && files.first() != 0)
         return Error{Errc::kCorruption,
                      files.config().directory + ": no WAL file begins with a complete topic table"};
@@ -254,8 +275,7 @@ Result<RecoveredLog> recover(LogFiles& files, env::MappedRing* ring, Clock& cloc
     }
     if (!written) out.unwritten = std::move(tail).take();
     if (files.last() > end_file) WALRUS_RETURN_IF_ERROR(files.discard_from(end_file + 1));
-    if (out.builder == nullptr || out.builder->number() != end_file)
-        out.builder = std::make_unique<IndexBuilder>(end_file);
+    WALRUS_RETURN_IF_ERROR(replay.enter(end_file));
     return out;
 }
 
@@ -285,7 +305,7 @@ Result<std::shared_ptr<const FileIndex>> rebuild_sorted_index(LogFiles& files,
     } while (files.number_of(reader.lsn()) == number);
     const Result<std::shared_ptr<LogFile>> file = files.open_file(number);
     if (!file) return file.error();
-    return std::move(builder).finish((*file)->epoch, table.entered_wall_ms(), table.index_topics());
+    return table.finish_index(std::move(builder), (*file)->epoch, table.entered_wall_ms());
 }
 
 }  // namespace
@@ -308,7 +328,7 @@ Result<std::shared_ptr<const FileIndex>> rebuild_index(LogFiles& files, std::uin
         if (files.number_of(reader.lsn()) != number) {
             const Result<std::shared_ptr<LogFile>> file = files.open_file(number);
             if (!file) return file.error();
-            return std::move(builder).finish((*file)->epoch, left_wall_ms, table.index_topics());
+            return table.finish_index(std::move(builder), (*file)->epoch, left_wall_ms);
         }
     }
     // It may have been recycled while it was read.

@@ -1,9 +1,10 @@
 // Recovery: from what a shard's directory holds to where its log ends and what it means.
 //
 // The scan begins at the newest file that is known to begin below the durable mark (every file
-// begins with the whole topic table) and ends at the first place that holds no valid frame, in the
-// log files or in the ring.  If a later frame proves that this place had been durable, it is damage
-// to acknowledged data and nothing is changed; otherwise it is a torn tail and the log ends there.
+// begins with the whole topic table), or at the first file that the topic catalog lacks, and ends
+// at the first place that holds no valid frame, in the log files or in the ring.  If a later frame
+// proves that this place had been durable, it is damage to acknowledged data and nothing is
+// changed; otherwise it is a torn tail and the log ends there.
 #pragma once
 
 #include <cstdint>
@@ -46,7 +47,12 @@ Result<FormerRing> map_former_ring(env::Env& env, const std::string& path);
 // and once more what they may have in caches only; syncs it, and gives up files made ready behind
 // the end.
 // kCorruption: acknowledged data is damaged; the message says where; nothing was changed.
-Result<RecoveredLog> recover(LogFiles& files, env::MappedRing* ring, Clock& clock);
+// `catalog` is the loaded topic catalog, and must outlive the table in the result.
+Result<RecoveredLog> recover(LogFiles& files, env::MappedRing* ring, Clock& clock,
+                             const TopicCatalog* catalog = nullptr);
+
+// Fails with kCorruption if a WAL file that the catalog lacks does not exist any more.
+Status check_catalog(const LogFiles& files, const TopicCatalog& catalog);
 
 // What was found wrong at the reader's place after Next::kEnd: where, and what proves it.
 // Ok when nothing proves that it had been acknowledged.

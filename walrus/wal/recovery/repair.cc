@@ -99,6 +99,11 @@ Status remove_copies(env::Env& env, const OfflineShard& shard, std::uint64_t fir
 Status cut_shard(env::Env& env, OfflineShard& shard, const Cut& cut) {
     LogFiles& files = *shard.files;
     const std::uint64_t number = files.number_of(cut.lsn);
+    if (!shard.catalog->empty() && cut.lsn <= files.base(shard.catalog->next_file()))
+        return Error{Errc::kUnsupported,
+                     cut.file +
+                         ": cannot truncate the log here, because its topic catalog "
+                         "describes later records; restore the log from a replica"};
     if (cut.lsn > files.base(files.first())) {
         RingSaver saver(env, shard, cut.lsn);
         WALRUS_RETURN_IF_ERROR(LogWalk(shard, saver).run(files.first()));
@@ -131,6 +136,7 @@ Result<VerifyReport> repair(const Options& options) {
         if (!shard) return std::move(shard).error();
         const std::size_t cuts_before = report.cuts.size();
         WALRUS_RETURN_IF_ERROR(check_shard((*log)->env(), *shard, report));
+        WALRUS_RETURN_IF_ERROR(shard->catalog_status);
         if (report.cuts.size() > cuts_before)
             WALRUS_RETURN_IF_ERROR(cut_shard((*log)->env(), *shard, report.cuts.back()));
     }

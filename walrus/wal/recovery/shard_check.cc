@@ -9,12 +9,13 @@ namespace {
 class ShardCheck final : public WalkVisitor {
 public:
     ShardCheck(env::Env& env, OfflineShard& shard, VerifyReport& report)
-        : env_(env), shard_(shard), report_(report) {}
+        : env_(env), shard_(shard), report_(report), first_log_file_(shard.files->first()) {}
 
     bool frame(const Frame& frame, const LogReader&, const TopicTable&) override {
         ++report_.frames;
         report_.bytes += frame.size;
         if (frame.header.type == FrameType::kBatch) report_.records += frame.header.record_count;
+        if (frame.header.type == FrameType::kControl) note_control(frame.header);
         return true;
     }
 
@@ -48,7 +49,12 @@ public:
     Status finish() {
         WALRUS_RETURN_IF_ERROR(trouble_);
         WALRUS_RETURN_IF_ERROR(look_for_stray_indexes());
-        report_.topics += topics_;
+        const TopicCatalog& catalog = *shard_.catalog;
+        report_.topics += catalog.empty() ? topics_ : catalog.size() + created_ - deleted_;
+        if (!shard_.catalog_status)
+            report_catalog(shard_.catalog_status.error().message);
+        else if (catalog.empty() && needs_catalog_ && !has_last_table_)
+            report_catalog("the topic catalog is missing or corrupt");
         if (!cut_) return {};
         for (const auto& [topic, lost_end] : lost_) {
             const auto kept = kept_.find(topic);
@@ -60,6 +66,23 @@ public:
     }
 
 private:
+    // Counts the changes that the catalog lacks, and notes whether recovery can do without it.
+    void note_control(const FrameHeader& header) {
+        const std::uint64_t number = shard_.files->number_of(header.lsn);
+        if (shard_.files->is_sorted(number)) return;
+        if (header.control == ControlKind::kSnapshot && number >= first_log_file_) {
+            const bool in_catalog = (header.flags & kSnapshotInCatalog) != 0;
+            (in_catalog ? needs_catalog_ : has_last_table_) = true;
+        }
+        if (number < shard_.catalog->next_file()) return;
+        created_ += header.control == ControlKind::kCreateTopic ? 1 : 0;
+        deleted_ += header.control == ControlKind::kDeleteTopic ? 1 : 0;
+    }
+
+    void report_catalog(const std::string& what) {
+        report_.damage.push_back({shard_.number, shard_.catalog->path(), 0, Lsn{}, true, what});
+    }
+
     void begin_cut(const Damage& damage, bool head, const TopicTable& table) {
         const std::uint64_t number = shard_.files->number_of(damage.lsn);
         cut_.emplace();
@@ -120,9 +143,14 @@ private:
     env::Env& env_;
     OfflineShard& shard_;
     VerifyReport& report_;
+    const std::uint64_t first_log_file_;  // Recovery reads no earlier file.
     Status trouble_;
     std::set<std::uint64_t> left_;
     std::uint64_t topics_ = 0;
+    std::uint64_t created_ = 0;
+    std::uint64_t deleted_ = 0;
+    bool needs_catalog_ = false;
+    bool has_last_table_ = false;
     std::optional<Cut> cut_;
     std::map<std::string, Offset> kept_;  // Ends at the cut,
     std::map<std::string, Offset> lost_;  // and behind it.

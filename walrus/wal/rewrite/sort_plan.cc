@@ -98,7 +98,7 @@ VolumeUse use_of(const FileIndex& index, const FileIndex* before, std::uint64_t 
 
 SortChoice choose_volumes(const std::vector<Volume>& volumes,
                           const std::vector<std::optional<VolumeUse>>& uses,
-                          std::uint64_t file_size, bool space_only) {
+                          std::uint64_t file_size, bool space_only, std::uint64_t catalog_from) {
     WALRUS_ASSERT(volumes.size() == uses.size());
     const auto wanted = [&](std::size_t i) {
         if (!uses[i]) return false;
@@ -116,6 +116,8 @@ SortChoice choose_volumes(const std::vector<Volume>& volumes,
         SortChoice choice{i, i + 1, waiting_bytes};
         std::uint64_t live_bytes = uses[i]->live_bytes;
         const auto join = [&](std::size_t other) {
+            if ((volumes[other].first < catalog_from) != (volumes[i].first < catalog_from))
+                return false;
             if (!may_join(other) || choice.end - choice.begin >= kMostSources ||
                 live_bytes + uses[other]->live_bytes > file_size / 2)
                 return false;

@@ -100,23 +100,27 @@ Status SortedWriter::add(const SortedFrame& frame) {
     }
     run_ = ShortContext{epoch_, lsn(), frame.topic_id, frame.first_offset + frame.record_count};
     index_.add(chains_[frame.topic_id],
-               {frame.topic_id, frame.first_offset, begin, lsn(), is_short});
+               {frame.topic_id, frame.first_offset, begin, lsn(), is_short, frame.record_count});
     return {};
 }
 
-Result<std::shared_ptr<const FileIndex>> SortedWriter::finish(const TopicTable& topics,
+Result<std::shared_ptr<const FileIndex>> SortedWriter::finish(const TopicTable* topics,
                                                               std::uint64_t left_wall_ms) {
     Status status;
-    topics.write_snapshot(left_wall_ms, [&](std::uint8_t flags, std::uint32_t count, Bytes body) {
+    const auto emit = [&](std::uint8_t flags, std::uint32_t count, Bytes body) {
         FrameHeader header;
         header.type = FrameType::kControl;
         header.control = ControlKind::kSnapshot;
         header.flags = flags;
         header.record_count = count;
-        header.first_offset = Offset{topics.next_id()};
+        header.first_offset = Offset{topics == nullptr ? 0 : topics->next_id()};
         header.body_crc = crc32c(body);
         if (status) status = put_full(header, body);
-    });
+    };
+    if (topics == nullptr)
+        TopicTable::write_empty_snapshot(left_wall_ms, emit);
+    else
+        topics->write_snapshot(left_wall_ms, emit);
     WALRUS_RETURN_IF_ERROR(status);
     FrameHeader seal;
     seal.type = FrameType::kSeal;
@@ -129,7 +133,8 @@ Result<std::shared_ptr<const FileIndex>> SortedWriter::finish(const TopicTable& 
     WALRUS_RETURN_IF_ERROR(flush());
     if (!defect_on(Defect::kSortedUnsynced)) WALRUS_RETURN_IF_ERROR(file_->sync_data());
     file_.reset();
-    return std::move(index_).finish(epoch_, left_wall_ms, topics.index_topics());
+    if (topics == nullptr) return std::move(index_).finish_sparse(epoch_, left_wall_ms);
+    return std::move(index_).finish(epoch_, left_wall_ms, topics->index_topics());
 }
 
 }  // namespace walrus::wal

@@ -40,8 +40,9 @@ public:
     // Frames of a topic in order of their offsets, without other topics between them where that
     // can be.  kTooLarge: the file is full; it is of no use then.
     Status add(const SortedFrame& frame);
-    // Writes the rest, whole and durable, and returns the index.
-    Result<std::shared_ptr<const FileIndex>> finish(const TopicTable& topics,
+    // Writes the rest, whole and durable, and returns the index.  Without `topics`, the file ends
+    // with an empty snapshot and its index is sparse.
+    Result<std::shared_ptr<const FileIndex>> finish(const TopicTable* topics,
                                                     std::uint64_t left_wall_ms);
 
 private:

@@ -40,9 +40,11 @@ Result<bool> Sorter::step() {
         writing_ = true;
         return false;
     }
-    const auto index = writer_.finish(job_.topics, job_.left_wall_ms);
+    const auto index = writer_.finish(job_.links ? nullptr : &job_.topics, job_.left_wall_ms);
     if (!index) return index.error();
     index_ = *index;
+    if (job_.links)
+        index_ = index_->with_links([&](std::uint32_t id) { return job_.links->at(id); });
     return true;
 }
 
@@ -69,12 +71,15 @@ Status Sorter::read_some() {
     return {};
 }
 
+bool Sorter::is_live(const FrameHeader& batch) const {
+    if (job_.links) return job_.links->contains(batch.topic_id);
+    const TopicPtr topic = job_.topics.find(batch.topic_id);
+    return topic != nullptr && batch.first_offset + batch.record_count > topic->log_start;
+}
+
 Status Sorter::keep(const Frame& frame) {
     const FrameHeader& header = frame.header;
-    if (header.type != FrameType::kBatch) return {};
-    const TopicPtr topic = job_.topics.find(header.topic_id);
-    if (topic == nullptr || header.first_offset + header.record_count <= topic->log_start)
-        return {};
+    if (header.type != FrameType::kBatch || !is_live(header)) return {};
     Item item;
     item.frame.topic_id = header.topic_id;
     item.frame.record_count = header.record_count;

@@ -7,6 +7,8 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <unordered_map>
 #include <vector>
 
 #include "walrus/base/result.h"
@@ -25,6 +27,9 @@ struct SortJob {
     // The topics that are kept, with their ends as of the last source.  What ends at or before a
     // topic's log start is left out.
     TopicTable topics;
+    // Replaces `topics` if the sources have sparse indexes.  It maps the id of each topic that is
+    // kept to its IndexTopic::previous_distance in the new file.
+    std::optional<std::unordered_map<std::uint32_t, std::uint64_t>> links;
     std::uint64_t left_wall_ms = 0;  // When the last source was left.
     std::uint64_t memory_bytes = 0;
     std::uint64_t source_bytes = 0;  // What the sources take on the disk.
@@ -54,6 +59,7 @@ private:
     Sorter(LogFiles& files, LogFiles::NewSorted file, SortJob job);
     Status read_some();
     Status write_some();
+    bool is_live(const FrameHeader& batch) const;
     Status keep(const Frame& frame);
     bool is_full() const {
         return memory_.size() + items_.size() * sizeof(Item) >= job_.memory_bytes;
