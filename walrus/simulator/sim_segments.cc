@@ -78,10 +78,17 @@ Status SimSegments::open() {
     node.boot = boot_;
     node.disk = self_.disk;
     auto copies = store_->take_restored();
-    options_.watcher->restored(self_, copies);
-    if (options_.trace != nullptr) options_.trace->restored(self_, copies);
+    std::vector<cluster::RetiredReplica> retired = store_->take_retired();
+    auto all = copies;
+    for (cluster::RetiredReplica& each : retired) {
+        all[each.key] = {.promised = each.promised, .trusted = each.end};
+        each.lossy = each.lossy || options_.forgets;
+    }
+    options_.watcher->restored(self_, all);
+    if (options_.trace != nullptr) options_.trace->restored(self_, all);
     if (options_.forgets) WALRUS_RETURN_IF_ERROR(forget(copies));
-    node_ = std::make_unique<cluster::SegmentNode>(node, state(), std::move(copies));
+    node_ = std::make_unique<cluster::SegmentNode>(node, state(), std::move(copies),
+                                                   std::move(retired));
     metadata_.set_segments(this);
     node_->metadata_replaced();
     handled();
@@ -117,6 +124,8 @@ void SimSegments::tick() {
     ++ticks_;
     if (ticks_ % kRegisterTicks == 0) register_self();
     if (ticks_ % kMaintainTicks == 0) {
+        // The formats are private to a broker, so one run can cover the old and the new ones.
+        if (self_.node % 2 == 1) store_->allow_version3();
         const Status maintained = store_->maintain();
         if (!maintained) return host_.fail(maintained.error());
     }
@@ -165,6 +174,7 @@ void SimSegments::take(cluster::Output output) {
         if (options_.trace != nullptr) options_.trace->sent(message);
         host_.send(channel_, message.to, cluster::encode(message));
     }
+    for (const cluster::SegmentKey& key : output.retired) store_->retire(key);
     for (const cluster::DiskWrite& write : output.writes) {
         options_.watcher->submitted(self_, write);
         if (options_.trace != nullptr) options_.trace->submitted(self_, write);

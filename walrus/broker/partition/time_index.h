@@ -20,7 +20,7 @@ namespace walrus::broker {
 // stretch, of which there are at most kMaxStretches: in a longer log they are longer.
 class TimeIndex {
 public:
-    static constexpr std::uint64_t kStretchBytes = 256 << 10;
+    static constexpr std::uint64_t kStretchBytes = 2 << 20;
     static constexpr std::size_t kMaxStretches = 4096;
 
     struct Stretch {

@@ -10,8 +10,8 @@
 namespace walrus::broker {
 namespace {
 
-// A stretch at first; more and more where the index knows nothing.
-constexpr std::uint64_t kFirstRead = TimeIndex::kStretchBytes;
+// A part of a stretch at first; more and more where the index knows nothing.
+constexpr std::uint64_t kFirstRead = TimeIndex::kStretchBytes / 8;
 constexpr std::uint64_t kMostRead = 4 * kFirstRead;
 
 class TimeSearch : public std::enable_shared_from_this<TimeSearch> {

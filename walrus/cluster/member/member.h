@@ -46,6 +46,7 @@ struct MemberOptions {
     std::uint64_t producer_id_expiration_ms = 86'400'000;  // As in cluster::SegmentNodeOptions.
     std::uint64_t ring_size_bytes = 32 << 20;              // Of the records' log.
     std::uint64_t log_file_bytes = 64 << 20;
+    std::uint64_t max_segment_replicas = replica_store::kDefaultMaxSegmentReplicas;
     std::uint32_t sort_percent = 10;       // As in wal::Options.
     std::uint64_t sync_interval_ms = 200;  // For the durability class os-interval.
     wal::Backend backend = wal::Backend::kAuto;

@@ -12,7 +12,9 @@ namespace {
 
 class MemberReplicaLimitTest : public ::testing::Test {
 protected:
+    // Below cluster version 3 the ring sets the limit, which is 218.
     MemberReplicaLimitTest() {
+        members_.defaults().max_segment_replicas = 400;
         members_.defaults().ring_size_bytes = 64 << 10;
         members_.defaults().log_file_bytes = 64 << 10;
     }
@@ -38,6 +40,7 @@ protected:
 
 // Each restart fences more empty segments than the reserve above the limit can hold.
 TEST_F(MemberReplicaLimitTest, RestartsAtTheLimitKeepEveryPartitionReadable) {
+    members_.defaults().max_cluster_version = cluster::kClusterVersion2;
     ASSERT_TRUE(members_.make_cluster({1}));
     std::vector<cluster::TopicId> topics;
     topics.reserve(121);
@@ -61,6 +64,7 @@ TEST_F(MemberReplicaLimitTest, DeletingATopicReturnsItsCapacityOnEveryBroker) {
     const cluster::TopicId other = members_.create_topic(1, "other", triple_config());
     ASSERT_TRUE(members_.append(other, "before"));
     const cluster::TopicId full = fill(triple_config());
+    EXPECT_GE(members_[1].replica_usage().replicas, 400U);
     // The open segment of the other topic is stored already, so it needs no capacity.
     EXPECT_TRUE(members_[1].check_replica_capacity(*members_[1].state().topic(other)));
 

@@ -36,6 +36,11 @@ const std::vector<cluster::Batch>* batches_of(const cluster::Message& message) {
     return read != nullptr ? &read->batches : nullptr;
 }
 
+std::string_view limit_setting(const replica_store::ReplicaUsage& usage) {
+    return usage.is_limited_by_wal ? "the cluster version to 3, or ring_size_bytes"
+                                   : "max_segment_replicas";
+}
+
 }  // namespace
 
 SegmentHost::SegmentHost(SegmentHostOptions options, const cluster::ClusterState& state,
@@ -57,13 +62,15 @@ Status SegmentHost::open_all() {
     cluster::SegmentNodeOptions node = options_.node;
     node.disk = store_->disk();
     node.leader.max_batch_bytes = max_batch_bytes(options_.store.ring_size_bytes);
-    node_ = std::make_unique<cluster::SegmentNode>(node, state_, store_->take_restored());
+    node_ = std::make_unique<cluster::SegmentNode>(node, state_, store_->take_restored(),
+                                                   store_->take_retired());
     metadata_replaced();
     return {};
 }
 
 void SegmentHost::tick(std::uint64_t wall_ms) {
     ++ticks_;
+    if (state_.cluster_version() >= cluster::kClusterVersion3) store_->allow_version3();
     if (store_->out_of_space() || store_->deferred_bytes() > 0) store_->retry();
     if (ticks_ % kMaintainTicks == 0) watch_capacity();
     node_->tick(wall_ms);
@@ -125,6 +132,8 @@ void SegmentHost::give_up_confirms(SegmentEffects& effects) {
 }
 
 void SegmentHost::take(cluster::Output output, SegmentEffects& effects) {
+    // A write of the same output may revive a retired replica, or remove it.
+    for (const cluster::SegmentKey& key : output.retired) store_->retire(key);
     // The disk first: it works while the messages are made.
     for (cluster::DiskWrite& each : output.writes) write(std::move(each));
     send(output.messages);
@@ -191,8 +200,8 @@ Status SegmentHost::check_capacity(cluster::Durability durability) const {
     return Error{Errc::kNoSpace,
                  fmt::format("broker {} cannot start another segment: it stores {} segment "
                              "replicas, and the limit is {}; delete topics, shorten retention, or "
-                             "raise ring_size_bytes",
-                             options_.node.id, usage.replicas, usage.limit)};
+                             "raise {}",
+                             options_.node.id, usage.replicas, usage.limit, limit_setting(usage))};
 }
 
 bool SegmentHost::exceeds_capacity(const cluster::Message& message) const {
@@ -220,11 +229,11 @@ void SegmentHost::watch_capacity() {
             log(now == Capacity::kLow ? LogLevel::kWarn : LogLevel::kError,
                 fmt::format("this broker stores {} of at most {} segment replicas; at the limit it "
                             "rejects new partitions and writes that start a segment; delete "
-                            "topics, shorten retention, or raise ring_size_bytes",
-                            usage.replicas, usage.limit));
+                            "topics, shorten retention, or raise {}",
+                            usage.replicas, usage.limit, limit_setting(usage)));
         }
     }
-    if (now != Capacity::kExhausted || out_of_space()) return;
+    if (now != Capacity::kExhausted || !usage.is_limited_by_wal || out_of_space()) return;
     // Each failover fences the empty open segments, which would use up the reserve.  A sealed
     // segment rejects appends by itself, so its fence is no longer needed.
     for (const cluster::SegmentKey& key : store_->empty_replicas()) {
@@ -299,6 +308,7 @@ void SegmentHost::read_for_peer(const cluster::DiskRead& request) {
                   cluster::DiskReadDone done{.request = request, .ok = found.has_value()};
                   if (!found) note_damage(request.key, found.error());
                   if (found) {
+                      store_->note_end(request.key, found->next);
                       done.prev_chain = found->prev_chain;
                       done.batches = std::move(found->batches);
                   }

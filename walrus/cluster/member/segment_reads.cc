@@ -87,9 +87,9 @@ std::vector<TimedStretch> SegmentHost::times(cluster::TopicId id) const {
     if (topic == nullptr) return times;
     for (const auto& [number, segment] : topic->segments) {
         const cluster::SegmentKey key{id, number};
-        const replica_store::CopyIndex* index = store_->index(key);
+        const std::optional<replica_store::CopyIndex> index = store_->index(key);
         const std::uint64_t readable = readable_length(key);
-        if (index == nullptr || readable == 0) continue;
+        if (!index || readable == 0) continue;
         replica_store::Place next{.length = readable, .bytes = node_->stored_end(key)->bytes};
         const std::size_t first = times.size();
         for (auto at = index->places().rbegin(); at != index->places().rend(); ++at) {

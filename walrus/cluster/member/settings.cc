@@ -72,6 +72,7 @@ replica_store::Options replica_store_options(const MemberOptions& options, std::
     store.node = options.id;
     store.file_size_bytes = options.log_file_bytes;
     store.ring_size_bytes = options.ring_size_bytes;
+    store.max_replicas = options.max_segment_replicas;
     store.sort_percent = options.sort_percent;
     store.sync_interval_ms = options.sync_interval_ms;
     store.latest_ms = options.latest_ms;

@@ -2,21 +2,21 @@
 
 #include <utility>
 
+#include "walrus/base/compact_map.h"
 #include "walrus/base/crc32c.h"
-#include "walrus/env/whole_file.h"
 #include "walrus/records/batch_fields.h"
 
 namespace walrus::replica_store {
 namespace {
 
+using wal::JournalFile;
 using wire::Like;
 
 constexpr std::string_view kMagic = "WALRCOPY";
-constexpr std::size_t kWriteBytes = 1 << 20;
-
-std::string path_in(const std::string& directory) {
-    return env::join_path(directory, kCheckpointFile);
-}
+constexpr std::uint32_t kJournalVersion = 2;
+// The body of the entry that follows the compacted part of the journal.
+constexpr std::string_view kCompactedMark = "\x04";
+constexpr std::size_t kVersion1HeadBytes = 44;
 
 template <class Io>
 void header_fields(Io& io, Like<Io, cluster::BatchHeader>& header) {
@@ -24,158 +24,193 @@ void header_fields(Io& io, Like<Io, cluster::BatchHeader>& header) {
     io(header.end);
 }
 
-struct Head {
-    std::uint32_t version = kCheckpointVersion;
-    Identity identity = {};
-    std::uint32_t copies = 0;
-};
-
 template <class Io>
-void fields(Io& io, Like<Io, Head>& head) {
-    io(head.version, head.identity.cluster, head.identity.node, head.identity.disk, head.copies);
+void stream_fields(Io& io, Like<Io, StreamName>& stream) {
+    io(stream.key.topic, stream.key.segment, stream.life);
 }
 
-constexpr std::size_t kHeadBytes = 32;
-constexpr std::size_t kSumBytes = sizeof(std::uint32_t);
-constexpr std::size_t kEntryBytes = 2 * sizeof(std::uint32_t);  // Before its body.
-
-std::string encode_head(const Checkpoint& checkpoint) {
-    const Head head{.identity = checkpoint.identity,
-                    .copies = static_cast<std::uint32_t>(checkpoint.entries.size())};
-    std::string body;
-    wire::Writer writer(body);
-    writer(head);
-    std::string out(kMagic);
-    put(out, crc32c(as_bytes(body)));
-    return out + body;
-}
-
-Result<Head> decode_head(Bytes bytes) {
-    const std::size_t body = kMagic.size() + kSumBytes;
-    const bool whole = bytes.size() >= body + kHeadBytes &&
-                       as_text(bytes.first(kMagic.size())) == kMagic &&
-                       load_le<std::uint32_t>(bytes.data() + kMagic.size()) ==
-                           crc32c(bytes.subspan(body, kHeadBytes));
-    if (!whole) return Error{Errc::kCorruption, "its header is corrupt"};
-    Head head;
-    wire::Reader reader(bytes.subspan(body, kHeadBytes));
-    reader(head);
-    return head;
-}
-
-Result<SavedCopy> decode_copy(Bytes body) {
-    SavedCopy copy;
+// `fields` is the body of an entry after its state.
+Result<SavedCopy> decode_copy(SavedState state, Bytes fields) {
+    SavedCopy copy{.state = state};
+    wire::Reader reader(fields);
+    stream_fields(reader, copy.stream);
+    if (state == SavedState::kRemoved && reader.done()) return copy;
     std::string index;
     std::uint32_t headers = 0;
-    wire::Reader reader(body);
-    reader(copy.stream.key.topic, copy.stream.key.segment, copy.stream.life, copy.upto,
-           copy.promised, copy.trusted);
-    reader(copy.producers, index, headers);
+    reader(copy.upto, copy.promised, copy.trusted, copy.producers, index, headers);
     for (; headers > 0 && reader.ok(); --headers) header_fields(reader, copy.tail.emplace_back());
-    if (!reader.done()) return Error{Errc::kCorruption, "an entry is malformed"};
+    if (!reader.done() || (state != SavedState::kActive && state != SavedState::kRetired))
+        return Error{Errc::kCorruption, "an entry is malformed"};
     auto decoded = CopyIndex::decode(as_bytes(index));
     if (!decoded) return std::move(decoded).error();
     copy.index = *std::move(decoded);
     return copy;
 }
 
-// The next entry; its size is believed only with its sum.
-Result<SavedCopies::Entry> take_entry(Bytes& left) {
-    const Error damaged{Errc::kCorruption, "an entry is corrupt"};
-    if (left.size() < kEntryBytes) return damaged;
-    const std::size_t size = load_le<std::uint32_t>(left.data());
-    if (left.size() - kEntryBytes < size) return damaged;
-    const Bytes entry = left.first(kEntryBytes + size);
-    const Bytes body = entry.subspan(kEntryBytes);
-    if (load_le<std::uint32_t>(entry.data() + kSumBytes) != crc32c(body)) return damaged;
-    auto copy = decode_copy(body);
-    if (!copy) return std::move(copy).error();
-    left = left.subspan(entry.size());
-    return SavedCopies::Entry{*std::move(copy),
-                              std::make_shared<const std::string>(as_text(entry))};
-}
-
-Status write_new(env::Env& env, const std::string& path, const Checkpoint& checkpoint) {
-    // What a write that was cut off has left.
-    const Status removed = env.remove(path);
-    if (!removed && removed.error().code != Errc::kNotFound) return removed;
-    env::OpenFlags flags;
-    flags.create = flags.exclusive = true;
-    const auto file = env.open(path, flags);
-    if (!file) return file.error();
-    std::string bytes = encode_head(checkpoint);
-    std::uint64_t position = 0;
-    const auto write = [&]() -> Status {
-        WALRUS_RETURN_IF_ERROR(
-            (*file)->write_at(as_bytes(bytes), position, env::Durability::kNone));
-        position += bytes.size();
-        bytes.clear();
-        return {};
-    };
-    for (const auto& entry : checkpoint.entries) {
-        bytes.append(*entry);
-        if (bytes.size() >= kWriteBytes) WALRUS_RETURN_IF_ERROR(write());
-    }
-    if (!bytes.empty()) WALRUS_RETURN_IF_ERROR(write());
-    return (*file)->sync_data();
+// Returns the number of entries.
+Result<std::uint32_t> check_version1_head(Bytes head, const Identity& identity) {
+    Fields from(head);
+    const bool has_magic = as_text(from.take_bytes(kMagic.size())) == kMagic;
+    const auto crc = from.take<std::uint32_t>();
+    if (!has_magic || head.size() != kVersion1HeadBytes || crc != crc32c(head.last(from.left())))
+        return Error{Errc::kCorruption, "its header is corrupt"};
+    if (const auto version = from.take<std::uint32_t>(); version != 1)
+        return Error{Errc::kCorruption,
+                     "it has the unsupported version " + std::to_string(version)};
+    const Identity found{from.take<std::uint64_t>(), from.take<std::uint64_t>(),
+                         from.take<std::uint64_t>()};
+    if (found != identity) return Error{Errc::kCorruption, "it belongs to another disk"};
+    return from.take<std::uint32_t>();
 }
 
 }  // namespace
 
-std::string encode(const SavedCopy& copy) {
+void add_entry(std::string& entries, const SavedCopy& copy) {
     std::string body;
     wire::Writer writer(body);
-    writer(copy.stream.key.topic, copy.stream.key.segment, copy.stream.life, copy.upto,
-           copy.promised, copy.trusted);
-    writer(copy.producers, copy.index.encode(), static_cast<std::uint32_t>(copy.tail.size()));
-    for (const cluster::BatchHeader& header : copy.tail) header_fields(writer, header);
-    std::string out;
-    out.reserve(kEntryBytes + body.size());
-    put(out, static_cast<std::uint32_t>(body.size()));
-    put(out, crc32c(as_bytes(body)));
-    return out.append(body);
-}
-
-Status write_checkpoint(env::Env& env, const std::string& directory, const Checkpoint& checkpoint) {
-    const std::string path = path_in(directory);
-    const std::string unfinished = path + ".new";
-    Status written = write_new(env, unfinished, checkpoint);
-    if (written) written = env.rename(unfinished, path);
-    if (written) return env.sync_dir(directory);
-    static_cast<void>(env.remove(unfinished));  // A full disk needs the space.
-    return written;
-}
-
-Result<SavedCopies> read_checkpoint(env::Env& env, const std::string& directory,
-                                    const Identity& identity) {
-    SavedCopies saved;
-    const Result<std::string> bytes = env::read_whole(env, path_in(directory));
-    if (!bytes && bytes.error().code == Errc::kNotFound) return saved;
-    if (!bytes) return bytes.error();
-    saved.size_bytes = bytes->size();
-    const Result<Head> head = decode_head(as_bytes(*bytes));
-    if (!head) saved.fault = head.error().message;
-    if (head && head->version != kCheckpointVersion)
-        saved.fault = "it has the unsupported version " + std::to_string(head->version);
-    if (head && head->identity != identity) saved.fault = "it belongs to another disk";
-    if (!saved.fault.empty()) return saved;
-    Bytes left = as_bytes(*bytes).subspan(kMagic.size() + kSumBytes + kHeadBytes);
-    for (std::uint32_t i = 0; i < head->copies; ++i) {
-        auto entry = take_entry(left);
-        if (!entry) {
-            saved.fault = entry.error().message;
-            break;
-        }
-        const StreamName stream = entry->copy.stream;
-        saved.copies.emplace(stream, *std::move(entry));
+    writer(copy.state);
+    stream_fields(writer, copy.stream);
+    if (copy.state != SavedState::kRemoved) {
+        writer(copy.upto, copy.promised, copy.trusted, copy.producers, copy.index.encode(),
+               static_cast<std::uint32_t>(copy.tail.size()));
+        for (const cluster::BatchHeader& header : copy.tail) header_fields(writer, header);
     }
-    return saved;
+    JournalFile::add_entry(entries, body);
 }
 
-Status remove_checkpoint(env::Env& env, const std::string& directory) {
-    const Status removed = env.remove(path_in(directory));
-    if (!removed && removed.error().code != Errc::kNotFound) return removed;
-    return env.sync_dir(directory);
+CheckpointFile::CheckpointFile(env::Env& env, std::string directory, Identity identity,
+                               std::uint64_t slack_bytes)
+    : env_(env),
+      directory_(std::move(directory)),
+      identity_(identity),
+      slack_bytes_(slack_bytes),
+      journal_(env, directory_, kCheckpointFile) {}
+
+std::string CheckpointFile::header() const {
+    std::string body(kMagic);
+    wire::Writer writer(body);
+    writer(kJournalVersion, identity_.cluster, identity_.node, identity_.disk);
+    return body;
+}
+
+Status CheckpointFile::scan(const JournalFile::Visit& visit) {
+    const Error foreign{Errc::kCorruption,
+                        "its header is corrupt, or belongs to another disk or version"};
+    scanned_bytes_ = 0;
+    const auto size = journal_.read([&](Bytes body, std::uint64_t end) -> Status {
+        if (std::exchange(scanned_bytes_, end) == 0)
+            return as_text(body) == header() ? Status{} : foreign;
+        if (as_text(body) != kCompactedMark) return visit(body, end);
+        compacted_bytes_ = end;
+        return {};
+    });
+    if (!size) return size.error().code == Errc::kNotFound ? Status{} : size.error();
+    return scanned_bytes_ == 0 ? foreign : Status{};
+}
+
+Status CheckpointFile::read(const Visit& visit) {
+    const std::lock_guard lock(mutex_);
+    WALRUS_RETURN_IF_ERROR(scan([&](Bytes body, std::uint64_t) -> Status {
+        auto copy = decode_copy(static_cast<SavedState>(body.front()), body.subspan(1));
+        if (!copy) return std::move(copy).error();
+        visit(*std::move(copy));
+        return {};
+    }));
+    journal_.resume_at(scanned_bytes_);
+    return {};
+}
+
+// After the head, its entries are framed like those of a journal.
+Result<bool> CheckpointFile::read_version1(const Visit& visit) const {
+    const JournalFile entries(env_, directory_, kVersion1CheckpointFile);
+    const auto file = env_.open(entries.path(), {.read_only = true});
+    if (!file && file.error().code == Errc::kNotFound) return false;
+    if (!file) return file.error();
+    std::byte head[kVersion1HeadBytes];
+    const Result<std::size_t> got = (*file)->read_at(head, 0);
+    if (!got) return got.error();
+    const Result<std::uint32_t> expected = check_version1_head({head, *got}, identity_);
+    if (!expected) return expected.error();
+    std::uint32_t count = 0;
+    const auto size = entries.read(
+        [&](Bytes body, std::uint64_t) -> Status {
+            auto copy = decode_copy(SavedState::kActive, body);
+            if (!copy) return std::move(copy).error();
+            visit(*std::move(copy));
+            ++count;
+            return {};
+        },
+        kVersion1HeadBytes);
+    if (!size) return size.error();
+    if (count < *expected) return Error{Errc::kCorruption, "an entry is corrupt"};
+    return true;
+}
+
+Status CheckpointFile::compact() {
+    struct Latest {
+        std::uint64_t life = 0;
+        std::uint64_t end = 0;  // The position at which the entry ends.
+    };
+    const auto stream_of = [](Bytes body) {
+        StreamName stream;
+        wire::Reader reader(body.subspan(1));
+        stream_fields(reader, stream);
+        return stream;
+    };
+    CompactMap<cluster::SegmentKey, Latest> latest;
+    const auto note_entry = [&](Bytes body, std::uint64_t end) {
+        const StreamName stream = stream_of(body);
+        if (static_cast<SavedState>(body.front()) != SavedState::kRemoved)
+            latest.assign(stream.key, {stream.life, end});
+        else if (const Latest* old = latest.find(stream.key); old && old->life == stream.life)
+            latest.erase(stream.key);
+        return Status{};
+    };
+    Status scanned = is_removed_ ? Status{} : scan(note_entry);
+    if (!scanned && scanned.error().code != Errc::kCorruption) return scanned;
+    const auto write_latest = [&](const JournalFile::Write& write) -> Status {
+        const auto add = [&](std::string_view body) {
+            std::string entry;
+            JournalFile::add_entry(entry, body);
+            return write(entry);
+        };
+        const auto add_if_latest = [&](Bytes body, std::uint64_t end) {
+            const Latest* kept = latest.find(stream_of(body).key);
+            return kept != nullptr && kept->end == end ? add(as_text(body)) : Status{};
+        };
+        WALRUS_RETURN_IF_ERROR(add(header()));
+        if (latest.size() > 0) WALRUS_RETURN_IF_ERROR(scan(add_if_latest));
+        return add(kCompactedMark);
+    };
+    WALRUS_RETURN_IF_ERROR(journal_.replace(write_latest));
+    compacted_bytes_ = journal_.size();
+    is_removed_ = false;
+    return {};
+}
+
+Status CheckpointFile::write(const Checkpoint& checkpoint) {
+    const std::lock_guard lock(mutex_);
+    const bool has_grown = journal_.size() > 2 * compacted_bytes_ + slack_bytes_;
+    if (journal_.size() == 0 || (has_grown && checkpoint.may_compact)) {
+        // An append needs less space than a compaction, so it is tried in any case.
+        Status compacted = compact();
+        if (!compacted && journal_.size() == 0) return compacted;
+    }
+    std::string entries;
+    for (const auto& each : checkpoint.entries) entries.append(*each);
+    if (!entries.empty()) WALRUS_RETURN_IF_ERROR(journal_.append(entries));
+    return checkpoint.drops_version1 ? remove_version1() : Status{};
+}
+
+Status CheckpointFile::remove_version1() {
+    return JournalFile(env_, directory_, kVersion1CheckpointFile).remove();
+}
+
+Status CheckpointFile::remove() {
+    const std::lock_guard lock(mutex_);
+    WALRUS_RETURN_IF_ERROR(journal_.remove());
+    is_removed_ = true;
+    return remove_version1();
 }
 
 }  // namespace walrus::replica_store

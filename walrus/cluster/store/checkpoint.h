@@ -1,12 +1,14 @@
-// Checkpoint: what a start needs to know of each copy, so that it reads the end of the log only.
+// The checkpoint: what a start needs to know of each replica, so that it reads only the end of the
+// WAL.  It is derived data.  A replica without a valid entry is restored from its stream.
 //
-// It follows from the log and is never believed over it: without the file, or an entry of it, the
-// copy's stream is read.  Bytes: walrus/spec/replica_store.md.
+// The file is a journal, to which each checkpoint appends the replicas that have changed.  The
+// stored format is in walrus/spec/replica_store.md.
 #pragma once
 
 #include <cstdint>
-#include <map>
+#include <functional>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,16 +19,25 @@
 #include "walrus/cluster/store/record.h"
 #include "walrus/cluster/store/stream_name.h"
 #include "walrus/env/env.h"
+#include "walrus/wal/journal_file.h"
 
 namespace walrus::replica_store {
 
 class CopyLog;
 
-inline constexpr std::string_view kCheckpointFile = "checkpoint";
-inline constexpr std::uint32_t kCheckpointVersion = 1;
+inline constexpr std::string_view kCheckpointFile = "checkpoint-journal";
+// Earlier releases rewrite this file as a whole.  This release only reads it.
+inline constexpr std::string_view kVersion1CheckpointFile = "checkpoint";
+
+enum class SavedState : std::uint8_t {
+    kActive = 1,
+    kRetired = 2,  // `trusted` is the end of the replica.  There are no producers and no tail.
+    kRemoved = 3,  // Only `stream` is set.
+};
 
 // A copy as the records of its stream before `upto` have left it.
 struct SavedCopy {
+    SavedState state = SavedState::kActive;
     StreamName stream = {};
     Offset upto = {};
     cluster::Epoch promised = {};
@@ -39,34 +50,54 @@ struct SavedCopy {
     bool operator==(const SavedCopy&) const = default;
 };
 
-// An entry of the file.
-std::string encode(const SavedCopy& copy);
+// Appends the journal entry of `copy` to `entries`.
+void add_entry(std::string& entries, const SavedCopy& copy);
 
-// Entries are shared: those of copies that have not changed are written again as they are.
+// The entries that one checkpoint adds to the journal.
 struct Checkpoint {
-    Identity identity = {};
-    std::vector<std::shared_ptr<const std::string>> entries = {};
-    std::vector<const CopyLog*> unsynced = {};  // First: it speaks of what is in them.
+    std::vector<std::shared_ptr<const std::string>> entries = {};  // Each holds several entries.
+    std::vector<const CopyLog*> unsynced = {};  // These WALs have to be synced first.
+    bool may_compact = true;                    // False while the broker is stopping.
+    bool drops_version1 = false;                // The file of version 1 is no longer needed.
 };
 
-// Puts it in the place of the last one once it is durable.  On any error that one is still there,
-// and as good as it was.
-Status write_checkpoint(env::Env& env, const std::string& directory, const Checkpoint& checkpoint);
+// Thread-safe.  `env` must outlive it.
+class CheckpointFile {
+public:
+    using Visit = std::function<void(SavedCopy)>;
 
-struct SavedCopies {
-    struct Entry {
-        SavedCopy copy = {};
-        std::shared_ptr<const std::string> bytes = {};
-    };
-    std::map<StreamName, Entry> copies = {};
-    std::uint64_t size_bytes = 0;
-    std::string fault = {};  // Why it has not all that was written; empty: it has.
+    // The journal is compacted when it has twice its last compacted size, plus `slack_bytes`.
+    CheckpointFile(env::Env& env, std::string directory, Identity identity,
+                   std::uint64_t slack_bytes);
+
+    // Visits the entries in order, up to the first one that is torn or corrupt.  A later entry of a
+    // replica supersedes the earlier ones.  A missing file has no entries.  After an error, the
+    // caller must call remove() before write().
+    Status read(const Visit& visit);
+    // Visits the entries of the file of version 1, up to an error.  Returns false if it is missing.
+    Result<bool> read_version1(const Visit& visit) const;
+    // Adds the entries durably.  After a failure, the call may be repeated.
+    Status write(const Checkpoint& checkpoint);
+    // Deletes both files, so that no later start finds them.
+    Status remove();
+
+private:
+    std::string header() const;
+    // Visits the bodies of the entries for replicas.  kCorruption: the header is not this store's.
+    Status scan(const wal::JournalFile::Visit& visit);
+    // Rewrites the journal with only the latest entry of each replica that still exists.
+    Status compact();
+    Status remove_version1();
+
+    env::Env& env_;
+    const std::string directory_;
+    const Identity identity_;
+    const std::uint64_t slack_bytes_;
+    std::mutex mutex_;
+    wal::JournalFile journal_;
+    bool is_removed_ = false;
+    std::uint64_t scanned_bytes_ = 0;    // The end of the last entry that scan() has found.
+    std::uint64_t compacted_bytes_ = 0;  // The size of the journal after its last compaction.
 };
-// Everything in the file that can be believed: nothing of another disk or version, and nothing
-// behind damage.  kIo: it cannot be read.
-Result<SavedCopies> read_checkpoint(env::Env& env, const std::string& directory,
-                                    const Identity& identity);
-// So that no later start finds it.
-Status remove_checkpoint(env::Env& env, const std::string& directory);
 
 }  // namespace walrus::replica_store

@@ -1,10 +1,9 @@
-// The bytes of a checkpoint, what of it is believed, and how it takes the place of the last one.
+// The bytes of a checkpoint, what of it is trusted, and how its journal is compacted.
 #include "walrus/cluster/store/checkpoint.h"
 
 #include <gtest/gtest.h>
 
-#include <cstdio>
-
+#include "walrus/base/test_hex.h"
 #include "walrus/testing/sim_env.h"
 
 namespace walrus::replica_store {
@@ -14,18 +13,8 @@ using testing::SimEnv;
 using testing::SimOperation;
 
 const std::string kDirectory = "node/replicas";
-const std::string kPath = "node/replicas/checkpoint";
+const std::string kPath = "node/replicas/checkpoint-journal";
 constexpr Identity kIdentity{1, 2, 3};
-
-std::string hex(std::string_view bytes) {
-    std::string text;
-    for (const char c : bytes) {
-        char digits[3];
-        std::snprintf(digits, sizeof digits, "%02x", static_cast<unsigned char>(c));
-        text += digits;
-    }
-    return text;
-}
 
 SavedCopy copy_of_segment(std::uint64_t segment) {
     SavedCopy copy;
@@ -44,159 +33,194 @@ SavedCopy copy_of_segment(std::uint64_t segment) {
     return copy;
 }
 
-Checkpoint checkpoint_of(std::uint64_t copies) {
-    Checkpoint checkpoint{.identity = kIdentity};
-    for (std::uint64_t i = 1; i <= copies; ++i)
-        checkpoint.entries.push_back(
-            std::make_shared<const std::string>(encode(copy_of_segment(i))));
-    return checkpoint;
+// The fields of copy_of_segment(1).
+constexpr std::string_view kGoldenFields =
+    "0700000000000000"
+    "0100000000000000"
+    "ab00000000000000"
+    "0c00000000000000"  // Up to.
+    "0500000000000000"  // Promised.
+    "0200000000000000"  // Trusted.
+    "2c01000000000000"
+    "0900000000000000"
+    "05000000"  // Producers.
+    "0100000000"
+    "10000000"  // Index.
+    "02"
+    "000001d00f"
+    "05f0a204088f03"
+    "01"
+    "0b06"
+    "01000000"  // Tail.
+    "04000000"
+    "0100000000000000"
+    "0200"
+    "03000000"
+    "0600000000000000"
+    "9001000000000000"
+    "0a00000000000000";
+// The head of a file of version 1 with that entry, and the size and checksum of the entry.
+constexpr std::string_view kVersion1Head =
+    "57414c52434f5059"  // "WALRCOPY"
+    "c75472f5"
+    "01000000"
+    "0100000000000000"
+    "0200000000000000"
+    "0300000000000000"
+    "01000000"
+    "8b000000"
+    "b83fe332";
+
+Checkpoint checkpoint_of(const std::vector<SavedCopy>& copies) {
+    std::string entries;
+    for (const SavedCopy& copy : copies) add_entry(entries, copy);
+    return {.entries = {std::make_shared<const std::string>(std::move(entries))}};
 }
 
-SavedCopies read(env::Env& env, const Identity& identity = kIdentity) {
-    auto saved = read_checkpoint(env, kDirectory, identity);
-    EXPECT_TRUE(saved) << saved.error().to_string();
-    return saved ? *std::move(saved) : SavedCopies{};
+SavedCopy removal_of_segment(std::uint64_t segment) {
+    return {.state = SavedState::kRemoved, .stream = copy_of_segment(segment).stream};
 }
 
-class CheckpointTest : public ::testing::Test {
-protected:
-    CheckpointTest() { EXPECT_TRUE(env_.create_dirs(kDirectory)); }
-
-    void write(std::uint64_t copies) {
-        ASSERT_TRUE(write_checkpoint(env_, kDirectory, checkpoint_of(copies)));
+// The journal of one run of a broker.
+class OpenedJournal {
+public:
+    explicit OpenedJournal(SimEnv& env, std::uint64_t slack_bytes = 1 << 20,
+                           const Identity& identity = kIdentity)
+        : file(env, kDirectory, identity, slack_bytes) {
+        EXPECT_TRUE(env.create_dirs(kDirectory));
+        status = file.read([&](SavedCopy copy) { entries.push_back(std::move(copy)); });
+    }
+    Status write(std::uint64_t segment) {
+        return file.write(checkpoint_of({copy_of_segment(segment)}));
     }
 
-    SimEnv env_;
+    CheckpointFile file;
+    Status status;
+    std::vector<SavedCopy> entries;
 };
 
-TEST_F(CheckpointTest, HasItsGoldenBytes) {
-    write(1);
-    const auto bytes = env_.read_file(kPath);
-    ASSERT_TRUE(bytes);
-    EXPECT_EQ(hex(as_text(*bytes)),
-              "57414c52434f5059"  // "WALRCOPY"
-              "c75472f5"
-              "01000000"
-              "0100000000000000"
-              "0200000000000000"
-              "0300000000000000"
-              "01000000"
-              "8b000000"
-              "b83fe332"
-              "0700000000000000"
-              "0100000000000000"
-              "ab00000000000000"
-              "0c00000000000000"  // Up to.
-              "0500000000000000"  // Promised.
-              "0200000000000000"  // Trusted.
-              "2c01000000000000"
-              "0900000000000000"
-              "05000000"  // Producers.
-              "0100000000"
-              "10000000"  // Index.
-              "02"
-              "000001d00f"
-              "05f0a204088f03"
-              "01"
-              "0b06"
-              "01000000"  // Tail.
-              "04000000"
-              "0100000000000000"
-              "0200"
-              "03000000"
-              "0600000000000000"
-              "9001000000000000"
-              "0a00000000000000");
+TEST(CheckpointTest, HasItsGoldenBytes) {
+    SimEnv env;
+    const std::vector<SavedCopy> copies = {copy_of_segment(1), removal_of_segment(1)};
+    ASSERT_TRUE(OpenedJournal(env).file.write(checkpoint_of(copies)));
+    EXPECT_EQ(to_hex(as_text(*env.read_file(kPath))),
+              "2400000034a23fd4"
+              "57414c52434f505902000000"  // "WALRCOPY" and the version.
+              "010000000000000002000000000000000300000000000000"
+              "010000004ec4e79504"  // The end of the compacted part.
+              "8c00000000d2a6e001" +
+                  std::string(kGoldenFields) +
+                  "190000002e4845140307000000000000000100000000000000ab00000000000000");
+    EXPECT_EQ(OpenedJournal(env).entries, copies);
 }
 
-TEST_F(CheckpointTest, WhatWasWrittenIsRead) {
-    EXPECT_TRUE(read(env_).copies.empty());
-    EXPECT_EQ(read(env_).fault, "");
-    write(3);
-    write(2);
-    const SavedCopies saved = read(env_);
-    EXPECT_EQ(saved.fault, "");
-    ASSERT_EQ(saved.copies.size(), 2U);
-    for (std::uint64_t segment : {1, 2}) {
-        const SavedCopy copy = copy_of_segment(segment);
-        EXPECT_EQ(saved.copies.at(copy.stream).copy, copy);
-        EXPECT_EQ(*saved.copies.at(copy.stream).bytes, encode(copy));
+TEST(CheckpointTest, TheFileOfVersion1IsRead) {
+    SimEnv env;
+    OpenedJournal journal(env);
+    std::vector<SavedCopy> found;
+    const auto read = [&] {
+        found.clear();
+        return journal.file.read_version1(
+            [&](SavedCopy copy) { found.push_back(std::move(copy)); });
+    };
+    EXPECT_FALSE(read().value());
+    const std::string path = kDirectory + "/checkpoint";
+    const std::string bytes = from_hex(kVersion1Head) + from_hex(kGoldenFields);
+    env.write_file(path, as_bytes(bytes));
+    EXPECT_TRUE(read().value());
+    EXPECT_EQ(found, std::vector{copy_of_segment(1)});
+    for (std::size_t byte = 0; byte < bytes.size(); ++byte) {
+        env.flip_bit(path, byte * 8);
+        EXPECT_FALSE(read()) << byte;
+        EXPECT_TRUE(found.empty()) << byte;
+        env.flip_bit(path, byte * 8);
     }
+    ASSERT_TRUE(journal.file.write({.drops_version1 = true}));
+    EXPECT_FALSE(env.exists(path));
 }
 
-TEST_F(CheckpointTest, NothingBehindDamageIsBelieved) {
-    write(3);
-    const std::uint64_t size = env_.read_file(kPath)->size();
-    const std::uint64_t entry = encode(copy_of_segment(1)).size();
+TEST(CheckpointTest, NothingAfterCorruptionIsTrusted) {
+    SimEnv env;
+    const Checkpoint three =
+        checkpoint_of({copy_of_segment(1), copy_of_segment(2), copy_of_segment(3)});
+    ASSERT_TRUE(OpenedJournal(env).file.write(three));
+    const std::uint64_t size = env.read_file(kPath)->size();
+    const std::uint64_t entry = three.entries[0]->size() / 3;
     const std::uint64_t head = size - 3 * entry;
     for (std::uint64_t byte = 0; byte < size; ++byte) {
-        env_.flip_bit(kPath, byte * 8 + byte % 8);
-        const SavedCopies saved = read(env_);
-        EXPECT_NE(saved.fault, "") << byte;
-        EXPECT_EQ(saved.copies.size(), byte < head ? 0 : (byte - head) / entry) << byte;
-        env_.flip_bit(kPath, byte * 8 + byte % 8);
+        env.flip_bit(kPath, byte * 8 + byte % 8);
+        EXPECT_EQ(OpenedJournal(env).entries.size(), byte < head ? 0 : (byte - head) / entry);
+        env.flip_bit(kPath, byte * 8 + byte % 8);
     }
-    const std::vector<std::byte> whole = *env_.read_file(kPath);
-    for (std::uint64_t kept = 0; kept < size; ++kept) {
-        env_.write_file(kPath, Bytes(whole).first(kept));
-        EXPECT_NE(read(env_).fault, "") << kept;
-    }
+    env.flip_bit(kPath, (head + entry + 20) * 8);
+    ASSERT_TRUE(OpenedJournal(env).write(4));
+    EXPECT_EQ(OpenedJournal(env).entries, (std::vector{copy_of_segment(1), copy_of_segment(4)}));
 }
 
-TEST_F(CheckpointTest, AnotherDisksIsNotBelieved) {
-    write(1);
+TEST(CheckpointTest, TheJournalOfAnotherDiskIsNotTrusted) {
+    SimEnv env;
+    ASSERT_TRUE(OpenedJournal(env).write(1));
     for (const Identity& other : {Identity{9, 2, 3}, Identity{1, 9, 3}, Identity{1, 2, 9}}) {
-        EXPECT_TRUE(read(env_, other).copies.empty());
-        EXPECT_EQ(read(env_, other).fault, "it belongs to another disk");
+        const OpenedJournal journal(env, 0, other);
+        EXPECT_FALSE(journal.status);
+        EXPECT_TRUE(journal.entries.empty());
     }
 }
 
-// Whatever happens on the way, the last one is there, whole, or the new one.
-TEST_F(CheckpointTest, IsReplacedAsAWholeOrNotAtAll) {
-    write(1);
-    const std::uint64_t before = env_.operation_count();
-    write(2);
-    const std::uint64_t operations = env_.operation_count() - before;
-    EXPECT_GE(operations, 5U);
-    for (std::uint64_t n = 0; n < operations; ++n) {
-        for (const auto unsynced :
-             {testing::Unsynced::kKeep, testing::Unsynced::kDrop, testing::Unsynced::kTorn512}) {
+TEST(CheckpointTest, CompactionKeepsTheLatestEntryOfEachExistingReplica) {
+    SimEnv env;
+    SavedCopy changing = copy_of_segment(2);
+    SavedCopy next_life = copy_of_segment(4);
+    ++next_life.stream.life;
+    ASSERT_TRUE(OpenedJournal(env).file.write(
+        checkpoint_of({copy_of_segment(1), copy_of_segment(3), removal_of_segment(3), next_life,
+                       removal_of_segment(4)})));
+    for (int i = 0; i < 50; ++i) {
+        changing.upto = changing.upto + 1;
+        ASSERT_TRUE(OpenedJournal(env, 0).file.write(checkpoint_of({changing})));
+    }
+    const std::vector<SavedCopy> entries = OpenedJournal(env).entries;
+    EXPECT_LT(entries.size(), 10U);
+    EXPECT_EQ(entries.at(0), copy_of_segment(1));
+    EXPECT_EQ(entries.at(1), next_life);
+    EXPECT_EQ(entries.back(), changing);
+}
+
+TEST(CheckpointTest, ACrashDuringACompactionOrAnAppendLosesNoEarlierEntry) {
+    for (const auto unsynced :
+         {testing::Unsynced::kKeep, testing::Unsynced::kDrop, testing::Unsynced::kTorn512}) {
+        bool written = false;
+        for (std::uint64_t cut = 0; !written; ++cut) {
             SimEnv env;
-            ASSERT_TRUE(env.create_dirs(kDirectory));
-            ASSERT_TRUE(write_checkpoint(env, kDirectory, checkpoint_of(1)));
-            env.cut_after(env.operation_count() + n);
-            EXPECT_FALSE(write_checkpoint(env, kDirectory, checkpoint_of(2))) << n;
-            const auto after = env.after_crash({testing::CrashKind::kPower, unsynced, n});
-            const SavedCopies saved = read(*after);
-            EXPECT_EQ(saved.fault, "") << n;
-            EXPECT_TRUE(saved.copies.size() == 1 || saved.copies.size() == 2) << n;
+            OpenedJournal journal(env, 0);
+            ASSERT_TRUE(journal.write(1));
+            env.cut_after(env.operation_count() + cut);
+            written = journal.write(2).has_value();
+            const auto after = env.after_crash({testing::CrashKind::kPower, unsynced, cut});
+            const OpenedJournal found(*after);
+            EXPECT_TRUE(found.status) << cut;
+            EXPECT_GE(found.entries.size(), written ? 2U : 1U) << cut;
         }
     }
 }
 
-TEST_F(CheckpointTest, ARefusedWriteLeavesTheLastOneAndNoRemains) {
+TEST(CheckpointTest, AFailedWriteCanBeRepeated) {
     using Kind = SimOperation::Kind;
     for (const Errc code : {Errc::kIo, Errc::kNoSpace}) {
-        for (const Kind kind : {Kind::kCreate, Kind::kWrite, Kind::kSync, Kind::kRename}) {
-            write(1);
-            env_.fail_when(testing::fault_on(kind, "checkpoint"), code);
-            const Status refused = write_checkpoint(env_, kDirectory, checkpoint_of(2));
-            ASSERT_FALSE(refused);
-            EXPECT_EQ(refused.error().code, code);
-            env_.clear_faults();
-            EXPECT_EQ(read(env_).copies.size(), 1U);
-            EXPECT_FALSE(env_.exists(kPath + ".new"));
+        for (const Kind kind : {Kind::kWrite, Kind::kSync}) {
+            SimEnv env;
+            OpenedJournal journal(env, 0);
+            ASSERT_TRUE(journal.write(1));
+            env.fail_when(testing::fault_on(kind, "checkpoint"), code);
+            EXPECT_EQ(journal.write(2).error().code, code);
+            env.clear_faults();
+            EXPECT_FALSE(env.exists(kPath + ".tmp"));
+            ASSERT_TRUE(journal.write(2));
+            const OpenedJournal found(env);
+            EXPECT_EQ(found.entries.front(), copy_of_segment(1));
+            EXPECT_EQ(found.entries.back(), copy_of_segment(2));
         }
     }
-}
-
-TEST_F(CheckpointTest, ATornWriteIsNotSeen) {
-    write(1);
-    env_.short_write(env_.operation_count() + 3);  // Behind a removal and a creation.
-    EXPECT_FALSE(write_checkpoint(env_, kDirectory, checkpoint_of(2)));
-    EXPECT_EQ(read(env_).copies.size(), 1U);
-    write(2);
-    EXPECT_EQ(read(env_).copies.size(), 2U);
 }
 
 TEST(StreamName, NamesOneStreamEach) {

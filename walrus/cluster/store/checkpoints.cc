@@ -19,6 +19,12 @@ constexpr std::uint64_t kEntryCost = 256;
 constexpr std::uint64_t kWeakShare = 8;
 // After a try that has not achieved anything.
 constexpr std::uint32_t kPatientCalls = 50;
+// A retired or removed replica needs only one more entry, so these entries do not wait for the
+// active replicas.  They are written when there are enough of them, or after so many calls.
+constexpr std::uint64_t kFinishedDue = 1024;
+constexpr std::uint32_t kFinishedCalls = 100;
+constexpr std::uint64_t kFinishedPerCall = 4096;
+constexpr std::uint64_t kFinishedPerCheckpoint = 16 * kFinishedPerCall;
 
 }  // namespace
 
@@ -31,17 +37,18 @@ FindTrusted trusted_by(const cluster::SegmentNode& node) {
 }
 
 void ReplicaStore::list_unsaved(Copy& copy, std::uint64_t bytes) {
-    if (copy.adopted != nullptr) return;  // Its stream has a few records, and is read each time.
+    // A start reads only a few records of such a stream.
+    if (copy.adopted != nullptr || copy.was_retired) return;
     if (bytes > 0 && !copy.log->is_disk()) bytes = bytes / kWeakShare + 1;
     copy.unsaved_bytes += bytes;
-    unsaved_bytes_ += bytes;
+    saving_.unsaved_bytes += bytes;
     if (bytes == 0 || std::exchange(copy.is_listed, true)) return;
-    unsaved_.push_back(copy.stream.key);
+    saving_.unsaved.insert(copy.stream.key);
 }
 
 // False: its machine is not there yet, or speaks of another boundary than the stream.  Then what
 // was saved of it before still holds.
-bool ReplicaStore::save(Copy& copy, const FindTrusted& find) {
+bool ReplicaStore::save(Copy& copy, const FindTrusted& find, std::string& entries) {
     const std::optional<Trusted> trusted = find(copy.stream.key);
     if (!trusted) return false;
     if (trusted->end != copy.base) {
@@ -61,64 +68,100 @@ bool ReplicaStore::save(Copy& copy, const FindTrusted& find) {
                     .producers = trusted->producers->encode(),
                     .tail = std::move(copy.tail),
                     .index = std::move(copy.index)};
-    copy.saved = std::make_shared<const std::string>(encode(saved));
+    add_entry(entries, saved);
     copy.tail = std::move(saved.tail);
     copy.index = std::move(saved.index);
     return true;
 }
 
-void ReplicaStore::take_changes(const FindTrusted& find, std::uint64_t most_bytes) {
-    for (std::uint64_t cost = 0; !taking_.empty() && cost < most_bytes; cost += kEntryCost) {
-        const auto found = copies_.find(taking_.back());
-        taking_.pop_back();
-        if (found == copies_.end()) continue;
+void ReplicaStore::take_changes(const FindTrusted& find, std::uint64_t max_bytes) {
+    std::string entries;
+    for (std::uint64_t cost = 0; !saving_.taking.empty() && cost + entries.size() < max_bytes;
+         cost += kEntryCost) {
+        const auto found = copies_.find(saving_.taking.extract(saving_.taking.begin()).value());
+        if (found == copies_.end() || !found->second.is_listed) continue;
         Copy& copy = found->second;
-        copy.is_listed = false;
-        if (save(copy, find)) {
-            cost += copy.saved->size();
-            unsaved_bytes_ -= copy.unsaved_bytes;
-            unwritten_bytes_ += std::exchange(copy.unsaved_bytes, 0);
-        } else if (!std::exchange(copy.is_listed, true)) {
-            unsaved_.push_back(copy.stream.key);
+        if (save(copy, find, entries)) {
+            copy.is_listed = false;
+            saving_.unsaved_bytes -= copy.unsaved_bytes;
+            saving_.unwritten_bytes += std::exchange(copy.unsaved_bytes, 0);
+        } else {
+            saving_.unsaved.insert(copy.stream.key);
         }
     }
+    saving_.active_bytes += entries.size();
+    if (entries.empty()) return;
+    saving_.next.entries.push_back(std::make_shared<const std::string>(std::move(entries)));
+}
+
+void ReplicaStore::take_finished(std::uint64_t count) {
+    std::string entries;
+    for (; count > 0 && !saving_.finished.empty(); --count, saving_.finished.pop_front()) {
+        const StreamName& stream = saving_.finished.front();
+        ++saving_.next_finished;
+        const RetiredCopy* retired = retired_.find(stream.key);
+        const auto active = copies_.find(stream.key);
+        if (retired != nullptr && retired->life == stream.life)
+            add_entry(entries, retired->saved(stream.key));
+        else if (active == copies_.end() || active->second.stream != stream)
+            add_entry(entries, {.state = SavedState::kRemoved, .stream = stream});
+    }
+    if (entries.empty()) return;
+    saving_.next.entries.push_back(std::make_shared<const std::string>(std::move(entries)));
 }
 
 std::uint64_t ReplicaStore::checkpoint_due_bytes() const {
-    return std::max(options_.checkpoint_every_bytes, kBytesPerByte * checkpoint_bytes_);
+    return std::max(options_.checkpoint_every_bytes, kBytesPerByte * saving_.active_bytes);
+}
+
+void ReplicaStore::take_active_replicas() {
+    if (saving_.taking.empty()) saving_.taking.swap(saving_.unsaved);
+    saving_.taking.merge(saving_.unsaved);
+    saving_.active_bytes = 0;
+    saving_.next.drops_version1 = saving_.has_version1 && allows_version3_;
+}
+
+void ReplicaStore::start_checkpoint_if_due() {
+    saving_.waited_calls = saving_.finished.empty() ? 0 : saving_.waited_calls + 1;
+    if (saving_.retry_calls > 0) {
+        --saving_.retry_calls;
+    } else if (!saving_.next.entries.empty()) {
+        saving_.phase = CheckpointPhase::kTaken;  // Its write has failed.
+    } else if (saving_.unsaved_bytes + saving_.unwritten_bytes >= checkpoint_due_bytes()) {
+        take_active_replicas();
+        saving_.phase = CheckpointPhase::kTaking;
+    } else if (saving_.finished.size() >= kFinishedDue || saving_.waited_calls >= kFinishedCalls) {
+        saving_.phase = CheckpointPhase::kTaking;
+    }
 }
 
 std::optional<Checkpoint> ReplicaStore::next_checkpoint(const FindTrusted& find) {
-    if (phase_ == CheckpointPhase::kIdle) {
-        if (unsaved_bytes_ + unwritten_bytes_ < checkpoint_due_bytes()) return {};
-        if (patience_ > 0) {
-            --patience_;
-            return {};
-        }
-        taking_ = std::exchange(unsaved_, {});
-        phase_ = CheckpointPhase::kTaking;
-    }
-    if (phase_ == CheckpointPhase::kTaking) {
+    if (saving_.phase == CheckpointPhase::kIdle) start_checkpoint_if_due();
+    if (saving_.phase == CheckpointPhase::kTaking) {
         take_changes(find, kTakeBytes);
-        if (!taking_.empty()) return {};
-        taken_frames_ = logs_->disk().sent();
-        phase_ = CheckpointPhase::kTaken;
-        if (unsaved_bytes_ >= checkpoint_due_bytes()) patience_ = kPatientCalls;
-        if (unwritten_bytes_ == 0) phase_ = CheckpointPhase::kIdle;
+        take_finished(kFinishedPerCall);
+        const bool takes_more =
+            !saving_.finished.empty() && saving_.next_finished < kFinishedPerCheckpoint;
+        if (!saving_.taking.empty() || takes_more) return {};
+        saving_.taken_frames = logs_->disk().sent();
+        saving_.phase = CheckpointPhase::kTaken;
+        saving_.waited_calls = 0;
+        if (saving_.unsaved_bytes >= checkpoint_due_bytes()) saving_.retry_calls = kPatientCalls;
+        if (saving_.next.entries.empty()) {
+            saving_.phase = CheckpointPhase::kIdle;
+            saving_.unwritten_bytes = 0;
+        }
     }
-    if (phase_ != CheckpointPhase::kTaken) return {};
+    if (saving_.phase != CheckpointPhase::kTaken) return {};
     // It never speaks of what a crash can take back.
-    const bool is_durable = logs_->disk().acknowledged() >= taken_frames_;
+    const bool is_durable = logs_->disk().acknowledged() >= saving_.taken_frames;
     if (!is_durable && !mutant_on(Mutant::kCheckpointAhead)) return {};
-    phase_ = CheckpointPhase::kWriting;
-    return all_saved();
+    saving_.phase = CheckpointPhase::kWriting;
+    return taken_checkpoint();
 }
 
-Checkpoint ReplicaStore::all_saved() const {
-    Checkpoint checkpoint{.identity = identity_};
-    for (const auto& [key, copy] : copies_) {
-        if (copy.saved != nullptr) checkpoint.entries.push_back(copy.saved);
-    }
+Checkpoint ReplicaStore::taken_checkpoint() const {
+    Checkpoint checkpoint = saving_.next;
     for (const auto& log : logs_->all())
         if (!log->is_disk()) checkpoint.unsynced.push_back(log.get());
     return checkpoint;
@@ -126,13 +169,13 @@ Checkpoint ReplicaStore::all_saved() const {
 
 Status ReplicaStore::write_checkpoint(const Checkpoint& checkpoint) const {
     for (const CopyLog* log : checkpoint.unsynced) WALRUS_RETURN_IF_ERROR(log->wal().sync());
-    return replica_store::write_checkpoint(*env_, options_.directory, checkpoint);
+    return checkpoint_file_->write(checkpoint);
 }
 
 void ReplicaStore::checkpoint_written(const Checkpoint& checkpoint, const Status& written) {
-    phase_ = CheckpointPhase::kIdle;
+    saving_.phase = CheckpointPhase::kIdle;
     if (!written) {
-        patience_ = kPatientCalls;
+        saving_.retry_calls = kPatientCalls;
         if (written.error().code == Errc::kNoSpace) return;  // Others tell of that.
         log(LogLevel::kWarn, options_.directory +
                                  ": cannot write the checkpoint, so recovery after a crash "
@@ -140,21 +183,24 @@ void ReplicaStore::checkpoint_written(const Checkpoint& checkpoint, const Status
                                  written.error().to_string());
         return;
     }
-    unwritten_bytes_ = 0;
-    checkpoint_bytes_ = 0;
-    for (const auto& entry : checkpoint.entries) checkpoint_bytes_ += entry->size();
+    if (checkpoint.drops_version1) saving_.has_version1 = false;
+    saving_.next = {};
+    saving_.next_finished = 0;
+    saving_.unwritten_bytes = 0;
 }
 
 Status ReplicaStore::close(const FindTrusted& find) {
     stop_driving();
     WALRUS_RETURN_IF_ERROR(flush());
-    const bool has_news = unsaved_bytes_ + unwritten_bytes_ > 0;
-    if (find && has_news) {
-        taking_.insert(taking_.end(), unsaved_.begin(), unsaved_.end());
-        unsaved_.clear();
-        take_changes(find, ~std::uint64_t{0});
-        const Checkpoint last = all_saved();
-        checkpoint_written(last, write_checkpoint(last));
+    if (find) {
+        constexpr std::uint64_t kEverything = ~std::uint64_t{0};
+        take_active_replicas();
+        take_changes(find, kEverything);
+        take_finished(kEverything);
+        Checkpoint last = taken_checkpoint();
+        last.may_compact = false;
+        if (!last.entries.empty() || last.drops_version1)
+            checkpoint_written(last, write_checkpoint(last));
     }
     const Status adopted = adopted_->close();
     const Status closed = logs_->close();

@@ -11,16 +11,35 @@ namespace {
 
 constexpr std::uint64_t kEveryRecords = 1000;
 
+// Extends `place` over `next` if the two are close.  Returns true if `next` is no longer needed.
+bool absorb(Place& place, const Place& next) {
+    if (next.bytes - place.bytes >= CopyIndex::kCoarseBytes) return false;
+    place.latest_ms = std::max(place.latest_ms, next.latest_ms);
+    return true;
+}
+
 }  // namespace
 
 void CopyIndex::add(const cluster::Mark& before, Offset at, std::int64_t latest_ms) {
     const bool due = places_.empty() || before.bytes - places_.back().bytes >= kEveryBytes ||
                      before.length - places_.back().length >= kEveryRecords;
-    if (due) {
-        places_.push_back({before.length, before.bytes, at, latest_ms});
-    } else {
+    if (!due) {
         places_.back().latest_ms = std::max(places_.back().latest_ms, latest_ms);
+        return;
     }
+    places_.push_back({before.length, before.bytes, at, latest_ms});
+    if (places_.size() < kFinePlaces + 2) return;
+    const auto aged = std::prev(places_.end(), kFinePlaces + 1);
+    if (absorb(*std::prev(aged), *aged)) places_.erase(aged);
+}
+
+void CopyIndex::coarsen() {
+    if (places_.empty()) return;
+    auto last = places_.begin();
+    for (auto each = std::next(last); each != places_.end(); ++each)
+        if (!absorb(*last, *each)) *++last = *each;
+    places_.erase(std::next(last), places_.end());
+    places_.shrink_to_fit();
 }
 
 void CopyIndex::cut(std::uint64_t length, Offset at) {

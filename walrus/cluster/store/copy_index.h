@@ -32,15 +32,21 @@ struct Cut {
     bool operator==(const Cut&) const = default;
 };
 
-// One thread at a time.  32 bytes for each 64 KiB of data.
+// A coarse index, with one place for each kCoarseBytes of data and closer places only near the end.
+// A reader finds a batch between two places with the help of the WAL's index, which is on disk.
+// Used by one thread at a time.
 class CopyIndex {
 public:
-    // Data between two places: what a read may have to pass over.
+    // The data between two of the last kFinePlaces places, and between two earlier places.
     static constexpr std::uint64_t kEveryBytes = 64 << 10;
+    static constexpr std::uint64_t kCoarseBytes = 2 << 20;
+    static constexpr std::size_t kFinePlaces = 4;
 
     // A batch behind all others.
     void add(const cluster::Mark& before, Offset at, std::int64_t latest_ms);
     void cut(std::uint64_t length, Offset at);
+    // Drops every place that is closer than kCoarseBytes to the previous one.
+    void coarsen();
 
     // The last place at or before `length`; null: there is none.
     const Place* find(std::uint64_t length) const;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/wal/many_topics.h"
+
 namespace walrus::replica_store {
 namespace {
 
@@ -68,13 +70,18 @@ std::vector<std::pair<std::string, wal::Stats>> CopyLogs::stats() const {
     return all;
 }
 
-bool CopyLogs::may_lack_end(const CopyLog& log, const std::string& stream) const {
-    return !log.is_disk() && (went_down_ || note_.lacking.contains(stream));
+bool CopyLogs::may_lack_end(const CopyLog& log, const StreamName& stream) const {
+    return !log.is_disk() && (went_down_ || std::ranges::binary_search(note_.lacking, stream));
 }
 
-Status CopyLogs::begin(std::set<std::string> lacking) {
+Status CopyLogs::begin(std::vector<StreamName> lacking) {
+    std::ranges::sort(lacking);
     note_.lacking = std::move(lacking);
     return logs_.size() > 1 ? note_run() : Status();
+}
+
+void CopyLogs::request_catalogs() const {
+    for (const auto& log : logs_) wal::request_topic_catalog(log->wal());
 }
 
 Status CopyLogs::note_run() {

@@ -5,7 +5,6 @@
 
 #include <functional>
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -37,9 +36,11 @@ public:
     std::vector<std::pair<std::string, wal::Stats>> stats() const;
 
     // A power cut may have taken the end of this stream.
-    bool may_lack_end(const CopyLog& log, const std::string& stream) const;
+    bool may_lack_end(const CopyLog& log, const StreamName& stream) const;
     // Streams that may lack theirs from now on, also after another start.  Before any is written.
-    Status begin(std::set<std::string> lacking);
+    Status begin(std::vector<StreamName> lacking);
+    // Asks every WAL to change to format 3, without blocking.
+    void request_catalogs() const;
     Status close();
 
 private:

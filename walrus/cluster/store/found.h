@@ -32,6 +32,9 @@ struct ReadPlan {
     std::uint64_t first = 0;
     std::uint64_t max_bytes = 0;
     std::vector<Cut> cuts = {};
+    // If `first` may be far after `from`, the read searches for it between these two places.
+    Place lower = {};
+    Place upper = {};
     bool containing = false;  // `first` may be inside a batch, and then that one comes first.
     // The batches are there; what is said of a log means nothing.
     std::shared_ptr<const AdoptedStretch> adopted = {};

@@ -21,6 +21,61 @@ bool is_void(const ReadPlan& plan, Offset at, const BatchView& batch) {
     });
 }
 
+// Returns a record of the stream that is at or shortly before the batch at `plan.first`.  Each
+// batch names its position, so this is an interpolation search.  The result is never too late,
+// because only a valid batch moves the lower bound.
+Offset search_stream(const ReadPlan& plan, bool recent) {
+    constexpr int kMaxProbes = 6;
+    constexpr double kRecordOverheadBytes = 64;
+    constexpr auto kNearBytes = static_cast<double>(CopyIndex::kEveryBytes);
+    Place lower = plan.lower;
+    Place upper = plan.upper;
+    for (int probe = 0; probe < kMaxProbes && plan.first < upper.length; ++probe) {
+        const auto records = static_cast<double>(upper.at - lower.at);
+        const double bytes =
+            static_cast<double>(upper.bytes - lower.bytes) + records * kRecordOverheadBytes;
+        const double share = static_cast<double>(plan.first - lower.length) /
+                             static_cast<double>(upper.length - lower.length);
+        if (share * bytes < kNearBytes) break;
+        // The guess is a little early, so that one probe usually suffices.
+        const Offset guess =
+            lower.at + static_cast<std::uint64_t>((share - kNearBytes / 4 / bytes) * records);
+        if (guess == lower.at) break;
+        wal::Wal& log = plan.log->wal();
+        const Result<wal::RecordBatch> read =
+            recent ? log.read_recent(plan.topic, guess, 1) : log.read_at(plan.topic, guess, 1);
+        const auto view =
+            read && !read->empty() ? view_batch(read->front().data) : std::optional<BatchView>();
+        if (!view || !*view || is_void(plan, guess, **view)) {
+            upper.at = guess;
+            continue;
+        }
+        const cluster::Mark& before = (*view)->before;
+        if (before.length < lower.length) break;
+        (before.length <= plan.first ? lower : upper) = {before.length, before.bytes, guess};
+    }
+    return std::max(plan.from, lower.at);
+}
+
+// Plans a read of a replica whose stream ends at `stream_end`, and its batches at `end`.
+Result<ReadPlan> plan_by_index(ReadPlan plan, const CopyIndex& index, const cluster::Mark& end,
+                               Offset stream_end) {
+    const Place* place = index.find(plan.first);
+    if (place == nullptr) return Error{Errc::kOutOfRange, "replica store: before the first batch"};
+    plan.cuts = index.cuts();
+    plan.lower = *place;
+    plan.upper = place == &index.places().back() ? Place{end.length, end.bytes, stream_end}
+                                                 : *std::next(place);
+    plan.from = place->at;
+    return plan;
+}
+
+// Starts the read where an earlier read has ended, without a search.
+void resume_at(ReadPlan& plan, Offset at) {
+    plan.from = std::max(plan.from, at);
+    plan.upper = {};
+}
+
 // Fills `found` as a plan asks.
 class Finder {
 public:
@@ -70,7 +125,18 @@ bool is_damage(const Error& error) {
 
 Result<ReadPlan> ReplicaStore::plan(const cluster::SegmentKey& key, std::uint64_t first,
                                     std::uint64_t max_bytes) const {
+    ReadPlan wanted{.first = first, .max_bytes = max_bytes};
     const auto found = copies_.find(key);
+    const RetiredCopy* retired = found == copies_.end() ? retired_.find(key) : nullptr;
+    if (retired != nullptr && retired->end.length > 0) {
+        const StreamName stream{key, retired->life};
+        wanted.log = retired->log;
+        wanted.topic = topic_name(stream);
+        Result<ReadPlan> plan =
+            plan_by_index(std::move(wanted), retired->index(), retired->end, retired->stream_end);
+        if (const auto at = read_ends_.find(stream, first); at && plan) resume_at(*plan, *at);
+        return plan;
+    }
     if (found == copies_.end() ||
         (found->second.adopted == nullptr && found->second.index.places().empty())) {
         return Error{Errc::kNotFound,
@@ -79,19 +145,18 @@ Result<ReadPlan> ReplicaStore::plan(const cluster::SegmentKey& key, std::uint64_
     const Copy& copy = found->second;
     if (copy.adopted != nullptr)
         return ReadPlan{.first = first, .max_bytes = max_bytes, .adopted = copy.adopted};
-    const Place* place = copy.index.find(first);
-    if (place == nullptr) {
-        return Error{Errc::kOutOfRange, "replica store: before the first batch"};
-    }
+    wanted.log = copy.log;
+    wanted.topic = copy.topic;
+    Result<ReadPlan> plan =
+        plan_by_index(std::move(wanted), copy.index, copy.last_mark(), copy.end);
+    if (!plan) return plan;
     for (const Place& end : copy.ends) {
-        if (end.length <= first && end.length > place->length) place = &end;
+        if (end.length == first && first > 0)
+            resume_at(*plan, end.at);
+        else if (end.length < first)
+            plan->from = std::max(plan->from, end.at);
     }
-    return ReadPlan{.log = copy.log,
-                    .topic = copy.topic,
-                    .from = place->at,
-                    .first = first,
-                    .max_bytes = max_bytes,
-                    .cuts = copy.index.cuts()};
+    return plan;
 }
 
 Result<Found> ReplicaStore::look(const ReadPlan& plan, bool recent) const {
@@ -99,7 +164,7 @@ Result<Found> ReplicaStore::look(const ReadPlan& plan, bool recent) const {
     Found found;
     Finder finder(plan, found);
     const std::uint64_t bytes = std::min(kPageBytes, plan.max_bytes) + CopyIndex::kEveryBytes;
-    for (Offset at = plan.from;;) {
+    for (Offset at = search_stream(plan, recent);;) {
         wal::Wal& log = plan.log->wal();
         Result<wal::RecordBatch> read =
             recent ? log.read_recent(plan.topic, at, bytes) : log.read_at(plan.topic, at, bytes);
@@ -121,14 +186,19 @@ Result<Found> ReplicaStore::look(const ReadPlan& plan, bool recent) const {
 
 void ReplicaStore::note_end(const cluster::SegmentKey& key, const Place& next) {
     const auto found = copies_.find(key);
-    if (found == copies_.end()) return;
+    if (found == copies_.end()) {
+        if (const RetiredCopy* retired = retired_.find(key))
+            read_ends_.note({key, retired->life}, next);
+        return;
+    }
     Copy& copy = found->second;
     copy.ends[copy.next_end++ % copy.ends.size()] = next;
 }
 
-const CopyIndex* ReplicaStore::index(const cluster::SegmentKey& key) const {
-    const auto found = copies_.find(key);
-    return found == copies_.end() ? nullptr : &found->second.index;
+std::optional<CopyIndex> ReplicaStore::index(const cluster::SegmentKey& key) const {
+    if (const auto found = copies_.find(key); found != copies_.end()) return found->second.index;
+    if (const RetiredCopy* retired = retired_.find(key)) return retired->index();
+    return std::nullopt;
 }
 
 cluster::DiskReadDone ReplicaStore::read(const cluster::DiskRead& request) const {

@@ -7,13 +7,24 @@
 
 namespace walrus::replica_store {
 
+void ReplicaStore::allow_version3() {
+    allows_version3_ = true;
+    logs_->request_catalogs();
+}
+
 ReplicaUsage ReplicaStore::usage() const {
-    return {.replicas = *std::ranges::max_element(replica_counts_),
-            .limit = max_segment_replicas(options_.ring_size_bytes, options_.file_size_bytes)};
+    ReplicaUsage usage{.replicas = *std::ranges::max_element(replica_counts_),
+                       .limit = options_.max_replicas};
+    if (allows_version3_) return usage;
+    const std::uint64_t fitting =
+        max_replicas_without_catalog(options_.ring_size_bytes, options_.file_size_bytes);
+    usage.is_limited_by_wal = fitting < usage.limit;
+    usage.limit = std::min(usage.limit, fitting);
+    return usage;
 }
 
 bool ReplicaStore::has_capacity(cluster::Durability kept, ReplicaOrigin origin) const {
-    std::uint64_t limit = max_segment_replicas(options_.ring_size_bytes, options_.file_size_bytes);
+    std::uint64_t limit = usage().limit;
     if (origin == ReplicaOrigin::kOtherLeader) limit += limit / 8;
     return deferred_.empty() && replica_counts_.at(static_cast<std::size_t>(kept)) < limit;
 }
@@ -22,11 +33,15 @@ std::vector<cluster::SegmentKey> ReplicaStore::empty_replicas() const {
     std::vector<cluster::SegmentKey> keys;
     for (const auto& [key, copy] : copies_)
         if (copy.adopted == nullptr && copy.index.places().empty()) keys.push_back(key);
+    retired_.visit_from({}, [&](const cluster::SegmentKey& key, const RetiredCopy& copy) {
+        if (copy.end.length == 0) keys.push_back(key);
+        return true;
+    });
     return keys;
 }
 
-std::uint64_t& ReplicaStore::replica_count(const Copy& copy) {
-    return replica_counts_.at(static_cast<std::size_t>(copy.log->durability()));
+std::uint64_t& ReplicaStore::replica_count(const CopyLog& log) {
+    return replica_counts_.at(static_cast<std::size_t>(log.durability()));
 }
 
 void ReplicaStore::defer(Frame frame) {
@@ -34,7 +49,7 @@ void ReplicaStore::defer(Frame frame) {
     // copy_for() has made an entry for a stream that the WAL then refused to create.
     if (const auto found = copies_.find(key);
         found != copies_.end() && found->second.end == Offset{}) {
-        --replica_count(found->second);
+        --replica_count(*found->second.log);
         copies_.erase(found);
     }
     deferred_bytes_ += frame.done.cost_bytes;

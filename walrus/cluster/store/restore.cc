@@ -1,12 +1,12 @@
 // What open() makes of the log: by the checkpoint, and by the streams behind it.
 #include <algorithm>
-#include <set>
 #include <string>
 #include <utility>
 
 #include "walrus/base/log.h"
 #include "walrus/cluster/store/mutants.h"
 #include "walrus/cluster/store/store.h"
+#include "walrus/wal/many_topics.h"
 
 namespace walrus::replica_store {
 namespace {
@@ -16,86 +16,171 @@ constexpr std::uint64_t kReadBytes = 4 << 20;
 
 }  // namespace
 
-SavedCopies ReplicaStore::saved_copies() const {
-    if (options_.reads_everything) return {};
-    auto saved = read_checkpoint(*env_, options_.directory, identity_);
-    if (saved) return *std::move(saved);
-    return {.fault = saved.error().message};
+void ReplicaStore::load_entry(SavedCopy saved, Loaded& loaded) {
+    const cluster::SegmentKey key = saved.stream.key;
+    if (saved.state == SavedState::kRemoved) {
+        take_entry(saved.stream, loaded);
+        return;
+    }
+    if (mutant_on(Mutant::kPromisesForgotten)) saved.promised = {};
+    if (saved.state == SavedState::kRetired) {
+        loaded.active.erase(key);
+        retired_.assign(key, RetiredCopy(std::move(saved), nullptr));
+    } else {
+        retired_.erase(key);
+        loaded.active.insert_or_assign(key, std::move(saved));
+    }
 }
 
-Status ReplicaStore::restore(CopyLog& log, const wal::TopicInfo& topic, SavedCopies& saved) {
+void ReplicaStore::load_checkpoint(Loaded& loaded) {
+    const Status read =
+        checkpoint_file_->read([&](SavedCopy saved) { load_entry(std::move(saved), loaded); });
+    if (!read) loaded.fault = read.error().message;
+    // After an upgrade or a rollback, either file can have the later entry.
+    const Result<bool> has_version1 = checkpoint_file_->read_version1([&](SavedCopy saved) {
+        const cluster::SegmentKey key = saved.stream.key;
+        const auto is_newer = [&](std::uint64_t life, Offset upto) {
+            return saved.stream.life == life && saved.upto > upto;
+        };
+        const RetiredCopy* retired = retired_.find(key);
+        if (retired != nullptr && !is_newer(retired->life, retired->stream_end)) return;
+        const auto active = loaded.active.find(key);
+        if (active != loaded.active.end() &&
+            !is_newer(active->second.stream.life, active->second.upto))
+            return;
+        saved.index.coarsen();
+        loaded.from_version1.insert(key);
+        load_entry(std::move(saved), loaded);
+    });
+    if (!has_version1) loaded.fault = has_version1.error().message;
+    saving_.has_version1 = has_version1 && *has_version1;
+}
+
+std::optional<SavedCopy> ReplicaStore::take_entry(const StreamName& stream, Loaded& loaded) {
+    std::optional<SavedCopy> saved;
+    if (const auto active = loaded.active.find(stream.key);
+        active != loaded.active.end() && active->second.stream == stream) {
+        saved = std::move(loaded.active.extract(active).mapped());
+    } else if (const RetiredCopy* retired = retired_.find(stream.key);
+               retired != nullptr && retired->life == stream.life && retired->log == nullptr) {
+        saved = retired->saved(stream.key);
+        retired_.erase(stream.key);
+    }
+    return saved;
+}
+
+Status ReplicaStore::restore(CopyLog& log, const wal::TopicInfo& topic, Loaded& loaded) {
     const std::optional<StreamName> stream = parse_topic_name(topic.name);
     if (!stream) return corrupt(options_, "unexpected WAL topic '" + topic.name + "'");
-    const auto found = saved.copies.find(*stream);
-    const SavedCopies::Entry* entry = found == saved.copies.end() ? nullptr : &found->second;
-    auto copy = restore_copy(log, *stream, topic, entry);
-    if (!copy && entry != nullptr && copy.error().code == Errc::kCorruption) {
-        saved.fault = "it does not match " + topic.name;
-        copy = restore_copy(log, *stream, topic, nullptr);
+    const bool lossy = logs_->may_lack_end(log, *stream);
+    RetiredCopy* retired = retired_.find(stream->key);
+    const bool is_known =
+        copies_.contains(stream->key) || (retired != nullptr && retired->log != nullptr);
+    if (!is_known && retired != nullptr && retired->life == stream->life &&
+        retired->stream_end == topic.log_end_offset) {
+        retired->log = &log;
+        ++replica_count(log);
+        if (lossy) loaded.lossy.push_back(*stream);
+        return {};
+    }
+    std::optional<SavedCopy> saved = take_entry(*stream, loaded);
+    const bool is_saved = saved.has_value();
+    auto copy = restore_copy(log, *stream, topic, std::move(saved));
+    if (!copy && is_saved && copy.error().code == Errc::kCorruption) {
+        loaded.fault = "it does not match " + topic.name;
+        copy = restore_copy(log, *stream, topic, std::nullopt);
     }
     if (!copy) return std::move(copy).error();
     restored_bytes_ += copy->read_bytes;
     if (!copy->exists) {
-        garbage_.push_back({0, stream->key, &log, topic.name});
+        add_garbage({0, stream->key, &log, topic.name});
+        if (is_saved) saving_.finished.push_back(*stream);
         return {};
     }
+    if (is_known) return corrupt(options_, "duplicate replica " + topic.name);
+    if (copy->copy.adopted != nullptr) adopted_keys_.insert(stream->key);
     if (copy->copy.adopted != nullptr && !options_.adopted_directory.empty())
         WALRUS_RETURN_IF_ERROR(adopted_->open(*copy->copy.adopted));
-    const auto [at, fresh] = copies_.emplace(stream->key, std::move(copy->copy));
-    if (!fresh) return corrupt(options_, "duplicate replica " + topic.name);
-    ++replica_count(at->second);
-    list_unsaved(at->second, copy->read_bytes);
-    copy->replica.lossy = logs_->may_lack_end(log, topic.name);
+    Copy& active = copies_.emplace(stream->key, std::move(copy->copy)).first->second;
+    ++replica_count(log);
+    list_unsaved(active, copy->read_bytes + loaded.from_version1.count(stream->key));
+    copy->replica.lossy = lossy;
+    if (lossy) loaded.lossy.push_back(*stream);
     restored_.emplace(stream->key, std::move(copy->replica));
     return {};
 }
 
-Status ReplicaStore::restore() {
-    SavedCopies saved = saved_copies();
-    checkpoint_bytes_ = saved.size_bytes;
-    for (const auto& log : logs_->all()) {
-        for (const wal::TopicInfo& topic : log->wal().topics())
-            WALRUS_RETURN_IF_ERROR(restore(*log, topic, saved));
-    }
-    std::set<std::string> lacking;
-    for (const auto& [key, copy] : restored_)
-        if (copy.lossy) lacking.insert(copies_.at(key).topic);
-    WALRUS_RETURN_IF_ERROR(logs_->begin(std::move(lacking)));
-    if (saved.fault.empty() || options_.reads_everything) return {};
-    log(LogLevel::kWarn, options_.directory + ": ignored the checkpoint (" + saved.fault +
-                             ") and scanned the replicas instead");
-    // The log will grow again to where that speaks of, with something else.
-    return remove_checkpoint(*env_, options_.directory);
+void ReplicaStore::drop_unused_entries(const Loaded& loaded) {
+    std::vector<StreamName> unused;
+    retired_.visit_from({}, [&](const cluster::SegmentKey& key, const RetiredCopy& copy) {
+        if (copy.log == nullptr) unused.push_back({key, copy.life});
+        return true;
+    });
+    for (const StreamName& stream : unused) retired_.erase(stream.key);
+    for (const auto& [key, saved] : loaded.active)
+        if (!loaded.from_version1.contains(key)) unused.push_back(saved.stream);
+    saving_.finished.insert(saving_.finished.end(), unused.begin(), unused.end());
 }
 
-Status ReplicaStore::begin_saved(Restored& to, const SavedCopies::Entry& saved) {
-    auto producers = cluster::ProducerTable::decode(as_bytes(saved.copy.producers));
-    if (!producers) return std::move(producers).error();
-    to.replica.producers = *std::move(producers);
-    if (!mutant_on(Mutant::kPromisesForgotten)) to.replica.promised = saved.copy.promised;
-    to.replica.trusted = saved.copy.trusted;
-    to.replica.tail = saved.copy.tail;
-    to.copy.index = saved.copy.index;
-    to.copy.saved = saved.bytes;
+// An entry that is ahead of its stream would become plausible when the stream grows again.
+Status ReplicaStore::discard_checkpoint(const std::string& fault) {
+    log(LogLevel::kWarn, options_.directory + ": ignored the checkpoint (" + fault +
+                             ") and scanned the replicas instead");
+    saving_.has_version1 = false;
+    saving_.finished.clear();
+    for (auto& [key, copy] : copies_) list_unsaved(copy, 1);
+    retired_.visit_from({}, [&](const cluster::SegmentKey& key, const RetiredCopy& copy) {
+        saving_.finished.push_back({key, copy.life});
+        return true;
+    });
+    return checkpoint_file_->remove();
+}
+
+Status ReplicaStore::restore() {
+    Loaded loaded;
+    if (!options_.reads_everything) load_checkpoint(loaded);
+    for (const auto& log : logs_->all()) {
+        WALRUS_RETURN_IF_ERROR(wal::for_each_topic(
+            log->wal(), [&](const wal::TopicInfo& topic) { return restore(*log, topic, loaded); }));
+    }
+    drop_unused_entries(loaded);
+    WALRUS_RETURN_IF_ERROR(logs_->begin(std::move(loaded.lossy)));
+    if (loaded.fault.empty() || options_.reads_everything) return {};
+    return discard_checkpoint(loaded.fault);
+}
+
+Status ReplicaStore::begin_saved(Restored& to, SavedCopy saved) {
+    if (saved.state == SavedState::kRetired) {
+        to.replica.knows_producers = false;
+        to.copy.was_retired = true;
+    } else {
+        auto producers = cluster::ProducerTable::decode(as_bytes(saved.producers));
+        if (!producers) return std::move(producers).error();
+        to.replica.producers = *std::move(producers);
+    }
+    to.replica.promised = saved.promised;
+    to.replica.trusted = saved.trusted;
+    to.replica.tail = std::move(saved.tail);
+    to.copy.index = std::move(saved.index);
     to.exists = true;
     return {};
 }
 
 Result<ReplicaStore::Restored> ReplicaStore::restore_copy(CopyLog& log, const StreamName& stream,
                                                           const wal::TopicInfo& topic,
-                                                          const SavedCopies::Entry* saved) const {
+                                                          std::optional<SavedCopy> saved) const {
     Restored to;
     to.copy.stream = stream;
     to.copy.log = &log;
     to.copy.topic = topic.name;
     to.replica.trusted.chain = cluster::chain_start(stream.key);
     Offset at = topic.log_start_offset;
-    if (saved != nullptr) {
-        at = saved->copy.upto;
+    if (saved) {
+        at = saved->upto;
         if (at > topic.log_end_offset && !mutant_on(Mutant::kCheckpointAhead)) {
             return corrupt(options_, "it is ahead of " + topic.name);
         }
-        WALRUS_RETURN_IF_ERROR(begin_saved(to, *saved));
+        WALRUS_RETURN_IF_ERROR(begin_saved(to, *std::move(saved)));
     }
     while (at < topic.log_end_offset) {
         const Result<wal::RecordBatch> batch = log.wal().read_at(topic.name, at, kReadBytes);
@@ -124,7 +209,7 @@ Status ReplicaStore::replay(Restored& to, Offset at, Record record) const {
         to.replica = {.trusted = {.chain = cluster::chain_start(to.copy.stream.key)}};
         to.copy.index = {};
         to.copy.adopted = nullptr;
-        to.copy.saved = nullptr;
+        to.copy.was_retired = false;
         to.exists = false;
         return {};
     }
@@ -144,6 +229,9 @@ Status ReplicaStore::replay(Restored& to, Offset at, Record record) const {
 Status ReplicaStore::replay(Restored& to, Offset at, const cluster::CutTo& cut) {
     std::erase_if(to.replica.tail,
                   [&](const auto& header) { return header.end.length > cut.end.length; });
+    // The checkpoint knows only the end of a retired replica, and none of its other boundaries.
+    if (to.copy.was_retired && cut.end.length < to.replica.trusted.length)
+        to.replica.trusted = cut.end;
     if (to.end() != cut.end)
         return Error{Errc::kCorruption, "a truncation is not at a batch boundary"};
     to.copy.index.cut(cut.end.length, at);

@@ -24,15 +24,16 @@ Result<RunNote> read_run_note(env::Env& env, const std::string& store) {
         rest.remove_prefix(std::min(rest.size(), line.size() + 1));
         if (std::exchange(is_first, false))
             note.run = line;
-        else
-            note.lacking.emplace(line);
+        else if (const std::optional<StreamName> stream = parse_topic_name(line))
+            note.lacking.push_back(*stream);
     }
+    std::ranges::sort(note.lacking);
     return note;
 }
 
 Status write_run_note(env::Env& env, const std::string& store, const RunNote& note) {
     std::string text = note.run + '\n';
-    for (const std::string& stream : note.lacking) text += stream + '\n';
+    for (const StreamName& stream : note.lacking) text += topic_name(stream) + '\n';
     return env::replace_whole(env, store, kFile, text);
 }
 

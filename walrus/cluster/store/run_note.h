@@ -3,10 +3,11 @@
 // When the machine went down meanwhile they may have lost their ends.
 #pragma once
 
-#include <set>
 #include <string>
+#include <vector>
 
 #include "walrus/base/result.h"
+#include "walrus/cluster/store/stream_name.h"
 #include "walrus/env/env.h"
 
 namespace walrus::replica_store {
@@ -14,8 +15,8 @@ namespace walrus::replica_store {
 struct RunNote {
     // env::Env::machine_run(); "": all was synced since.
     std::string run = {};
-    // Streams that may have lost their ends in an earlier run.
-    std::set<std::string> lacking = {};
+    // Streams that may have lost their ends in an earlier run, in ascending order.
+    std::vector<StreamName> lacking = {};
 };
 
 // Without one: all was synced.

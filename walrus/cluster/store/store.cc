@@ -1,6 +1,7 @@
 #include "walrus/cluster/store/store.h"
 
 #include <algorithm>
+#include <iterator>
 #include <limits>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "walrus/base/log.h"
 #include "walrus/cluster/store/mutants.h"
 #include "walrus/env/whole_file.h"
+#include "walrus/wal/many_topics.h"
 #include "walrus/wal/verify.h"
 
 namespace walrus::replica_store {
@@ -17,6 +19,8 @@ namespace {
 
 constexpr const char* kIdentityFile = "identity";
 constexpr std::size_t kMaxFrameRecords = 1000;
+// One call of take_garbage() takes a few milliseconds at most.
+constexpr std::size_t kMaxGarbageTopics = 50'000;
 
 std::uint64_t max_frame_bytes(const Options& options) {
     return options.ring_size_bytes / 4;
@@ -38,7 +42,7 @@ wal::Options log_options(const Options& options) {
     log.read_ahead_bytes = std::min<std::uint64_t>(log.read_ahead_bytes, options.file_size_bytes);
     log.limits.max_batch_bytes = log.limits.max_record_bytes = max_frame_bytes(options);
     log.limits.max_outstanding_bytes = options.ring_size_bytes / 2;
-    // The size of the topic table is the only limit (replica_limit.h).
+    // The store applies its own limit (replica_limit.h).
     log.limits.max_topics = std::numeric_limits<std::uint32_t>::max();
     log.threading = options.threading;
     log.env = options.env;
@@ -80,6 +84,9 @@ Result<std::unique_ptr<ReplicaStore>> ReplicaStore::open(Options given) {
     std::unique_ptr<ReplicaStore> store(new ReplicaStore(std::move(given)));
     WALRUS_RETURN_IF_ERROR(store->open_log());
     WALRUS_RETURN_IF_ERROR(store->read_identity());
+    store->checkpoint_file_ =
+        std::make_unique<CheckpointFile>(*store->env_, store->options_.directory, store->identity_,
+                                         store->options_.checkpoint_every_bytes / 32);
     WALRUS_RETURN_IF_ERROR(store->restore());
     store->release_adopted();
     WALRUS_RETURN_IF_ERROR(store->maintain());
@@ -97,6 +104,7 @@ Status ReplicaStore::open_log() {
     }
     if (!opened) return opened;
     env_ = of_disk.env;
+    allows_version3_ = wal::has_topic_catalog(logs_->disk().wal());
     last_life_ = of_disk.random->next();
     adopted_ =
         std::make_unique<AdoptedLogs>(of_disk, options_.adopted_directory, options_.stamp_of);
@@ -153,7 +161,7 @@ Status ReplicaStore::write_identity(env::Env& env) const {
 // --- adopting ---
 
 Status ReplicaStore::adopt(const Adoption& adoption) {
-    if (!copies_.empty())
+    if (!copies_.empty() || retired_.size() > 0)
         return Error{Errc::kAlreadyExists,
                      options_.directory + ": the directory already contains replicas"};
     for (const auto& [key, stretch] : adoption.copies) {
@@ -170,9 +178,8 @@ Status ReplicaStore::adopt(const Adoption& adoption) {
 
 NeededTopics ReplicaStore::needed_topics() const {
     NeededTopics needed;
-    for (const auto& [key, copy] : copies_) {
-        if (copy.adopted == nullptr) continue;
-        const AdoptedStretch& stretch = *copy.adopted;
+    for (const cluster::SegmentKey& key : adopted_keys_) {
+        const AdoptedStretch& stretch = *copies_.at(key).adopted;
         const auto [at, fresh] = needed.try_emplace({stretch.log, stretch.topic}, stretch.kept);
         if (!fresh) at->second = std::min(at->second, stretch.kept);
     }
@@ -321,15 +328,16 @@ void ReplicaStore::drive() {
 Result<ReplicaStore::Copy*> ReplicaStore::copy_for(const cluster::SegmentKey& key,
                                                    cluster::Durability kept) {
     if (const auto found = copies_.find(key); found != copies_.end()) return &found->second;
-    const auto last = std::ranges::find(garbage_, key, &Removed::key);
+    if (Copy* retired = reactivate(key)) return retired;
+    const auto last = removing_.find(key);
     const Result<CopyLog*> log =
-        last != garbage_.end() ? Result<CopyLog*>(last->log) : logs_->at(kept);
+        last != removing_.end() ? Result<CopyLog*>(last->second) : logs_->at(kept);
     if (!log) return log.error();
     Copy& copy = copies_[key];
     if (++last_life_ == 0) ++last_life_;
     copy.stream = {key, last_life_};
     copy.log = *log;
-    ++replica_count(copy);
+    ++replica_count(**log);
     copy.topic = topic_name(copy.stream);
     copy.base.chain = cluster::chain_start(key);
     return &copy;
@@ -346,6 +354,8 @@ Status ReplicaStore::submit(const Frame& frame) {
         rests_.push_back(as_bytes(record.data.text()));
         crcs_.push_back(record.data.crc());
     }
+    const bool is_retired =
+        !copies_.contains(frame.done.key) && retired_.find(frame.done.key) != nullptr;
     const Result<Copy*> found = copy_for(frame.done.key, frame.kept);
     if (!found) return found.error();
     Copy& copy = **found;
@@ -359,14 +369,21 @@ Status ReplicaStore::submit(const Frame& frame) {
     if (!at) return at.error();
     if (!std::holds_alternative<cluster::RemoveCopy>(frame.operation)) {
         note_sent(copy, frame, *at);
+        if (is_retired && std::holds_alternative<cluster::PromiseEpoch>(frame.operation))
+            retire(frame.done.key);
         return {};
     }
-    garbage_.push_back(
-        {log.sent(), frame.done.key, &log, std::move(copy.topic), copy.adopted != nullptr});
-    unsaved_bytes_ -= copy.unsaved_bytes;
-    --replica_count(copy);
-    copies_.erase(frame.done.key);
+    add_garbage({log.sent(), frame.done.key, &log, std::move(copy.topic), copy.adopted != nullptr});
+    adopted_keys_.erase(frame.done.key);
+    saving_.finished.push_back(copy.stream);
+    --replica_count(log);
+    erase_copy(copy);
     return {};
+}
+
+void ReplicaStore::add_garbage(Removed removed) {
+    removing_.emplace(removed.key, removed.log);
+    garbage_.push_back(std::move(removed));
 }
 
 void ReplicaStore::note_sent(Copy& copy, const Frame& frame, Offset at) {
@@ -434,11 +451,12 @@ Status ReplicaStore::flush() {
 
 Garbage ReplicaStore::take_garbage() {
     Garbage garbage;
-    while (!garbage_.empty()) {
+    while (!garbage_.empty() && garbage.topics.size() < kMaxGarbageTopics) {
         Removed& removed = garbage_.front();
         if (removed.frame > removed.log->acknowledged()) break;
         garbage.topics.push_back({removed.key, removed.log, std::move(removed.topic)});
         needs_release_ = needs_release_ || removed.was_adopted;
+        removing_.erase(removing_.find(removed.key));
         garbage_.pop_front();
     }
     if (std::exchange(needs_release_, false)) garbage.needed = needed_topics();
@@ -457,13 +475,20 @@ Dropped ReplicaStore::drop(const Garbage& garbage) const {
                     released.error().to_string());
     }
     const std::vector<GarbageTopic>& topics = garbage.topics;
-    for (auto at = topics.begin(); at != topics.end(); ++at) {
-        const Status gone = at->log->wal().delete_topic(at->name);
-        if (gone || gone.error().code == Errc::kNotFound) continue;
-        const bool is_full = gone.error().code == Errc::kNoSpace;
-        if (!is_full) result.status = gone;
-        result.left = {at, topics.end()};
-        break;
+    std::array<std::vector<std::string>, 3> names;  // By durability class.
+    std::array<CopyLog*, 3> logs = {};
+    for (const GarbageTopic& topic : topics) {
+        const auto kept = static_cast<std::size_t>(topic.log->durability());
+        names.at(kept).push_back(topic.name);
+        logs.at(kept) = topic.log;
+    }
+    for (std::size_t kept = 0; kept < logs.size(); ++kept) {
+        if (logs.at(kept) == nullptr) continue;
+        const Status gone = wal::delete_topics(logs.at(kept)->wal(), names.at(kept));
+        if (gone) continue;
+        if (gone.error().code != Errc::kNoSpace) result.status = gone;
+        std::ranges::copy_if(topics, std::back_inserter(result.left),
+                             [&](const GarbageTopic& topic) { return topic.log == logs.at(kept); });
     }
     return result;
 }
@@ -472,19 +497,18 @@ Dropped ReplicaStore::drop(const Garbage& garbage) const {
 void ReplicaStore::dropped(const Dropped& result) {
     if (!result.status && health_) health_ = result.status;
     for (const GarbageTopic& topic : result.left)
-        garbage_.push_front({0, topic.key, topic.log, topic.name});
+        add_garbage({0, topic.key, topic.log, topic.name});
     needs_release_ = needs_release_ || result.needs_release;
 }
 
 Status ReplicaStore::maintain() {
     const Garbage garbage = take_garbage();
-    if (garbage.empty()) return {};
     const Dropped result = drop(garbage);
     dropped(result);
     if (!result.status) return result.status;
-    if (result.left.size() == garbage.topics.size() ||
-        options_.threading == wal::Threading::kBackground)
-        return {};
+    if (options_.threading == wal::Threading::kBackground) return {};
+    // Without threads, this is also where a WAL writes its topic catalog.
+    if (result.left.size() == garbage.topics.size() && !allows_version3_) return {};
     for (const auto& log : logs_->all()) {
         const Result<std::uint64_t> recycled = log->wal().run_retention();
         if (!recycled && recycled.error().code != Errc::kNoSpace) return recycled.error();

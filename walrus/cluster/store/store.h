@@ -16,6 +16,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -33,6 +34,7 @@
 #include "walrus/cluster/store/found.h"
 #include "walrus/cluster/store/record.h"
 #include "walrus/cluster/store/replica_limit.h"
+#include "walrus/cluster/store/retired_copies.h"
 #include "walrus/wal/wal.h"
 
 namespace walrus::replica_store {
@@ -47,6 +49,7 @@ struct Options {
     std::uint64_t sync_interval_ms = 200;      // For the durability class os-interval.
     wal::Backend backend = wal::Backend::kAuto;
     wal::Threading threading = wal::Threading::kBackground;
+    std::uint64_t max_replicas = kDefaultMaxSegmentReplicas;  // Per durability class.
     // So much is written between two checkpoints, and read again after a crash; more when a
     // checkpoint takes more than a sixteenth of it.
     std::uint64_t checkpoint_every_bytes = 32 << 20;
@@ -107,12 +110,24 @@ public:
     cluster::DiskId disk() const { return identity_.disk; }
     // What open() found, for SegmentNode; once.
     std::map<cluster::SegmentKey, cluster::RestoredReplica> take_restored();
+    // Returns the retired replicas that open() found, sorted by key; once.  take_restored() does
+    // not contain them.  Call it before the first write() or retire().
+    std::vector<cluster::RetiredReplica> take_retired();
     // Bytes of copies that open() read.
     std::uint64_t restored_bytes() const { return restored_bytes_; }
 
     // For a store without copies.  Durable when it returns; the copies are there with the next
     // open(), until when nobody may use the logs.
     Status adopt(const Adoption& adoption);
+
+    // Allows the formats of cluster version 3 from now on, which older releases cannot open.  It
+    // does not block.  Call it regularly, because each WAL is changed when it can be.
+    void allow_version3();
+
+    // Shrinks a replica that Output::retired has listed to about 100 bytes of memory.  The replica
+    // can still be read, written and removed.  The next checkpoint makes the retirement durable, so
+    // after a crash the replica may be in take_restored() again.  An unknown key is ignored.
+    void retire(const cluster::SegmentKey& key);
 
     void write(cluster::DiskWrite write);
     // True: it is as durable as its class says.  False: write() has to take it.
@@ -131,7 +146,9 @@ public:
 
     // --- the limit on replicas (replica_limit.h) ---
     ReplicaUsage usage() const;
-    bool has_replica(const cluster::SegmentKey& key) const { return copies_.contains(key); }
+    bool has_replica(const cluster::SegmentKey& key) const {
+        return copies_.contains(key) || retired_.find(key) != nullptr;
+    }
     // Returns true if batches may start a further replica in the durability class `kept`.
     bool has_capacity(cluster::Durability kept, ReplicaOrigin origin) const;
     // The cost of the writes that wait for capacity.
@@ -182,8 +199,8 @@ public:
     void note_end(const cluster::SegmentKey& key, const Place& next);
     // All at once, for SegmentNode::read_done().
     cluster::DiskReadDone read(const cluster::DiskRead& request) const;
-    // Null: there is no such copy.  Until the next write.
-    const CopyIndex* index(const cluster::SegmentKey& key) const;
+    // Returns nothing if there is no such replica.
+    std::optional<CopyIndex> index(const cluster::SegmentKey& key) const;
 
 private:
     struct Copy {
@@ -200,9 +217,11 @@ private:
         cluster::Epoch promised = {};
         cluster::Mark base = {};                      // A boundary, and
         std::vector<cluster::BatchHeader> tail = {};  // all behind it.
-        std::shared_ptr<const std::string> saved = {};
-        std::uint64_t unsaved_bytes = 0;  // Of the stream, behind what `saved` knows.
-        bool is_listed = false;           // In unsaved_.
+        std::uint64_t unsaved_bytes = 0;  // Appended to the stream since its checkpoint entry.
+        bool is_listed = false;           // In Saving::unsaved or Saving::taking.
+        bool was_retired = false;         // It gets no checkpoint entry until it is retired again.
+
+        const cluster::Mark& last_mark() const { return tail.empty() ? base : tail.back().end; }
     };
     struct SentBatch {
         cluster::BatchHeader header;
@@ -243,6 +262,29 @@ private:
         }
     };
     enum class CheckpointPhase { kIdle, kTaking, kTaken, kWriting };
+    // The progress towards the next checkpoint.
+    struct Saving {
+        CheckpointPhase phase = CheckpointPhase::kIdle;
+        std::set<cluster::SegmentKey> unsaved;  // Active replicas that changed since their entry.
+        std::set<cluster::SegmentKey> taking;   // Those that the next checkpoint still needs.
+        std::deque<StreamName> finished;        // Retired or removed, and not in an entry yet.
+        Checkpoint next;                        // The entries that are not written yet.
+        std::uint64_t next_finished = 0;        // The number of finished replicas in `next`.
+        std::uint64_t unsaved_bytes = 0;        // The sum over the active replicas.
+        std::uint64_t unwritten_bytes = 0;      // Stream bytes that `next` or `finished` cover.
+        std::uint64_t taken_frames = 0;  // `next` covers so many frames of the WAL of class disk.
+        std::uint64_t active_bytes = 0;  // The size of the last entries for active replicas.
+        std::uint32_t retry_calls = 0;   // Calls until the next attempt.
+        std::uint32_t waited_calls = 0;  // Calls since `finished` was empty.
+        bool has_version1 = false;       // The checkpoint of an earlier release exists.
+    };
+    // What a start has read from the checkpoint, except for the retired replicas.
+    struct Loaded {
+        std::map<cluster::SegmentKey, SavedCopy> active;
+        std::set<cluster::SegmentKey> from_version1;
+        std::vector<StreamName> lossy;
+        std::string fault;  // Why the checkpoint has to be deleted; empty if it is sound.
+    };
 
     explicit ReplicaStore(Options options) : options_(std::move(options)) {}
 
@@ -255,12 +297,19 @@ private:
 
     // restore.cc
     Status restore();
-    SavedCopies saved_copies() const;
-    Status restore(CopyLog& log, const wal::TopicInfo& topic, SavedCopies& saved);
+    void load_checkpoint(Loaded& loaded);
+    // Replaces what the checkpoint has said about the replica so far.
+    void load_entry(SavedCopy saved, Loaded& loaded);
+    // Removes the entry of a stream from what was loaded, and returns it.
+    std::optional<SavedCopy> take_entry(const StreamName& stream, Loaded& loaded);
+    // Drops the entries of streams that do not exist.
+    void drop_unused_entries(const Loaded& loaded);
+    Status discard_checkpoint(const std::string& fault);
+    Status restore(CopyLog& log, const wal::TopicInfo& topic, Loaded& loaded);
     Result<Restored> restore_copy(CopyLog& log, const StreamName& stream,
                                   const wal::TopicInfo& topic,
-                                  const SavedCopies::Entry* saved) const;
-    static Status begin_saved(Restored& to, const SavedCopies::Entry& saved);
+                                  std::optional<SavedCopy> saved) const;
+    static Status begin_saved(Restored& to, SavedCopy saved);
     Status replay(Restored& to, Offset at, Record record) const;
     Status replay(Restored& to, Offset at, const StoredBatch& stored) const;
     static Status replay(Restored& to, Offset at, const cluster::CutTo& cut);
@@ -272,26 +321,43 @@ private:
     Status submit(const Frame& frame);
     Result<Copy*> copy_for(const cluster::SegmentKey& key, cluster::Durability kept);
     void note_sent(Copy& copy, const Frame& frame, Offset at);
+    void add_garbage(Removed removed);
     Result<Found> look(const ReadPlan& plan, bool recent) const;
 
     // replica_limit.cc
-    std::uint64_t& replica_count(const Copy& copy);
+    std::uint64_t& replica_count(const CopyLog& log);
     // Keeps the frame, and so every later one of its replica, until there is capacity.
     void defer(Frame frame);
     // Submits the deferred writes, replica by replica, until one is deferred again.
     void resume_deferred();
 
+    // retirement.cc
+    // Makes a retired replica active for a write.  Returns null if the replica is not retired.
+    Copy* reactivate(const cluster::SegmentKey& key);
+    void erase_copy(const Copy& copy);
+
     // checkpoints.cc
     void list_unsaved(Copy& copy, std::uint64_t bytes);
-    bool save(Copy& copy, const FindTrusted& find);
-    void take_changes(const FindTrusted& find, std::uint64_t most_bytes);
+    static bool save(Copy& copy, const FindTrusted& find, std::string& entries);
+    // Adds entries of about `max_bytes` to the next checkpoint, for active replicas.
+    void take_changes(const FindTrusted& find, std::uint64_t max_bytes);
+    // Adds entries for up to `count` retired or removed replicas.
+    void take_finished(std::uint64_t count);
     std::uint64_t checkpoint_due_bytes() const;
-    Checkpoint all_saved() const;
+    // Leaves the phase kIdle if a checkpoint is due.
+    void start_checkpoint_if_due();
+    void take_active_replicas();
+    Checkpoint taken_checkpoint() const;
 
     const Options options_;
     env::Env* env_ = nullptr;
     Identity identity_;
-    std::map<cluster::SegmentKey, Copy> copies_;
+    std::map<cluster::SegmentKey, Copy> copies_;  // The active replicas.
+    RetiredCopies retired_;
+    ReadEnds read_ends_;
+    std::set<cluster::SegmentKey> adopted_keys_;
+    bool has_taken_retired_ = false;
+    bool allows_version3_ = false;
     std::map<cluster::SegmentKey, cluster::RestoredReplica> restored_;
     std::uint64_t restored_bytes_ = 0;
     std::uint64_t last_life_ = 0;  // Of a copy that was made; drawn at random at the start.
@@ -306,16 +372,11 @@ private:
     std::uint64_t deferred_bytes_ = 0;
     std::vector<Done> done_;  // Of the last take_done().
     std::deque<Removed> garbage_;
-    bool needs_release_ = false;  // Of adopted logs.
+    std::multimap<cluster::SegmentKey, CopyLog*> removing_;  // The replicas in garbage_.
+    bool needs_release_ = false;                             // Of adopted logs.
 
-    CheckpointPhase phase_ = CheckpointPhase::kIdle;
-    std::vector<cluster::SegmentKey> unsaved_;  // Copies that have changed since they were saved.
-    std::vector<cluster::SegmentKey> taking_;   // Of those, what the next checkpoint wants yet.
-    std::uint64_t unsaved_bytes_ = 0;           // Of all copies,
-    std::uint64_t unwritten_bytes_ = 0;         // and what was saved since the last checkpoint.
-    std::uint64_t taken_frames_ = 0;            // Of the disk's: the next checkpoint knows them.
-    std::uint64_t checkpoint_bytes_ = 0;        // Size of the last one.
-    std::uint32_t patience_ = 0;                // Calls until the next try.
+    Saving saving_;
+    std::unique_ptr<CheckpointFile> checkpoint_file_;
 
     Status health_;
     std::unique_ptr<AdoptedLogs> adopted_;

@@ -12,7 +12,7 @@ namespace {
 using testing::SimEnv;
 using testing::SimOperation;
 
-const std::string kSavedPath = "node/replicas/checkpoint";
+const std::string kSavedPath = "node/replicas/checkpoint-journal";
 
 // Writes one when there is something to say, however little that is.
 void save_changes(ReplicaStore& store, const FindTrusted& find) {
@@ -199,7 +199,7 @@ TEST_F(StoreCheckpointTest, OnlyTimeIsLostWithIt) {
         // The machine trusts what was sealed; it is known again.
         EXPECT_TRUE(env_->exists(kSavedPath)) << what;
     };
-    env_->flip_bit(kSavedPath, 800);
+    env_->flip_bit(kSavedPath, 100);
     check("damaged");
     env_->remove_file(kSavedPath);
     check("absent");
@@ -244,6 +244,7 @@ TEST_F(StoreCheckpointTest, AFullDiskTakesWritesAgainWithoutACheckpoint) {
     EXPECT_FALSE(env_->exists(kSavedPath));
     EXPECT_TRUE(store_->status());
     write_batches(10);
+    write_checkpoint();  // This repeats the one that has failed.
     write_checkpoint();
     EXPECT_TRUE(env_->exists(kSavedPath));
     crash();

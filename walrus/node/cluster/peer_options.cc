@@ -43,6 +43,7 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
         std::max<std::uint64_t>(1, config.monitor_check_ms / options.tick_ms));
     options.ring_size_bytes = config.ring_size_bytes;
     options.log_file_bytes = config.log_file_bytes;
+    options.max_segment_replicas = config.max_segment_replicas;
     options.sort_percent = config.sort_percent;
     options.sync_interval_ms = config.sync_interval_ms;
     options.hold_cluster_version = config.hold_cluster_version;

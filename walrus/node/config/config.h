@@ -73,6 +73,7 @@ struct Config {
     bool disable_io_uring = false;
     std::uint64_t ring_size_bytes = 32 << 20;
     std::uint64_t log_file_bytes = 64 << 20;
+    std::uint64_t max_segment_replicas = 2'000'000;
     std::uint32_t sort_percent = 10;
     std::uint32_t workers = 2;
     std::uint32_t max_topics = 10'000;

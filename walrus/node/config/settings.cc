@@ -365,6 +365,10 @@ std::vector<Setting> storage_settings() {
                        "log_file_bytes",
                        "Size of each write-ahead log (WAL) file, in bytes. Must be a multiple of "
                        "4096 and at least ring_size_bytes. Unrelated to log_file.")),
+        number<&C::max_segment_replicas, 100, 100'000'000>(
+            "max_segment_replicas",
+            "Maximum number of segment replicas on this broker, per durability class. At the "
+            "limit, the broker rejects new partitions and writes that start a segment."),
         also_named("wal_rewrite_percent",
                    number<&C::sort_percent, 0, 100>(
                        "sort_percent",

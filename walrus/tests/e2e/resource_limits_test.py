@@ -20,7 +20,8 @@ def metric(server, name):
 
 @on_one_and_three
 class SegmentReplicas:
-    flags = TINY_WAL
+    # Below cluster version 3, this ring would allow only 3,495 replicas.
+    flags = (*TINY_WAL, "--max-segment-replicas=5000")
 
     def append(self, topic):
         with self.wire(topic) as client:
@@ -35,7 +36,9 @@ class SegmentReplicas:
         other, full = self.topic(), "full"
         self.until("a first record", lambda: self.append(other) == 0)
         fullest = self.servers[0]
-        limit = metric(fullest, "walrus_segment_replicas_limit")
+        limit = 5000
+        self.until("cluster version 3", lambda: all(
+            metric(server, "walrus_segment_replicas_limit") == limit for server in self.servers))
         fill_with_segments(fullest.kafka, full, lambda: all(
             metric(server, "walrus_segment_replicas") >= limit for server in self.servers))
         self.until("a rejection", lambda: self.append(full) == KAFKA_STORAGE_ERROR)
