@@ -35,10 +35,11 @@ int fail(const Error& error) {
 int compare(const std::vector<std::string>& directories) {
     std::vector<replica_store::NodeCopies> nodes;
     for (const std::string& directory : directories) {
-        // Small: batches are only read, and the sizes on disk are the store's own.
+        // The smallest sizes that a broker accepts.  Batches are only read, and the sizes on disk
+        // are the store's own.
         auto node = replica_store::read_copies({.directory = directory,
-                                                .file_size_bytes = 4 << 20,
-                                                .ring_size_bytes = 4 << 20,
+                                                .file_size_bytes = 1 << 20,
+                                                .ring_size_bytes = 1 << 20,
                                                 .threading = wal::Threading::kInline,
                                                 .on_progress = {}});
         if (!node) return fail(node.error());
