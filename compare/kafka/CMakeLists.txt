@@ -12,6 +12,7 @@ walrus_room(compare_kafka
           properties/client_properties.cc properties/java_properties.cc
           properties/properties_file.cc properties/truststore.cc streams/group_consumer.cc
           streams/partition_offsets.cc streams/stream_producer.cc streams/topic_handles.cc
+          streams/transient_clients.cc
           ${CMAKE_CURRENT_BINARY_DIR}/kafka_pom.cc
   DEPS         walrus::base walrus::harness_driver
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json walrus::harness_metrics

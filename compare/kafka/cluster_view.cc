@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "compare/kafka/kafka_admin.h"
+#include "walrus/base/text.h"
 
 namespace walrus::compare {
 namespace {
@@ -18,12 +19,25 @@ std::uint32_t id_of(std::int32_t id) {
     return id < 0 ? 0 : static_cast<std::uint32_t>(id);
 }
 
-// The cluster as the walrusd with this admin address sees it.
-Result<nlohmann::json> ask_cluster(const std::string& host, std::uint16_t admin_port) {
+httplib::Result get_admin_path(const std::string& host, std::uint16_t admin_port,
+                               const std::string& path) {
     httplib::Client client(host, admin_port);
     client.set_connection_timeout(kAdminTimeoutS);
     client.set_read_timeout(kAdminTimeoutS);
-    const auto answer = client.Get("/v1/cluster");
+    return client.Get(path);
+}
+
+// Returns the value of a metric without labels, from text in the Prometheus format.
+std::optional<std::uint64_t> metric_value(std::string_view metrics, std::string_view name) {
+    const std::string start = fmt::format("\n{} ", name);
+    const std::size_t at = metrics.find(start);
+    if (at == std::string_view::npos) return std::nullopt;
+    return leading_number(metrics.substr(at + start.size()));
+}
+
+// The cluster as the walrusd with this admin address sees it.
+Result<nlohmann::json> ask_cluster(const std::string& host, std::uint16_t admin_port) {
+    const auto answer = get_admin_path(host, admin_port, "/v1/cluster");
     const auto refused = [&](const std::string& why) {
         return Error{Errc::kIo,
                      fmt::format("ask {}:{} for its cluster: {}", host, admin_port, why)};
@@ -104,6 +118,24 @@ Result<std::string> ask_what_is_missing(const std::string& host, std::uint16_t a
         if (count > 0) missing += fmt::format("{}: {}; ", what, count);
     }
     return missing;
+}
+
+Status ask_may_stop(const std::string& host, std::uint16_t admin_port) {
+    const auto answer = get_admin_path(host, admin_port, "/v1/may-stop");
+    const std::string what = fmt::format("GET {}:{}/v1/may-stop", host, admin_port);
+    if (!answer) return Error{Errc::kIo, what + ": " + httplib::to_string(answer.error())};
+    if (answer->status == 200) return {};
+    const auto document = nlohmann::json::parse(answer->body, nullptr, false);
+    return Error{Errc::kBusy, fmt::format("{}: HTTP {}: {}", what, answer->status,
+                                          document.contains("reasons") ? document["reasons"].dump()
+                                                                       : answer->body)};
+}
+
+harness::SegmentCounts ask_segment_counts(const std::string& host, std::uint16_t admin_port) {
+    const auto answer = get_admin_path(host, admin_port, "/metrics");
+    if (!answer || answer->status != 200) return {};
+    return {.replicas = metric_value(answer->body, "walrus_segment_replicas"),
+            .segments = metric_value(answer->body, "walrus_segments")};
 }
 
 }  // namespace walrus::compare

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "compare/kafka/kafka_options.h"
+#include "harness/driver/nodes.h"
 #include "walrus/base/result.h"
 
 namespace walrus::compare {
@@ -35,5 +36,12 @@ Result<std::string> ask_operation(const std::string& host, std::uint16_t admin_p
 // every segment all its copies on nodes that serve; "": nothing.
 Result<std::string> ask_what_is_missing(const std::string& host, std::uint16_t admin_port,
                                         std::uint32_t id);
+
+// Asks a walrusd whether it may be stopped now.  Fails with kBusy and its reasons if it may not,
+// and with kIo if it does not respond.
+Status ask_may_stop(const std::string& host, std::uint16_t admin_port);
+
+// Reads the segment counts from the metrics of a walrusd.  They are absent if it does not respond.
+harness::SegmentCounts ask_segment_counts(const std::string& host, std::uint16_t admin_port);
 
 }  // namespace walrus::compare

@@ -19,6 +19,7 @@
 #include "compare/kafka/rdkafka_handle.h"
 #include "compare/kafka/request_steps.h"
 #include "compare/kafka/server_group.h"
+#include "compare/kafka/streams/transient_clients.h"
 #include "compare/kafka/warm_up.h"
 #include "harness/driver/in_short.h"
 #include "harness/driver/nodes.h"
@@ -44,7 +45,8 @@ struct Parts {
 
 class KafkaSystem final : public harness::System,
                           private harness::Nodes,
-                          private harness::Membership {
+                          private harness::Membership,
+                          private harness::BrokerAdmin {
 public:
     KafkaSystem(Parts parts, const KafkaParts& machine)
         : parts_(std::move(parts)), machine_(machine) {}
@@ -179,6 +181,7 @@ public:
 
     Status stop() override {
         admin_.reset();
+        transient_clients_.reset();
         return group_ == nullptr ? Status() : group_->stop(kStopMs);
     }
 
@@ -211,13 +214,37 @@ private:
         return group_->await_whole(node, timeout_ms);
     }
 
+    harness::BrokerAdmin* broker_admin() override {
+        return parts_.brand == Brand::kWalrusd ? this : nullptr;
+    }
+    Status await_may_stop(std::uint32_t node, std::uint64_t timeout_ms) override {
+        return group_->await_may_stop(node, timeout_ms);
+    }
+    harness::SegmentCounts segment_counts(std::uint32_t node) const override {
+        return group_->segment_counts(node);
+    }
+
+    harness::TransientClients* transient_clients() override {
+        if (!transient_clients_) {
+            transient_clients_.emplace(
+                parts_.options, topic_config(parts_.brand, parts_.durability, parts_.options));
+        }
+        return &*transient_clients_;
+    }
+
     Result<std::unique_ptr<harness::Reader>> reader_by_way_of(const std::string& address,
                                                               std::uint32_t topic) const {
         KafkaOptions options = parts_.options;
         options.address = address;
-        auto reader =
-            make_kafka_reader(consumer_properties(options), topic_name(topic / partitions_),
-                              static_cast<std::int32_t>(topic % partitions_));
+        Settings properties = consumer_properties(options);
+        // With retention or churn, the log start offset can move during a read, and a partition
+        // can end with a transaction marker or have no records left.
+        if (transient_clients_) {
+            properties["auto.offset.reset"] = "earliest";
+            properties["enable.partition.eof"] = "true";
+        }
+        auto reader = make_kafka_reader(properties, topic_name(topic / partitions_),
+                                        static_cast<std::int32_t>(topic % partitions_));
         if (!reader) return explain(std::move(reader).error()).error();
         return reader;
     }
@@ -298,6 +325,7 @@ private:
     Settings producer_live_;
     std::optional<RunTopics> topics_;
     std::optional<KafkaStreams> streams_;
+    std::optional<KafkaTransientClients> transient_clients_;
     std::uint32_t partitions_ = 1;  // Per topic.
     // Readers are opened on several threads, and a failure makes each of them check the processes.
     mutable std::mutex processes_mutex_;

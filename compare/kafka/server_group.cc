@@ -323,6 +323,22 @@ Result<harness::CopyComparison> ServerGroup::compare_copies() {
     return found;
 }
 
+Status ServerGroup::await_may_stop(std::uint32_t node, std::uint64_t timeout_ms) {
+    const ServerSpec& spec = servers_[node].spec;
+    Status answer;
+    wait_until(timeout_ms * 1'000'000, [&] {
+        answer = ask_may_stop(spec.place.host, spec.ports.admin);
+        return answer || !runs(node);
+    });
+    return answer ? answer : Error{Errc::kTimeout, answer.error().message};
+}
+
+// The host and the ports never change after start(), so any thread may read them.
+harness::SegmentCounts ServerGroup::segment_counts(std::uint32_t node) const {
+    const ServerSpec& spec = servers_[node].spec;
+    return ask_segment_counts(spec.place.host, spec.ports.admin);
+}
+
 Status ServerGroup::stop(std::uint64_t timeout_ms) {
     Status first;
     // From the last one on: who is left takes over what the one that goes has led.

@@ -52,6 +52,10 @@ public:
     Result<std::string> join(std::uint32_t node);
     Result<std::string> await_whole(std::uint32_t node, std::uint64_t timeout_ms);
 
+    // These implement harness::BrokerAdmin, for walrusd only.
+    Status await_may_stop(std::uint32_t node, std::uint64_t timeout_ms);
+    harness::SegmentCounts segment_counts(std::uint32_t node) const;
+
     // Asks each in turn for an orderly end.
     Status stop(std::uint64_t timeout_ms);
 

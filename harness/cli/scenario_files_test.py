@@ -74,6 +74,7 @@ class Reference(FileCase):
             "Workloads": BENCHMARK + "[workload]\n" + self.KEY,
             "Fault injection scenarios": self.KEY + RESILIENCE,
             "Load": RESILIENCE + "[load]\n" + self.KEY,
+            "Churn": RESILIENCE + "[churn]\n" + self.KEY,
             "Phases": RESILIENCE + "[phases]\n" + self.KEY,
             "Checks": RESILIENCE + "[check]\n" + self.KEY,
             "Suites": 'name = "n"\nkind = "suite"\n' + self.KEY,
@@ -95,6 +96,7 @@ class Reference(FileCase):
             ("Fault injection scenarios", f"network = {unknown}\n" + RESILIENCE),
             ("Faults", RESILIENCE + f'[[fault]]\nkind = "kill"\ntarget = {unknown}\n'),
             ("Checks", RESILIENCE + f"[check]\nexpect = [{unknown}]\n"),
+            ("Checks", RESILIENCE + f"[check]\nflat = [{unknown}]\n"),
         ]:
             self.assert_documented(heading, self.accepted(text))
 

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -55,6 +56,26 @@ public:
     virtual Result<std::string> await_whole(std::uint32_t node, std::uint64_t timeout_ms) = 0;
 };
 
+// A count is absent if the broker does not report it.
+struct SegmentCounts {
+    std::optional<std::uint64_t> replicas = {};  // Segment replicas on the broker.
+    std::optional<std::uint64_t> segments = {};  // Segments of the whole cluster.
+};
+
+// The questions that an operator asks the brokers' admin API.
+class BrokerAdmin {
+public:
+    virtual ~BrokerAdmin() = default;
+
+    // Returns when the node can be stopped without making a partition unavailable.  Fails with
+    // kTimeout and the system's reasons.  It is called on the thread that uses the nodes.
+    virtual Status await_may_stop(std::uint32_t node, std::uint64_t timeout_ms) = 0;
+    // Reads the counts from the node's metrics.  It may be called from any thread.
+    virtual SegmentCounts segment_counts(std::uint32_t node) const = 0;
+};
+
+class TransientClients;
+
 // Used by one thread, the one that opened the system: its processes end with that thread.  Faults
 // act on the processes and files from outside; here is only what the system's own way is.
 class Nodes {
@@ -79,6 +100,10 @@ public:
     virtual Result<CopyComparison> compare_copies() = 0;
     // Null: who is a member cannot change.
     virtual Membership* membership() { return nullptr; }
+    // Returns null if the brokers have no such API.
+    virtual BrokerAdmin* broker_admin() { return nullptr; }
+    // Returns null if the system has no such clients (transient_clients.h).
+    virtual TransientClients* transient_clients() { return nullptr; }
 };
 
 }  // namespace walrus::harness

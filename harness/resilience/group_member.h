@@ -10,8 +10,8 @@
 
 #include "harness/driver/streams.h"
 #include "harness/metrics/paced_clock.h"
+#include "harness/resilience/clients/run_builder.h"
 #include "harness/resilience/history/history_writer.h"
-#include "harness/resilience/run_builder.h"
 
 namespace walrus::harness {
 

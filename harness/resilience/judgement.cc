@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "harness/driver/settings.h"
+#include "harness/resilience/ageing_findings.h"
+#include "harness/resilience/ageing_report.h"
 
 namespace walrus::harness {
 namespace {
@@ -224,6 +226,22 @@ std::string availability_text(const HistoryHeader& header, const RecoveryFigures
     return text;
 }
 
+// Returns one line for each fault.
+std::string faults_text(const History& history, const ProofJudgement& judgement) {
+    std::string text;
+    for (const FaultFigures& figures : judgement.recovery.faults) {
+        const FaultRecord& fault = history.faults[figures.id];
+        text += fmt::format(
+            "  fault {}: {} of {}: lasted {}, first ack {}, recovered {}; {} of {} appends during "
+            "the fault were acknowledged\n",
+            fault.id, fault.kind, fault.node, format_duration(figures.down_ns),
+            time_after(figures.first_ack_ns, "injection"),
+            time_after(figures.recovered_ns, "healing began"), format_count(figures.acknowledged),
+            format_count(figures.attempts));
+    }
+    return text;
+}
+
 }  // namespace
 
 std::string_view outcome_text(ProofOutcome outcome) {
@@ -231,6 +249,7 @@ std::string_view outcome_text(ProofOutcome outcome) {
         case ProofOutcome::kPassed: return "passed";
         case ProofOutcome::kInvalid: return "invalid";
         case ProofOutcome::kTooBusy: return "inconclusive";
+        case ProofOutcome::kGrowth: return "not flat";
         case ProofOutcome::kLiveness: return "liveness violation";
         case ProofOutcome::kSafety: return "safety violation";
     }
@@ -263,7 +282,13 @@ ProofJudgement judge(const History& history, const ResilienceCheck& check) {
     ProofJudgement judgement;
     judgement.verdict = judge_history(history);
     judgement.recovery = measure_recovery(history);
+    judgement.curves = measure_curves(history, {.size_percent = check.size_tolerance_percent,
+                                                .time_percent = check.time_tolerance_percent});
+    judgement.flat = check.flat;
     Reasons reasons;
+    for (AgeingFinding& finding : ageing_findings(history, judgement)) {
+        reasons.add(finding.outcome, std::move(finding.reason));
+    }
     judge_safety(history, check, judgement, reasons);
     judge_liveness(history, check, judgement, reasons);
     for (const std::string& reason : reasons_for_invalidity(history, check.may_refuse)) {
@@ -312,6 +337,7 @@ json judgement_json(const History& history, const ProofJudgement& judgement) {
                      {"faults", faults},
                      {"recovery", recovery_json(judgement.recovery)}};
     add_workload_json(history.header, verdict, document);
+    add_ageing_json(history, judgement, document);
     return document;
 }
 
@@ -338,22 +364,14 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
                         total, expected ? " (expected)" : "", anomaly_meaning(kind));
     }
     if (verdict.found().empty()) text += "  anomalies: none\n";
-    text += groups_text(verdict);
+    text += retention_and_churn_text(history, verdict) + groups_text(verdict);
     if (history.copies) {
         text += fmt::format("  replicas on disk: {} pairs compared byte for byte, {} differ\n",
                             format_count(history.copies->compared),
                             format_count(history.copies->differ.size()));
     }
-    for (const FaultFigures& figures : judgement.recovery.faults) {
-        const FaultRecord& fault = history.faults[figures.id];
-        text += fmt::format(
-            "  fault {}: {} of {}: lasted {}, first ack {}, recovered {}; {} of {} appends during "
-            "the fault were acknowledged\n",
-            fault.id, fault.kind, fault.node, format_duration(figures.down_ns),
-            time_after(figures.first_ack_ns, "injection"),
-            time_after(figures.recovered_ns, "healing began"), format_count(figures.acknowledged),
-            format_count(figures.attempts));
-    }
+    text += history.samples.empty() ? faults_text(history, judgement)
+                                    : fault_summary_text(history, judgement.recovery);
     for (const PhaseFigures& phase : judgement.recovery.phases) {
         if (phase.appends == 0) continue;
         text += fmt::format(
@@ -363,7 +381,8 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
             format_duration(phase.latency_ns.quantile(0.99)),
             format_duration(phase.latency_ns.max()));
     }
-    return text + availability_text(history.header, judgement.recovery);
+    return text + availability_text(history.header, judgement.recovery) +
+           curves_text(history, judgement);
 }
 
 }  // namespace walrus::harness

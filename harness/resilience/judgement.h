@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/resilience/history/curves.h"
 #include "harness/resilience/history/history.h"
 #include "harness/resilience/history/history_checker.h"
 #include "harness/resilience/history/recovery.h"
@@ -17,10 +18,11 @@ enum class ProofOutcome {
     kPassed,
     kInvalid,   // It proves nothing: a fault nobody saw, no work, an expected anomaly missing.
     kTooBusy,   // It was late, or never came, while others had the machine.
+    kGrowth,    // A curve that must be flat kept growing.
     kLiveness,  // The system did not come back, or not in time.
     kSafety,    // An anomaly that the scenario does not allow, or a crash.
 };
-// "passed", "invalid", "inconclusive", "liveness violation", "safety violation".
+// "passed", "invalid", "inconclusive", "not flat", "liveness violation", "safety violation".
 std::string_view outcome_text(ProofOutcome outcome);
 
 // Returns a plain description of an anomaly.  The names themselves are Jepsen's.
@@ -32,6 +34,8 @@ struct ProofJudgement {
     HistoryVerdict verdict;
     RecoveryFigures recovery;
     std::vector<std::string> expected;  // Names of anomalies found that the scenario allows.
+    std::vector<Curve> curves;          // Empty unless the run was sampled.
+    std::vector<std::string> flat;      // The names of the curves that the scenario checks.
 };
 
 ProofJudgement judge(const History& history, const ResilienceCheck& check);

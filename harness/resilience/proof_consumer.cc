@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "harness/resilience/run_builder.h"
+#include "harness/resilience/clients/run_builder.h"
 
 namespace walrus::harness {
 namespace {

@@ -23,13 +23,17 @@ namespace {
 using nlohmann::json;
 
 constexpr std::uint64_t kRunIdBits = 48;  // JSON numbers of others are exact up to 2^53.
+// A rolling restart waits for the cluster, so it can fall behind its schedule.
+constexpr std::uint64_t kRollingRestartSlackNs = 60'000'000'000;
 
 // How long the child may take: what is planned, and what faults and consumers may need on top.
 std::uint64_t longest_ms(const ResilienceScenario& scenario, std::uint64_t slack_ms) {
     const ResiliencePhases& phases = scenario.phases;
     std::uint64_t ns = phases.warm_up_ns + phases.steady_ns + phases.fault_ns + phases.healed_ns +
                        scenario.load.settle_ns;
-    for (const DueFault& due : due_faults(scenario)) ns += due.plan->duration_ns;
+    for (const DueFault& due : due_faults(scenario)) {
+        ns += due.plan->duration_ns + (due.plan->await_may_stop ? kRollingRestartSlackNs : 0);
+    }
     return ns / 1'000'000 +
            slack_ms * scenario.check.timeout_multiplier * (1 + scenario.faults.size());
 }

@@ -14,8 +14,8 @@
 
 #include "harness/driver/driver.h"
 #include "harness/metrics/paced_clock.h"
+#include "harness/resilience/clients/writer_records.h"
 #include "harness/resilience/history/history_writer.h"
-#include "harness/resilience/writer_records.h"
 #include "harness/scenario/resilience.h"
 #include "harness/workload/schedule.h"
 

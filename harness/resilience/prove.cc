@@ -1,7 +1,6 @@
 #include "harness/resilience/prove.h"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -18,15 +17,17 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/nodes.h"
 #include "harness/driver/streams.h"
-#include "harness/metrics/machine.h"
-#include "harness/metrics/quiet.h"
+#include "harness/resilience/clients/run_builder.h"
+#include "harness/resilience/clients/side_load.h"
 #include "harness/resilience/fault/fault.h"
 #include "harness/resilience/fault/process_control.h"
 #include "harness/resilience/group_member.h"
+#include "harness/resilience/history/curves.h"
 #include "harness/resilience/history/history_writer.h"
+#include "harness/resilience/neighbours.h"
 #include "harness/resilience/proof_consumer.h"
 #include "harness/resilience/proof_writer.h"
-#include "harness/resilience/run_builder.h"
+#include "harness/resilience/resource_sampler.h"
 
 namespace walrus::harness {
 namespace {
@@ -43,26 +44,6 @@ constexpr std::array<std::string_view, 8> kCrashWords = {
     "Assertion",       "assertion failed", "AddressSanitizer", "runtime error:",
     "ThreadSanitizer", "terminate called", "OutOfMemoryError", "FATAL"};
 
-// Whether others leave the systems enough of the machine to be in time, phase by phase.  What runs
-// below this process is ours; scenarios beside it are not.
-class Neighbours {
-public:
-    // Why those since the last call did not; "" when they did.
-    std::string look() {
-        const Activity now = observe_activity(BlockDevice(), ::getpid());
-        const std::string busy = disturbance(activity_between(last_, now), kLimits);
-        last_ = now;
-        return busy;
-    }
-
-private:
-    // A system that has a processor to itself comes back in time.
-    static constexpr QuietLimits kLimits = {
-        .other_cpu_share = 0.5, .steal_share = 0.3, .other_io_bytes_per_s = 64.0 * (1 << 20)};
-
-    Activity last_ = observe_activity(BlockDevice(), ::getpid());
-};
-
 class Proving {
 public:
     Proving(System& system, const ProveRequest& request, PacedClock& clock)
@@ -76,14 +57,19 @@ public:
         auto payloads = read_load_payloads(scenario_.load);
         if (!payloads) return std::move(payloads).error();
         payloads_ = std::move(*payloads);
+        WALRUS_RETURN_IF_ERROR(check_support());
         WALRUS_RETURN_IF_ERROR(create_topics());
         WALRUS_RETURN_IF_ERROR(open_history());
         WALRUS_RETURN_IF_ERROR(start_clients());
+        start_background_work();
         const ResiliencePhases& phases = scenario_.phases;
         begin_phase("warm-up", phases.warm_up_ns);
         begin_phase("steady", phases.steady_ns);
         fault_phase();
         begin_phase("healed", phases.healed_ns);
+        // Short-lived groups need records, so they stop before the writers do.
+        if (side_load_) side_load_->stop();
+        sampling_.reset();
         begin_phase("final", 0);
         for (const auto& member : members_) member->stay();
         // Together: each may have to wait for what a dead server will never answer.
@@ -98,6 +84,44 @@ public:
     }
 
 private:
+    // Fails with kUnsupported if the scenario needs an interface that the system lacks.
+    Status check_support() {
+        Nodes* nodes = system_.nodes();
+        if (nodes == nullptr && scenario_.sample_every_ns > 0) {
+            return Error{Errc::kUnsupported, "sample_every needs brokers that the harness starts"};
+        }
+        if (scenario_.load.needs_transient_clients() &&
+            (nodes == nullptr || nodes->transient_clients() == nullptr)) {
+            return Error{Errc::kUnsupported,
+                         "retention and [churn] need Kafka brokers that the harness starts"};
+        }
+        if (std::ranges::any_of(scenario_.faults, &FaultPlan::await_may_stop) &&
+            (nodes == nullptr || nodes->broker_admin() == nullptr)) {
+            return Error{Errc::kUnsupported,
+                         "await_may_stop needs walrusd brokers that the harness starts"};
+        }
+        return {};
+    }
+
+    // Starts the sampling, the churn and the audits, if the scenario has them.
+    void start_background_work() {
+        if (scenario_.sample_every_ns > 0) {
+            sampler_.emplace(*system_.nodes(), *history_, clock_);
+            sampling_.emplace(clock_, scenario_.sample_every_ns,
+                              [this](const std::stop_token&) { sampler_->sample(); });
+        }
+        if (!scenario_.load.needs_transient_clients()) return;
+        side_load_.emplace(ChurnContext{.clients = *system_.nodes()->transient_clients(),
+                                        .topics = topics_,
+                                        .load = scenario_.load,
+                                        .payloads = payloads_,
+                                        .history = *history_,
+                                        .clock = clock_,
+                                        .seed = scenario_.seed,
+                                        .run_id = request_.run_id},
+                           *system_.streams());
+    }
+
     Status create_topics() {
         const ResilienceLoad& load = scenario_.load;
         if (!load.needs_streams()) return system_.create_topics(load.topics);
@@ -120,7 +144,7 @@ private:
                                               .system = request_.system,
                                               .version = request_.version,
                                               .topics = load.partition_count(),
-                                              .writers = load.writers,
+                                              .writers = load.writers + load.churn.writers(),
                                               .consumers = load.groups > 0 ? 0 : load.consumers,
                                               .network = request_.network_text,
                                               .begin_ns = clock_.monotonic_ns(),
@@ -128,7 +152,9 @@ private:
                                               .partitions = load.partitions,
                                               .keys = load.keys,
                                               .groups = load.groups,
-                                              .members = load.groups > 0 ? load.consumers : 0});
+                                              .members = load.groups > 0 ? load.consumers : 0,
+                                              .retention_ns = load.retention_ns,
+                                              .churn_writers = load.churn.writers()});
         if (!history) return std::move(history).error();
         history_ = std::move(*history);
         return {};
@@ -200,9 +226,10 @@ private:
             clock_.wait_until(begin_ns + due.at_ns);
             wait_for_acks(due.plan->after_acks);
             do_fault(*due.plan);
+            if (has_stalled_) break;
         }
         for (auto& [plan, begun] : lasting_) heal(*plan, begun);
-        clock_.wait_until(begin_ns + scenario_.phases.fault_ns);
+        if (!has_stalled_) clock_.wait_until(begin_ns + scenario_.phases.fault_ns);
     }
 
     std::uint64_t acknowledged() const {
@@ -227,8 +254,10 @@ private:
     // One fault that was begun.
     struct Begun {
         std::uint32_t id;
+        std::uint32_t index;  // Of the node.
         std::string node;
         std::unique_ptr<Fault> fault;
+        std::uint64_t healing_ns = 0;
     };
 
     void do_fault(const FaultPlan& plan) {
@@ -256,12 +285,30 @@ private:
         return nodes;
     }
 
+    // Returns true once the nodes may be stopped.  After a timeout, it records a stall and always
+    // returns false, because an operator would not continue either.
+    bool await_may_stop(Nodes& nodes, std::span<const std::uint32_t> chosen,
+                        std::uint64_t timeout_ms) {
+        for (const std::uint32_t node : chosen) {
+            if (has_stalled_) break;
+            const Status allowed = nodes.broker_admin()->await_may_stop(node, timeout_ms);
+            if (allowed) continue;
+            history_->stall(fmt::format(
+                "{} was not safe to stop within {} s, so no further fault was injected: {}",
+                nodes.facts(node).name, timeout_ms / 1000, allowed.error().message));
+            has_stalled_ = true;
+        }
+        return !has_stalled_;
+    }
+
     // Broken together, healed together.
     void break_nodes(const FaultPlan& plan, Nodes& nodes, std::span<const std::uint32_t> chosen) {
         const std::uint64_t start_timeout_ms = kStartTimeoutMs * scenario_.check.timeout_multiplier;
+        if (plan.await_may_stop && !await_may_stop(nodes, chosen, start_timeout_ms)) return;
         std::vector<Begun> begun;
         for (const std::uint32_t node : chosen) {
             begun.push_back({.id = next_fault_++,
+                             .index = node,
                              .node = nodes.facts(node).name,
                              .fault = make_fault(plan,
                                                  {.nodes = nodes,
@@ -284,9 +331,16 @@ private:
     void heal(const FaultPlan& plan, std::vector<Begun>& begun) {
         for (Begun& one : begun) {
             note_step(plan, one, "healing", std::string());
+            one.healing_ns = clock_.monotonic_ns();
             note_step(plan, one, "undone", one.fault->heal());
         }
-        for (Begun& one : begun) note_step(plan, one, "healed", one.fault->await_healed());
+        for (Begun& one : begun) {
+            const auto healed = one.fault->await_healed();
+            note_step(plan, one, "healed", healed);
+            if (!healed || !sampler_) continue;
+            sampler_->node_healed(one.index, one.healing_ns,
+                                  !replaces_broker(fault_name(plan.kind)));
+        }
     }
 
     void inject(const FaultPlan& plan, Begun& one) {
@@ -501,6 +555,10 @@ private:
     std::vector<std::unique_ptr<GroupMember>> members_;
     std::vector<std::unique_ptr<ProofConsumer>> consumers_;
     std::vector<std::unique_ptr<ProofWriter>> writers_;
+    std::optional<SideLoad> side_load_;
+    std::optional<ResourceSampler> sampler_;
+    std::optional<PeriodicTask> sampling_;
+    bool has_stalled_ = false;
     std::uint32_t next_fault_ = 0;
     std::vector<std::pair<const FaultPlan*, std::vector<Begun>>> lasting_;
     std::set<std::string> refused_;  // Nodes that could not be brought back.

@@ -97,6 +97,9 @@ Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& he
     job.row.workload.writers = scenario->load.writers;
     scale_start_timeout(registry, scenario->check.timeout_multiplier, job.system);
     if (scenario->load.groups > 0) shorten_group_timeouts(registry, job.system);
+    if (const std::uint64_t retention_ns = scenario->load.retention_ns; retention_ns > 0) {
+        job.system.settings["topic.retention.ms"] = fmt::format("{}", retention_ns / 1'000'000);
+    }
     std::string warning;
     auto network = make_network(scenario->network, nodes_of(job.system), warning);
     if (!network) return std::move(network).error();

@@ -6,8 +6,8 @@
 
 #include "harness/driver/file_driver.h"
 #include "harness/driver/scratch_directory.h"
+#include "harness/resilience/clients/run_builder.h"
 #include "harness/resilience/judgement.h"
-#include "harness/resilience/run_builder.h"
 #include "harness/workload/payload.h"
 
 namespace walrus::harness {

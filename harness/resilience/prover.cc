@@ -66,7 +66,8 @@ ExitCode exit_code_of(const ProofResult& result) {
         return run.history.header.begin_ns == 0;
     };
     if (any(ProofOutcome::kSafety)) return ExitCode::kSafetyViolation;
-    if (any(ProofOutcome::kLiveness)) return ExitCode::kLivenessViolation;
+    if (any(ProofOutcome::kLiveness) || any(ProofOutcome::kGrowth))
+        return ExitCode::kLivenessViolation;
     if (std::ranges::any_of(result.runs, without_history)) return ExitCode::kSetupFailed;
     if (any(ProofOutcome::kTooBusy) || any(ProofOutcome::kInvalid)) return ExitCode::kInconclusive;
     // Zero runs are no success.

@@ -47,11 +47,14 @@ std::string qualification(const ProofRun& run) {
     switch (run.judgement.outcome) {
         case ProofOutcome::kSafety: return fmt::format("{} a broker crashed", joint);
         case ProofOutcome::kLiveness: return fmt::format("{} did not recover in time", joint);
-        case ProofOutcome::kTooBusy: return ", but the host was too busy to judge its recovery";
+        case ProofOutcome::kGrowth: return fmt::format("{} its curves are not flat", joint);
+        case ProofOutcome::kTooBusy:
+            return run.judgement.flat.empty() ? ", but the host was too busy to judge its recovery"
+                                              : ", but the host was too busy to judge its timings";
         case ProofOutcome::kInvalid: return ", but the run proves nothing";
         case ProofOutcome::kPassed: break;
     }
-    if (found.empty()) return "";
+    if (found.empty()) return run.judgement.flat.empty() ? "" : ", and its curves are flat";
     if (has_lost) return ", as the scenario allows";
     return fmt::format(" and {}, as the scenario allows",
                        anomaly_clause(found.front(), verdict[found.front()].count));
@@ -68,7 +71,8 @@ std::string records_clause(const HistoryVerdict& verdict) {
         return fmt::format("left {} of {} acknowledged records unreadable",
                            format_count(verdict.unchecked), all);
     }
-    if (verdict.found().empty()) return fmt::format("kept all {} acknowledged records", all);
+    if (verdict.found().empty() && verdict.expired == 0)
+        return fmt::format("kept all {} acknowledged records", all);
     return fmt::format("lost none of {} acknowledged records", all);
 }
 
@@ -98,7 +102,7 @@ RunHeadline headline_of(const ProofRun& run) {
         headline.sentence += ", as the scenario allows";
     }
     if (outcome == ProofOutcome::kPassed) headline.severity = Severity::kPassed;
-    if (outcome >= ProofOutcome::kLiveness) headline.severity = Severity::kViolation;
+    if (outcome >= ProofOutcome::kGrowth) headline.severity = Severity::kViolation;
     return headline;
 }
 

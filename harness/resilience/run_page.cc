@@ -8,6 +8,7 @@
 
 #include "harness/driver/settings.h"
 #include "harness/report/svg.h"
+#include "harness/resilience/curve_charts.h"
 #include "harness/resilience/page_frame.h"
 #include "harness/resilience/time_charts.h"
 
@@ -30,8 +31,9 @@ std::string with_noun(std::uint64_t count, std::string_view noun) {
 
 // Returns a sentence such as "2 writers, 1 topic of 16 partitions, 1 consumer group of 2 members."
 std::string workload_sentence(const HistoryHeader& header) {
-    std::string text = fmt::format("{}, {}", with_noun(header.writers, "writer"),
-                                   with_noun(header.topics / header.partitions, "topic"));
+    std::string text =
+        fmt::format("{}, {}", with_noun(header.writers - header.churn_writers, "writer"),
+                    with_noun(header.topics / header.partitions, "topic"));
     if (header.partitions > 1) text += " of " + with_noun(header.partitions, "partition");
     if (header.keys > 0) text += ", " + with_noun(header.keys, "key");
     if (header.groups == 0)
@@ -209,6 +211,7 @@ std::string render_run_page(const ProofResult& result) {
     }
     std::erase_if(runs, [](const ProofRun* run) { return !is_judged(*run); });
     if (!runs.empty()) body += checks_table(runs);
+    for (const ProofRun* run : runs) body += curve_figures(*run);
     for (const ProofRun* run : runs) body += system_details(*run);
     body += fmt::format(
         "<footer>Scenario {}. Every number is computed from the histories in this bundle. Run "

@@ -4,18 +4,15 @@
 
 #include <algorithm>
 #include <array>
-#include <functional>
 #include <numeric>
 
 #include "harness/driver/settings.h"
-#include "harness/report/svg.h"
+#include "harness/resilience/time_plot.h"
 
 namespace walrus::harness {
 namespace {
 
-constexpr std::size_t kTimeIntervals = 140;
 constexpr std::size_t kMaxLanes = 48;
-constexpr double kLabelLetterWidth = 8;
 // One lost record among millions must still be visible.
 constexpr double kMinFateHeight = 8;
 
@@ -32,116 +29,6 @@ constexpr std::array<FateStyle, kRecordFates> kFateStyles = {{
     {"r-lost", "lost"},
 }};
 using FateCounts = std::array<std::uint64_t, kRecordFates>;
-
-// The time from the start of the run to the end of the load, in kTimeIntervals intervals.
-struct LoadTime {
-    explicit LoadTime(const History& history)
-        : begin_ns(history.header.begin_ns), end_ns(history.end_ns) {
-        for (const PhaseMark& phase : history.phases) {
-            if (phase.name == "final") end_ns = phase.begin_ns;
-        }
-        interval_ns = (std::max(end_ns, begin_ns) - begin_ns) / kTimeIntervals + 1;
-        end_ns = start_of(kTimeIntervals);
-    }
-    std::uint64_t start_of(std::size_t interval) const { return begin_ns + interval * interval_ns; }
-    std::size_t interval_of(std::uint64_t at_ns) const {
-        return std::min((at_ns - std::min(at_ns, begin_ns)) / interval_ns, kTimeIntervals - 1);
-    }
-    double seconds(std::uint64_t at_ns) const {
-        return static_cast<double>(at_ns - std::min(at_ns, begin_ns)) / 1e9;
-    }
-
-    std::uint64_t begin_ns;
-    std::uint64_t end_ns;
-    std::uint64_t interval_ns = 1;
-};
-
-// One drawing, and the rectangle inside it in which the data goes.
-struct TimePlot {
-    double x(std::uint64_t at_ns) const {
-        return Scale{.high = time.seconds(time.end_ns), .from = left, .to = right}.at(
-            time.seconds(at_ns));
-    }
-    // Fills the rectangle between two moments and two heights.
-    void box(std::uint64_t from_ns, std::uint64_t to_ns, double y1, double y2,
-             std::string_view classes) {
-        const double x1 = x(from_ns);
-        const double x2 = std::max(x1 + 1, x(to_ns));
-        svg.path({{x1, y1}, {x2, y1}, {x2, y2}, {x1, y2}}, fmt::format("r-area {}", classes));
-    }
-    void y_tick(double y, const std::string& label) {
-        svg.line({left - 3, y}, {right, y}, "r-rule");
-        svg.text({left - 6, y + 4}, "end", "r-tick", label);
-    }
-
-    Svg svg;
-    LoadTime time;
-    double left;
-    double right;
-    double top;
-    double bottom;
-};
-
-// Shades the time of each fault and puts a bar above it.
-void draw_fault_bands(const History& history, TimePlot& plot) {
-    for (const FaultRecord& fault : history.faults) {
-        const std::uint64_t until_ns = fault.healed_ns == 0 ? plot.time.end_ns : fault.healed_ns;
-        plot.box(fault.begun_ns, until_ns, plot.top - 2, plot.bottom, "r-fault r-shade");
-        plot.box(fault.begun_ns, until_ns, plot.top - 7, plot.top - 2, "r-fault");
-        const double x = plot.x(fault.begun_ns);
-        plot.svg.line({x, plot.top - 7}, {x, plot.bottom}, "r-start");
-    }
-}
-
-// Names the faults above their bars.  A name that would overlap the previous one is left out.
-void draw_fault_names(const History& history, TimePlot& plot) {
-    double free_from = 0;
-    for (auto fault = history.faults.begin(); fault != history.faults.end();) {
-        // Faults that began before the first of them was healed are one event, such as a power cut.
-        const auto next = std::find_if(fault + 1, history.faults.end(), [&](const auto& other) {
-            return other.kind != fault->kind || other.begun_ns > fault->healing_ns;
-        });
-        const std::string name = next - fault == 1
-                                     ? fmt::format("{} {}", fault->kind, fault->node)
-                                     : fmt::format("{} of {} nodes", fault->kind, next - fault);
-        const double width = static_cast<double>(name.size()) * kLabelLetterWidth;
-        const double x = std::max(0.0, std::min(plot.x(fault->begun_ns), plot.right - width));
-        if (x >= free_from) {
-            plot.svg.text({x, plot.top - 12}, "start", "r-name", name);
-            free_from = x + width + 4;
-        }
-        fault = next;
-    }
-}
-
-// Draws the chart for wide and for narrow screens, so that its labels are readable on both.
-std::string time_chart(const History& history, const std::string& label, double height,
-                       const std::function<void(TimePlot&)>& draw) {
-    std::string html;
-    for (const bool is_narrow : {false, true}) {
-        const double width = is_narrow ? 350 : 1000;
-        const double top = history.faults.empty() ? 10 : 28;
-        TimePlot plot{
-            .svg = Svg(width, top + height + 24, label, is_narrow ? "r-narrow" : "r-broad"),
-            .time = LoadTime(history),
-            .left = 60,
-            .right = width - 14,
-            .top = top,
-            .bottom = top + height};
-        draw(plot);
-        draw_fault_bands(history, plot);
-        draw_fault_names(history, plot);
-        const Scale x{
-            .high = plot.time.seconds(plot.time.end_ns), .from = plot.left, .to = plot.right};
-        for (const double tick : linear_ticks(0, x.high, is_narrow ? 5 : 12)) {
-            plot.svg.line({x.at(tick), plot.bottom}, {x.at(tick), plot.bottom + 4}, "r-rule");
-            plot.svg.text({x.at(tick), plot.bottom + 18}, "middle", "r-tick",
-                          fmt::format("{:g} s", tick));
-        }
-        html += plot.svg.finish();
-    }
-    return html;
-}
 
 // Returns the number of records of each fate that were due in each interval.
 std::vector<FateCounts> count_fates(const ProofRun& run) {
@@ -235,7 +122,7 @@ std::string records_chart(const ProofRun& run) {
         html += legend_item(kFateStyles[fate].css, fmt::format("<b>{}</b> {}", format_count(total),
                                                                kFateStyles[fate].name));
     }
-    if (!run.history.faults.empty()) html += legend_item("r-fault", "fault, until it is healed");
+    if (!run.history.faults.empty()) html += fault_legend_item(run.history);
     return html + "</ul>\n";
 }
 

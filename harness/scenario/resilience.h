@@ -3,6 +3,7 @@
 // A scenario file with kind = "resilience"; see harness/docs/scenario-reference.md.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -65,7 +66,25 @@ struct FaultPlan {
     std::uint64_t delay_ns = 0;     // kSlow, kSlowDisk.
     std::uint64_t torn_bytes = 0;   // kPowerLoss: 512 or 4096: some such sectors survive.
     std::uint64_t bytes_per_s = 0;  // kSlow: of each connection; 0: no limit.
+    // Before each node's fault, wait until the system reports that the node may be stopped.
+    bool await_may_stop = false;
     std::uint64_t line = 0;
+};
+
+// Short-lived clients and topics beside the load.  An interval of 0 turns that kind of churn off.
+struct ChurnPlan {
+    std::uint64_t group_every_ns = 0;
+    std::uint64_t producer_every_ns = 0;
+    std::uint64_t transactional_id_every_ns = 0;
+    std::uint64_t topic_every_ns = 0;
+    std::uint32_t topic_partitions = 4;
+    std::uint32_t records = 4;  // The number of records that each producer and each topic gets.
+
+    // Returns the number of writers that the churn adds to the history.
+    std::uint32_t writers() const {
+        return (producer_every_ns > 0 ? 1U : 0U) + (transactional_id_every_ns > 0 ? 1U : 0U);
+    }
+    bool any() const { return writers() > 0 || group_every_ns > 0 || topic_every_ns > 0; }
 };
 
 struct ResilienceLoad {
@@ -88,11 +107,17 @@ struct ResilienceLoad {
     std::uint32_t compressible_percent = 0;  // The share of each value that consists of zeros.
     std::string payload_file = {};
     PayloadFormat payload_format = PayloadFormat::kLines;
+    std::uint64_t retention_ns = 0;  // The topics' retention.ms.  0 means that no record expires.
+    ChurnPlan churn = {};
 
     // Returns the number of partitions of all topics together.
     std::uint32_t partition_count() const { return topics * partitions; }
     // Returns true if the load can only run on a system that has System::streams().
-    bool needs_streams() const { return partitions > 1 || keys > 0 || groups > 0; }
+    bool needs_streams() const {
+        return partitions > 1 || keys > 0 || groups > 0 || needs_transient_clients();
+    }
+    // Returns true if the load can only run on a system that has Nodes::transient_clients().
+    bool needs_transient_clients() const { return retention_ns > 0 || churn.any(); }
 };
 
 struct ResiliencePhases {
@@ -101,6 +126,11 @@ struct ResiliencePhases {
     std::uint64_t fault_ns = 5'000'000'000;  // At least; until all faults are healed.
     std::uint64_t healed_ns = 3'000'000'000;
 };
+
+// The curves that a scenario can require to be flat.
+inline constexpr std::array<std::string_view, 9> kFlatCurveNames = {
+    "memory",       "disk",        "segment-replicas", "segments",   "cpu",
+    "restart-time", "restart-cpu", "latency-p50",      "latency-p99"};
 
 struct ResilienceCheck {
     // Anomalies (their names) that no system can avoid here: must be found, and no others.
@@ -118,6 +148,11 @@ struct ResilienceCheck {
     // Scales the timeouts for starting and restarting nodes.  The two limits above already include
     // it.
     std::uint64_t timeout_multiplier = 1;
+    // The curves that must be flat in the second half of the run.
+    std::vector<std::string> flat = {};
+    // The growth from the third quarter of the run to the fourth that still counts as flat.
+    std::uint64_t size_tolerance_percent = 5;
+    std::uint64_t time_tolerance_percent = 25;
 };
 
 struct ResilienceScenario {
@@ -132,6 +167,7 @@ struct ResilienceScenario {
     NetworkKind network = NetworkKind::kNone;
     // Data of each node on a file system in memory of this size, of its own; 0: where --data says.
     std::uint64_t disk_bytes = 0;
+    std::uint64_t sample_every_ns = 0;  // The interval for sampling the brokers.  0 means never.
     std::string path = {};
 };
 

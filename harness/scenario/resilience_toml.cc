@@ -7,6 +7,7 @@
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/settings.h"
+#include "harness/scenario/ageing_toml.h"
 #include "harness/scenario/names.h"
 #include "harness/scenario/omb_yaml.h"
 #include "harness/scenario/resilience.h"
@@ -108,6 +109,7 @@ void read_load(const toml::table* node, ResilienceLoad& load, Problems& problems
     load.outstanding = small(table.count("outstanding", load.outstanding, 1, 1'000'000));
     load.settle_ns = table.duration_ns("settle", load.settle_ns);
     load.transaction = small(table.count("transaction", load.transaction, 0, 10'000));
+    load.retention_ns = read_retention_ns(table);
     read_load_groups(table, load);
     read_load_records(table, load);
     table.finish();
@@ -195,6 +197,11 @@ void read_fault(const toml::table& node, ResilienceScenario& scenario, Problems&
     plan.most = small(table.count("most", plan.most, 1, kMostFaults));
     plan.in_turn = table.flag("in_turn", plan.in_turn);
     plan.lasts = table.flag("lasts", plan.lasts);
+    plan.await_may_stop = table.flag("await_may_stop", plan.await_may_stop);
+    const bool may_select_many = plan.target == Role::kAll || plan.target == Role::kFollower;
+    if (plan.await_may_stop && may_select_many && !plan.in_turn && plan.most != 1) {
+        table.problem("await_may_stop", "applies to one node at a time: set in_turn = true");
+    }
     read_disk_fault(table, plan);
     if (plan.times > 1 && plan.every_ns == 0) {
         table.problem("every", "is required with times (the interval between the faults)");
@@ -233,6 +240,7 @@ void read_check(const toml::table* node, ResilienceCheck& check, Problems& probl
     }
     check.first_ack_within_ns = check.timeout_multiplier * table.duration_ns("first_ack_within", 0);
     check.recovered_within_ns = check.timeout_multiplier * table.duration_ns("recovered_within", 0);
+    read_flatness(table, check);
     table.finish();
 }
 
@@ -253,9 +261,11 @@ ResilienceScenario read_resilience(const toml::table& root, const std::string& p
     read_systems(table, scenario.systems, problems);
     read_load(table.table("load"), scenario.load, problems);
     scenario.load.payload_file = find_payload_file(scenario.load.payload_file, path);
+    read_churn(table.table("churn"), scenario.load.churn, problems);
     read_phases(table.table("phases"), scenario.phases, problems);
     for (const toml::table* fault : table.tables("fault")) read_fault(*fault, scenario, problems);
     read_check(table.table("check"), scenario.check, problems);
+    read_sampling(table, scenario);
     table.finish();
     const std::string& of = scenario.check.expect_of;
     if (!of.empty() &&
@@ -395,6 +405,10 @@ Status check_nodes(const ResilienceScenario& scenario, const SystemSpec& system)
 
 // Returns an error if a system with these capabilities cannot run the load.
 Status check_load(const ResilienceLoad& load, const Capabilities& capabilities) {
+    if (load.needs_transient_clients() && !capabilities.streams) {
+        return Error{Errc::kUnsupported,
+                     "does not support retention or [churn]; use the driver kafka or walrusd"};
+    }
     if (load.needs_streams() && !capabilities.streams) {
         return Error{Errc::kUnsupported,
                      "does not support partitions, keys or consumer groups; use the driver kafka "

@@ -101,11 +101,12 @@ Status commit_start_offsets(harness::Settings properties, const TopicSet& topics
 
 Result<harness::ScanOutcome> scan_partitions(
     harness::Settings properties, const TopicSet& topics,
-    const std::function<void(const harness::IncomingRecord&)>& visit) {
+    const std::function<void(const harness::IncomingRecord&)>& visit,
+    const std::string& isolation_level) {
     // assign() requires a group id.  The client neither joins the group nor commits to it.
     properties["group.id"] = topics.groups.empty() ? topics.names.front() : topics.groups.front();
     properties["enable.partition.eof"] = "true";
-    properties["isolation.level"] = "read_uncommitted";
+    properties["isolation.level"] = isolation_level;
     properties["auto.offset.reset"] = "earliest";
     const auto client = make_rd_handle(RD_KAFKA_CONSUMER, properties);
     if (!client) return client.error();

@@ -33,6 +33,7 @@ Status commit_start_offsets(harness::Settings properties, const harness::TopicSe
 // Implements harness::Streams::scan().
 Result<harness::ScanOutcome> scan_partitions(
     harness::Settings properties, const harness::TopicSet& topics,
-    const std::function<void(const harness::IncomingRecord&)>& visit);
+    const std::function<void(const harness::IncomingRecord&)>& visit,
+    const std::string& isolation_level = "read_uncommitted");
 
 }  // namespace walrus::compare

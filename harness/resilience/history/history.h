@@ -61,6 +61,8 @@ struct PollOp {
     // Set if the consumer is a member of a consumer group.  `consumer` is then unique in the group.
     std::optional<std::uint32_t> group = {};
     std::uint32_t assignment = 0;  // The number of assignments that the member had received.
+    // A periodic read of all retained records of the partition, from its log start offset.
+    bool audit = false;
 };
 
 // A rebalance gave a member of a consumer group its partitions.
@@ -94,6 +96,43 @@ struct FaultRecord {
     std::vector<std::string> what = {};  // What was seen, and what went wrong.
 };
 
+// The resources of one running broker.
+struct BrokerSample {
+    std::string node = {};
+    std::uint64_t pid = 0;
+    std::uint64_t memory_bytes = 0;              // RssAnon.
+    std::uint64_t disk_bytes = 0;                // The allocated blocks of its data directory.
+    std::uint64_t cpu_ns = 0;                    // Since the process started.
+    std::optional<std::uint64_t> replicas = {};  // Segment replicas on this broker.
+    std::optional<std::uint64_t> segments = {};  // Segments of the whole cluster.
+};
+
+// The resources of all running brokers at one time.
+struct ResourceSample {
+    std::uint64_t at_ns = 0;
+    bool busy = false;  // Other processes disturbed the machine since the previous sample.
+    std::uint64_t harness_memory_bytes = 0;  // RssAnon of the process that runs the clients.
+    std::vector<BrokerSample> brokers = {};
+};
+
+// A broker was started again with its data, and became ready at `at_ns`.
+struct RestartSample {
+    std::string node = {};
+    std::uint64_t at_ns = 0;
+    std::uint64_t wall_ns = 0;
+    std::uint64_t cpu_ns = 0;
+};
+
+// The life of one short-lived client or topic ended.
+struct ChurnOp {
+    std::string kind = {};  // "group", "producer", "transactional-id" or "topic".
+    std::uint64_t at_ns = 0;
+    std::string error = {};  // Empty if it did all its work.
+    // The acknowledged records that a topic no longer had before its deletion.  The records of
+    // short-lived producers are appends of the history instead.
+    std::uint64_t lost = 0;
+};
+
 // Who takes part.
 struct HistoryHeader {
     std::uint64_t run_id = 0;
@@ -109,7 +148,9 @@ struct HistoryHeader {
     std::uint32_t partitions = 1;  // Per topic.
     std::uint64_t keys = 0;        // The number of distinct keys.
     std::uint32_t groups = 0;
-    std::uint32_t members = 0;  // Per group.
+    std::uint32_t members = 0;        // Per group.
+    std::uint64_t retention_ns = 0;   // The topics' retention.  0 means that no record expires.
+    std::uint32_t churn_writers = 0;  // The last so many writers use short-lived producers.
 
     // Returns the number of consumers and groups that must each receive every record.
     std::uint32_t readers() const { return consumers + groups; }
@@ -128,7 +169,12 @@ struct History {
     HistoryHeader header = {};
     std::vector<AppendOp> appends = {};  // In the order of their calls.
     std::vector<PollOp> polls = {};
+    std::vector<PollOp> audits = {};
     std::vector<AssignmentOp> assignments = {};
+    std::vector<ResourceSample> samples = {};
+    std::vector<RestartSample> restarts = {};
+    std::vector<ChurnOp> churn = {};
+    std::vector<std::string> stalls = {};  // Steps for which the harness waited in vain.
     std::vector<PhaseMark> phases = {};
     std::vector<FaultRecord> faults = {};  // By id.
     std::optional<CopiesRecord> copies = {};

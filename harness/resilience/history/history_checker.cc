@@ -6,6 +6,9 @@
 #include <map>
 #include <set>
 #include <unordered_map>
+#include <unordered_set>
+
+#include "harness/resilience/history/retention.h"
 
 namespace walrus::harness {
 namespace {
@@ -35,19 +38,24 @@ struct TopicLog {
     std::set<std::pair<std::uint64_t, RecordId>> others;  // Besides that in `at`; counted once.
     std::set<std::uint64_t> damaged;                      // Offsets at which somebody got damage.
     std::set<RecordId> final_ids;                         // In a final read that reached the end.
+    std::unordered_set<RecordId> read_ids;  // In any read.  Only kept if the topic has retention.
     bool read_to_end = false;
 };
 
 class HistoryJudge {
 public:
     explicit HistoryJudge(const History& history)
-        : history_(history), logs_(history.header.topics), sent_(history.header.writers) {
+        : history_(history),
+          retention_(history),
+          logs_(history.header.topics),
+          sent_(history.header.writers) {
         verdict_.fates.resize(history.appends.size(), RecordFate::kKept);
         for (const AppendOp& append : history.appends) note_append(append);
     }
 
     HistoryVerdict run() {
         for (const PollOp& poll : history_.polls) observe(poll);
+        for (const PollOp& poll : history_.audits) observe(poll);
         for (const AppendOp& append : history_.appends) {
             if (append.outcome != Outcome::kAcknowledged || !append.offset) continue;
             observe_at(append.topic, *append.offset, make_id(append.writer, append.sequence));
@@ -68,6 +76,9 @@ public:
         check_consumers();
         check_groups();
         check_transactions();
+        for (const ChurnOp& churn : history_.churn) {
+            if (churn.lost > 0) note(AnomalyKind::kLostWrite, churn.lost, churn.error);
+        }
         if (history_.copies) {
             for (const std::string& what : history_.copies->differ) {
                 note(AnomalyKind::kReplicaDivergence, 1, what);
@@ -143,6 +154,7 @@ private:
                 const AppendOp* const append = find_in(poll.topic, id);
                 if (append == nullptr) continue;
                 if (whole) log.final_ids.insert(id);
+                if (history_.header.retention_ns > 0) log.read_ids.insert(id);
                 if (poll.end_ns < append->ending_ns)
                     note_record(AnomalyKind::kOpenVisible, id, name_of(id));
             }
@@ -230,10 +242,49 @@ private:
             const RecordId id = make_id(append.writer, append.sequence + i);
             if (damaged_at(append, i)) {
                 worsen(append, RecordFate::kAnomalous);
-            } else if (log.read_to_end && !log.final_ids.contains(id)) {
-                note_record(AnomalyKind::kLostWrite, id, name_of(id));
+            } else if (log.read_to_end) {
+                check_presence(append, id);
             }
         }
+    }
+
+    // Returns the offset of a record, if its acknowledgement or a read told it.
+    std::optional<std::uint64_t> offset_of(const AppendOp& append, RecordId id) const {
+        const auto& places = logs_[append.topic].place;
+        const auto place = places.find(id);
+        return place == places.end() ? std::nullopt : std::optional(place->second);
+    }
+
+    // Checks that an acknowledged record stayed in the log for as long as it had to.
+    void check_presence(const AppendOp& append, RecordId id) {
+        const TopicLog& log = logs_[append.topic];
+        const bool is_in_log = log.final_ids.contains(id);
+        const auto offset = offset_of(append, id);
+        if (offset && retention_.was_missed_by_audit(append, *offset)) {
+            return note_record(is_in_log ? AnomalyKind::kStaleRead : AnomalyKind::kLostWrite, id,
+                               fmt::format("{} was missing at offset {} of {} before it expired",
+                                           name_of(id), *offset, place_name(append.topic)));
+        }
+        if (is_in_log) return;
+        if (is_provably_absent(append, id)) {
+            note_record(AnomalyKind::kLostWrite, id, name_of(id));
+        } else if (log.read_ids.contains(id)) {
+            ++verdict_.expired;
+        } else {
+            ++verdict_.expired_unread;
+            ++verdict_.unchecked;
+            worsen(append, RecordFate::kUnknown);
+        }
+    }
+
+    // Returns true if the final reads lack the record, and retention does not explain that.
+    bool is_provably_absent(const AppendOp& append, RecordId id) const {
+        const TopicLog& log = logs_[append.topic];
+        if (log.final_ids.contains(id)) return false;
+        if (!retention_.may_be_expired_at_end(append)) return true;
+        const auto offset = offset_of(append, id);
+        return !log.read_ids.contains(id) && offset &&
+               retention_.was_passed_in_time(append, *offset);
     }
 
     // Whatever their writers were told.
@@ -248,7 +299,11 @@ private:
             if (append.ending_ns == 0 || !log.read_to_end || damaged_at(append, 0)) continue;
             const RecordId id = make_id(append.writer, append.sequence);
             Parts& parts = transactions[{append.writer, append.ending_ns}];
-            (log.final_ids.contains(id) ? parts.there : parts.missing) = id;
+            if (is_provably_absent(append, id)) {
+                parts.missing = id;
+            } else if (log.final_ids.contains(id) || log.read_ids.contains(id)) {
+                parts.there = id;
+            }
         }
         for (const auto& [which, parts] : transactions)
             if (parts.there && parts.missing)
@@ -276,18 +331,34 @@ private:
         return contents;
     }
 
+    // Returns true if retention may have deleted the record by `at_ns`.
+    bool may_be_expired(std::uint32_t topic, RecordId id, std::uint64_t at_ns) const {
+        const AppendOp* append = find_in(topic, id);
+        return append != nullptr && retention_.may_be_expired(*append, at_ns);
+    }
+
+    // Returns the contents of the poll without the records that may be deleted by `at_ns`.
+    std::map<std::uint64_t, RecordId> retained_contents(const PollOp& poll,
+                                                        std::uint64_t at_ns) const {
+        auto contents = contents_of(poll);
+        std::erase_if(contents, [&](const auto& entry) {
+            return may_be_expired(poll.topic, entry.second, at_ns);
+        });
+        return contents;
+    }
+
     void compare_nodes(std::uint32_t topic) {
         const PollOp* first = nullptr;
-        std::map<std::uint64_t, RecordId> expected;
         for (const PollOp& poll : history_.polls) {
             if (!poll.final_read || !poll.reached_end || poll.topic != topic) continue;
             if (first == nullptr) {
                 first = &poll;
-                expected = contents_of(poll);
                 continue;
             }
             if (poll.node == first->node) continue;
-            const auto contents = contents_of(poll);
+            const std::uint64_t at_ns = std::max(first->end_ns, poll.end_ns);
+            const auto expected = retained_contents(*first, at_ns);
+            const auto contents = retained_contents(poll, at_ns);
             const auto [a, b] =
                 std::mismatch(expected.begin(), expected.end(), contents.begin(), contents.end());
             if (a == expected.end() && b == contents.end()) continue;
@@ -351,7 +422,7 @@ private:
             bool went_back = false;
             for (const RecordRun& run : poll->runs) {
                 went_back = went_back || run.offset < next;
-                if (run.offset > next) check_skip(id, topic, {next, run.offset}, contents);
+                if (run.offset > next) check_skip(*poll, {next, run.offset}, contents);
                 next = std::max(next, run.offset + run.count);
             }
             if (!contents.empty()) next = std::max(next, contents.rbegin()->first + 1);
@@ -368,13 +439,13 @@ private:
         std::uint64_t end;
     };
 
-    void check_skip(std::uint32_t id, std::uint32_t topic, Gap gap,
-                    const std::map<std::uint64_t, RecordId>& got) {
+    void check_skip(const PollOp& poll, Gap gap, const std::map<std::uint64_t, RecordId>& got) {
+        const std::uint32_t topic = poll.topic;
         const auto& log = logs_[topic].at;
         for (auto at = log.lower_bound(gap.begin); at != log.end() && at->first < gap.end; ++at) {
-            if (got.contains(at->first)) continue;
+            if (got.contains(at->first) || may_be_expired(topic, at->second, poll.end_ns)) continue;
             note_record(AnomalyKind::kPollSkip, at->second,
-                        fmt::format("consumer {} skipped {} at offset {} of {}", id,
+                        fmt::format("consumer {} skipped {} at offset {} of {}", poll.consumer,
                                     name_of(at->second), at->first, place_name(topic)));
         }
     }
@@ -407,7 +478,8 @@ private:
         for (std::uint32_t topic = 0; topic < logs_.size(); ++topic) {
             std::vector<std::uint64_t> offsets;
             for (const auto& [offset, id] : logs_[topic].at) {
-                if (logs_[topic].final_ids.contains(id)) offsets.push_back(offset);
+                if (logs_[topic].final_ids.contains(id) || logs_[topic].read_ids.contains(id))
+                    offsets.push_back(offset);
             }
             for (std::uint32_t group = 0; group < history_.header.groups; ++group) {
                 note_missed(group, topic, deliveries.missed(group, topic, offsets));
@@ -420,6 +492,9 @@ private:
                      const GroupDeliveries::Missed& missed) {
         for (const std::uint64_t offset : missed.skipped) {
             const RecordId id = logs_[topic].at.at(offset);
+            if (history_.header.retention_ns > 0 &&
+                !retention_.was_passed_in_time(*find(id), offset, group))
+                continue;
             note_record(AnomalyKind::kPollSkip, id,
                         fmt::format("group {} skipped {} at offset {} of {}", group, name_of(id),
                                     offset, place_name(topic)));
@@ -428,6 +503,7 @@ private:
             const RecordId id = logs_[topic].at.at(offset);
             // A record with an unknown outcome may have been stored after the group had stopped.
             if (find(id)->outcome != Outcome::kAcknowledged) continue;
+            if (!logs_[topic].final_ids.contains(id)) continue;  // It has expired.
             note_record(AnomalyKind::kUnseen, id,
                         fmt::format("group {} never received {} at offset {} of {}", group,
                                     name_of(id), offset, place_name(topic)));
@@ -435,6 +511,7 @@ private:
     }
 
     const History& history_;
+    const RetentionEvidence retention_;
     std::vector<TopicLog> logs_;
     std::vector<std::uint64_t> sent_;  // By writer: one past its last record.
     std::unordered_map<RecordId, const AppendOp*> appends_;

@@ -7,6 +7,8 @@
 //   - an offset holds one record, whoever asks: acknowledgements, polls, final reads, every node;
 //   - a consumer goes forward, is led past no record, and in the end has got everything;
 //   - a consumer group receives every record at least once, and none before an earlier one.
+//
+// With retention, these rules hold for a record until it may have expired (retention.h).
 #pragma once
 
 #include <array>
@@ -22,7 +24,7 @@ namespace walrus::harness {
 
 // What became of the records of one append.
 enum class RecordFate : std::uint8_t {
-    kKept,       // Acknowledged and in the log.
+    kKept,       // Acknowledged and in the log, or read before it expired.
     kFailed,     // Rejected or aborted, and not in the log.
     kUnknown,    // It had no outcome, or its partition could not be read at the end.
     kAnomalous,  // Part of an anomaly other than a loss, such as a duplicate or a skip.
@@ -40,7 +42,11 @@ struct HistoryVerdict {
     std::array<Anomaly, kTransactionAnomalyKinds> anomalies;
     // Topics of which no final read reached the end: whether anything of them is lost is not known.
     std::vector<std::uint32_t> unread_topics;
-    std::uint64_t unchecked = 0;       // Acknowledged records of the unread topics.
+    // Acknowledged records of the unread topics, and those of `expired_unread`.
+    std::uint64_t unchecked = 0;
+    // Acknowledged records that retention deleted after they were read, and before any read.
+    std::uint64_t expired = 0;
+    std::uint64_t expired_unread = 0;
     std::vector<RecordFate> fates;     // One for each of History::appends.
     std::vector<GroupFigures> groups;  // One for each consumer group.
 

@@ -24,9 +24,24 @@ public:
         if (op == "ok") return done(line, Outcome::kAcknowledged);
         if (op == "fail") return done(line, Outcome::kFailed);
         if (op == "unknown") return done(line, Outcome::kUnknown);
-        if (op == "poll" || op == "final") return poll(line, op == "final");
+        if (op == "poll" || op == "final" || op == "audit") return poll(line, op);
         if (op == "assign") return assign(line);
         if (op == "fault") return fault(line);
+        if (op == "sample") return sample(line);
+        if (op == "restart") {
+            history_.restarts.push_back(
+                {line.at("node"), line.at("at"), line.at("wall"), line.at("cpu")});
+            return "";
+        }
+        if (op == "churn") {
+            history_.churn.push_back(
+                {line.at("kind"), line.at("at"), line.at("why"), line.at("lost")});
+            return "";
+        }
+        if (op == "stall") {
+            history_.stalls.push_back(line.at("what"));
+            return "";
+        }
         if (op == "phase") {
             history_.phases.push_back({line.at("name"), line.at("at")});
             return "";
@@ -70,11 +85,14 @@ private:
                            .partitions = line.value("partitions", 1U),
                            .keys = line.value("keys", std::uint64_t{0}),
                            .groups = line.value("groups", 0U),
-                           .members = line.value("members", 0U)};
+                           .members = line.value("members", 0U),
+                           .retention_ns = line.value("retention_ns", std::uint64_t{0}),
+                           .churn_writers = line.value("churn_writers", 0U)};
         const HistoryHeader& header = history_.header;
         if (header.partitions == 0 || header.topics % header.partitions != 0) {
             return "has a number of partitions that does not fit its topics";
         }
+        if (header.churn_writers > header.writers) return "has more churn writers than writers";
         return "";
     }
 
@@ -109,7 +127,7 @@ private:
         return "";
     }
 
-    std::string poll(const json& line, bool final_read) {
+    std::string poll(const json& line, std::string_view op) {
         PollOp poll{.consumer = line.at("c"),
                     .topic = line.at("t"),
                     .begin_ns = line.at("from"),
@@ -120,7 +138,8 @@ private:
         if (line.contains("damaged")) line.at("damaged").get_to(poll.damaged);
         if (line.contains("foreign")) line.at("foreign").get_to(poll.foreign);
         poll.error = line.value("why", "");
-        poll.final_read = final_read;
+        poll.final_read = op == "final";
+        poll.audit = op == "audit";
         poll.reached_end = line.value("end", false);
         poll.node = line.value("node", "");
         if (poll.topic >= history_.header.topics) return "names a topic that does not take part";
@@ -130,7 +149,29 @@ private:
             return "names a consumer group that does not take part";
         }
         note_time(poll.end_ns);
-        history_.polls.push_back(std::move(poll));
+        std::vector<PollOp>& polls = poll.audit ? history_.audits : history_.polls;
+        polls.push_back(std::move(poll));
+        return "";
+    }
+
+    std::string sample(const json& line) {
+        ResourceSample sample{.at_ns = line.at("at"),
+                              .busy = line.at("busy"),
+                              .harness_memory_bytes = line.at("harness_memory")};
+        for (const json& fields : line.at("brokers")) {
+            BrokerSample broker{.node = fields.at("node"),
+                                .pid = fields.at("pid"),
+                                .memory_bytes = fields.at("memory"),
+                                .disk_bytes = fields.at("disk"),
+                                .cpu_ns = fields.at("cpu")};
+            if (fields.contains("replicas"))
+                broker.replicas = fields["replicas"].get<std::uint64_t>();
+            if (fields.contains("segments"))
+                broker.segments = fields["segments"].get<std::uint64_t>();
+            sample.brokers.push_back(std::move(broker));
+        }
+        note_time(sample.at_ns);
+        history_.samples.push_back(std::move(sample));
         return "";
     }
 

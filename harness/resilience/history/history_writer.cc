@@ -38,11 +38,12 @@ Result<std::unique_ptr<HistoryWriter>> HistoryWriter::create(const std::string& 
         fmt::format(R"({{"op":"begin","schema":"{}","run":{},"scenario":{},"system":{},)"
                     R"("version":{},"topics":{},"writers":{},"consumers":{},"network":{},)"
                     R"("at":{},"wall_ms":{},"partitions":{},"keys":{},"groups":{},)"
-                    R"("members":{}}})",
+                    R"("members":{},"retention_ns":{},"churn_writers":{}}})",
                     kHistorySchema, header.run_id, json_text(header.scenario),
                     json_text(header.system), json_text(header.version), header.topics,
                     header.writers, header.consumers, json_text(header.network), header.begin_ns,
-                    header.wall_ms, header.partitions, header.keys, header.groups, header.members),
+                    header.wall_ms, header.partitions, header.keys, header.groups, header.members,
+                    header.retention_ns, header.churn_writers),
         true);
     WALRUS_RETURN_IF_ERROR(writer->status());
     return writer;
@@ -67,8 +68,10 @@ void HistoryWriter::append_done(const AppendOp& append) {
 
 void HistoryWriter::poll(const PollOp& poll) {
     std::string line = fmt::format(R"({{"op":"{}","c":{},"t":{},"from":{},"at":{})",
-                                   poll.final_read ? "final" : "poll", poll.consumer, poll.topic,
-                                   poll.begin_ns, poll.end_ns);
+                                   poll.final_read ? "final"
+                                   : poll.audit    ? "audit"
+                                                   : "poll",
+                                   poll.consumer, poll.topic, poll.begin_ns, poll.end_ns);
     if (poll.final_read) {
         line += fmt::format(R"(,"end":{},"node":{})", poll.reached_end, json_text(poll.node));
     }
@@ -104,6 +107,38 @@ void HistoryWriter::fault(const FaultLine& line, std::uint64_t now_ns) {
                     line.id, json_text(line.kind), json_text(line.node), json_text(line.state),
                     now_ns, json_text(line.what)),
         true);
+}
+
+void HistoryWriter::sample(const ResourceSample& sample) {
+    std::vector<std::string> brokers;
+    for (const BrokerSample& broker : sample.brokers) {
+        std::string fields = fmt::format(R"("node":{},"pid":{},"memory":{},"disk":{},"cpu":{})",
+                                         json_text(broker.node), broker.pid, broker.memory_bytes,
+                                         broker.disk_bytes, broker.cpu_ns);
+        if (broker.replicas) fields += fmt::format(R"(,"replicas":{})", *broker.replicas);
+        if (broker.segments) fields += fmt::format(R"(,"segments":{})", *broker.segments);
+        brokers.push_back("{" + fields + "}");
+    }
+    add(fmt::format(R"({{"op":"sample","at":{},"busy":{},"harness_memory":{},"brokers":[{}]}})",
+                    sample.at_ns, sample.busy, sample.harness_memory_bytes,
+                    fmt::join(brokers, ",")),
+        false);
+}
+
+void HistoryWriter::restart(const RestartSample& restart) {
+    add(fmt::format(R"({{"op":"restart","node":{},"at":{},"wall":{},"cpu":{}}})",
+                    json_text(restart.node), restart.at_ns, restart.wall_ns, restart.cpu_ns),
+        false);
+}
+
+void HistoryWriter::churn(const ChurnOp& churn) {
+    add(fmt::format(R"({{"op":"churn","kind":{},"at":{},"lost":{},"why":{}}})",
+                    json_text(churn.kind), churn.at_ns, churn.lost, json_text(churn.error)),
+        false);
+}
+
+void HistoryWriter::stall(std::string_view what) {
+    add(fmt::format(R"({{"op":"stall","what":{}}})", json_text(what)), true);
 }
 
 void HistoryWriter::copies(const CopiesRecord& copies) {

@@ -42,6 +42,11 @@ public:
         std::string_view what = {};
     };
     void fault(const FaultLine& line, std::uint64_t now_ns);
+    void sample(const ResourceSample& sample);
+    void restart(const RestartSample& restart);
+    void churn(const ChurnOp& churn);
+    // Records that the system did not reach a state that the scenario waits for.
+    void stall(std::string_view what);
     void copies(const CopiesRecord& copies);
     // A server that ended by itself, or that says in its log that it hit a bug of its own.
     void crash(std::string_view what);

@@ -1,4 +1,4 @@
-#include "harness/resilience/run_builder.h"
+#include "harness/resilience/clients/run_builder.h"
 
 #include "harness/workload/payload.h"
 

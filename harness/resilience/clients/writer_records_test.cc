@@ -1,4 +1,4 @@
-#include "harness/resilience/writer_records.h"
+#include "harness/resilience/clients/writer_records.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "harness/resilience/writer_records.h"
+#include "harness/resilience/clients/writer_records.h"
 
 #include "walrus/base/crc32c.h"
 
