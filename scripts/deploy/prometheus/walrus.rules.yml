@@ -99,6 +99,16 @@ groups:
           summary: "Broker {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its segment replica limit"
           description: "At the limit, the broker cannot take new segments. Delete topics, lower their retention, use larger segments, or add brokers."
 
+      - alert: WalrusTransactionalIdLimit
+        expr: >-
+          walrus_transactional_ids / walrus_transactional_ids_limit > 0.8
+          or walrus_transactional_id_bytes / walrus_transactional_id_limit_bytes > 0.8
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Transactional ids use {{ $value | humanizePercentage }} of their limit"
+          description: "At the limit, idle ids are evicted before they expire. Lower transactional_id_expiration_ms, or raise max_transactional_ids on every broker."
+
       - alert: WalrusSlowDisk
         expr: >-
           histogram_quantile(0.99, sum by (instance, le) (rate(walrus_fsync_duration_seconds_bucket[5m])))

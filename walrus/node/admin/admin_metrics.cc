@@ -75,6 +75,10 @@ void add_transactions(broker::Broker& broker, Exposition& out) {
             "Number of transactional ids in the cluster. Brokers other than the controller "
             "report 0.",
             stats.ids);
+    out.one("walrus_transactional_ids_limit", kGauge,
+            "Maximum number of transactional ids in the cluster (max_transactional_ids). At this "
+            "limit, the least recently used ids without an open transaction are evicted.",
+            stats.id_limit);
     out.one("walrus_transactional_id_bytes", kGauge,
             "Bytes of cluster metadata that transactional ids use. Brokers other than the "
             "controller report 0.",

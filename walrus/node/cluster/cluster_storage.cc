@@ -28,6 +28,8 @@ broker::ClusterBrokerOptions broker_options(const Config& config) {
     options.max_topics = config.max_topics;
     options.transaction_max_timeout_ms = config.transaction_max_timeout_ms;
     options.transactional_id_expiration_ms = config.transactional_id_expiration_ms;
+    options.max_transactional_ids = config.max_transactional_ids;
+    options.producer_id_expiration_ms = config.producer_id_expiration_ms;
     options.compaction_interval_ms =
         std::min(options.compaction_interval_ms, config.retention_check_interval_ms);
     options.most_batch_bytes = member::max_batch_bytes(config.ring_size_bytes);

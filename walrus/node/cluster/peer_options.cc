@@ -46,6 +46,7 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
     options.max_segment_replicas = config.max_segment_replicas;
     options.sort_percent = config.sort_percent;
     options.sync_interval_ms = config.sync_interval_ms;
+    options.producer_id_expiration_ms = config.producer_id_expiration_ms;
     options.hold_cluster_version = config.hold_cluster_version;
     options.adopted_directory = config.node_dir();
     const bool may_be_uring =

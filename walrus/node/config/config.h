@@ -61,6 +61,8 @@ struct Config {
     std::uint64_t group_max_session_timeout_ms = 1'800'000;
     std::uint64_t transaction_max_timeout_ms = 900'000;
     std::uint64_t transactional_id_expiration_ms = 604'800'000;
+    std::uint64_t max_transactional_ids = 2'000'000;
+    std::uint64_t producer_id_expiration_ms = 86'400'000;
     std::uint32_t max_connections = 10'000;       // Of each protocol.
     std::uint64_t max_request_bytes = 100 << 20;  // Of a Kafka request.
     std::uint64_t idle_timeout_ms = 600'000;

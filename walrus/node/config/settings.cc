@@ -333,6 +333,15 @@ std::vector<Setting> coordinator_settings() {
             "transactional_id_expiration_ms",
             "Delete a transactional ID that has no open transaction and has been unused for this "
             "many milliseconds (Kafka: transactional.id.expiration.ms)."),
+        number<&C::max_transactional_ids, 1, 10'000'000>(
+            "max_transactional_ids",
+            "Maximum number of transactional IDs in the cluster. At this limit, a new ID evicts "
+            "the least recently used IDs that have no open transaction."),
+        number<&C::producer_id_expiration_ms, 1, kMaxInt32>(
+            "producer_id_expiration_ms",
+            "A partition forgets a producer ID that has no open transaction and has not written "
+            "to it for this many milliseconds (Kafka: producer.id.expiration.ms). Keep it above "
+            "the producers' delivery.timeout.ms, or a retry can be stored twice."),
     };
 }
 

@@ -108,8 +108,85 @@ void hold_commits(const Context& context, bool holds, Call call) {
         });
 }
 
-// A ListTransactions request in progress.  There can be hundreds of thousands of transactional ids,
-// so it examines one slice of them per event-loop iteration.
+// Transactional ids that a request examines in one event-loop iteration.
+constexpr std::size_t kRequestSliceIds = 1024;
+
+// The array that ends a response, encoded one slice at a time, because encoding a million elements
+// in one step would stall the event loop.  Only for APIs whose versions are all flexible.
+class EncodedArray {
+public:
+    template <class Element>
+    void append(const Call& call, const std::vector<Element>& elements) {
+        if (elements.empty()) return;
+        const auto bytes = std::make_shared<std::string>();
+        Writer writer(*bytes, call.version, true);
+        for (const Element& element : elements) writer(element);
+        count_ += elements.size();
+        reply_.pieces.push_back(as_bytes(*bytes));
+        reply_.owners.push_back(bytes);
+    }
+
+    // Sends the response.  `fields` are those between the throttle time and the array.
+    void send(Call& call, ApiKey key, const auto&... fields) {
+        static constexpr std::string_view kNoTaggedFields("\0", 1);
+        reply_.head = begin_response(key, call.version, call.correlation_id);
+        Writer writer(reply_.head, call.version, true);
+        writer(call.report_throttle_ms(), fields...);
+        writer.length(count_);
+        reply_.pieces.push_back(as_bytes(kNoTaggedFields));
+        std::string size;
+        Writer(size, call.version, true)(static_cast<std::int32_t>(reply_.size_bytes() - 4));
+        reply_.head.replace(0, size.size(), size);
+        call.send(key, std::move(reply_));
+    }
+
+private:
+    net::Reply reply_;
+    std::size_t count_ = 0;
+};
+
+// A DescribeTransactions request in progress.  It describes one slice of the requested ids per
+// event-loop iteration, and each id only once.
+class TransactionDescribing : public std::enable_shared_from_this<TransactionDescribing> {
+public:
+    TransactionDescribing(Context context, std::vector<std::string> names, Call call)
+        : context_(std::move(context)), names_(std::move(names)), call_(std::move(call)) {}
+
+    // Describes the ids from position `first` on, and responds after the last slice.
+    void continue_at(std::size_t first) {
+        if (context_.alive.expired()) return;
+        const std::size_t end = std::min(names_.size(), first + kRequestSliceIds);
+        std::vector<DescribedTransaction> slice;
+        for (std::size_t i = first; i < end; ++i)
+            if (seen_.insert(names_[i]).second)
+                slice.push_back(describe_transaction(context_, call_.asker, names_[i]));
+        described_.append(call_, slice);
+        if (end == names_.size()) return described_.send(call_, ApiKey::kDescribeTransactions);
+        context_.loop.after_ms(1, [self = shared_from_this(), end] { self->continue_at(end); });
+    }
+
+private:
+    const Context context_;
+    const std::vector<std::string> names_;
+    Call call_;
+    std::set<std::string_view> seen_;
+    EncodedArray described_;
+};
+
+// Returns true if the filters of the request pass no id without an unfinished transaction.
+bool lists_only_unfinished(const ListTransactionsRequest& request) {
+    const auto is_finished = [](std::string_view state) {
+        using enum broker::TransactionState;
+        return state == transaction_state_name(kEmpty) ||
+               state == transaction_state_name(kCommitted) ||
+               state == transaction_state_name(kAborted);
+    };
+    return request.longer_than_ms >= 0 ||
+           (!request.states.empty() && std::ranges::none_of(request.states, is_finished));
+}
+
+// A ListTransactions request in progress.  There can be millions of transactional ids, so it
+// examines one slice of them per event-loop iteration.
 class TransactionListing : public std::enable_shared_from_this<TransactionListing> {
 public:
     TransactionListing(Context context, const ListTransactionsRequest& request, Call call)
@@ -118,25 +195,32 @@ public:
           pattern_(request.pattern.value_or("").empty() ? "\\C*" : *request.pattern),
           states_(request.states.begin(), request.states.end()),
           producers_(request.producer_ids.begin(), request.producer_ids.end()),
-          longer_than_ms_(request.longer_than_ms) {}
+          longer_than_ms_(request.longer_than_ms),
+          only_unfinished_(lists_only_unfinished(request)) {}
 
     // Examines the ids that follow `after`, and responds after the last slice.
     void continue_after(const std::string& after) {
-        constexpr std::size_t kSliceIds = 2048;
         if (context_.alive.expired()) return;
         if (!pattern_.fault().empty())
             return call_.answer(
                 ListTransactionsResponse{.error = ErrorCode::kInvalidRegularExpression});
-        const auto names = context_.broker.transactions()->names_after(after, kSliceIds);
-        for (const std::string& name : names) add_if_matching(name);
-        if (names.size() < kSliceIds) return call_.answer(response_);
+        const broker::TransactionCoordinator& coordinator = *context_.broker.transactions();
+        const auto names = only_unfinished_
+                               ? coordinator.unfinished_names_after(after, kRequestSliceIds)
+                               : coordinator.names_after(after, kRequestSliceIds);
+        std::vector<ListedTransaction> slice;
+        for (const std::string& name : names) add_if_matching(name, slice);
+        listed_.append(call_, slice);
+        if (names.size() < kRequestSliceIds)
+            return listed_.send(call_, ApiKey::kListTransactions, ErrorCode::kNone,
+                                std::vector<std::string>());
         context_.loop.after_ms(
             1, [self = shared_from_this(), last = names.back()] { self->continue_after(last); });
     }
 
 private:
-    // Adds the id to the response if it passes the filters and the client may describe it.
-    void add_if_matching(const std::string& name) {
+    // Adds the id to the slice if it passes the filters and the client may describe it.
+    void add_if_matching(const std::string& name, std::vector<ListedTransaction>& slice) const {
         const auto found = context_.broker.transactions()->describe(name);
         if (!found || (!states_.empty() && !states_.contains(found->state))) return;
         if (!producers_.empty() && !producers_.contains(found->who.producer)) return;
@@ -144,7 +228,7 @@ private:
         const std::uint64_t now_ms = context_.loop.wall_ms();
         const std::uint64_t open_ms = now_ms - std::min(now_ms, found->began_ms.value_or(now_ms));
         if (std::cmp_less_equal(open_ms, longer_than_ms_)) return;
-        response_.transactions.push_back({name, found->who.producer, std::string(found->state)});
+        slice.push_back({name, found->who.producer, std::string(found->state)});
     }
 
     const Context context_;
@@ -153,7 +237,8 @@ private:
     const std::set<std::string, std::less<>> states_;
     const std::set<std::int64_t> producers_;
     const std::int64_t longer_than_ms_;
-    ListTransactionsResponse response_;
+    const bool only_unfinished_;
+    EncodedArray listed_;
 };
 
 // Fills in the last timestamps of one partition's producers.  The partition remembers only where
@@ -279,11 +364,9 @@ void handle(const Context& context, EndTxnRequest request, Call call) {
 }
 
 void handle(const Context& context, DescribeTransactionsRequest request, Call call) {
-    DescribeTransactionsResponse response;
-    for (const std::string& name :
-         std::set(request.transactional_ids.begin(), request.transactional_ids.end()))
-        response.transactions.push_back(describe_transaction(context, call.asker, name));
-    call.answer(response);
+    std::make_shared<TransactionDescribing>(context, std::move(request.transactional_ids),
+                                            std::move(call))
+        ->continue_at(0);
 }
 
 // Every broker is asked, and each tells those that it coordinates.

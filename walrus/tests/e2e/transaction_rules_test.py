@@ -1,6 +1,7 @@
 """Kafka's rules for transactions, checked request by request: the order of offsets, invalid
 states, the administration of hanging transactions, and the coordinator's settings."""
 
+import re
 import struct
 import uuid
 
@@ -13,6 +14,7 @@ from lib.waiting import until
 PRODUCE, OFFSET_COMMIT, FIND_COORDINATOR, INIT_PRODUCER_ID = 0, 8, 10, 22
 ADD_PARTITIONS, ADD_OFFSETS, END_TXN, WRITE_TXN_MARKERS, TXN_OFFSET_COMMIT = 24, 25, 26, 27, 28
 DELETE_GROUPS, OFFSET_DELETE, DESCRIBE_PRODUCERS = 42, 47, 61
+DESCRIBE_CONFIGS, DESCRIBE_TRANSACTIONS, LIST_TRANSACTIONS = 32, 65, 66
 INVALID_REQUEST, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE = 42, 47, 48
 INVALID_PRODUCER_ID_MAPPING, INVALID_TRANSACTION_TIMEOUT = 49, 50
 NOT_LEADER = 6
@@ -97,6 +99,26 @@ def metric(servers, name):
                for line in server.get("/metrics").splitlines() if line.startswith(name + " "))
 
 
+def last_timestamps(test, topic):
+    """Returns the last timestamp of each producer id, or None if there is no leader."""
+    name = bytes([len(topic) + 1]) + topic.encode()
+    with test.wire(topic) as wire:
+        response = wire.ask(DESCRIBE_PRODUCERS, 0, b"\0\2" + name + b"\2" + bytes(6))
+    error, _, count = struct.unpack_from(">hbb", response, 11 + len(name))
+    if error == NOT_LEADER:
+        return None
+    rows = (struct.unpack_from(">qiiq", response, 15 + len(name) + 37 * i)
+            for i in range(count - 1))
+    return {row[0]: row[3] for row in rows}
+
+
+def compact_strings(words):
+    """Encodes an array of fewer than 16,383 short strings as flexible versions do."""
+    size = len(words) + 1
+    head = bytes([size] if size < 128 else [size & 127 | 128, size >> 7])
+    return head + b"".join(bytes([len(word) + 1]) + word.encode() for word in words)
+
+
 @on_one_and_three
 class Rules:
     def pending(self, group, topic, offset):
@@ -110,22 +132,31 @@ class Rules:
             server.kill()
             server.start()
 
-    def last_timestamps(self, topic):
-        """Returns the last timestamp of each producer id, or None if there is no leader."""
-        name = bytes([len(topic) + 1]) + topic.encode()
-        with self.wire(topic) as wire:
-            response = wire.ask(DESCRIBE_PRODUCERS, 0, b"\0\2" + name + b"\2" + bytes(6))
-        error, _, count = struct.unpack_from(">hbb", response, 11 + len(name))
-        if error == NOT_LEADER:
-            return None
-        rows = (struct.unpack_from(">qiiq", response, 15 + len(name) + 37 * i)
-                for i in range(count - 1))
-        return {row[0]: row[3] for row in rows}
-
     def write_marker(self, producer, topic, commits=False):
         body = ONE + producer.identity + struct.pack("?", commits) + partition_0(topic) + bytes(4)
         with self.wire(topic) as wire:
             return struct.unpack(">h", wire.ask(WRITE_TXN_MARKERS, 0, body)[-2:])[0]
+
+    def test_more_ids_than_one_slice_are_described_once_each(self):
+        known = Producer(self)
+        names = [f"unknown-{i:04}" for i in range(2500)]
+        body = b"\0" + compact_strings([known.name, *names, names[0]]) + b"\0"
+        error, response = known.ask(DESCRIBE_TRANSACTIONS, 0, body, error_at=7)
+        self.assertEqual(error, 0)
+        self.assertEqual(response[5:7], compact_strings([""] * 2501)[:2])
+        self.assertEqual(re.findall(rb"unknown-\d{4}", response), [n.encode() for n in names])
+
+    def test_list_transactions_filters_by_state(self):
+        idle, busy = Producer(self), Producer(self)
+        self.assertEqual(busy.add_group("g"), 0)
+
+        def listed(*states):
+            body = b"\0" + compact_strings(states) + b"\1\0"
+            response = idle.ask(LIST_TRANSACTIONS, 0, body, error_at=5)[1]
+            return [p.name.encode() in response for p in (idle, busy)]
+        self.assertEqual(listed(), [True, True])
+        self.assertEqual(listed("Ongoing"), [False, True])
+        self.assertEqual(listed("Empty", "PrepareCommit"), [True, False])
 
     def test_a_pending_offset_does_not_undo_later_changes_even_after_restarts(self):
         topic, client = self.topic(), Client(self)
@@ -166,9 +197,9 @@ class Rules:
             self.assertEqual(producer.add_partition(topic), 0)
             self.assertEqual(producer.write(topic, time_ms), 0)
         expected = {first.id: 3_000, second.id: 2_000}
-        self.assertEqual(self.last_timestamps(topic), expected)
+        self.assertEqual(last_timestamps(self, topic), expected)
         self.restart_all()
-        until("the timestamps", lambda: self.last_timestamps(topic) == expected)
+        until("the timestamps", lambda: last_timestamps(self, topic) == expected)
 
     def test_an_admin_client_aborts_a_hanging_transaction(self):
         topics, producer = (self.topic(), self.topic()), Producer(self)
@@ -188,7 +219,30 @@ class Rules:
 
 @on_one_and_three
 class Settings:
-    flags = ("--transaction-max-timeout-ms=3600000", "--transactional-id-expiration-ms=3000")
+    flags = ("--transaction-max-timeout-ms=3600000", "--transactional-id-expiration-ms=3000",
+             "--producer-id-expiration-ms=1000")
+
+    def test_describe_configs_reports_the_settings_under_kafkas_names(self):
+        with Wire(self.servers[0].kafka) as wire:
+            response = wire.ask(DESCRIBE_CONFIGS, 0, ONE + b"\4" + text("") + struct.pack(">i", -1))
+        for name, value in (("transaction.max.timeout.ms", "3600000"),
+                            ("transactional.id.expiration.ms", "3000"),
+                            ("producer.id.expiration.ms", "1000")):
+            self.assertIn(text(name) + text(value), response)
+
+    def test_a_producer_id_expires_after_its_transaction_whatever_its_timestamps_are(self):
+        topic = self.topic()
+
+        def begin():
+            producer = Producer(self)  # On a stalled machine it can expire before it begins.
+            return producer if producer.add_partition(topic) == 0 else None
+        busy, idle = until("a transaction", begin), until("a transaction", begin)
+        self.assertEqual((busy.write(topic), idle.write(topic)), (0, 0))
+        self.assertEqual(idle.end(), 0)
+        until("the expiration", lambda: list(last_timestamps(self, topic) or ()) == [busy.id])
+        self.assertEqual(busy.write(topic), 0)
+        self.assertEqual(busy.end(), 0)
+        until("the expiration", lambda: last_timestamps(self, topic) == {})
 
     def test_the_maximum_timeout_can_be_raised_to_an_hour(self):
         self.assertEqual(Producer(self, 3_600_000).error, 0)
