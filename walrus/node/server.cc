@@ -19,6 +19,7 @@
 #include "walrus/net/frame_server.h"
 #include "walrus/net/tls_hello.h"
 #include "walrus/node/admin/admin_server.h"
+#include "walrus/node/admin/limit_usage.h"
 #include "walrus/node/cluster/open_storage.h"
 #include "walrus/node/config/door_settings.h"
 #include "walrus/node/config/security_warnings.h"
@@ -161,6 +162,7 @@ private:
     kafka::Admission admission_;
     SecurityWarnings config_warnings_;  // These change only with a reload.
     SecurityWarnings warnings_;
+    LimitWarnings limit_warnings_;
     std::vector<std::unique_ptr<net::FrameServer>> doors_;
     std::unique_ptr<AdminServer> admin_;
     net::TimerId startup_timer_ = 0;
@@ -451,6 +453,8 @@ const DiskWatch& NodeServer::look_at_disk() {
 void NodeServer::watch() {
     advertise();
     update_warnings();
+    for (const std::string& message : limit_warnings_.update(limit_usage(admin_source_)))
+        log(LogLevel::kWarn, message);
     look_at_disk();
     if (!admin_source_.is_draining) ready_watch_.look(storage_->not_ready());
     tell_trouble();

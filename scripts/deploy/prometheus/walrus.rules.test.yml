@@ -91,3 +91,15 @@ tests:
       - expr: 'count by (alertname, instance) (ALERTS)'
         eval_time: 1h
         exp_samples: [{labels: '{alertname="WalrusNodeDown", instance="a"}', value: 1}]
+
+  - name: only a limit that is nearly reached raises an alert
+    interval: 1m
+    input_series:
+      - {series: 'walrus_limit_used{job="walrus", instance="a", limit="topics"}', values: '8000x10'}
+      - {series: 'walrus_limit_max{job="walrus", instance="a", limit="topics"}', values: '10000x10'}
+      - {series: 'walrus_limit_used{job="walrus", instance="a", limit="brokers"}', values: '3x10'}
+      - {series: 'walrus_limit_max{job="walrus", instance="a", limit="brokers"}', values: '64x10'}
+    promql_expr_test:
+      - expr: 'count by (alertname, limit) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples: [{labels: '{alertname="WalrusNearLimit", limit="topics"}', value: 1}]

@@ -109,6 +109,15 @@ groups:
           summary: "Transactional ids use {{ $value | humanizePercentage }} of their limit"
           description: "At the limit, idle ids are evicted before they expire. Lower transactional_id_expiration_ms, or raise max_transactional_ids on every broker."
 
+      # Segment replicas have the alert above.
+      - alert: WalrusNearLimit
+        expr: walrus_limit_used{limit!="segment_replicas"} / walrus_limit_max >= 0.8
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Broker {{ $labels.instance }} uses {{ $value | humanizePercentage }} of the limit {{ $labels.limit }}"
+          description: "Run walrus-cli doctor against the broker for the remedy, or see the manual's page Limits."
+
       - alert: WalrusSlowDisk
         expr: >-
           histogram_quantile(0.99, sum by (instance, le) (rate(walrus_fsync_duration_seconds_bucket[5m])))

@@ -215,9 +215,27 @@ private:
                                    (answer ? response_error(*answer) : answer.error()).message));
         const Json node = Json::parse(answer->body, nullptr, false);
         if (node.contains("disk") && node["disk"].is_object()) check_disk(node["disk"]);
+        if (node.contains("limits")) check_limits(node["limits"]);
         if (!node.contains("warnings")) return;
         for (const Json& warning : node["warnings"])
             add(field_text(warning, "id"), Verdict::kWarning, field_text(warning, "message"));
+    }
+
+    // Reports each capacity limit that is near or reached.  If there is none, reports the fullest.
+    void check_limits(const Json& limits) {
+        const auto fraction = [](const Json& limit) {
+            return limit.value("used", 0.0) / std::max(1.0, limit.value("max", 0.0));
+        };
+        const Json* fullest = nullptr;
+        for (const Json& limit : limits) {
+            if (!limit.is_object()) continue;
+            if (field_text(limit, "state") != "ok")
+                add("limits", Verdict::kWarning, field_text(limit, "message"), limit);
+            if (fullest == nullptr || fraction(limit) > fraction(*fullest)) fullest = &limit;
+        }
+        if (fullest != nullptr && field_text(*fullest, "state") == "ok")
+            add("limits", Verdict::kOk, "none is near; " + field_text(*fullest, "message"),
+                *fullest);
     }
 
     // Reports an upgrade that is not finished.  Brokers that predate cluster versions have none.

@@ -4,7 +4,29 @@
 
 #include <utility>
 
+#include "walrus/base/log.h"
+
 namespace walrus::member {
+namespace {
+
+// Fails if the cluster has no capacity for another broker.  A rejected broker uses up no id.
+Status check_capacity(const cluster::ClusterState& state, const raft::Raft& raft,
+                      cluster::NodeId node) {
+    if (state.node(node) != nullptr) return {};
+    if (raft.conf().members().size() >= raft::kMaxMembers) {
+        return Error{Errc::kResourceExhausted,
+                     fmt::format("cannot add broker {}: the cluster has reached its limit of {} "
+                                 "brokers; decommission a broker first",
+                                 node, raft::kMaxMembers)};
+    }
+    if (state.data().nodes.size() < cluster::kMaxNodes) return {};
+    return Error{Errc::kResourceExhausted,
+                 fmt::format("cannot add broker {}: the cluster has used all of its {} broker ids, "
+                             "including those of removed brokers; move to a new cluster",
+                             node, cluster::kMaxNodes)};
+}
+
+}  // namespace
 namespace {
 
 // Where one listens, and nobody can connect to.
@@ -98,6 +120,12 @@ bool Admission::may_join(Joining& joining) {
         refuse(joining, Errc::kAlreadyExists,
                "node id " + id + (removed ? " was removed" : " is taken") +
                    "; node ids cannot be reused, so choose another");
+        return false;
+    }
+    if (const Status capacity = check_capacity(parts_.state, parts_.raft, question.node);
+        !capacity) {
+        log(LogLevel::kWarn, capacity.error().message);
+        refuse(joining, capacity.error().code, capacity.error().message);
         return false;
     }
     return true;

@@ -96,6 +96,20 @@ TEST_F(JoinTest, AJoinerFarBehindInstallsASnapshot) {
     EXPECT_TRUE(members_.states_agree());
 }
 
+TEST_F(JoinTest, AJoinerIsToldThatTheClusterHasUsedAllBrokerIds) {
+    start_first();
+    for (cluster::NodeId id = 10; id < 10 + cluster::kMaxNodes - 1; ++id) {
+        members_[1].propose(
+            cluster::UpsertNode{.id = id, .boot = 1, .disk = 1, .peer_address = "x"},
+            [](const Result<cluster::CommandResult>&) {});
+    }
+    members_.loop().run();
+    const Status joined = members_.join(2, TestMembers::address_of(1));
+    ASSERT_FALSE(joined);
+    EXPECT_NE(joined.error().message.find("all of its 1024 broker ids"), std::string::npos)
+        << joined.error().message;
+}
+
 TEST_F(JoinTest, APeersNewAddressIsLearned) {
     ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
     members_.kill(3);

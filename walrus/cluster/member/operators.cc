@@ -257,9 +257,9 @@ Operators::Step Operators::remove(const RunningPtr& running) {
         set_state(running, NodeState::kDraining);
         return {};
     }
-    std::uint64_t copies = 0;
-    if (auto wrong = evacuate(running, copies)) return wrong;
-    if (copies > 0 || std::exchange(running->proposed, true)) return {};
+    bool is_evacuated = false;
+    if (auto wrong = evacuate(node, is_evacuated)) return wrong;
+    if (!is_evacuated || std::exchange(running->proposed, true)) return {};
     parts_.admission.remove(node, parts_.now_ms(), [running](const Status& status) {
         running->proposed = false;
         if (!status && status.error().code == Errc::kInvalidArgument) {
@@ -269,18 +269,32 @@ Operators::Step Operators::remove(const RunningPtr& running) {
     return {};
 }
 
-// Every copy elsewhere first, then away with it.  Counts the copies that are left.
-Operators::Step Operators::evacuate(const RunningPtr& running, std::uint64_t& copies) {
-    constexpr std::uint64_t kMostAtOnce = 256;
-    const NodeId node = running->operation.node;
-    for (const auto& [id, topic] : parts_.state.data().topics) {
-        for (const auto& [number, segment] : topic.segments) {
+// Moves the broker's first remaining replicas elsewhere.  `is_done` becomes true when the search
+// has reached the last segment without finding one.  The command that removes the broker checks
+// that again, so the next search starts from the beginning.
+Operators::Step Operators::evacuate(NodeId node, bool& is_done) {
+    constexpr std::uint64_t kReplicasPerStep = 256;
+    constexpr std::uint64_t kSegmentsPerStep = 50'000;
+    cluster::SegmentKey& first_left = evacuated_until_[node];
+    const cluster::SegmentKey start = first_left;
+    const auto& topics = parts_.state.data().topics;
+    std::uint64_t visited = 0;
+    std::uint64_t found = 0;
+    for (auto at = topics.lower_bound(start.topic); at != topics.end(); ++at) {
+        const cluster::Topic& topic = at->second;
+        for (auto each = topic.segments.lower_bound(topic.id == start.topic ? start.segment : 0);
+             each != topic.segments.end(); ++each) {
+            const cluster::Segment& segment = each->second;
+            if (found == 0) first_left = {topic.id, segment.number};
+            if (found == kReplicasPerStep || ++visited > kSegmentsPerStep) return {};
             const bool leads = segment.state == SegmentState::kOpen && segment.leader.node == node;
             if (!leads && !segment.has_replica(node)) continue;
-            if (++copies > kMostAtOnce) continue;
+            ++found;
             if (auto wrong = evacuate_segment(node, topic, segment)) return wrong;
         }
     }
+    is_done = found == 0;
+    if (is_done) evacuated_until_.erase(node);
     return {};
 }
 

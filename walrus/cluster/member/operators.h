@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -94,7 +95,7 @@ private:
     void set_state(const RunningPtr& running, cluster::NodeState state);
     void propose(const RunningPtr& running, cluster::CommandBody body);
     bool leads_any(cluster::NodeId node) const;
-    Step evacuate(const RunningPtr& running, std::uint64_t& copies);
+    Step evacuate(cluster::NodeId node, bool& is_done);
     Step evacuate_segment(cluster::NodeId node, const cluster::Topic& topic,
                           const cluster::Segment& segment);
 
@@ -102,6 +103,8 @@ private:
     std::uint64_t ticks_ = 0;
     std::vector<std::shared_ptr<Asked>> asked_;
     std::vector<RunningPtr> running_;
+    // For each broker that is being removed, the segment at which evacuate() continues.
+    std::map<cluster::NodeId, cluster::SegmentKey> evacuated_until_;
 };
 
 }  // namespace walrus::member

@@ -139,7 +139,9 @@ TEST_F(VersionUpgradeTest, AnOlderBrokerCannotJoinAfterTheVersionWasRaised) {
     members_.defaults().max_cluster_version = 1;
     const Status joined = members_.join(4, TestMembers::address_of(1));
     ASSERT_FALSE(joined);
-    EXPECT_NE(joined.error().message.find("requires version 2"), std::string::npos);
+    EXPECT_NE(joined.error().message.find("requires version " +
+                                          std::to_string(cluster::kMaxClusterVersion)),
+              std::string::npos);
     EXPECT_EQ(members_[1].state().node(4), nullptr);
 }
 

@@ -10,6 +10,7 @@
 #include "walrus/base/version.h"
 #include "walrus/broker/partition/batch_cursor.h"
 #include "walrus/node/admin/admin_json.h"
+#include "walrus/node/admin/limit_usage.h"
 #include "walrus/node/admin/survey.h"
 #include "walrus/protocol/utf8.h"
 #include "walrus/records/record_reader.h"
@@ -206,6 +207,13 @@ std::string node_json(const AdminSource& source) {
     Json warnings = Json::array();
     for (const SecurityWarning& warning : source.warnings())
         warnings.push_back({{"id", warning.id}, {"message", warning.message}});
+    Json limits = Json::array();
+    for (const LimitUsage& limit : limit_usage(source))
+        limits.push_back({{"name", limit.name},
+                          {"used", limit.used},
+                          {"max", limit.max},
+                          {"state", limit_state_name(limit.state())},
+                          {"message", limit.describe()}});
     return json_document(
         {{"node_id", cluster.self},
          {"cluster_id", cluster.cluster_id},
@@ -216,6 +224,7 @@ std::string node_json(const AdminSource& source) {
          {"durability", wal::durability_class_name(config.durability)},
          {"is_draining", source.is_draining},
          {"warnings", std::move(warnings)},
+         {"limits", std::move(limits)},
          {"doors", std::move(doors)},
          {"process",
           {{"resident_bytes", process.resident_bytes},

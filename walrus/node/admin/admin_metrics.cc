@@ -11,6 +11,7 @@
 #include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/node/admin/admin_documents.h"
 #include "walrus/node/admin/exposition.h"
+#include "walrus/node/admin/limit_usage.h"
 #include "walrus/node/admin/log_metrics.h"
 #include "walrus/node/admin/survey.h"
 
@@ -270,6 +271,7 @@ public:
         if (survey_.gather()) return true;
         now_ms_ = source_.loop->wall_ms();
         add_node(source_, head_);
+        add_limit_metrics(limit_usage(source_), head_);
         add_produce(source_.broker->counters(), head_);
         add_transactions(*source_.broker, head_);
         add_logs(source_.cluster->logs(), head_);

@@ -41,6 +41,7 @@ public:
                 const net::PeerTransport& transport)
         : broker_(broker), member_(member), transport_(transport) {}
 
+    const member::ClusterMember& member() const { return member_; }
     AdminPagePtr page(ClusterPage which) const;
     // Of this node.
     std::vector<broker::LogStats> logs() const;

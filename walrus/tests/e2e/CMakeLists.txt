@@ -20,6 +20,7 @@ set(programs
   backup_completeness_test
   backup_test
   bad_client_test
+  capacity_limits_test
   certificate_principals_test
   cli_cluster_test
   cli_messages_test

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <functional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "walrus/cluster/member/test_members.h"
 #include "walrus/testing/seed.h"

@@ -1,0 +1,107 @@
+#include "walrus/node/admin/limit_usage.h"
+
+#include <fmt/format.h>
+
+#include "walrus/broker/notes.h"
+#include "walrus/cluster/metadata/note_budget.h"
+#include "walrus/cluster/metadata/segment_list.h"
+#include "walrus/node/admin/admin_source.h"
+#include "walrus/node/admin/exposition.h"
+#include "walrus/raft/message.h"
+
+namespace walrus::node {
+namespace {
+
+constexpr double kNearLimitFraction = 0.8;
+constexpr double kClearOfLimitFraction = 0.7;
+
+bool uses_at_least(const LimitUsage& limit, double fraction) {
+    return static_cast<double>(limit.used) >= fraction * static_cast<double>(limit.max);
+}
+
+std::vector<LimitUsage> cluster_limits(const AdminSource& source) {
+    const member::ClusterMember& member = source.cluster->member();
+    const cluster::ClusterState& state = member.state();
+    const auto raft = member.metadata_facts();
+    const auto groups = cluster::note_budget(state, cluster::NoteKind::kGroups);
+    const auto transactions = cluster::note_budget(state, cluster::NoteKind::kTransactions);
+    return {
+        {"topics", source.broker->counters().topics, source.config.config.max_topics,
+         "delete topics or raise max_topics"},
+        {"partitions", state.data().topics.size(), cluster::max_partitions(state.data()),
+         "delete topics"},
+        {"brokers", raft.voters.size() + raft.learners.size(), raft::kMaxMembers,
+         "decommission the brokers that are no longer needed"},
+        {"broker_ids", state.data().nodes.size(), cluster::kMaxNodes,
+         "the ids of removed brokers count too, so plan a move to a new cluster"},
+        {"group_metadata_bytes", groups.used_bytes, groups.limit_bytes, "delete consumer groups"},
+        {"transaction_metadata_bytes", transactions.used_bytes, transactions.limit_bytes,
+         "lower transactional_id_expiration_ms"},
+        {"security_metadata_bytes", state.note(broker::kAccessNote).text.size(),
+         cluster::kMaxNoteBytes, "delete users, ACLs or quotas, or use prefixed ACLs"},
+    };
+}
+
+}  // namespace
+
+std::string_view limit_state_name(LimitState state) {
+    switch (state) {
+        case LimitState::kOk: return "ok";
+        case LimitState::kNear: return "near";
+        case LimitState::kReached: return "reached";
+    }
+    return "unknown";
+}
+
+LimitState LimitUsage::state() const {
+    if (used >= max) return LimitState::kReached;
+    return uses_at_least(*this, kNearLimitFraction) ? LimitState::kNear : LimitState::kOk;
+}
+
+std::string LimitUsage::describe() const {
+    if (state() == LimitState::kOk)
+        return fmt::format("the limit '{}' has {} of {} used", name, used, max);
+    if (state() == LimitState::kNear)
+        return fmt::format("the limit '{}' is nearly reached, with {} of {} used; {}", name, used,
+                           max, remedy);
+    return fmt::format("the limit '{}' is reached, with {} of {} used; {}", name, used, max,
+                       remedy);
+}
+
+std::vector<LimitUsage> limit_usage(const AdminSource& source) {
+    std::vector<LimitUsage> limits = cluster_limits(source);
+    const auto replicas = source.cluster->member().replica_usage();
+    limits.push_back({"segment_replicas", replicas.replicas, replicas.limit,
+                      "delete topics, lower their retention or raise max_segment_replicas"});
+    for (const Door& listener : source.doors) {
+        limits.push_back({"connections:" + (listener.name == "client" ? "text" : listener.name),
+                          listener.server->stats().connections,
+                          source.config.config.max_connections,
+                          "close idle clients or raise max_connections"});
+    }
+    return limits;
+}
+
+void add_limit_metrics(const std::vector<LimitUsage>& limits, Exposition& out) {
+    out.family("walrus_limit_used", kGauge,
+               "How much of a capacity limit is used. The label names the limit.");
+    for (const LimitUsage& limit : limits) out.sample({{"limit", limit.name}}, limit.used);
+    out.family("walrus_limit_max", kGauge,
+               "Value of a capacity limit, in the unit of walrus_limit_used. The label names the "
+               "limit.");
+    for (const LimitUsage& limit : limits) out.sample({{"limit", limit.name}}, limit.max);
+}
+
+std::vector<std::string> LimitWarnings::update(const std::vector<LimitUsage>& limits) {
+    std::vector<std::string> messages;
+    for (const LimitUsage& limit : limits) {
+        LimitState& reported = reported_[limit.name];
+        if (!uses_at_least(limit, kClearOfLimitFraction)) reported = LimitState::kOk;
+        if (limit.state() <= reported) continue;
+        reported = limit.state();
+        messages.push_back(limit.describe());
+    }
+    return messages;
+}
+
+}  // namespace walrus::node
