@@ -84,7 +84,7 @@ LIBRARIES = {
     "librdkafka/": ("walrus/client/*", "compare/kafka/*", "*_test.cc"),
     "liburing": ("walrus/env/*",),
     "lz4": ("walrus/records/*",),
-    "malloc.h": ("walrus/testing/*", "*_bench.cc"),
+    "malloc.h": ("walrus/testing/*", "*_bench.cc", "walrus/node/memory/*"),
     "nlohmann/": (
         *(*MAINS, "*_test.cc", "harness/*", "compare/*"),
         *("walrus/node/*", "walrus/client/*", "walrus/wal/tool/*"),

@@ -26,11 +26,16 @@ Connection::Connection(ConnectionHost& host, StreamSocket socket)
     : host_(host),
       socket_(std::move(socket)),
       waiting_(host.sockets().add(socket_.fd(), *this)),
-      in_(host.blocks(), host.options().length_order, host.options().max_frame_bytes) {}
+      in_(host.blocks(), host.options().length_order, host.options().max_frame_bytes),
+      state_memory_(host.memory(), MemoryKind::kConnections),
+      in_memory_(in_, host.memory(), [this] { ask_again(); }),
+      out_memory_(host.memory(), MemoryKind::kResponses),
+      request_claim_(host.memory(), [this] { ask_again(); }) {}
 
 void Connection::start(std::unique_ptr<ConnectionHandler> handler) {
     handler_ = std::move(handler);
     handler_->attach(*this);
+    count_connection();
     last_activity_ms_ = host_.loop().now_ms();
     shakes_since_ms_ = last_activity_ms_;
     may_speak_tls_ = host_.tls().context != nullptr;
@@ -84,17 +89,21 @@ void Connection::on_readable() {
         if (!socket_ || !more) break;
     }
     if (may_read()) wait_readable();  // Else when the replies in hand are sent: flush().
-    in_.settle();
+    in_memory_.settle();
 }
 
 // Behind a frame that has to wait a block is filled, so that the client is heard when it leaves.
 bool Connection::may_read() const {
-    return state_ == State::kOpen && (in_.has_frame() ? in_.room_behind() > 0 : may_take());
+    if (state_ != State::kOpen) return false;
+    if (in_.has_frame()) return in_.room_behind() > 0;
+    return may_take() && !in_memory_.is_waiting() && !defers_reading_;
 }
 
 bool Connection::read_some() {
     if (tls_ != nullptr && !tls_->is_open() && !shake_hands()) return false;
-    const MutableBytes space = in_.has_frame() ? in_.prepare_behind() : in_.prepare();
+    const bool has_frame = in_.has_frame();
+    if (!has_frame && !make_space()) return false;
+    const MutableBytes space = has_frame ? in_.prepare_behind() : in_.prepare();
     std::error_code error;
     const std::size_t bytes =
         tls_ != nullptr ? tls_->read_some(space, error) : socket_.read_some(space, error);
@@ -110,6 +119,7 @@ bool Connection::read_some() {
     }
     in_.commit(bytes);
     host_.counters().received_bytes += bytes;
+    transferred_bytes_ += bytes;
     last_activity_ms_ = host_.loop().now_ms();
     if (may_speak_tls_) hear_first_bytes();
     return tls_ != nullptr || bytes == space.size();
@@ -148,7 +158,8 @@ bool Connection::may_take() const {
     const ServerOptions& options = host_.options();
     return (state_ == State::kOpen || state_ == State::kEnding) &&
            out_.unanswered() < options.max_unanswered &&
-           out_.unsent_bytes() + out_.reserved_bytes() < options.max_unsent_bytes;
+           out_.unsent_bytes() + out_.reserved_bytes() < options.max_unsent_bytes &&
+           (!waits_writable_ || client_is_gone_ || is_response_memory_plentiful());
 }
 
 // --- requests and replies ---
@@ -163,6 +174,9 @@ void Connection::pump(bool may_have_frames) {
     } while (socket_ && !is_held_ && may_take() && in_.has_frame());
     is_pumping_ = false;
     if (!socket_) return;
+    out_memory_.resize(out_.memory_bytes());
+    // A frame that waits for anything else must not keep memory from other clients.
+    if (request_claim_.is_granted() && !flush_is_due) request_claim_.cancel();
     if (state_ == State::kEnding && !in_.has_frame()) state_ = State::kFinishing;
     if (state_ == State::kFinishing && out_.empty()) linger();
 }
@@ -177,12 +191,14 @@ void Connection::take_frames() {
             case ReceiveBuffer::Cut::kBadLength: return refuse_length();
             case ReceiveBuffer::Cut::kFrame: break;
         }
-        if (!handler_->may_take(frame, out_.unanswered())) {
+        if (!acquire_request_memory(frame) || !handler_->may_take(frame, out_.unanswered())) {
             is_held_ = true;
             return in_.put_back();
         }
         ++host_.counters().requests;
-        handler_->on_frame(frame, ReplySlot(shared_from_this(), out_.add()));
+        queued_since_ms_.reset();
+        has_queued_long_ = false;
+        handler_->on_frame(frame, ReplySlot(shared_from_this(), out_.add(), request_claim_.take()));
     }
 }
 
@@ -202,7 +218,14 @@ void Connection::complete(std::uint64_t request, Reply reply, AfterReply after) 
     }
     if (handler_ != nullptr) handler_->on_reply(reply.size_bytes());
     out_.complete(request, std::move(reply));
+    out_memory_.resize(out_.memory_bytes());
     if (!is_pumping_) host_.flush_later(*this);
+}
+
+std::shared_ptr<const void> Connection::keep(Bytes part) {
+    std::shared_ptr<const void> owner = in_.keep(part);
+    in_memory_.update();
+    return owner;
 }
 
 void Connection::reserve(std::uint64_t request, std::uint64_t bytes) {
@@ -215,10 +238,15 @@ void Connection::ask_again() {
 
 void Connection::flush() {
     if (!socket_ || state_ == State::kLingering) return;
+    defers_reading_ = false;
     pump(false);
     if (!socket_) return;
+    // A buffer that was granted is taken now, because the client may send nothing more.
+    if (in_memory_.is_granted()) {
+        if (!may_read() || !make_space()) in_memory_.leave_queue();
+    }
     if (may_read()) wait_readable();
-    in_.settle();
+    in_memory_.settle();
 }
 
 void Connection::send_replies() {
@@ -237,6 +265,7 @@ void Connection::send_replies() {
         if (error) return lose_client();
         out_.consume(bytes);
         host_.counters().sent_bytes += bytes;
+        transferred_bytes_ += bytes;
         last_activity_ms_ = host_.loop().now_ms();
     }
 }
@@ -283,6 +312,8 @@ void Connection::drain() {
 }
 
 void Connection::linger() {
+    request_claim_.cancel();
+    in_memory_.leave_queue();
     // Its last word may have to wait for room, like a reply.
     if (tls_ != nullptr && !client_is_gone_ && !tls_->end_sending()) return wait_writable();
     state_ = State::kLingering;
@@ -321,7 +352,11 @@ void Connection::close() {
     // The connection may outlive its server and the loop; these may not.
     host_.sockets().remove(waiting_);
     socket_.close();
-    in_.release();
+    request_claim_.cancel();
+    in_memory_.release();
+    out_ = {};
+    out_memory_.resize(0);
+    state_memory_.resize(0);
     const auto self = shared_from_this();
     host_.closed(*this);
     handler_.reset();
@@ -330,11 +365,15 @@ void Connection::close() {
 void Connection::sweep(std::uint64_t now_ms) {
     if (!socket_) return;
     if (is_overdue(now_ms)) return refuse_insecure("TLS: the handshake timed out");
+    if (close_if_stalled(now_ms)) return;
     in_.forget_large();
+    in_memory_.update();
     if (state_ == State::kOpen && !waits_readable_ && client_has_left()) handler_->on_input_end();
     const std::uint64_t timeout_ms = host_.options().idle_timeout_ms;
     // A request in hand is our turn, not the client's.
-    if (timeout_ms == 0 || is_held_ || out_.unanswered() > 0) return;
+    if (timeout_ms == 0 || is_held_ || in_memory_.is_waiting() || defers_reading_ ||
+        out_.unanswered() > 0)
+        return;
     if (now_ms - last_activity_ms_ < timeout_ms) return;
     ++host_.counters().closed_idle;
     close();

@@ -18,7 +18,9 @@
 
 #include "walrus/net/connection_handler.h"
 #include "walrus/net/frame_server.h"
+#include "walrus/net/memory_budget.h"
 #include "walrus/net/receive_buffer.h"
+#include "walrus/net/receive_memory.h"
 #include "walrus/net/reply_queue.h"
 #include "walrus/net/socket_poll.h"
 #include "walrus/net/stream_socket.h"
@@ -43,6 +45,9 @@ public:
     virtual const ServerTls& tls() const = 0;
     // `host` was not let in, or has not let us in.
     virtual void tell_insecure(const std::string& host, const std::string& why) = 0;
+    virtual const std::shared_ptr<MemoryBudget>& memory() const = 0;
+    // Logs that a connection from `host` is closed because it blocks other clients.
+    virtual void report_stall(const std::string& host, const std::string& why) = 0;
     // Calls flush() at the end of this turn of the loop.
     virtual void flush_later(Connection& connection) = 0;
     // Forgets the connection; it may be destroyed by this.
@@ -77,7 +82,7 @@ public:
     void complete(std::uint64_t request, Reply reply, AfterReply after) override;
     void reserve(std::uint64_t request, std::uint64_t bytes) override;
     void on_ready(std::uint32_t events) override;
-    std::shared_ptr<const void> keep(Bytes part) override { return in_.keep(part); }
+    std::shared_ptr<const void> keep(Bytes part) override;
     void ask_again() override;
     bool is_certified() const override { return tls_ != nullptr && tls_->is_certified(); }
     bool is_encrypted() const override { return tls_ != nullptr; }
@@ -94,6 +99,12 @@ private:
 
     // When reading can go on.
     enum class ReadOn : std::uint8_t { kReadable, kWritable, kAtOnce };
+
+    // How many bytes the client had sent and read when it last made progress.
+    struct Progress {
+        std::int64_t bytes = 0;
+        std::uint64_t time_ms = 0;
+    };
 
     void wait_readable();
     void wait_writable();
@@ -115,6 +126,19 @@ private:
     void take_no_more();
     void linger();
     void discard();
+
+    // --- the memory budget, in connection_memory.cc ---
+    // Counts the state of the connection, including that of TLS.
+    void count_connection();
+    // Makes space for the next read.  Returns false if reading has to wait.
+    bool make_space();
+    // Reserves what the handler needs for `frame`.  Returns false if the frame has to wait.
+    bool acquire_request_memory(Bytes frame);
+    bool is_response_memory_plentiful() const;
+    // Returns how long the client has made no progress, or nothing if it is not the client's turn.
+    std::optional<std::uint64_t> measure_stall_ms(std::uint64_t now_ms);
+    // Closes the connection and returns true if it is stalled and holds memory that others need.
+    bool close_if_stalled(std::uint64_t now_ms);
 
     // Of TLS, in connection_tls.cc.
     void hear_first_bytes();
@@ -148,6 +172,16 @@ private:
     bool must_speak_tls_ = false;
     ReadOn read_on_ = ReadOn::kReadable;  // Else only TLS knows.
     std::uint64_t shakes_since_ms_ = 0;
+
+    MemoryLease state_memory_;
+    ReceiveMemory in_memory_;
+    MemoryLease out_memory_;
+    MemoryClaim request_claim_;    // For the first frame in `in_`.
+    bool defers_reading_ = false;  // The handler is not ready for the request that has begun.
+    std::uint64_t transferred_bytes_ = 0;  // In both directions.
+    std::optional<Progress> progress_;
+    std::optional<std::uint64_t> queued_since_ms_;  // The current request has waited for a buffer,
+    bool has_queued_long_ = false;                  // and for at least stalled_request_ms.
 };
 
 }  // namespace walrus::net

@@ -13,6 +13,7 @@ ReplySlot& ReplySlot::operator=(ReplySlot&& other) noexcept {
     abandon();
     sink_ = std::move(other.sink_);
     request_ = other.request_;
+    memory_ = std::move(other.memory_);
     return *this;
 }
 
@@ -20,6 +21,7 @@ void ReplySlot::use(Reply reply, AfterReply after) {
     WALRUS_ASSERT(sink_ != nullptr);
     const std::shared_ptr<ReplySink> sink = std::move(sink_);
     sink_.reset();
+    const MemoryLease memory = take_memory();  // Held until the reply has been counted.
     sink->complete(request_, std::move(reply), after);
 }
 

@@ -14,6 +14,7 @@
 
 #include "walrus/base/assert.h"
 #include "walrus/base/bytes.h"
+#include "walrus/net/memory_lease.h"
 
 namespace walrus::net {
 
@@ -44,8 +45,8 @@ public:
 class ReplySlot {
 public:
     ReplySlot() = default;
-    ReplySlot(std::shared_ptr<ReplySink> sink, std::uint64_t request)
-        : sink_(std::move(sink)), request_(request) {}
+    ReplySlot(std::shared_ptr<ReplySink> sink, std::uint64_t request, MemoryLease memory = {})
+        : sink_(std::move(sink)), request_(request), memory_(std::move(memory)) {}
     ReplySlot(ReplySlot&& other) = default;
     ReplySlot& operator=(ReplySlot&& other) noexcept;
     ~ReplySlot() { abandon(); }
@@ -72,12 +73,23 @@ public:
         return sink_ == nullptr ? nullptr : sink_->keep(part);
     }
 
+    // Hands over the memory that ConnectionHandler::memory_for() asked for.  Without this call, the
+    // memory is released when the slot is used.
+    MemoryLease take_memory() { return std::move(memory_); }
+
 private:
     void use(Reply reply, AfterReply after);
     void abandon();
 
     std::shared_ptr<ReplySink> sink_;  // Null: used, or never was one.
     std::uint64_t request_ = 0;
+    MemoryLease memory_;
+};
+
+// The memory that a request needs from its start until its response.
+struct MemoryNeed {
+    MemoryKind kind = MemoryKind::kResponses;
+    std::uint64_t bytes = 0;  // 0: the request never waits for memory.
 };
 
 // Where a handler's frames come from: a connection.
@@ -107,6 +119,11 @@ public:
     // are.  True: on_frame() follows.  False: it stays where it was received, and nothing behind it
     // is taken; the connection asks again after each reply, and when ask_again() was called.
     virtual bool may_take(Bytes /*frame*/, std::size_t /*unanswered*/) { return true; }
+    // Returns the memory to reserve for this frame.  The frame waits for it before may_take().
+    virtual MemoryNeed memory_for(Bytes /*frame*/) const { return {}; }
+    // Returns false if the next frame would have to wait for long, whatever it contains.  No memory
+    // is reserved for receiving it until then.  The connection asks again as for may_take().
+    virtual bool is_ready_for_request(std::size_t /*unanswered*/) { return true; }
     // Nothing longer is taken from this client at the moment, whatever the server's limit is.
     virtual std::uint32_t most_frame_bytes() const { return UINT32_MAX; }
     // One frame without its length, valid until this returns.  `slot` may be used now or later.

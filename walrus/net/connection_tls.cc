@@ -15,7 +15,7 @@ void Connection::hear_first_bytes() {
     may_speak_tls_ = false;
     if (hello == TlsHello::kYes) return speak_tls();
     if (!must_speak_tls_) return;
-    in_.release();
+    in_memory_.release();
     const Bytes words = as_bytes(host_.options().plain_refusal);
     std::error_code error;
     if (!words.empty()) socket_.write_some({&words, 1}, error);
@@ -26,7 +26,8 @@ void Connection::speak_tls() {
     tls_ = std::make_unique<TlsStream>(*host_.tls().context, socket_.fd(), TlsSide::kListener,
                                        std::string(as_text(in_.unread_bytes())));
     host_.counters().received_bytes -= in_.unread();  // It is no client's data.
-    in_.release();
+    in_memory_.release();
+    count_connection();
     read_on_ = ReadOn::kAtOnce;
     shakes_since_ms_ = last_activity_ms_;
 }

@@ -50,7 +50,10 @@ void tune(tcp::socket& socket) {
 class Server final : public ConnectionHost, public std::enable_shared_from_this<Server> {
 public:
     Server(AsioLoop& loop, ServerOptions options, HandlerFactory make_handler)
-        : loop_(loop), options_(std::move(options)), make_handler_(std::move(make_handler)) {}
+        : loop_(loop),
+          options_(std::move(options)),
+          make_handler_(std::move(make_handler)),
+          memory_(options_.memory ? options_.memory : std::make_shared<MemoryBudget>(loop)) {}
 
     Status listen();
     std::uint16_t port() const { return listener_->port(); }
@@ -68,6 +71,8 @@ public:
     SocketPoll& sockets() override { return loop_.sockets(); }
     const ServerTls& tls() const override { return tls_; }
     void tell_insecure(const std::string& host, const std::string& why) override;
+    const std::shared_ptr<MemoryBudget>& memory() const override { return memory_; }
+    void report_stall(const std::string& host, const std::string& why) override;
     void flush_later(Connection& connection) override;
     void closed(Connection& connection) override;
 
@@ -82,9 +87,11 @@ private:
     AsioLoop& loop_;
     const ServerOptions options_;
     const HandlerFactory make_handler_;
+    const std::shared_ptr<MemoryBudget> memory_;
     std::shared_ptr<Listener> listener_;
     ServerTls tls_;
     Seldom told_insecure_;
+    Seldom reported_stalls_;
     ServerStats stats_;
     BlockPool blocks_;
     std::array<Bytes, StreamSocket::kPieces> pieces_ = {};
@@ -125,6 +132,12 @@ Status Server::set_tls(ServerTls tls) {
 void Server::tell_insecure(const std::string& host, const std::string& why) {
     if (told_insecure_.is_due(host + " " + why, loop_.now_ms()))
         log(LogLevel::kWarn, options_.name + ": rejected a connection from " + host + ": " + why);
+}
+
+void Server::report_stall(const std::string& host, const std::string& why) {
+    if (reported_stalls_.is_due(host, loop_.now_ms()))
+        log(LogLevel::kWarn,
+            options_.name + ": closed a stalled connection from " + host + ": " + why);
 }
 
 void Server::admit(tcp::socket socket, const std::string& from) {
@@ -191,6 +204,7 @@ void Server::sweep_later() {
     std::uint64_t shortest_ms =
         options_.idle_timeout_ms == 0 ? 4 * kMaxSweepMs : options_.idle_timeout_ms;
     if (tls_.context != nullptr) shortest_ms = std::min(shortest_ms, options_.handshake_timeout_ms);
+    shortest_ms = std::min(shortest_ms, options_.stalled_request_ms);
     const std::uint64_t interval_ms = std::clamp<std::uint64_t>(shortest_ms / 4, 1, kMaxSweepMs);
     sweep_timer_ = loop_.after_ms(interval_ms, [this] { sweep(); });
 }

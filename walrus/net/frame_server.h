@@ -47,6 +47,13 @@ struct ServerOptions {
     // At a drain: so long a connection may look for a moment in which no request is under way.
     // Clients take one that is lost with its connection for an error, and wait before they go on.
     std::uint64_t farewell_ms = 0;
+
+    // Shared by all servers of the event loop.  Null: there is no limit.
+    std::shared_ptr<MemoryBudget> memory = {};
+    // While other clients wait for its memory, a client is closed if it has not continued a request
+    // or read its responses for these times.
+    std::uint64_t stalled_request_ms = 10'000;
+    std::uint64_t stalled_response_ms = 30'000;
 };
 
 // Counted since the start.
@@ -55,6 +62,7 @@ struct ServerStats {
     std::uint64_t refused = 0;  // Beyond max_connections, or near the open file limit.
     std::uint64_t closed_idle = 0;
     std::uint64_t closed_bad_length = 0;
+    std::uint64_t closed_stalled = 0;  // See ServerOptions::stalled_request_ms.
     // Failed handshakes, and who came without TLS where it is required or with it where it is off.
     std::uint64_t tls_refused = 0;
     std::uint64_t requests = 0;

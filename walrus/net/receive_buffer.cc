@@ -22,14 +22,9 @@ void BlockPool::give_back(Block block) {
 MutableBytes ReceiveBuffer::prepare() {
     used_ = true;
     if (begin_ == end_) begin_ = end_ = 0;
-    if (data_ == nullptr) {
-        capacity_ = std::max(kept_capacity_, BlockPool::kBlockBytes);
-        data_ = kept_capacity_ == 0 ? pool_.take()
-                                    : std::make_unique_for_overwrite<std::byte[]>(capacity_);
-    }
+    if (data_ == nullptr) move_to(std::max(kept_capacity_, BlockPool::kBlockBytes));
     const std::size_t have = unread();
-    const std::size_t want =
-        have < kLengthBytes ? kLengthBytes : kLengthBytes + std::size_t{peek_length()};
+    const std::size_t want = frame_bytes();
     WALRUS_ASSERT(have < want);
     if (begin_ + want > capacity_) {
         if (begin_ > 0) move_to(capacity_);
@@ -43,7 +38,8 @@ MutableBytes ReceiveBuffer::prepare() {
 }
 
 std::size_t ReceiveBuffer::room_behind() const {
-    return BlockPool::kBlockBytes - std::min(unread(), BlockPool::kBlockBytes);
+    const std::size_t limit = std::min(capacity_, BlockPool::kBlockBytes);
+    return limit - std::min(unread(), limit);
 }
 
 MutableBytes ReceiveBuffer::prepare_behind() {
@@ -101,10 +97,12 @@ void ReceiveBuffer::move_to(std::size_t capacity) {
     if (capacity == capacity_) {
         std::memmove(data_.get(), data_.get() + begin_, have);
     } else {
-        auto larger = std::make_unique_for_overwrite<std::byte[]>(capacity);
-        std::memcpy(larger.get(), data_.get() + begin_, have);
+        auto fresh = capacity == BlockPool::kBlockBytes
+                         ? pool_.take()
+                         : std::make_unique_for_overwrite<std::byte[]>(capacity);
+        if (have > 0) std::memcpy(fresh.get(), data_.get() + begin_, have);
         release();
-        data_ = std::move(larger);
+        data_ = std::move(fresh);
         capacity_ = capacity;
     }
     begin_ = 0;

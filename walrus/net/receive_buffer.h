@@ -69,6 +69,15 @@ public:
     // Throws away what is in it; the pool is not needed after this.
     void release();
 
+    // Moves the unread bytes into a new buffer of `capacity` bytes, which must hold them.
+    void resize(std::size_t capacity) { move_to(capacity); }
+
+    // Returns the size of the frame that has begun, with its length field.
+    std::size_t frame_bytes() const {
+        return unread() < kLengthBytes ? kLengthBytes : kLengthBytes + std::size_t{peek_length()};
+    }
+    // Returns the capacity of the buffer that keep() handed over recently, or 0.
+    std::size_t kept_capacity() const { return kept_capacity_; }
     std::size_t capacity() const { return capacity_; }
     std::size_t unread() const { return end_ - begin_; }
     Bytes unread_bytes() const { return {data_.get() + begin_, unread()}; }

@@ -26,6 +26,7 @@ void ReplyQueue::complete(std::uint64_t request, Reply reply) {
     reserved_bytes_ -= std::exchange(slot->reserved_bytes, 0);
     slot->size_bytes = reply.size_bytes();
     unsent_bytes_ += slot->size_bytes;
+    head_bytes_ += reply.head.size();
     slot->reply = std::move(reply);
     drop_sent();
 }
@@ -51,6 +52,7 @@ void ReplyQueue::cut_after(std::uint64_t request) {
         if (!slot.answered) --unanswered_;
         reserved_bytes_ -= slot.reserved_bytes;
         unsent_bytes_ -= slot.size_bytes;
+        head_bytes_ -= slot.reply.head.size();
     }
     slots_ = std::move(slots);
 }
@@ -83,6 +85,7 @@ void ReplyQueue::consume(std::uint64_t bytes) {
 void ReplyQueue::drop_sent() {
     while (!slots_.empty() && slots_.front().answered && sent_bytes_ >= slots_.front().size_bytes) {
         sent_bytes_ -= slots_.front().size_bytes;
+        head_bytes_ -= slots_.front().reply.head.size();
         slots_.pop_front();
         ++first_;
     }

@@ -31,6 +31,10 @@ public:
     // Of replies that are complete, also behind one that is not.
     std::uint64_t unsent_bytes() const { return unsent_bytes_; }
     std::uint64_t reserved_bytes() const { return reserved_bytes_; }
+    // Returns the memory of the complete replies, except for their pieces, which have other owners.
+    std::uint64_t memory_bytes() const {
+        return head_bytes_ + (slots_.size() - unanswered_) * sizeof(Slot);
+    }
 
 private:
     struct Slot {
@@ -49,6 +53,7 @@ private:
     std::size_t unanswered_ = 0;
     std::uint64_t unsent_bytes_ = 0;
     std::uint64_t reserved_bytes_ = 0;
+    std::uint64_t head_bytes_ = 0;
 };
 
 }  // namespace walrus::net

@@ -1,5 +1,7 @@
 #include "walrus/net/stream_socket.h"
 
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -14,6 +16,11 @@ namespace {
 
 void set_failed(std::error_code& error) {
     error.assign(errno, asio::error::get_system_category());
+}
+
+std::size_t socket_queue_bytes(int socket, unsigned long queue) {
+    int bytes = 0;
+    return ::ioctl(socket, queue, &bytes) == 0 ? static_cast<std::size_t>(bytes) : 0;
 }
 
 }  // namespace
@@ -44,6 +51,14 @@ std::size_t StreamSocket::write_some(std::span<const Bytes> pieces, std::error_c
 
 void StreamSocket::end_sending(std::error_code& error) const {
     if (::shutdown(fd_, SHUT_WR) != 0) set_failed(error);
+}
+
+std::size_t StreamSocket::unread_bytes() const {
+    return socket_queue_bytes(fd_, SIOCINQ);
+}
+
+std::size_t StreamSocket::unsent_bytes() const {
+    return socket_queue_bytes(fd_, SIOCOUTQ);
 }
 
 std::string StreamSocket::peer_host() const {

@@ -29,6 +29,9 @@ public:
     // At most kPieces.
     std::size_t write_some(std::span<const Bytes> pieces, std::error_code& error) const;
     void end_sending(std::error_code& error) const;
+    // These return the bytes in the kernel's receive queue and send queue, or 0 if they fail.
+    std::size_t unread_bytes() const;
+    std::size_t unsent_bytes() const;
     // The address at the other end; "": it is gone.
     std::string peer_host() const;
     void close();

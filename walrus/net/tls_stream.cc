@@ -245,7 +245,7 @@ int TlsStream::read_socket(BIO* bio, char* data, int size) {
         const std::size_t bytes =
             socket.received.copy(data, static_cast<std::size_t>(size), socket.taken);
         socket.taken += bytes;
-        if (socket.taken == socket.received.size()) socket.received = {};
+        if (socket.taken == socket.received.size()) std::string().swap(socket.received);
         return static_cast<int>(bytes);
     }
     const ssize_t bytes = ::recv(socket.fd, data, static_cast<std::size_t>(size), 0);

@@ -17,6 +17,8 @@ walrus_room(node
           cluster/upgrade/lone_producers.cc cluster/member_metrics.cc cluster/member_pages.cc
           cluster/open_storage.cc cluster/operations.cc cluster/peer_options.cc
           cluster/stop_check.cc cluster/trace_page.cc cluster/version_admin.cc
+          memory/memory_limit.cc memory/memory_manager.cc memory/memory_plan.cc
+          memory/memory_report.cc
   DEPS    walrus::base walrus::broker walrus::env walrus::net walrus::node_access walrus::node_kafka
           walrus::node_text walrus::protocol walrus::wal
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json PkgConfig::httplib
@@ -26,6 +28,7 @@ walrus_room(node
           admin/survey_test.cc config/security_warnings_test.cc
           admin/allowed_hosts_test.cc admin/exposition_test.cc admin/http_framer_test.cc
           cluster/upgrade/adoption_test.cc cluster/stop_check_test.cc
+          memory/memory_limit_test.cc memory/memory_plan_test.cc
   TEST_DEPS walrus::testing
 )
 

@@ -24,6 +24,7 @@
 #include "walrus/node/config/door_settings.h"
 #include "walrus/node/config/security_warnings.h"
 #include "walrus/node/kafka/service.h"
+#include "walrus/node/memory/memory_manager.h"
 #include "walrus/node/ready_watch.h"
 #include "walrus/node/text/text_handler.h"
 #include "walrus/protocol/text_codec.h"
@@ -143,6 +144,8 @@ private:
     const Config& config_;
     net::AsioLoop& loop_;
     const ServerEvents events_;
+    MemoryManager memory_{loop_, config_.memory_budget, config_.ring_size_bytes,
+                          read_memory_limits()};
     Guard guard_{loop_};
     SystemRandom random_;
     std::vector<kafka::Listener> listeners_;  // Their doors are the last.
@@ -182,6 +185,7 @@ private:
 // Connections wait in the kernel's backlog until finish_startup().
 Status NodeServer::open() {
     admin_source_.started_ms = loop_.now_ms();
+    memory_.start();
     WALRUS_RETURN_IF_ERROR(open_doors());
     WALRUS_RETURN_IF_ERROR(open_admin());
     WALRUS_RETURN_IF_ERROR(open_storage());
@@ -198,6 +202,7 @@ Status NodeServer::check() {
 
 Status NodeServer::open_doors() {
     net::ServerOptions options;
+    options.memory = memory_.budget();
     options.max_connections = config_.max_connections;
     options.idle_timeout_ms = config_.idle_timeout_ms;
     auto tls = load_client_tls(config_);
@@ -372,8 +377,9 @@ const SecurityWarnings& NodeServer::update_warnings() {
 
 Status NodeServer::open_admin() {
     if (!config_.admin_port) return {};
-    auto admin = AdminServer::listen(config_.admin_host, only_checks_ ? 0 : *config_.admin_port,
-                                     config_.admin_max_connections);
+    auto admin =
+        AdminServer::listen(config_.admin_host, only_checks_ ? 0 : *config_.admin_port,
+                            config_.admin_max_connections, memory_.fixed().admin_buffer_bytes);
     if (!admin) return admin.error();
     admin_ = *std::move(admin);
     auto access = load_admin_access(config_, client_tls_);
@@ -385,6 +391,7 @@ Status NodeServer::open_admin() {
 
 StorageParts NodeServer::storage_parts() {
     StorageParts parts{.config = config_, .loop = loop_, .disk = *disk_, .random = random_};
+    parts.memory = memory_.fixed();
     if (ports_.client.port != 0) {
         // What listens on every address of this machine is found where the other nodes find it.
         const bool is_any = ports_.client.host == "0.0.0.0" || ports_.client.host == "::";
@@ -418,7 +425,7 @@ void NodeServer::serve() {
     text_ = std::make_unique<TextService>(storage_->broker(), storage_->broker(), &guard_);
     kafka_ = std::make_unique<kafka::KafkaService>(
         kafka::KafkaService::Parts{storage_->broker(), storage_->broker().offsets(), loop_, random_,
-                                   &guard_},
+                                   &guard_, memory_.budget()},
         kafka_options(config_, storage_parts().kafka_address));
     admit(admission_);
     admin_source_.loop = &loop_;
@@ -431,6 +438,7 @@ void NodeServer::serve() {
     admin_source_.syncs = &sync_times_;
     admin_source_.client_tls = &client_tls_;
     admin_source_.guard = &guard_;
+    admin_source_.memory = &memory_;
     admin_source_.warnings = [this]() -> const SecurityWarnings& { return update_warnings(); };
     show_config(resolved_);
     if (admin_ != nullptr) admin_->serve(admin_source_);
@@ -456,6 +464,7 @@ void NodeServer::watch() {
     for (const std::string& message : limit_warnings_.update(limit_usage(admin_source_)))
         log(LogLevel::kWarn, message);
     look_at_disk();
+    memory_.tick(storage_->admin().logs().size() - 1);  // Without the Raft log.
     if (!admin_source_.is_draining) ready_watch_.look(storage_->not_ready());
     tell_trouble();
     watch_timer_ = loop_.after_ms(kWatchMs, [this] { watch(); });

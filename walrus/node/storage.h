@@ -11,6 +11,7 @@
 #include "walrus/env/env.h"
 #include "walrus/net/asio_loop.h"
 #include "walrus/node/config/config.h"
+#include "walrus/node/memory/memory_plan.h"
 
 namespace walrus::node {
 
@@ -20,6 +21,7 @@ struct StorageParts {
     net::AsioLoop& loop;
     env::Env& disk;
     Random& random;
+    FixedMemory memory = {};
     // Where clients find this node, "host:port"; "": nowhere.
     std::string text_address = {};
     std::string kafka_address = {};

@@ -187,6 +187,8 @@ private:
     Result<RecordBatch> read_records(const TopicPtr& topic, Offset from, const ReadLimit& limit);
     std::unique_ptr<TopicReader> take_reader(std::uint32_t topic_id, Offset from, bool fresh);
     void put_reader(std::unique_ptr<TopicReader> reader);
+    // Frees the read buffers if nothing has been read since the previous call.
+    void free_idle_read_buffers();
     Status locate(std::uint32_t topic_id, Offset offset, std::uint64_t bytes, Stretches& out);
     Status locate_in_memory(std::uint32_t topic_id, Offset offset, std::uint64_t bytes,
                             Stretches& out);
@@ -256,6 +258,7 @@ private:
 
     std::mutex readers_mutex_;
     std::vector<std::unique_ptr<TopicReader>> readers_;  // Idle ones, most recently used last.
+    bool has_returned_reader_ = false;                   // Since the last free_idle_read_buffers().
     std::mutex storing_mutex_;                           // One index file is written at a time.
     std::mutex retention_mutex_;                         // One retention pass at a time.
     // Guarded by retention_mutex_.

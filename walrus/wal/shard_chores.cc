@@ -5,6 +5,7 @@
 namespace walrus::wal {
 
 Result<std::uint64_t> Shard::try_retention() {
+    free_idle_read_buffers();
     const std::unique_lock one_pass(retention_mutex_, std::try_to_lock);
     return one_pass ? retention_pass() : std::uint64_t{0};
 }

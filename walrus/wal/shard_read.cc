@@ -170,12 +170,31 @@ std::unique_ptr<TopicReader> Shard::take_reader(std::uint32_t topic_id, Offset f
 
 void Shard::put_reader(std::unique_ptr<TopicReader> reader) {
     if (!reader->position()) return;
-    std::unique_ptr<TopicReader> oldest;
+    std::vector<std::unique_ptr<TopicReader>> dropped;
     const std::lock_guard lock(readers_mutex_);
     readers_.push_back(std::move(reader));
-    if (readers_.size() <= kIdleReaders) return;
-    oldest = std::move(readers_.front());
-    readers_.erase(readers_.begin());
+    has_returned_reader_ = true;
+    // A reader that stands in a very large frame holds more than its read-ahead.
+    const std::uint64_t max_bytes =
+        kIdleReaders * (options_.read_ahead_bytes + 2 * buffers_->buffer_size());
+    std::uint64_t bytes = 0;
+    for (const auto& idle : readers_) bytes += idle->buffered_bytes();
+    while (readers_.size() > kIdleReaders || (bytes > max_bytes && readers_.size() > 1)) {
+        bytes -= readers_.front()->buffered_bytes();
+        dropped.push_back(std::move(readers_.front()));
+        readers_.erase(readers_.begin());
+    }
+}
+
+void Shard::free_idle_read_buffers() {
+    if (!buffers_->has_been_idle()) return;
+    std::vector<std::unique_ptr<TopicReader>> readers;
+    {
+        const std::lock_guard lock(readers_mutex_);
+        if (!std::exchange(has_returned_reader_, false)) readers.swap(readers_);
+    }
+    readers.clear();
+    buffers_->clear();
 }
 
 Result<RecordBatch> Shard::read_records(const TopicPtr& topic, Offset from,

@@ -143,7 +143,9 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           resources:
-            requests: {cpu: 500m, memory: 512Mi}
+            # The broker's memory budget is half of the limit, unless WALRUS_MEMORY_BUDGET is set.
+            requests: {cpu: 500m, memory: 2Gi}
+            limits: {memory: 2Gi}
           volumeMounts:
             - {name: data, mountPath: /var/lib/walrus}
   volumeClaimTemplates:

@@ -56,6 +56,16 @@ tests:
           - {labels: '{alertname="WalrusCertificateEnds"}', value: 1}
           - {labels: '{alertname="WalrusClientCertificateEnds"}', value: 1}
 
+  - name: clients that keep waiting for memory are a ticket, and a burst is not
+    interval: 1m
+    input_series:
+      - {series: 'walrus_memory_wait_seconds_total{instance="a", kind="requests"}', values: '0+600x30'}
+      - {series: 'walrus_memory_wait_seconds_total{instance="b", kind="requests"}', values: '0x20 9000x10'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 25m
+        exp_samples: [{labels: '{alertname="WalrusClientsWaitForMemory", instance="a"}', value: 1}]
+
   - name: the loss of all brokers pages, whatever the job is called
     interval: 1m
     input_series:

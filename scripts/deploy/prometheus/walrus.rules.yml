@@ -118,6 +118,14 @@ groups:
           summary: "Broker {{ $labels.instance }} uses {{ $value | humanizePercentage }} of the limit {{ $labels.limit }}"
           description: "Run walrus-cli doctor against the broker for the remedy, or see the manual's page Limits."
 
+      - alert: WalrusClientsWaitForMemory
+        expr: rate(walrus_memory_wait_seconds_total[5m]) > 1
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "On average, {{ $value | humanize }} clients of broker {{ $labels.instance }} wait for memory of the kind {{ $labels.kind }}"
+          description: "For the kind appends, check the disk and the followers. Otherwise look for slow clients, or raise memory_budget."
+
       - alert: WalrusSlowDisk
         expr: >-
           histogram_quantile(0.99, sum by (instance, le) (rate(walrus_fsync_duration_seconds_bucket[5m])))

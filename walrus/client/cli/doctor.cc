@@ -216,6 +216,7 @@ private:
         const Json node = Json::parse(answer->body, nullptr, false);
         if (node.contains("disk") && node["disk"].is_object()) check_disk(node["disk"]);
         if (node.contains("limits")) check_limits(node["limits"]);
+        if (node.contains("memory") && node["memory"].is_object()) check_memory(node["memory"]);
         if (!node.contains("warnings")) return;
         for (const Json& warning : node["warnings"])
             add(field_text(warning, "id"), Verdict::kWarning, field_text(warning, "message"));
@@ -257,6 +258,26 @@ private:
                 ? fmt::format("{:.1f} GiB free, {:.0f} %", free / (1 << 30), 100 * free / size)
                 : disk.value("text", state),
             disk);
+    }
+
+    void check_memory(const Json& memory) {
+        const auto mebibytes = [&](const char* key) {
+            return memory.value(key, std::uint64_t{0}) >> 20;
+        };
+        const std::uint64_t waiting = memory.value("waiting_clients", std::uint64_t{0});
+        const std::string warning = memory.value("warning", "");
+        std::string detail =
+            fmt::format("budget {} MiB ({}), {} MiB reserved, {} MiB used by clients",
+                        mebibytes("budget_bytes"), memory.value("origin", ""),
+                        mebibytes("reserved_bytes"), mebibytes("used_bytes"));
+        if (waiting > 0)
+            detail += fmt::format(
+                "; {} clients are waiting for memory, so look for slow clients or raise "
+                "memory_budget",
+                waiting);
+        if (!warning.empty()) detail += "; " + warning;
+        add("memory", waiting == 0 && warning.empty() ? Verdict::kOk : Verdict::kWarning, detail,
+            memory);
     }
 
     void check_version(const Address& address) {

@@ -47,6 +47,9 @@ struct MemberOptions {
     std::uint64_t ring_size_bytes = 32 << 20;              // Of the records' log.
     std::uint64_t log_file_bytes = 64 << 20;
     std::uint64_t max_segment_replicas = replica_store::kDefaultMaxSegmentReplicas;
+    std::uint64_t read_ahead_bytes = 4 << 20;  // As in wal::Options.
+    // Acknowledged batches that all leaders together keep for slow followers.  0: no limit.
+    std::uint64_t max_follower_lag_bytes = 0;
     std::uint32_t sort_percent = 10;       // As in wal::Options.
     std::uint64_t sync_interval_ms = 200;  // For the durability class os-interval.
     wal::Backend backend = wal::Backend::kAuto;

@@ -73,6 +73,7 @@ replica_store::Options replica_store_options(const MemberOptions& options, std::
     store.file_size_bytes = options.log_file_bytes;
     store.ring_size_bytes = options.ring_size_bytes;
     store.max_replicas = options.max_segment_replicas;
+    store.read_ahead_bytes = options.read_ahead_bytes;
     store.sort_percent = options.sort_percent;
     store.sync_interval_ms = options.sync_interval_ms;
     store.latest_ms = options.latest_ms;
@@ -98,6 +99,9 @@ cluster::SegmentNodeOptions segment_options(const MemberOptions& options) {
     cluster::SegmentNodeOptions node;
     node.id = options.id;
     node.producer_id_expiration_ms = options.producer_id_expiration_ms;
+    if (options.max_follower_lag_bytes > 0)
+        node.leader.lag_limit = std::make_shared<cluster::LagLimit>(
+            cluster::LagLimit{.max_bytes = options.max_follower_lag_bytes});
     node.controller.suspect_ticks = options.suspect_ticks;
     node.controller.monitor_ticks = options.monitor_ticks;
     return node;

@@ -246,7 +246,7 @@ void SegmentLeader::advance(Output& out) {
     std::size_t position = segment_.ack_quorum - 1;
     if (mutant_on(Mutant::kAckQuorumOneTooFew) && position > 0) --position;
     const std::uint64_t length = durable[position];
-    if (length <= committed_.length) return;
+    if (length <= committed_.length) return prune();  // The slowest follower may have caught up.
 
     // Replicas store whole batches, so the length is a boundary.
     for (std::size_t i = window_index(committed_.length);
@@ -271,11 +271,13 @@ void SegmentLeader::prune() {
     while (!window_.empty()) {
         const Sent& oldest = window_.front();
         const std::uint64_t end = oldest.before.length + oldest.batch.records;
-        const bool too_much = window_bytes_ > options_.max_window_bytes;
+        lag_.set(window_bytes_ - unacked_bytes_);
+        const bool too_much = window_bytes_ > options_.max_window_bytes || lag_.is_excessive();
         if (end > needed && !(too_much && end <= committed_.length)) break;
         window_bytes_ -= cost_bytes(oldest.batch);
         window_.pop_front();
     }
+    lag_.set(window_.empty() ? 0 : window_bytes_ - unacked_bytes_);
 }
 
 bool SegmentLeader::is_at_rest() const {
@@ -403,6 +405,7 @@ void SegmentLeader::abandon(Output& out) {
         finish(pending_[i].request, AppendOutcome::kOutcomeUnknown, {}, out);
     pending_.clear();
     window_.clear();
+    lag_.set(0);
     for (const std::uint64_t id : rounds_.abandon()) confirmed(id, false, out);
 }
 

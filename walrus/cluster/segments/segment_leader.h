@@ -15,6 +15,7 @@
 
 #include "walrus/base/ring_queue.h"
 #include "walrus/cluster/metadata/metadata.h"
+#include "walrus/cluster/segments/lag_limit.h"
 #include "walrus/cluster/segments/output.h"
 #include "walrus/cluster/segments/read_rounds.h"
 #include "walrus/records/producer_table.h"
@@ -34,6 +35,7 @@ struct LeaderOptions {
     // Acknowledged batches kept for followers that are behind; who needs older ones is lost to
     // this segment and repaired after the seal.
     std::uint64_t max_window_bytes = std::uint64_t{128} << 20;
+    std::shared_ptr<LagLimit> lag_limit = {};  // The same for all leaders together; may be null.
     std::uint32_t resend_ticks = 3;    // Without progress, what is unanswered is sent again.
     std::uint32_t trouble_ticks = 20;  // Without progress, the follower is in trouble.
     // So long after its reign began a leader calls no batch of a predecessor's producers out of
@@ -182,8 +184,9 @@ private:
     RingQueue<Sent> window_;  // Contiguous up to end_.
     std::uint64_t window_bytes_ = 0;
     std::uint64_t unacked_bytes_ = 0;
-    RingQueue<Pending> pending_;  // By the length that commits them.
-    ProducerTable producers_;     // At end_.
+    LagShare lag_{options_.lag_limit};  // The acknowledged part of the window.
+    RingQueue<Pending> pending_;        // By the length that commits them.
+    ProducerTable producers_;           // At end_.
     std::uint64_t expiry_checked_ms_ = 0;
     ReadRounds rounds_;
     std::uint64_t rounds_asked_ = 0;

@@ -12,6 +12,7 @@
 #include "walrus/node/admin/admin_json.h"
 #include "walrus/node/admin/limit_usage.h"
 #include "walrus/node/admin/survey.h"
+#include "walrus/node/memory/memory_report.h"
 #include "walrus/protocol/utf8.h"
 #include "walrus/records/record_reader.h"
 
@@ -232,6 +233,7 @@ std::string node_json(const AdminSource& source) {
            {"threads", process.threads},
            {"open_fds", process.open_fds},
            {"max_fds", process.max_fds}}},
+         {"memory", memory_json(source)},
          {"disk_free_bytes", disk.space().free_bytes},
          {"topics", counters.topics},
          {"partitions", counters.partitions},

@@ -14,6 +14,7 @@
 #include "walrus/node/admin/limit_usage.h"
 #include "walrus/node/admin/log_metrics.h"
 #include "walrus/node/admin/survey.h"
+#include "walrus/node/memory/memory_report.h"
 
 namespace walrus::node {
 namespace {
@@ -278,6 +279,7 @@ public:
         if (source_.syncs != nullptr) add_syncs(source_.syncs->totals(), middle_);
         add_listeners(source_, tail_);
         add_clients(source_, tail_);
+        add_memory_metrics(source_, tail_);
         return false;
     }
 

@@ -151,7 +151,8 @@ std::string_view library_error(int status) {
 
 class HttpServer final : public AdminServer {
 public:
-    explicit HttpServer(std::uint32_t max_connections) : http_(max_connections, classify) {}
+    HttpServer(std::uint32_t max_connections, std::size_t max_buffered_bytes)
+        : http_(max_connections, max_buffered_bytes, classify) {}
     ~HttpServer() override;
 
     Status bind(const std::string& host, std::uint16_t port);
@@ -574,8 +575,9 @@ void HttpServer::trace(const httplib::Request& request, httplib::Response& respo
 
 Result<std::unique_ptr<AdminServer>> AdminServer::listen(const std::string& host,
                                                          std::uint16_t port,
-                                                         std::uint32_t max_connections) {
-    auto server = std::make_unique<HttpServer>(max_connections);
+                                                         std::uint32_t max_connections,
+                                                         std::size_t max_buffered_bytes) {
+    auto server = std::make_unique<HttpServer>(max_connections, max_buffered_bytes);
     WALRUS_RETURN_IF_ERROR(server->bind(host, port));
     return std::unique_ptr<AdminServer>(std::move(server));
 }

@@ -24,9 +24,11 @@ namespace walrus::node {
 // event loop, and respond with 503 if it does not answer within a few seconds.
 class AdminServer {
 public:
-    // Listens; port 0 for any.  kBusy: the port is in use.
+    // Listens; port 0 for any.  kBusy: the port is in use.  `max_buffered_bytes` is as in
+    // HttpListener.
     static Result<std::unique_ptr<AdminServer>> listen(const std::string& host, std::uint16_t port,
-                                                       std::uint32_t max_connections);
+                                                       std::uint32_t max_connections,
+                                                       std::size_t max_buffered_bytes);
     // Waits for the requests in hand; the loop need not run.
     virtual ~AdminServer() = default;
 

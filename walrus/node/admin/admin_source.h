@@ -18,6 +18,8 @@
 
 namespace walrus::node {
 
+class MemoryManager;
+
 // A listening port and what became of its connections.
 struct Door {
     std::string name;  // "client", "kafka"
@@ -37,6 +39,7 @@ struct AdminSource {
     const broker::SyncTimes* syncs = nullptr;
     const net::ServerTls* client_tls = nullptr;
     Guard* guard = nullptr;
+    const MemoryManager* memory = nullptr;
     std::function<const SecurityWarnings&()> warnings = {};  // As they are now.
     std::vector<Door> doors;
     ResolvedConfig config;

@@ -29,7 +29,9 @@ constexpr int kAcceptsPerPoll = 64;
 constexpr int kPollTimeoutMs = 250;  // The precision of all timeouts.
 constexpr std::uint64_t kAcceptPauseMs = 100;
 constexpr std::uint64_t kShutdownMs = 1'000;
-constexpr std::size_t kLargeBufferBytes = std::size_t{128} << 10;
+// A buffer is large if it exceeds an equal share of the limit, within these bounds.
+constexpr std::size_t kMinLargeBufferBytes = std::size_t{8} << 10;
+constexpr std::size_t kMaxLargeBufferBytes = std::size_t{128} << 10;
 
 std::uint64_t monotonic_ms() {
     return system_clock().monotonic_ns() / 1'000'000;
@@ -80,8 +82,11 @@ private:
 
 }  // namespace
 
-HttpListener::HttpListener(std::uint32_t max_connections, Classify classify)
-    : max_connections_(max_connections), classify_(std::move(classify)) {
+HttpListener::HttpListener(std::uint32_t max_connections, std::size_t max_buffered_bytes,
+                           Classify classify)
+    : max_connections_(max_connections),
+      max_buffered_bytes_(max_buffered_bytes),
+      classify_(std::move(classify)) {
     // The library's default, SO_REUSEPORT, would let two brokers listen on one port.
     set_socket_options([](socket_t socket) {
         const int yes = 1;
@@ -275,15 +280,17 @@ void HttpListener::evict(std::size_t min_bytes) {
 }
 
 void HttpListener::enforce_buffer_limit() {
+    const std::size_t large_bytes = std::clamp(max_buffered_bytes_ / max_connections_,
+                                               kMinLargeBufferBytes, kMaxLargeBufferBytes);
     for (;;) {
         std::size_t total_bytes = 0;
         std::size_t large_buffers = 0;
         for (const auto& connection : connections_) {
             total_bytes += connection->buffered_bytes();
-            if (connection->buffered_bytes() >= kLargeBufferBytes) ++large_buffers;
+            if (connection->buffered_bytes() >= large_bytes) ++large_buffers;
         }
-        if (total_bytes <= kMaxBufferedBytes || large_buffers < 2) return;
-        evict(kLargeBufferBytes);
+        if (total_bytes <= max_buffered_bytes_ || large_buffers < 2) return;
+        evict(large_bytes);
     }
 }
 

@@ -37,14 +37,13 @@ enum class HttpQueue : std::uint8_t {
 
 class HttpListener final : public httplib::Server {
 public:
-    // Limit for the requests and unsent responses of all connections together.  Above it, the
-    // connections with large buffers are closed, longest-waiting first.  The last one is kept.
-    static constexpr std::size_t kMaxBufferedBytes = std::size_t{256} << 20;
-
     // Chooses the queue for a request.  Runs on the I/O thread.  `path` is not percent-decoded.
     using Classify = std::function<HttpQueue(std::string_view method, std::string_view path)>;
 
-    HttpListener(std::uint32_t max_connections, Classify classify);
+    // `max_buffered_bytes` limits the requests and unsent responses of all connections together.
+    // Above it, the connections with large buffers are closed, longest-waiting first.  The last one
+    // is kept.
+    HttpListener(std::uint32_t max_connections, std::size_t max_buffered_bytes, Classify classify);
     ~HttpListener() override;
 
     // Listens and returns the port.  Connections wait in the kernel until start().  kBusy: the port
@@ -93,6 +92,7 @@ private:
     void wake_io() const;
 
     const std::uint32_t max_connections_;
+    const std::size_t max_buffered_bytes_;
     const Classify classify_;
     int wake_fd_ = -1;  // An eventfd.
     std::thread io_thread_;

@@ -62,6 +62,7 @@ Status ClusterStorage::open() {
 
     broker::ClusterBrokerOptions for_broker = broker_options(config_);
     for_broker.coordinator_changed = parts_.coordinator_changed;
+    for_broker.compaction_key_bytes = parts_.memory.compaction_key_bytes;
     for_broker.failed = parts_.failed;
     auto broker = broker::ClusterBroker::open(std::move(for_broker), parts_.loop);
     if (!broker) return broker.error();
@@ -95,6 +96,7 @@ Status ClusterStorage::check() {
 Status ClusterStorage::listen() {
     net::PeerTransportOptions options = transport_options(config_);
     if (parts_.only_checks) options.port = 0;  // Whoever has it may keep it.
+    options.max_unsent_bytes = parts_.memory.peer_queue_bytes;
     options.on_event = [this](const net::PeerEvent& event) { on_peer_event(event); };
     auto transport = net::PeerTransport::listen(parts_.loop, parts_.random, options);
     const bool is_taken = !transport && transport.error().code == Errc::kBusy;

@@ -108,6 +108,16 @@ TEST_F(ConfigTest, ATableMayHaveItsDotsAsTomlReadsThem) {
                 HasSubstr("must be a string"));
 }
 
+TEST_F(ConfigTest, TheMemoryBudgetIsASizeOrAuto) {
+    const auto budget_of = [](const std::string& text) {
+        return resolve_config(std::vector{flag("memory_budget", {text})})->config.memory_budget;
+    };
+    EXPECT_EQ(budget_of("256MiB"), 256U << 20);
+    EXPECT_EQ(budget_of("Auto"), 0U);
+    EXPECT_THAT(error_of(flag("memory_budget", {"256"})), HasSubstr("at least 64MiB"));
+    EXPECT_THAT(error_of(flag("memory_budget", {"much"})), HasSubstr("at least 64MiB"));
+}
+
 TEST_F(ConfigTest, SizesAndTimesMayHaveUnitsAndWordsAnyCase) {
     const auto resolved = resolve_config(
         read_config_file(file("log_file_bytes = \"64MiB\"\nring_size_bytes = \"8 m\"\n"

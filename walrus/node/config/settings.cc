@@ -7,6 +7,7 @@
 #include "walrus/base/amount.h"
 #include "walrus/node/config/config.h"
 #include "walrus/node/config/setting_kinds.h"
+#include "walrus/node/memory/memory_limit.h"
 
 namespace walrus::node {
 namespace {
@@ -132,6 +133,19 @@ std::string show_topic_defaults(const Config& config) {
     return "{" + out + " }";
 }
 
+Status set_memory_budget(Config& config, std::span<const std::string> values) {
+    const std::string& text = values.back();
+    const auto bytes = parse_amount(lower_case(text) == "auto" ? "0" : text, AmountKind::kBytes);
+    if (!bytes || (*bytes != 0 && *bytes < kMinMemoryBudgetBytes))
+        return expected("auto, or a size of at least 64MiB, such as 2GiB", text);
+    config.memory_budget = *bytes;
+    return {};
+}
+
+std::string show_memory_budget(const Config& config) {
+    return config.memory_budget == 0 ? in_quotes("auto") : std::to_string(config.memory_budget);
+}
+
 // Gives a released setting its standard name.  Both names are accepted everywhere.
 Setting also_named(std::string_view standard_name, Setting setting) {
     setting.standard_name = standard_name;
@@ -158,6 +172,14 @@ std::vector<Setting> broker_settings() {
             "shutdown_timeout_ms",
             "Maximum duration of a graceful shutdown, in milliseconds. The broker uses this time "
             "to transfer partition leadership and to finish the requests in flight."),
+        {.name = "memory_budget",
+         .value_name = "BYTES",
+         .help = "Memory for requests, responses and the broker's buffers, in bytes or with a unit "
+                 "such as 2GiB. At the budget, clients are slowed down. \"auto\" is half of the "
+                 "cgroup limit, of RLIMIT_DATA or of the host's memory, or a quarter of RLIMIT_AS, "
+                 "whichever is lowest. Cluster metadata is not part of the budget.",
+         .set = set_memory_budget,
+         .show = show_memory_budget},
     };
 }
 

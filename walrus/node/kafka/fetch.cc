@@ -20,7 +20,10 @@ constexpr std::size_t kWorkPerTurn = 512;
 constexpr std::size_t kWorkOfRead = 32;
 constexpr std::size_t kBytesOfWork = 8 << 10;
 // Of one read; a partition that may give more is read again.
-constexpr std::uint64_t kMostAtOnce = 1 << 20;
+constexpr std::uint64_t kMostAtOnce = FetchMemory::kReadBytes;
+// A fetch waits this long for memory, or for max_wait_ms if that is longer.  Then it gets an empty
+// response, well before the client's request timeout would close the connection.
+constexpr std::uint64_t kMemoryWaitMs = 5'000;
 
 // What was read lies in a buffer that is far larger than a few records.  So many partitions keep
 // theirs; of the others records are copied, unless they fill it.
@@ -49,6 +52,13 @@ std::int64_t wire_offset(Offset offset) {
     return static_cast<std::int64_t>(offset.value);
 }
 
+// Returns the offset up to which a consumer with this isolation level can read.
+template <class Offsets>
+Offset visible_end(const FetchRequest& request, const Offsets& offsets) {
+    if (request.isolation_level == 0) return offsets.high_watermark;
+    return offsets.last_stable_offset.value_or(offsets.high_watermark);
+}
+
 }  // namespace
 
 struct Fetches::Part {
@@ -73,6 +83,14 @@ struct Fetches::Pending {
         kAnswering,  // Part by part.
         kReady,
     };
+    explicit Pending(Fetches& owner)
+        : memory(owner.memory_, [this, &owner] {
+              owner.turns_.add([this, &owner, used = std::weak_ptr<int>(alive)] {
+                  if (!used.expired()) owner.resume_reading(*this);
+              });
+          }) {}
+
+    FetchMemory memory;
     Stage stage = Stage::kFree;
     Call call;
     Source source = nullptr;
@@ -93,7 +111,9 @@ struct Fetches::Pending {
     std::size_t buffers = 0;         // That parts keep.
     bool has_error = false;
     bool is_over_quota = false;  // The response has no records.
-    bool has_gaps = false;       // Some partition's gap_bytes is not 0.
+    bool waits_for_memory = false;
+    bool is_out_of_memory = false;  // The response gets no further records.
+    bool has_gaps = false;          // Some partition's gap_bytes is not 0.
     bool is_gap_limit_reached = false;
     bool is_working = false;  // go_on() runs further up; it goes on by itself.
     bool read_ended = false;  // The read of `next` was answered.
@@ -101,6 +121,7 @@ struct Fetches::Pending {
     bool hurry = false;       // Nobody waits any longer.
     std::uint64_t deadline_ms = 0;
     net::TimerId timer = 0;
+    net::TimerId memory_timer = 0;
     std::shared_ptr<int> alive = {};  // Replaced with each use: callbacks of earlier ones end.
 
     const FetchPartition& asked(const Part& part) const {
@@ -108,16 +129,18 @@ struct Fetches::Pending {
     }
 };
 
-Fetches::Fetches(const Context& context, KafkaCounters& counters)
-    : context_(context), counters_(counters), turns_(context.loop) {}
+Fetches::Fetches(const Context& context, KafkaCounters& counters,
+                 std::shared_ptr<net::MemoryBudget> memory)
+    : context_(context), counters_(counters), memory_(std::move(memory)), turns_(context.loop) {}
 
 Fetches::~Fetches() {
     for (const auto& pending : all_) stop_waiting(*pending);
+    for (const auto& pending : all_) pending->memory.cancel();
 }
 
 Fetches::Pending& Fetches::take() {
     if (free_.empty()) {
-        all_.push_back(std::make_unique<Pending>());
+        all_.push_back(std::make_unique<Pending>(*this));
         free_.push_back(all_.back().get());
     }
     Pending& pending = *free_.back();
@@ -173,6 +196,8 @@ void Fetches::start(Pending& pending) {
     pending.buffers = 0;
     pending.has_error = pending.has_gaps = pending.is_gap_limit_reached = false;
     pending.hurry = pending.is_over_quota = allowance == 0;
+    pending.waits_for_memory = pending.is_out_of_memory = false;
+    pending.memory.begin(pending.source->history());
     pending.stage = Pending::Stage::kReading;
     pending.next = 0;
     pending.alive = std::make_shared<int>();
@@ -236,13 +261,14 @@ bool Fetches::read_one(Pending& pending, std::size_t& work) {
     if (part.source == nullptr) return refuse(pending, part, unknown_topic(pending.call.version));
     if (asked.fetch_offset < 0) return refuse(pending, part, ErrorCode::kOffsetOutOfRange);
     // The first batch is given however large it is, or its reader would never get on.
-    const bool room =
-        pending.bytes_left > 0 || (pending.bytes_found == 0 && !pending.is_over_quota);
+    bool room = !pending.is_out_of_memory &&
+                (pending.bytes_left > 0 || (pending.bytes_found == 0 && !pending.is_over_quota));
     if (asked.current_leader_epoch >= 0) {
         const ErrorCode epoch =
             epoch_error(asked.current_leader_epoch, part.source->client_epoch());
         if (epoch != ErrorCode::kNone) return refuse(pending, part, epoch);
     }
+    if (room && !reserve_read(pending, part, room)) return false;
     if (!room) {
         const broker::PartitionInfo info = part.source->info();
         if (part.next >= info.log_start_offset && part.next <= info.high_watermark) {
@@ -251,6 +277,7 @@ bool Fetches::read_one(Pending& pending, std::size_t& work) {
             part.found.last_stable_offset =
                 wire_offset(info.last_stable_offset.value_or(info.high_watermark));
             part.seen = info.high_watermark;
+            if (part.next < visible_end(pending.request, info)) pending.memory.note_lag();
             ++pending.next;
             return true;
         }
@@ -270,6 +297,35 @@ bool Fetches::read_one(Pending& pending, std::size_t& work) {
     return pending.read_ended;
 }
 
+bool Fetches::reserve_read(Pending& pending, const Part& part, bool& may_read) {
+    FetchMemory& memory = pending.memory;
+    if (memory.try_reserve_read(read_bytes_)) return true;
+    if (memory.is_empty()) {
+        // A read that fails or finds nothing needs no memory.
+        if (!part.source->is_led_here()) return true;
+        const broker::PartitionInfo info = part.source->info();
+        if (part.next < info.log_start_offset || part.next >= visible_end(pending.request, info))
+            return true;
+        if (memory.wait_for_read(read_bytes_)) return true;
+    }
+    if (!memory.is_empty() || pending.hurry) {
+        pending.is_out_of_memory = true;
+        may_read = false;
+        return true;
+    }
+    pending.waits_for_memory = true;
+    if (pending.memory_timer != 0) return false;
+    const std::uint64_t now_ms = context_.loop.now_ms();
+    const std::uint64_t wait_ms = std::max(now_ms + kMemoryWaitMs, pending.deadline_ms) - now_ms;
+    pending.memory_timer =
+        context_.loop.after_ms(wait_ms, [this, &pending] { answer_soon(pending); });
+    return false;
+}
+
+void Fetches::resume_reading(Pending& pending) {
+    if (std::exchange(pending.waits_for_memory, false)) go_on(pending);
+}
+
 std::uint64_t Fetches::room_for(const Pending& pending, const Part& part) {
     const std::uint64_t of_partition = not_negative(pending.asked(part).max_bytes);
     return std::min(of_partition - std::min(of_partition, part.found.size_bytes),
@@ -281,6 +337,7 @@ void Fetches::on_read(Pending& pending, broker::FetchedBatches batches) {
     Part& part = pending.parts[pending.round[pending.next]];
     pending.read_ended = true;
     const std::uint64_t read_bytes = batches.size_bytes;
+    read_bytes_ = std::max({FetchMemory::kReadBytes, read_bytes, read_bytes_ - read_bytes_ / 64});
     const bool skips_gaps = (batches.has_gaps || part.gap_bytes > 0) &&
                             pending.request.replica_id != kDebuggingReplicaId;
     if (batches.status && skips_gaps) {
@@ -293,10 +350,17 @@ void Fetches::on_read(Pending& pending, broker::FetchedBatches batches) {
         part.found.log_start_offset = wire_offset(batches.log_start_offset);
         part.found.last_stable_offset =
             wire_offset(batches.last_stable_offset.value_or(batches.high_watermark));
-        if (read_bytes > 0 && batches.size_bytes == 0)
+        const Offset end = visible_end(pending.request, batches);
+        if (read_bytes > 0 && batches.size_bytes == 0) {
             skip_gap(pending, batches.end, read_bytes);
-        else
+        } else if (read_bytes == 0 ||
+                   pending.memory.admit(batches.size_bytes, batches.end >= end)) {
             take(pending, std::move(batches));
+        } else {
+            pending.stays = true;  // The partition is read again when there is memory.
+            pending.is_out_of_memory = !pending.memory.is_empty();
+        }
+        if (!pending.stays && part.next < end) pending.memory.note_lag();
         if (!pending.stays) ++pending.next;
     } else {
         // Java's consumer throws when a fetch has timed out; with this code all come again.
@@ -304,6 +368,7 @@ void Fetches::on_read(Pending& pending, broker::FetchedBatches batches) {
         refuse(pending, part,
                error == ErrorCode::kRequestTimedOut ? ErrorCode::kNotLeaderOrFollower : error);
     }
+    pending.memory.end_read();
     go_on(pending);
 }
 
@@ -353,15 +418,8 @@ void Fetches::take(Pending& pending, broker::FetchedBatches batches) {
     pending.bytes_left -= std::min(pending.bytes_left, batches.size_bytes);
     pending.stays = room > kMostAtOnce && batches.end < batches.high_watermark &&
                     room > batches.size_bytes && pending.bytes_left > 0;
-    if (pending.buffers >= kMostBuffers && batches.size_bytes < kFillsBuffer) {
-        auto copy = std::make_shared<std::string>();
-        copy->reserve(batches.size_bytes);
-        for (const Bytes piece : batches.pieces) *copy += as_text(piece);
-        batches.pieces = {as_bytes(*copy)};
-        batches.owner = std::move(copy);
-    } else {
-        ++pending.buffers;
-    }
+    const bool must_copy = pending.buffers >= kMostBuffers && batches.size_bytes < kFillsBuffer;
+    if (!pending.memory.hold(batches, must_copy)) ++pending.buffers;
     if (found.size_bytes == 0) {
         found.pieces = std::move(batches.pieces);
         found.owner = std::move(batches.owner);
@@ -376,11 +434,13 @@ void Fetches::take(Pending& pending, broker::FetchedBatches batches) {
 
 bool Fetches::is_worth_an_answer(const Pending& pending) const {
     return pending.bytes_ready >= pending.bytes_wanted || pending.has_error || pending.hurry ||
+           pending.is_out_of_memory || pending.memory.blocks_others() ||
            pending.is_gap_limit_reached || pending.parts.empty() ||
            context_.loop.now_ms() >= pending.deadline_ms;
 }
 
 void Fetches::end_reading(Pending& pending) {
+    pending.memory.end_round();
     const bool is_over = is_worth_an_answer(pending);
     pending.next = pending.topics = 0;
     pending.stage = is_over ? Pending::Stage::kAnswering : Pending::Stage::kWatching;
@@ -459,12 +519,14 @@ void Fetches::on_readable(Part& part) {
 void Fetches::stop_waiting(Pending& pending) {
     if (pending.timer != 0) --counters_.waiting_fetches;
     context_.loop.cancel(std::exchange(pending.timer, 0));
+    if (pending.memory_timer != 0) context_.loop.cancel(std::exchange(pending.memory_timer, 0));
     for (Part& part : pending.parts)
         if (part.watch != 0) part.source->unwatch(std::exchange(part.watch, 0));
 }
 
 void Fetches::answer_soon(Pending& pending) {
     pending.hurry = true;
+    if (pending.waits_for_memory) return resume_reading(pending);
     if (pending.stage != Pending::Stage::kWaiting) return;  // Else it looks at that by itself.
     pending.stage = Pending::Stage::kReading;
     go_on(pending);
@@ -507,6 +569,8 @@ void Fetches::answer_one(Pending& pending) {
 void Fetches::send(Pending& pending) {
     Call call = std::move(pending.call);
     net::Reply reply = pending.reply.finish();
+    if (auto memory = pending.memory.finish(reply.size_bytes()))
+        reply.owners.push_back(std::move(memory));
     stop_waiting(pending);
     release(pending);
     call.send(ApiKey::kFetch, std::move(reply));
@@ -514,6 +578,7 @@ void Fetches::send(Pending& pending) {
 
 void Fetches::release(Pending& pending) {
     pending.stage = Pending::Stage::kFree;
+    pending.memory.cancel();
     pending.call = {};
     pending.source = nullptr;
     if (pending.parts.size() > kKeptParts) {

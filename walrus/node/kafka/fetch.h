@@ -16,6 +16,9 @@
 // (broker/partition/fetch_gaps.h).  If there is none, the fetch waits as if the partition had no
 // new data, and then returns one empty batch, which moves the consumer's position to the end of the
 // log.
+//
+// Each read draws on the memory budget (memory/fetch_memory.h).  When memory is short, the response
+// is smaller than the client allows.  A fetch that has nothing yet waits for its turn to read.
 #pragma once
 
 #include <cstddef>
@@ -32,7 +35,8 @@ namespace walrus::node::kafka {
 
 class Fetches {
 public:
-    Fetches(const Context& context, KafkaCounters& counters);
+    Fetches(const Context& context, KafkaCounters& counters,
+            std::shared_ptr<net::MemoryBudget> memory);
     ~Fetches();
 
     // Names the connection whose requests wait.
@@ -55,6 +59,11 @@ private:
     // One step, which is added to `work`.  False: it waits for something, or is ready.
     bool step(Pending& pending, std::size_t& work);
     bool read_one(Pending& pending, std::size_t& work);
+    // Reserves memory for reading `part`, and returns false if the fetch has to wait for it.  If
+    // the response must do without the records, it clears `may_read`.
+    bool reserve_read(Pending& pending, const Part& part, bool& may_read);
+    // Continues a fetch that waits for memory, if it still does.
+    void resume_reading(Pending& pending);
     void watch_one(Pending& pending);
     void answer_one(Pending& pending);
     void end_reading(Pending& pending);
@@ -78,6 +87,9 @@ private:
 
     const Context context_;
     KafkaCounters& counters_;
+    const std::shared_ptr<net::MemoryBudget> memory_;
+    // What a read reserves.  It follows the largest recent result, because a batch can be larger.
+    std::uint64_t read_bytes_ = FetchMemory::kReadBytes;
     broker::Turns turns_;
     std::vector<std::unique_ptr<Pending>> all_;
     std::vector<Pending*> free_;

@@ -87,7 +87,7 @@ net::Reply FetchReply::finish() {
     const Bytes bytes = as_bytes(*envelope);
     std::size_t sent = 0;
     reply.pieces.reserve(2 * records_.size() + 1);
-    reply.owners.reserve(records_.size() + 1);
+    reply.owners.reserve(records_.size() + 2);  // With the envelope and the memory lease.
     for (Records& records : records_) {
         reply.pieces.push_back(bytes.subspan(sent, records.end - sent));
         sent = records.end;

@@ -8,12 +8,15 @@ using namespace protocol::kafka;
 
 void FetchSession::close() {
     known_.clear();
+    memory_.resize(0);
     next_epoch_ = 0;
 }
 
 // False: it is more than a session may hold.
 bool FetchSession::update(const FetchRequest& request, std::size_t most_partitions) {
     constexpr std::size_t kLongestName = 249;
+    // A partition's entry, and its state while a fetch of the session runs.
+    constexpr std::uint64_t kPartitionBytes = 512;
     const auto is_too_long = [](const auto& topic) { return topic.name.size() > kLongestName; };
     if (std::ranges::any_of(request.topics, is_too_long) ||
         std::ranges::any_of(request.forgotten_topics, is_too_long))
@@ -25,6 +28,9 @@ bool FetchSession::update(const FetchRequest& request, std::size_t most_partitio
     for (const FetchForgottenTopic& topic : request.forgotten_topics)
         for (const std::int32_t index : topic.partitions) known_.erase(key_of(topic, index));
     next_epoch_ = next_epoch_ % INT32_MAX + 1;
+    const std::uint64_t bytes = known_.size() * kPartitionBytes;
+    if (bytes > memory_.bytes() && !budget_.has_space(memory_.kind())) return false;
+    memory_.resize(bytes);
     return known_.size() <= most_partitions;
 }
 

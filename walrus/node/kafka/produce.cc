@@ -41,6 +41,7 @@ struct Produces::Append {
 struct Produces::Pending {
     Produces* owner = nullptr;
     Call call;
+    net::MemoryLease memory;     // The batches outlive a response that reports a timeout.
     Resends* resends = nullptr;  // Null: the connection is gone.
     bool wants_answer = true;    // acks is not 0.
     ProduceResponse response;
@@ -107,6 +108,7 @@ Produces::Pending& Produces::take() {
 }
 
 void Produces::start(Pending& pending, const ProduceRequest& request) {
+    pending.memory = pending.call.slot.take_memory();
     pending.wants_answer = request.acks != kAcksNone;
     pending.deadline_ms =
         context_.loop.now_ms() + static_cast<std::uint64_t>(std::max(request.timeout_ms, 0));
@@ -216,6 +218,7 @@ void Produces::on_append(void* context, const broker::AppendResult& result) {
 void Produces::done_one(Pending& pending) {
     if (--pending.waiting > 0) return;
     if (pending.call.slot) answer(pending);
+    pending.memory.resize(0);
     pending.in_use = false;
     pending.resends = nullptr;
     free_.push_back(&pending);

@@ -12,6 +12,7 @@
 #include "walrus/base/log.h"
 #include "walrus/node/kafka/caught_up.h"
 #include "walrus/node/kafka/fetch.h"
+#include "walrus/node/kafka/memory/request_memory.h"
 #include "walrus/node/kafka/produce.h"
 #include "walrus/node/kafka/quota_throttle.h"
 #include "walrus/node/kafka/requests.h"
@@ -52,7 +53,10 @@ class KafkaService::Handler final : public net::ConnectionHandler,
                                     private broker::WaitingRoom::Guest {
 public:
     Handler(KafkaService& service, std::string_view peer, const Listener* listener)
-        : service_(service), context_(service.context(listener)), peer_(peer) {
+        : service_(service),
+          context_(service.context(listener)),
+          peer_(peer),
+          fetch_session_(service.memory_) {
         if (context_.guard == nullptr) return;
         caller_ = std::make_shared<Caller>(*context_.guard, peer);
         throttle_ = std::make_shared<QuotaThrottle>(*context_.guard, [this] { ask_again(); });
@@ -65,6 +69,15 @@ public:
 
     bool may_take(Bytes frame, std::size_t unanswered) override;
     void on_frame(Bytes frame, net::ReplySlot slot) override;
+    net::MemoryNeed memory_for(Bytes frame) const override {
+        return service_.request_memory_->need_of(frame);
+    }
+    bool is_ready_for_request(std::size_t unanswered) override {
+        return (unanswered == 0 || appends_) && (throttle_ == nullptr || !throttle_->is_muted());
+    }
+    void on_reply(std::uint64_t bytes) override {
+        if (!appends_) service_.request_memory_->note_response(last_api_key_, bytes);
+    }
     std::uint32_t most_frame_bytes() const override {
         return is_stranger() ? kMostOfStrangers : UINT32_MAX;
     }
@@ -135,17 +148,20 @@ private:
     std::shared_ptr<QuotaThrottle> throttle_;  // Null exactly if `caller_` is.
     bool is_named_by_sasl_ = false;
     bool appends_ = false;  // The last request is a Produce.
+    std::int16_t last_api_key_ = -1;
     bool ended_ = false;
     bool gone_ = false;
 };
 
 KafkaService::KafkaService(Parts parts, KafkaOptions options)
-    : parts_(parts),
+    : parts_(std::move(parts)),
       options_(std::move(options)),
       groups_(std::make_unique<broker::GroupCoordinator>(parts_.loop, parts_.random, parts_.offsets,
                                                          options_.groups)),
+      memory_(parts_.memory ? parts_.memory : std::make_shared<net::MemoryBudget>(parts_.loop)),
+      request_memory_(std::make_unique<RequestMemory>()),
       produces_(std::make_unique<Produces>(context())),
-      fetches_(std::make_unique<Fetches>(context(), counters_)) {}
+      fetches_(std::make_unique<Fetches>(context(), counters_, memory_)) {}
 
 KafkaService::~KafkaService() = default;
 
@@ -170,6 +186,7 @@ bool KafkaService::Handler::may_take(Bytes frame, std::size_t unanswered) {
     }
     if (appends && !context_.broker.room().enter(*this)) return false;
     appends_ = appends;
+    last_api_key_ = RequestMemory::api_key_of(frame);
     return true;
 }
 

@@ -54,6 +54,7 @@ struct KafkaCounters {
 struct Context;
 class Produces;
 class Fetches;
+class RequestMemory;
 
 // On the loop.  Broker, store, loop and random outlive it, and it outlives its handlers and the
 // broker's callbacks: destroy it after the broker was closed.
@@ -64,7 +65,8 @@ public:
         broker::OffsetStore& offsets;
         net::Loop& loop;
         Random& random;
-        Guard* guard = nullptr;  // Null: everybody may do everything.
+        Guard* guard = nullptr;                          // Null: everybody may do everything.
+        std::shared_ptr<net::MemoryBudget> memory = {};  // Null: there is no limit.
     };
     KafkaService(Parts parts, KafkaOptions options);
     ~KafkaService();
@@ -93,6 +95,8 @@ private:
     Admission admission_;
     net::Seldom told_;
     std::unique_ptr<broker::GroupCoordinator> groups_;
+    const std::shared_ptr<net::MemoryBudget> memory_;
+    std::unique_ptr<RequestMemory> request_memory_;
     std::unique_ptr<Produces> produces_;
     std::unique_ptr<Fetches> fetches_;
 };

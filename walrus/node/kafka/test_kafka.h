@@ -12,6 +12,7 @@
 #include "walrus/base/random.h"
 #include "walrus/broker/testing/test_memory_broker.h"
 #include "walrus/broker/testing/test_offset_store.h"
+#include "walrus/net/memory_budget.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/records/record_batch_builder.h"
 #include "walrus/testing/manual_loop.h"
@@ -55,7 +56,8 @@ inline std::string batch_of(const std::vector<std::string>& values, std::int64_t
 struct KafkaFixture {
     explicit KafkaFixture(KafkaOptions options = {}) {
         service = std::make_unique<KafkaService>(
-            KafkaService::Parts{broker, *offsets, loop, random, &guard}, std::move(options));
+            KafkaService::Parts{broker, *offsets, loop, random, &guard, memory},
+            std::move(options));
         handler = service->make_handler("10.0.0.7:40312");
     }
 
@@ -126,6 +128,7 @@ struct KafkaFixture {
     }
 
     testing::ManualLoop loop;
+    const std::shared_ptr<net::MemoryBudget> memory = std::make_shared<net::MemoryBudget>(loop);
     SeededRandom random{1};
     Guard guard{loop};  // Without rules: everybody may do everything.
     MemoryBroker broker;

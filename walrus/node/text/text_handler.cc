@@ -1,5 +1,6 @@
 #include "walrus/node/text/text_handler.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -9,6 +10,15 @@
 #include "walrus/protocol/text_error.h"
 
 namespace walrus::node {
+namespace {
+
+// The state of a PUT besides its value, and the smallest estimate for the response to a GET.
+constexpr std::uint64_t kCommandStateBytes = 512;
+// Until a connection has seen records, they are assumed to be as large as a batch may be by
+// default.
+constexpr std::uint64_t kFirstRecordEstimateBytes = 1 << 20;
+
+}  // namespace
 
 class TextService::Handler final : public net::ConnectionHandler,
                                    private broker::WaitingRoom::Guest {
@@ -37,7 +47,14 @@ public:
         return true;
     }
 
+    net::MemoryNeed memory_for(Bytes frame) const override {
+        const std::string_view word = as_text(frame).substr(0, 4);
+        if (word == "PUT ") return {net::MemoryKind::kAppends, frame.size() + kCommandStateBytes};
+        return {net::MemoryKind::kResponses, word == "GET " ? record_estimate_bytes_ : 0};
+    }
+
     void on_frame(Bytes frame, net::ReplySlot slot) override {
+        if (gets_) slot.reserve(record_estimate_bytes_);
         if (service_.certified_only_ && !is_certified()) {
             ++service_.counters_.refused;
             return slot.close({.head = protocol::encode_text_error(
@@ -67,6 +84,9 @@ public:
     void on_client_gone() override { gone_ = true; }
     void on_reply(std::uint64_t bytes) override {
         if (pace_) pace_->replied(bytes);
+        if (gets_)
+            record_estimate_bytes_ =
+                std::max({bytes, record_estimate_bytes_ / 2, kCommandStateBytes});
     }
 
 private:
@@ -84,6 +104,7 @@ private:
     bool puts_ = false;  // The last command is a PUT,
     bool gets_ = false;  // or a GET.
     bool gone_ = false;
+    std::uint64_t record_estimate_bytes_ = kFirstRecordEstimateBytes;  // For the next GET.
 };
 
 std::unique_ptr<net::ConnectionHandler> TextService::make_handler(std::string_view peer) {

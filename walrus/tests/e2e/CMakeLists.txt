@@ -45,6 +45,7 @@ set(programs
   kcat_test
   keeping_test
   limits_test
+  memory_budget_test
   min_insync_test
   operating_test
   ordering_test

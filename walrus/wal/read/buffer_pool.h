@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "walrus/base/aligned_buffer.h"
@@ -28,6 +29,7 @@ public:
         std::unique_ptr<AlignedBuffer> buffer;
         if (size <= buffer_size_) {
             const MutexLock lock(mutex_);
+            is_used_ = true;
             if (!free_.empty()) {
                 buffer = std::move(free_.back());
                 free_.pop_back();
@@ -41,6 +43,18 @@ public:
                 }};
     }
 
+    // Returns true if no pooled buffer has been taken since the previous call.
+    bool has_been_idle() {
+        const MutexLock lock(mutex_);
+        return !std::exchange(is_used_, false);
+    }
+    // Frees the buffers that are not in use.
+    void clear() {
+        std::vector<std::unique_ptr<AlignedBuffer>> freed;
+        const MutexLock lock(mutex_);
+        freed.swap(free_);
+    }
+
 private:
     void give_back(std::unique_ptr<AlignedBuffer> buffer) {
         if (buffer->size() != buffer_size_) return;
@@ -51,6 +65,7 @@ private:
     const std::size_t buffer_size_;
     const std::size_t kept_;
     Mutex mutex_;
+    bool is_used_ = false;
     std::vector<std::unique_ptr<AlignedBuffer>> free_;
 };
 

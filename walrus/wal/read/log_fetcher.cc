@@ -30,6 +30,12 @@ bool LogFetcher::loading() const {
                        [](const std::unique_ptr<Window>& window) { return window->loading; });
 }
 
+std::uint64_t LogFetcher::buffered_bytes() const {
+    std::uint64_t bytes = 0;
+    for (const std::unique_ptr<Window>& window : windows_) bytes += window->bytes->size();
+    return bytes;
+}
+
 void LogFetcher::jump() {
     for (const std::unique_ptr<Window>& window : windows_)
         static_cast<void>(finish_loading(*window));

@@ -43,6 +43,9 @@ public:
     // between them (none: nobody knows).  They stay where they are until the next aim().
     void aim(std::span<const Stretch> stretches, std::uint64_t wanted);
 
+    // Returns the size of the buffers that this fetcher holds.
+    std::uint64_t buffered_bytes() const;
+
 private:
     struct Window {
         Lsn begin;

@@ -59,6 +59,27 @@ Result<bool> TopicReader::next_frame(Frame& frame) {
     }
 }
 
+// Among the frames of many topics, each small frame could keep a whole read buffer alive.  So a
+// batch holds a few buffers and one more for every so many bytes.  Further frames are copied.
+// So is a small part of a very large frame, which lies in a buffer of its own.
+Bytes TopicReader::hold_part(const Frame& frame, Bytes part, RecordBatch& out) {
+    constexpr std::uint64_t kFreeBuffers = 4;
+    constexpr std::uint64_t kBytesPerBuffer = 128 << 10;
+    constexpr std::uint64_t kMaxUnusedBytes = 1 << 20;
+    if (owner_.get() == held_) return part;
+    if (frame.body.size() - part.size() <= kMaxUnusedBytes &&
+        held_buffers_ < kFreeBuffers + (out.data_bytes() + part.size()) / kBytesPerBuffer) {
+        out.hold(owner_);
+        held_ = owner_.get();
+        ++held_buffers_;
+        return part;
+    }
+    const auto copy = std::make_shared_for_overwrite<std::byte[]>(part.size());
+    std::ranges::copy(part, copy.get());
+    out.hold(copy);
+    return {copy.get(), part.size()};
+}
+
 // Adds the frame's records from next_ on.  `full`: the limit was reached.
 Status TopicReader::take(const Frame& frame, const ReadLimit& limit, RecordBatch& out, bool& full) {
     const FrameHeader& header = frame.header;
@@ -71,20 +92,25 @@ Status TopicReader::take(const Frame& frame, const ReadLimit& limit, RecordBatch
     if (*next_ < header.first_offset) return damaged();
     const bool opaque = is_opaque(header);
     const auto skip = static_cast<std::uint32_t>(opaque ? 0 : *next_ - header.first_offset);
+    std::optional<Bytes> held;  // Starts with the next record.
     body->for_each(skip, [&](std::uint32_t, Bytes record) {
         full = *next_ >= limit.end || out.size() >= limit.max_records ||
                (!out.empty() && out.data_bytes() + record.size() > limit.max_bytes);
         if (full) return false;
-        if (owner_.get() != held_) {
-            out.hold(owner_);
-            held_ = owner_.get();
+        if (!held) {
+            const Bytes rest(record.data(), std::to_address(frame.body.end()));
+            const std::uint64_t wanted = std::max<std::uint64_t>(
+                record.size(), limit.max_records == 1 ? 0 : limit.max_bytes);
+            held = hold_part(frame, rest.first(std::min<std::uint64_t>(rest.size(), wanted)), out);
         }
         const Offset offset = opaque ? header.first_offset : *next_;
         const std::uint32_t count = opaque ? header.record_count : 1;
-        out.add(offset, record, count);
+        out.add(offset, held->first(record.size()), count);
+        held = held->subspan(record.size());
         next_ = offset + count;
         return true;
     });
+    owner_.reset();  // An idle reader must not keep a large frame alive.
     return {};
 }
 
@@ -126,6 +152,7 @@ Status TopicReader::go_on(const LocateFrame& locate, const ReadLimit& limit,
 Status TopicReader::read(Offset from, const ReadLimit& limit, const LocateFrame& locate,
                          RecordBatch& out) {
     held_ = nullptr;
+    held_buffers_ = 0;
     fetcher_.set_memory_only(limit.memory_only);
     if (from >= limit.end) return {};
     if (next_ != from) {

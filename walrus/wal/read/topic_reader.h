@@ -34,6 +34,7 @@ public:
                 std::shared_ptr<BufferPool> pool, std::uint32_t topic_id);
 
     std::uint32_t topic_id() const { return topic_id_; }
+    std::uint64_t buffered_bytes() const { return fetcher_.buffered_bytes(); }
     // The offset that continues without the index.
     std::optional<Offset> position() const { return next_; }
 
@@ -50,6 +51,9 @@ private:
     bool is_stretch_over() const { return stretch_end_ && cursor_.lsn() >= *stretch_end_; }
     Result<bool> next_frame(Frame& frame);
     Status take(const Frame& frame, const ReadLimit& limit, RecordBatch& out, bool& full);
+    // Makes `out` keep `part` of the frame's body alive.  Returns `part`, or the copy that it
+    // keeps.
+    Bytes hold_part(const Frame& frame, Bytes part, RecordBatch& out);
     Error damaged() const;
 
     LogFiles& files_;
@@ -63,6 +67,7 @@ private:
     std::optional<Lsn> stretch_end_;
     std::shared_ptr<const void> owner_;  // Of the last frame's bytes.
     const void* held_ = nullptr;         // Already held by the batch being filled.
+    std::uint64_t held_buffers_ = 0;     // By that batch.
     std::optional<Lsn> checked_;         // A frame whose body was found right already.
 };
 

@@ -1,0 +1,145 @@
+#include "walrus/node/kafka/memory/fetch_memory.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace walrus::node::kafka {
+namespace {
+
+using net::MemoryKind;
+
+// A response may always grow to this size, as long as its kind of memory is below the limit.
+constexpr std::uint64_t kMinResponseBytes = 512 << 10;
+// A response that reaches the end with at most this many bytes shows a consumer at the tail.
+constexpr std::uint64_t kMaxProbeBytes = 256 << 10;
+// A consumer at the tail falls behind now and then, for example during a burst.
+constexpr std::uint8_t kTailResponses = 8;
+
+// Estimates the memory that the owner of `batches` keeps alive.  Large pieces lie in the WAL's read
+// buffers, and pieces that are close together share one.  Small pieces are copies, or lie in one
+// page of the tail cache.
+std::uint64_t estimate_pinned_bytes(const broker::FetchedBatches& batches) {
+    constexpr std::uint64_t kReadBufferBytes = 1 << 20;
+    constexpr std::uint64_t kTailPageBytes = 256 << 10;
+    constexpr std::uint64_t kLargePieceBytes = 4 << 10;
+    std::uint64_t buffer_bytes = 0;
+    std::uint64_t copied_bytes = 0;
+    std::uintptr_t buffer = 0;
+    for (const Bytes piece : batches.pieces) {
+        const auto begin = reinterpret_cast<std::uintptr_t>(piece.data());
+        if (piece.size() < kLargePieceBytes) {
+            copied_bytes += piece.size();
+        } else if (begin < buffer || begin + piece.size() > buffer + kReadBufferBytes) {
+            buffer = begin;
+            buffer_bytes += std::max<std::uint64_t>(kReadBufferBytes, piece.size());
+        }
+    }
+    return copied_bytes + std::max(buffer_bytes, kTailPageBytes);
+}
+
+void copy_out_of_buffers(broker::FetchedBatches& batches) {
+    auto copy = std::make_shared<std::string>();
+    copy->reserve(batches.size_bytes);
+    for (const Bytes piece : batches.pieces) *copy += as_text(piece);
+    batches.pieces = {as_bytes(*copy)};
+    batches.owner = std::move(copy);
+}
+
+}  // namespace
+
+FetchMemory::FetchMemory(const std::shared_ptr<net::MemoryBudget>& budget,
+                         std::function<void()> on_granted)
+    : shared_budget_(budget),
+      budget_(*budget),
+      claim_(budget, std::move(on_granted)),
+      reading_(budget, MemoryKind::kCatchUpFetches),
+      held_(budget, MemoryKind::kCatchUpFetches) {}
+
+void FetchMemory::begin(FetchHistory& history) {
+    history_ = &history;
+    record_bytes_ = 0;
+    is_probing_ = has_lag_ = false;
+    const bool is_at_tail = history.tail_responses_left > 0;
+    held_.reset(is_at_tail ? MemoryKind::kTailFetches : MemoryKind::kCatchUpFetches, 0);
+}
+
+// Large responses share one half of the limit, and each takes a quarter of what is left of that.
+bool FetchMemory::may_grow() const {
+    const std::uint64_t half_bytes = budget_.limit_bytes(held_.kind()) / 2;
+    const std::uint64_t left_bytes =
+        half_bytes - std::min(half_bytes, budget_.used_bytes(held_.kind()));
+    return record_bytes_ < std::max(kMinResponseBytes, left_bytes / 4);
+}
+
+bool FetchMemory::try_reserve_read(std::uint64_t bytes) {
+    if (claim_.is_granted()) {
+        reading_ = claim_.take();
+        return true;
+    }
+    if (!budget_.has_space(held_.kind()) || !may_grow()) return false;
+    reading_.reset(held_.kind(), bytes);
+    return true;
+}
+
+bool FetchMemory::wait_for_read(std::uint64_t bytes) {
+    if (held_.kind() == MemoryKind::kCatchUpFetches && !history_->has_failed_probe) {
+        is_probing_ = true;
+        held_.reset(MemoryKind::kTailFetches, 0);
+    }
+    if (!claim_.acquire(held_.kind(), bytes)) return false;
+    reading_ = claim_.take();
+    return true;
+}
+
+bool FetchMemory::admit(std::uint64_t size_bytes, bool reaches_end) {
+    if (!is_probing_ || (reaches_end && record_bytes_ + size_bytes <= kMaxProbeBytes)) return true;
+    history_->has_failed_probe = true;
+    if (is_empty()) {
+        is_probing_ = false;
+        held_.reset(MemoryKind::kCatchUpFetches, 0);
+    }
+    return false;
+}
+
+bool FetchMemory::hold(broker::FetchedBatches& batches, bool must_copy) {
+    const std::uint64_t size_bytes = batches.size_bytes;
+    const std::uint64_t pinned_bytes = must_copy ? 0 : estimate_pinned_bytes(batches);
+    const bool is_scarce =
+        budget_.used_bytes(held_.kind()) + pinned_bytes > budget_.limit_bytes(held_.kind()) / 4;
+    const bool copies = must_copy || (is_scarce && pinned_bytes > size_bytes + size_bytes / 4);
+    if (copies) copy_out_of_buffers(batches);
+    record_bytes_ += size_bytes;
+    held_.resize(held_.bytes() + (copies ? size_bytes : std::max(size_bytes, pinned_bytes)));
+    return copies;
+}
+
+void FetchMemory::end_round() {
+    claim_.cancel();
+    if (has_lag_ || !is_empty()) return;
+    is_probing_ = false;
+    held_.reset(MemoryKind::kTailFetches, 0);
+    *history_ = {.tail_responses_left = kTailResponses};
+}
+
+std::shared_ptr<const void> FetchMemory::finish(std::uint64_t response_bytes) {
+    FetchHistory& history = *std::exchange(history_, nullptr);
+    const bool was_at_tail = history.tail_responses_left > 0;
+    if (!has_lag_ && (was_at_tail || record_bytes_ <= kMaxProbeBytes))
+        history = {.tail_responses_left = kTailResponses};
+    else if (was_at_tail)
+        --history.tail_responses_left;
+    if (is_empty()) return nullptr;
+    auto owner = std::make_shared<const net::MemoryLease>(shared_budget_, held_.kind(),
+                                                          std::max(held_.bytes(), response_bytes));
+    held_.resize(0);
+    return owner;
+}
+
+void FetchMemory::cancel() {
+    claim_.cancel();
+    reading_.resize(0);
+    held_.resize(0);
+}
+
+}  // namespace walrus::node::kafka

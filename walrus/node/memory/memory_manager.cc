@@ -1,0 +1,92 @@
+#include "walrus/node/memory/memory_manager.h"
+
+#include <fmt/format.h>
+#include <malloc.h>
+
+#include <algorithm>
+
+#include "walrus/base/log.h"
+
+namespace walrus::node {
+namespace {
+
+constexpr std::uint64_t kMinTrimBytes = 2 << 20;
+// The second trim returns the read buffers, which the WAL frees a few seconds after its last read.
+constexpr std::uint32_t kFirstTrimSeconds = 2;
+constexpr std::uint32_t kSecondTrimSeconds = 8;
+
+// Other allocators than glibc's return free pages by themselves.
+void trim_heap() {
+#ifdef __GLIBC__
+    ::malloc_trim(0);
+#endif
+}
+
+// Each arena of glibc reserves 64 MiB of addresses, and each thread would get its own.
+void limit_heap_arenas() {
+#ifdef __GLIBC__
+    ::mallopt(M_ARENA_MAX, 2);  // NOLINT(concurrency-mt-unsafe): called once, at the start.
+#endif
+}
+
+}  // namespace
+
+bool TrimSchedule::is_due(std::uint64_t peak_bytes) {
+    high_bytes_ = std::max(high_bytes_, peak_bytes);
+    const bool is_low = peak_bytes <= high_bytes_ / 2 && high_bytes_ - peak_bytes >= kMinTrimBytes;
+    low_seconds_ = is_low ? low_seconds_ + 1 : 0;
+    if (low_seconds_ == kSecondTrimSeconds) high_bytes_ = peak_bytes;
+    return low_seconds_ == kFirstTrimSeconds || low_seconds_ == kSecondTrimSeconds;
+}
+
+MemoryManager::MemoryManager(const net::Loop& loop, std::uint64_t configured_bytes,
+                             std::uint64_t ring_size_bytes, const MemoryLimits& limits)
+    : limits_(limits),
+      size_(configured_bytes == 0 ? default_memory_budget(limits)
+                                  : BudgetSize{configured_bytes, "set by memory_budget"}),
+      budget_(std::make_shared<net::MemoryBudget>(loop)),
+      demand_{.budget_bytes = size_.bytes, .ring_size_bytes = ring_size_bytes} {
+    apply_plan();
+}
+
+void MemoryManager::start() {
+    if (limits_.address_space_bytes) limit_heap_arenas();
+    trimmer_ = std::make_unique<broker::WorkerPool>(1);
+    log(LogLevel::kInfo,
+        fmt::format(
+            "the memory budget is {} MiB ({}), of which {} MiB are reserved for fixed parts",
+            size_.bytes >> 20, size_.origin, plan_.reserved_bytes >> 20));
+    if (const std::string text = warning(); !text.empty()) log(LogLevel::kWarn, text);
+}
+
+void MemoryManager::tick(std::uint64_t wals) {
+    demand_.wals = wals;
+    demand_.connection_bytes = budget_->used_bytes(net::MemoryKind::kConnections);
+    apply_plan();
+    if (trims_.is_due(budget_->take_peak_bytes()) && trimmer_ != nullptr) trimmer_->run(trim_heap);
+}
+
+void MemoryManager::apply_plan() {
+    plan_ = plan_memory(demand_);
+    for (std::size_t kind = 0; kind < net::kMemoryKinds; ++kind)
+        budget_->set_limit(static_cast<net::MemoryKind>(kind), plan_.limit_bytes[kind]);
+}
+
+std::string MemoryManager::warning() const {
+    const std::uint64_t limit_bytes =
+        std::min({limits_.physical_bytes, limits_.cgroup_bytes.value_or(UINT64_MAX),
+                  limits_.data_bytes.value_or(UINT64_MAX),
+                  limits_.address_space_bytes.value_or(UINT64_MAX)});
+    if (size_.bytes > limit_bytes)
+        return fmt::format(
+            "the memory budget of {} MiB exceeds the {} MiB that the process may use; lower "
+            "memory_budget or raise the limit",
+            size_.bytes >> 20, limit_bytes >> 20);
+    if (!plan_.is_overcommitted) return {};
+    return fmt::format(
+        "the memory budget of {} MiB can be exceeded, because fixed parts take {} MiB and "
+        "connections {} MiB; raise memory_budget, or lower ring_size_bytes or max_connections",
+        size_.bytes >> 20, plan_.reserved_bytes >> 20, demand_.connection_bytes >> 20);
+}
+
+}  // namespace walrus::node

@@ -1,0 +1,60 @@
+// MemoryManager: applies the memory plan to the event loop's budget, and returns freed memory to
+// the operating system.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "walrus/broker/worker_pool.h"
+#include "walrus/net/memory_budget.h"
+#include "walrus/node/memory/memory_limit.h"
+#include "walrus/node/memory/memory_plan.h"
+
+namespace walrus::node {
+
+// Decides when the heap is worth trimming: after the use has fallen and has stayed low.  Under a
+// steady load, trimmed pages would only be faulted in again.
+class TrimSchedule {
+public:
+    // Takes the highest use since the previous call, once a second.  Returns true to trim now.
+    bool is_due(std::uint64_t peak_bytes);
+
+private:
+    std::uint64_t high_bytes_ = 0;  // The highest use since the last completed trim.
+    std::uint32_t low_seconds_ = 0;
+};
+
+// Used on the event loop.
+class MemoryManager {
+public:
+    // A `configured_bytes` of 0 selects the default budget for `limits`.
+    MemoryManager(const net::Loop& loop, std::uint64_t configured_bytes,
+                  std::uint64_t ring_size_bytes, const MemoryLimits& limits);
+
+    // Logs the budget, and prepares the allocator.  Call this before the broker starts its threads.
+    void start();
+    // Plans again for the current number of WALs and connections, and trims the heap if that is
+    // due.  Call this once a second.
+    void tick(std::uint64_t wals);
+
+    const BudgetSize& size() const { return size_; }
+    const MemoryPlan& plan() const { return plan_; }
+    FixedMemory fixed() const { return size_fixed_memory(size_.bytes); }
+    const std::shared_ptr<net::MemoryBudget>& budget() const { return budget_; }
+    // Returns why the budget does not protect the process, or "" if it does.
+    std::string warning() const;
+
+private:
+    void apply_plan();
+
+    const MemoryLimits limits_;
+    const BudgetSize size_;
+    const std::shared_ptr<net::MemoryBudget> budget_;
+    MemoryDemand demand_;
+    MemoryPlan plan_;
+    TrimSchedule trims_;
+    std::unique_ptr<broker::WorkerPool> trimmer_;  // Null until start().
+};
+
+}  // namespace walrus::node

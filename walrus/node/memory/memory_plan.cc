@@ -1,0 +1,86 @@
+#include "walrus/node/memory/memory_plan.h"
+
+#include <algorithm>
+
+namespace walrus::node {
+namespace {
+
+constexpr std::uint64_t mebibytes(std::uint64_t count) {
+    return count << 20;
+}
+
+struct KindShare {
+    std::string_view name;
+    std::uint64_t percent = 0;  // Of the memory that is left for clients.
+    // More than this would make no client faster, and would only let slow clients hold more.
+    std::uint64_t max_bytes = UINT64_MAX;
+};
+
+// In the order of net::MemoryKind.  Connections are never refused for memory and have no share.
+constexpr std::array<KindShare, net::kMemoryKinds> kKindShares = {{
+    {"connections", 0},
+    {"small_requests", 8, mebibytes(256)},
+    {"requests", 16, mebibytes(256)},
+    {"large_requests", 8, mebibytes(1024)},
+    {"appends", 20, mebibytes(256)},
+    {"fetch_requests", 4},
+    {"fetch_sessions", 6},
+    {"tail_fetches", 10, mebibytes(256)},
+    {"catch_up_fetches", 20, mebibytes(256)},
+    {"responses", 8, mebibytes(256)},
+}};
+
+constexpr std::uint64_t kRaftRingBytes = mebibytes(9);
+constexpr std::uint64_t kTailCacheBytes = mebibytes(2);
+
+// A WAL keeps 8 idle readers with their read-ahead, and a pool of free buffers for 8 more.
+std::uint64_t wal_read_buffer_bytes(std::uint64_t read_ahead_bytes) {
+    return 8 * (2 * read_ahead_bytes + mebibytes(3));
+}
+
+}  // namespace
+
+FixedMemory size_fixed_memory(std::uint64_t budget_bytes) {
+    return {
+        .read_ahead_bytes = mebibytes(std::min<std::uint64_t>(budget_bytes / mebibytes(256), 4)),
+        .follower_lag_bytes = budget_bytes / 8,
+        .peer_queue_bytes = std::clamp(budget_bytes / 8, mebibytes(16), mebibytes(64)),
+        .compaction_key_bytes = std::min(budget_bytes / 16, mebibytes(128)),
+        .admin_buffer_bytes = std::min(budget_bytes / 32, mebibytes(256))};
+}
+
+MemoryPlan plan_memory(const MemoryDemand& demand) {
+    const std::uint64_t budget_bytes = demand.budget_bytes;
+    const FixedMemory fixed = size_fixed_memory(budget_bytes);
+    MemoryPlan plan;
+    plan.reservations = {
+        {"write_buffers", demand.wals * demand.ring_size_bytes + kRaftRingBytes},
+        {"read_buffers",
+         demand.wals * wal_read_buffer_bytes(fixed.read_ahead_bytes) + kTailCacheBytes},
+        // The queue to a slow follower refers to the same batches that its leaders keep.
+        {"replication", std::max(fixed.follower_lag_bytes, fixed.peer_queue_bytes)},
+        {"compaction", fixed.compaction_key_bytes},
+        // The event loop decompresses one batch at a time, for most codecs in small pieces.
+        {"decompression", std::min(budget_bytes / 16, mebibytes(128))},
+        {"admin", fixed.admin_buffer_bytes}};
+    for (const MemoryReservation& each : plan.reservations) plan.reserved_bytes += each.bytes;
+
+    const std::uint64_t left_bytes =
+        budget_bytes - std::min(budget_bytes, plan.reserved_bytes + demand.connection_bytes);
+    const std::uint64_t min_bytes = std::max(budget_bytes / 8, mebibytes(16));
+    plan.is_overcommitted = left_bytes < min_bytes;
+    const std::uint64_t percent_bytes = std::max(left_bytes, min_bytes) / 100;
+    for (std::size_t kind = 0; kind < net::kMemoryKinds; ++kind) {
+        const KindShare& share = kKindShares[kind];
+        plan.limit_bytes[kind] = share.percent == 0
+                                     ? budget_bytes
+                                     : std::min(percent_bytes * share.percent, share.max_bytes);
+    }
+    return plan;
+}
+
+std::string_view memory_kind_name(net::MemoryKind kind) {
+    return kKindShares[static_cast<std::size_t>(kind)].name;
+}
+
+}  // namespace walrus::node

@@ -1,0 +1,49 @@
+// Divides the memory budget between the fixed parts of a broker and the kinds of client memory.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "walrus/net/memory_lease.h"
+
+namespace walrus::node {
+
+// The sizes of the fixed parts, which follow from the budget alone.  The defaults are the maximums.
+struct FixedMemory {
+    std::uint64_t read_ahead_bytes = 4 << 20;       // For one sequential reader of a WAL.
+    std::uint64_t follower_lag_bytes = UINT64_MAX;  // Acknowledged batches kept for slow followers.
+    std::uint64_t peer_queue_bytes = 64 << 20;      // Unsent bytes for one other broker.
+    std::uint64_t compaction_key_bytes = 128 << 20;  // The keys of one compaction pass.
+    std::uint64_t admin_buffer_bytes = 256 << 20;  // Requests and responses of the admin listener.
+};
+FixedMemory size_fixed_memory(std::uint64_t budget_bytes);
+
+// What a plan depends on.  The last two members change while the broker runs.
+struct MemoryDemand {
+    std::uint64_t budget_bytes = 0;
+    std::uint64_t ring_size_bytes = 0;
+    std::uint64_t wals = 1;  // One for each durability class in use.
+    std::uint64_t connection_bytes = 0;
+};
+
+struct MemoryReservation {
+    std::string_view part;
+    std::uint64_t bytes = 0;
+};
+
+struct MemoryPlan {
+    std::vector<MemoryReservation> reservations;
+    std::uint64_t reserved_bytes = 0;                               // The sum of the reservations.
+    std::array<std::uint64_t, net::kMemoryKinds> limit_bytes = {};  // By net::MemoryKind.
+    // The reservations and connections leave too little, so clients get a minimum beyond the
+    // budget.
+    bool is_overcommitted = false;
+};
+MemoryPlan plan_memory(const MemoryDemand& demand);
+
+// Returns the name of a kind in metrics and in the admin API.
+std::string_view memory_kind_name(net::MemoryKind kind);
+
+}  // namespace walrus::node
