@@ -96,7 +96,7 @@ Status JournalFile::make_durable(std::uint64_t from) {
     JournalWindow window(**file, size_);
     const Result<Bytes> bytes = window.fetch(from, size_ - from);
     if (!bytes) return bytes.error();
-    const Status written = (*file)->write_at(*bytes, from, env::Durability::kNone);
+    Status written = (*file)->write_at(*bytes, from, env::Durability::kNone);
     // A full copy-on-write file system must not prevent the log from opening.
     if (!written && written.error().code != Errc::kNoSpace) return written;
     return (*file)->sync_data();
