@@ -1,6 +1,9 @@
 #include "walrus/node/kafka/produce.h"
 
 #include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
 
 #include "walrus/broker/transactions/transaction_coordinator.h"
 
@@ -12,6 +15,7 @@ namespace {
 
 // Deadlines are looked at so often; a producer that waits in vain waits that much longer.
 constexpr std::uint64_t kClockMs = 500;
+constexpr std::size_t kAppendsPerStep = 1000;
 constexpr std::int16_t kFirstProduceVersion = 3;  // Of record batches as we store them.
 
 enum : std::int16_t { kAcksAll = -1, kAcksNone = 0, kAcksLeader = 1 };
@@ -36,6 +40,7 @@ struct Produces::Append {
     std::size_t partition = 0;
     bool waits = false;
     Resends::Stamp stamp = {};
+    std::shared_ptr<const void> batch_owner = {};  // Only while the append is deferred.
 };
 
 struct Produces::Pending {
@@ -49,6 +54,10 @@ struct Produces::Pending {
     std::size_t waiting = 0;      // Appends, and start() itself.
     std::uint64_t deadline_ms = 0;
     bool in_use = false;
+    // These are set only while the request is deferred.
+    std::optional<ProduceRequest> request;
+    std::size_t next_append = 0;
+    std::shared_ptr<Resends> closed_resends;  // Replaces those of a connection that has closed.
 
     ProducePartitionResponse& part(const Append& append) {
         return response.topics[append.topic].partitions[append.partition];
@@ -62,6 +71,7 @@ Produces::Produces(const Context& context) : context_(context) {}
 
 Produces::~Produces() {
     context_.loop.cancel(clock_);
+    context_.loop.cancel(deferred_timer_);
 }
 
 Status Produces::handle(const RequestFrame& frame, Call& call, Resends& resends) {
@@ -91,6 +101,14 @@ Status Produces::handle(const RequestFrame& frame, Call& call, Resends& resends)
 }
 
 void Produces::forget(const Resends& resends) {
+    // A producer with acks=0 may disconnect as soon as it has sent its request.
+    std::shared_ptr<Resends> copy;
+    for (Pending* pending : deferred_) {
+        if (pending->resends != &resends) continue;
+        if (copy == nullptr) copy = std::make_shared<Resends>(resends);
+        pending->closed_resends = copy;
+        pending->resends = copy.get();
+    }
     for (const auto& pending : all_)
         if (pending->resends == &resends) pending->resends = nullptr;
 }
@@ -125,10 +143,53 @@ void Produces::start(Pending& pending, const ProduceRequest& request) {
         }
     }
     pending.waiting = pending.appends.size() + 1;
+    if (must_defer(pending)) return defer(pending, request);
     for (Append& one : pending.appends)
         append(one, request.topics[one.topic].partitions[one.partition], request);
     done_one(pending);
     if (pending.in_use && pending.wants_answer) watch_the_clock();
+}
+
+bool Produces::must_defer(const Pending& pending) const {
+    return pending.appends.size() > kAppendsPerStep ||
+           std::ranges::find(deferred_, pending.resends, &Pending::resends) != deferred_.end();
+}
+
+void Produces::defer(Pending& pending, const ProduceRequest& request) {
+    ProduceRequest& kept = pending.request.emplace(request);
+    for (Append& one : pending.appends) {
+        auto& records = kept.topics[one.topic].partitions[one.partition].records;
+        if (!records) continue;
+        one.batch_owner = pending.call.slot.keep(*records);
+        if (one.batch_owner != nullptr) continue;
+        const auto copy = std::make_shared<const std::string>(as_text(*records));
+        records = as_bytes(*copy);
+        one.batch_owner = copy;
+    }
+    pending.next_append = 0;
+    deferred_.push_back(&pending);
+    if (deferred_timer_ == 0)
+        deferred_timer_ = context_.loop.after_ms(0, [this] { append_deferred(); });
+}
+
+void Produces::append_deferred() {
+    for (std::size_t left = kAppendsPerStep; left > 0 && !deferred_.empty(); --left) {
+        Pending& pending = *deferred_.front();
+        if (pending.next_append < pending.appends.size()) {
+            Append& one = pending.appends[pending.next_append++];
+            const ProduceRequest& request = *pending.request;
+            append(one, request.topics[one.topic].partitions[one.partition], request);
+            one.batch_owner = nullptr;
+            continue;
+        }
+        deferred_.pop_front();
+        pending.request.reset();
+        if (std::exchange(pending.closed_resends, nullptr) != nullptr) pending.resends = nullptr;
+        watch_the_clock();
+        done_one(pending);
+    }
+    deferred_timer_ =
+        deferred_.empty() ? 0 : context_.loop.after_ms(0, [this] { append_deferred(); });
 }
 
 ErrorCode Produces::check(const Append& append, const ProducePartition& asked,
@@ -176,9 +237,11 @@ void Produces::append(Append& append, const ProducePartition& asked,
     const broker::Acks acks = request.acks == kAcksAll ? broker::Acks::kAll : broker::Acks::kLeader;
     append.waits = true;
     pending.resends->note(append.stamp);
-    partition->append_kept(*asked.records,
-                           [&pending](Bytes batch) { return pending.call.slot.keep(batch); }, acks,
-                           {&Produces::on_append, &append});
+    const auto keep = [&append](Bytes batch) {
+        return append.batch_owner != nullptr ? append.batch_owner
+                                             : append.pending->call.slot.keep(batch);
+    };
+    partition->append_kept(*asked.records, keep, acks, {&Produces::on_append, &append});
 }
 
 void Produces::note_error(const Append& append, ErrorCode error) {
@@ -246,7 +309,7 @@ void Produces::on_clock() {
         Pending& pending = *all_[i];
         if (!pending.in_use || !pending.call.slot || !pending.wants_answer) continue;
         more = true;
-        if (now < pending.deadline_ms) continue;
+        if (now < pending.deadline_ms || pending.request) continue;
         for (const Append& append : pending.appends)
             if (append.waits) note_error(append, ErrorCode::kRequestTimedOut);
         answer(pending);

@@ -1,6 +1,7 @@
 // Produce: batches into partitions, answered when all of them are.
 #pragma once
 
+#include <deque>
 #include <memory>
 #include <vector>
 
@@ -27,6 +28,11 @@ private:
     struct Append;
 
     void start(Pending& pending, const protocol::kafka::ProduceRequest& request);
+    // A request with very many partitions is appended over several iterations of the event loop.
+    // Later requests of its connection wait behind it.
+    bool must_defer(const Pending& pending) const;
+    void defer(Pending& pending, const protocol::kafka::ProduceRequest& request);
+    void append_deferred();
     void append(Append& append, const protocol::kafka::ProducePartition& asked,
                 const protocol::kafka::ProduceRequest& request);
     // The error that an append has before the partition is asked.
@@ -48,6 +54,8 @@ private:
     std::vector<std::unique_ptr<Pending>> all_;
     std::vector<Pending*> free_;
     net::TimerId clock_ = 0;
+    std::deque<Pending*> deferred_;
+    net::TimerId deferred_timer_ = 0;
 };
 
 }  // namespace walrus::node::kafka

@@ -44,6 +44,28 @@ TEST_F(ProduceTest, EveryPartitionOfARequestIsAnswered) {
     }
 }
 
+TEST_F(ProduceTest, AVeryLargeRequestIsAppendedInStepsAndNotOvertaken) {
+    ProduceRequest large = request();
+    large.topics[0].partitions.resize(2500, large.topics[0].partitions[0]);
+    const std::uint64_t first = ask(7, large);
+    const std::uint64_t second = ask(7, request());
+    EXPECT_FALSE(answered(first));
+    loop.advance_ms(1);
+    const auto response = reply<ProduceResponse>(7, first);
+    EXPECT_EQ(response.topics[0].partitions.back().base_offset, 4998);
+    EXPECT_EQ(reply<ProduceResponse>(7, second).topics[0].partitions[0].base_offset, 5000);
+}
+
+TEST_F(ProduceTest, AVeryLargeRequestIsAppendedAfterItsConnectionHasClosed) {
+    ProduceRequest large = request();
+    large.acks = 0;
+    large.topics[0].partitions.resize(2500, large.topics[0].partitions[0]);
+    ask(7, large);
+    handler.reset();
+    loop.advance_ms(1);
+    EXPECT_EQ(broker.find("t", 0)->info().log_end_offset, Offset{5000});
+}
+
 TEST_F(ProduceTest, AnAnswerWaitsForTheLastPartition) {
     broker.find("t", 0)->hold_appends = true;
     ProduceRequest asked = request();
