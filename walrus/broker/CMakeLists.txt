@@ -15,7 +15,9 @@ walrus_room(broker
           transactions/open_transaction_index.h
           upgrade/group_offsets.h upgrade/offset_record.h
           partition/fetch_gaps.h partition/record_validation.h partition/segment_summary.h
-  SOURCES partition/abort_search.cc groups/assignments.cc groups/assignors.cc
+          groups/group_world.h groups/held_partitions.h groups/offset_expiry.h
+          groups/offset_writer.h groups/subscription.h groups/target_assignment.h
+  SOURCES partition/abort_search.cc groups/assignments.cc groups/target_assignment.cc
           partition/batch_cursor.cc call_codec.cc cluster_broker.cc topics/cluster_configs.cc
           compaction/compaction.cc compaction/compaction_plan.cc compaction/compactor.cc
           groups/consumer_group.cc groups/consumer_group_image.cc partition/expiry.cc
@@ -33,6 +35,8 @@ walrus_room(broker
           transactions/transaction_coordinator.cc transactions/transaction_views.cc types.cc
           partition/waiting_room.cc worker_pool.cc groups/offsets_feed.cc partition/tail_cache.cc
           partition/fetch_gaps.cc partition/record_validation.cc partition/replica_status.cc
+          groups/consumer_group_host.cc groups/group_world.cc groups/offset_expiry.cc
+          groups/offset_writer.cc groups/topic_lists.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
           walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt
@@ -47,6 +51,7 @@ walrus_room(broker
           topics/topic_uuids_test.cc transactions/transactions_test.cc turns_test.cc
           partition/only_copy_test.cc partition/tail_cache_test.cc partition/waiting_room_test.cc
           text/shared_cursor_test.cc partition/replica_status_test.cc
+          groups/large_groups_test.cc groups/offset_expiry_test.cc
   TEST_DEPS walrus::testing
   FUZZERS call_fuzz.cc compaction/compaction_fuzz.cc transactions/transaction_fuzz.cc
           upgrade/offset_record_fuzz.cc

@@ -158,6 +158,15 @@ public:
     virtual void elect_preferred(const TopicPartition& place, StatusCallback done) = 0;
 };
 
+// What the cluster's version and origin allow an OffsetStore to do.
+struct OffsetStoreFeatures {
+    // Group metadata may use the formats of cluster version 3, and may be appended to.
+    bool has_large_groups = false;
+    bool can_expire = false;
+    // The release that created the cluster had offset expiry, so no user expects offsets to stay.
+    bool expires_by_default = false;
+};
+
 // The committed offsets of consumer groups.  Deleting a topic deletes its offsets.  The group "" is
 // the shared cursor of the text protocol.
 class OffsetStore {
@@ -173,7 +182,18 @@ public:
                                                      std::int32_t partition) const = 0;
     // Everything of a group, in the order of topic and partition.
     virtual std::vector<OffsetCommit> of_group(std::string_view group) const = 0;
+    // Adds a bounded number of the group's offsets to `page`, starting at `position`, which is 0 at
+    // first.  Returns the position of the next page, or nothing after the last page.
+    virtual std::optional<std::uint64_t> read_page(std::string_view group, std::uint64_t position,
+                                                   std::vector<OffsetCommit>& page) const = 0;
+    virtual bool has_offsets(std::string_view group) const = 0;
+    // Returns the number of committed offsets of all groups, in constant time.
+    virtual std::uint64_t offset_count() const = 0;
+    // Returns all groups that have offsets.  On the event loop of a server, use group_after().
     virtual std::vector<std::string> groups() const = 0;
+    // Returns the first group after `after` that has offsets or persisted metadata.  For a short
+    // time, it may also return a group whose only offsets were in a deleted topic.
+    virtual std::optional<std::string> group_after(std::string_view after) const = 0;
     // Returns true if an unfinished transaction holds an offset of the group.
     virtual bool has_pending_offsets(std::string_view group) const = 0;
     // Everything of all groups, a piece at a time, for who must not hold up the loop.  Adds the
@@ -185,12 +205,22 @@ public:
     // Of a group in these places; what it has not committed is fine.
     virtual void forget_offsets(std::string_view group, std::vector<TopicPartition> places,
                                 StatusCallback done) = 0;
+    // Deletes the offsets, except those that a transaction has pending, and reports their number.
+    // Fails with kBusy if one of them or the group's metadata changes between this call and the
+    // deletion.
+    virtual void expire_offsets(std::string_view group, const std::vector<TopicPartition>& places,
+                                std::function<void(const Result<std::size_t>&)> done) = 0;
+    virtual OffsetStoreFeatures features() const = 0;
 
     // What the coordinator of a group must know after a restart, in bytes of its own; "": nothing,
     // and forget_group() ends it, too.  Durable when answered.
     virtual void keep_group(std::string_view group, std::string image, StatusCallback done) = 0;
     virtual std::string kept_group(std::string_view group) const = 0;
-    virtual std::vector<std::string> kept_groups() const = 0;
+    // Appends to the metadata, which needs OffsetStoreFeatures::has_large_groups.  A coordinator's
+    // first write, and its first write after an error, must be keep_group().  With empty `bytes`,
+    // this only waits for the earlier writes.
+    virtual void append_group(std::string_view group, std::string_view bytes,
+                              StatusCallback done) = 0;
 
     // To be called before committed() is relied upon to give each record out once: from then on
     // nobody else moves this position, or commits of this store fail.

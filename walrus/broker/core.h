@@ -82,16 +82,6 @@ struct Core {
         if (partition == 0) return state().find_topic(name);
         return state().find_topic(cluster_topic_name(name, partition));
     }
-    // What follows `prefix` in the names of notes.
-    std::vector<std::string> notes_under(std::string_view prefix) const {
-        std::vector<std::string> names;
-        if (member == nullptr) return names;
-        const auto& notes = state().data().notes;
-        for (auto at = notes.lower_bound(std::string(prefix));
-             at != notes.end() && at->first.starts_with(prefix); ++at)
-            names.push_back(at->first.substr(prefix.size()));
-        return names;
-    }
     cluster::NodeId self() const { return member->self().node; }
     std::uint64_t max_batch_bytes(const cluster::Topic* found) const {
         const bool says_it = found != nullptr && found->config.max_message_bytes != 0;

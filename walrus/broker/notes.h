@@ -16,6 +16,9 @@ inline std::string group_note(std::string_view group) {
     return std::string(kGroupNotes).append(group);
 }
 
+// A part of a large group's metadata (broker/groups/kept_groups.h).
+inline constexpr std::string_view kGroupChunkNotes = "group-chunk/";
+
 // A transactional id and what it is doing (broker/transactions/transaction.h).
 inline constexpr std::string_view kTransactionNotes = "transaction/";
 inline std::string transaction_note(std::string_view name) {

@@ -204,6 +204,8 @@ struct CommittedOffset {
     std::int32_t leader_epoch = -1;  // -1: not known.
     std::string metadata = {};       // The client's own.
     std::uint64_t commit_time_ms = 0;
+    // When the offset expires, if its commit asked for a retention time.  Otherwise 0.
+    std::uint64_t expire_time_ms = 0;
 };
 
 struct TopicPartition {

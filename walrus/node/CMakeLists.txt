@@ -7,6 +7,7 @@ walrus_room(node
   SOURCES admin/admin_access.cc admin/admin_documents.cc admin/admin_metrics.cc
           admin/admin_server.cc config/config.cc config/config_check.cc config/config_file.cc
           disk_facts.cc disk_watch.cc config/door_settings.cc admin/exposition.cc
+          admin/group_metrics.cc config/group_settings.cc
           admin/log_metrics.cc log_output.cc admin/process_facts.cc ready_watch.cc config/reload.cc
           server.cc service_manager.cc admin/status_page.cc storage.cc config/security_warnings.cc
           admin/survey.cc config/environment.cc config/settings.cc

@@ -22,6 +22,7 @@
 #include "walrus/node/admin/limit_usage.h"
 #include "walrus/node/cluster/open_storage.h"
 #include "walrus/node/config/door_settings.h"
+#include "walrus/node/config/group_settings.h"
 #include "walrus/node/config/security_warnings.h"
 #include "walrus/node/kafka/service.h"
 #include "walrus/node/memory/memory_manager.h"
@@ -72,6 +73,14 @@ kafka::KafkaOptions kafka_options(const Config& config, const std::string& addre
     options.default_partitions = config.default_partitions;
     options.groups.min_session_timeout_ms = config.group_min_session_timeout_ms;
     options.groups.max_session_timeout_ms = config.group_max_session_timeout_ms;
+    options.groups.initial_rebalance_delay_ms = config.group_initial_rebalance_delay_ms;
+    options.groups.max_group_members = config.group_max_size;
+    options.groups.max_consumer_group_members = config.group_consumer_max_size;
+    options.groups.max_member_bytes = config.group_max_member_bytes;
+    options.groups.max_groups = config.max_active_groups;
+    options.groups.offsets_retention_ms = std::uint64_t{config.offsets_retention_minutes} * 60'000;
+    options.groups.offsets_retention_check_interval_ms = offsets_check_interval_ms(config);
+    options.max_offset_metadata_bytes = config.offset_metadata_max_bytes;
     options.broker_configs = {
         {.name = "advertised.listeners", .value = protocol + "://" + address},
         {.name = "auto.create.topics.enable",
@@ -431,6 +440,7 @@ void NodeServer::serve() {
     admin_source_.loop = &loop_;
     admin_source_.broker = &storage_->broker();
     admin_source_.offsets = &storage_->broker().offsets();
+    admin_source_.groups = &kafka_->groups();
     admin_source_.cluster = &storage_->admin();
     admin_source_.not_ready = [this] { return storage_->not_ready(); };
     admin_source_.disk = [this]() -> const DiskWatch& { return look_at_disk(); };

@@ -3,88 +3,95 @@
 #include <algorithm>
 #include <utility>
 
-#include "walrus/broker/groups/assignors.h"
-
 namespace walrus::broker {
 namespace {
 
-constexpr std::uint64_t kMatchMs = 3'000;  // Between two looks at all topics for a pattern.
+// The group matches each pattern against all topics at this interval.
+constexpr std::uint64_t kMatchMs = 3'000;
+// The group looks up the partition counts of its topics at this interval.
+constexpr std::uint64_t kTopicRefreshMs = 500;
 
-auto holder_of(auto& members, const std::optional<std::string>& instance_id) {
-    if (!instance_id) return members.end();
-    return std::ranges::find_if(
-        members, [&](const auto& entry) { return entry.second.instance_id == instance_id; });
-}
-
-// True: it is another value now.
-bool take_told(auto& value, const auto& told) {
-    return told && std::exchange(value, *told) != *told;
+// Stores `sent` unless it is absent.  Returns true if the value has changed.
+bool update_if_sent(auto& value, const auto& sent) {
+    return sent && std::exchange(value, *sent) != *sent;
 }
 
 }  // namespace
 
-std::set<std::string> Consumer::subscribed() const {
-    std::set<std::string> all(topics.begin(), topics.end());
-    all.insert(matched.begin(), matched.end());
-    return all;
-}
-
 ConsumerAnswer ConsumerGroup::heartbeat(const ConsumerHeartbeat& beat, const TopicView& view,
                                         std::uint64_t now_ms) {
     const MemberIdentity& who = beat.who;
-    if (beat.assignor && *beat.assignor != kUniformAssignor && *beat.assignor != kRangeAssignor)
-        return {ErrorCode::kUnsupportedAssignor};
+    if (beat.assignor && !is_assignor(*beat.assignor)) return {ErrorCode::kUnsupportedAssignor};
     const bool joins = who.generation == ConsumerHeartbeat::kJoins;
     if (const ErrorCode error = joins ? admit(who) : identify(beat); error != ErrorCode::kNone)
         return {error};
-    Consumer& member = members_.at(who.member_id);
     times_[who.member_id].heard_ms = now_ms;
-    session_ms_ = beat.session_ms.value_or(session_ms_);
-    if (who.generation == ConsumerHeartbeat::kWillBeBack && member.instance_id) {
-        member.is_away = true;
-        member.assigned = member.revoking = {};
-        ++changes_;
-    } else if (who.generation < 0) {
-        members_.erase(who.member_id);
-        rebalance();
+    if (update_if_sent(session_ms_, beat.session_ms)) {
+        next_expiry_ms_ = now_ms;
+        changes_.group = true;
     }
-    if (who.generation < 0) return {.member_id = who.member_id, .epoch = who.generation};
+    if (who.generation < 0) {
+        leave(who);
+        return {.member_id = who.member_id, .epoch = who.generation};
+    }
 
-    const Consumer before = member;
-    if (subscribe(beat, view, now_ms) || member.epoch == 0) rebalance();
-    reconcile(beat, now_ms);
-    if (member != before) ++changes_;
+    const auto entry = members_.find(who.member_id);
+    const Consumer& member = entry->second;
+    const bool has_other_assignor = update_member(beat);
+    const bool has_other_topics = subscribe(beat, view, now_ms);
+    const bool have_topics_changed =
+        refresh_topics(member, has_other_topics || beat.topics || beat.pattern, view, now_ms);
+    if (has_other_assignor || has_other_topics || have_topics_changed || member.epoch == 0) {
+        rebalance();
+    } else if (assignment_.advance()) {
+        ++epoch_;
+        changes_.group = true;
+    }
+    const bool has_other_partitions = reconcile(beat, now_ms);
+    next_expiry_ms_ = std::min(next_expiry_ms_, deadline_ms(*entry) + 1);
+
     ConsumerAnswer answer{.member_id = who.member_id,
                           .epoch = static_cast<std::int32_t>(member.epoch)};
     // A member that has missed an answer says everything again.
     const bool may_not_know = answer.epoch != who.generation || beat.rebalance_timeout_ms;
-    if (may_not_know || member.assigned != before.assigned) answer.assigned = member.assigned;
+    if (may_not_know || has_other_partitions) answer.assigned = member.assigned;
     return answer;
 }
 
-// Who joins owns nothing; a static member finds its target again.
+const std::string* ConsumerGroup::static_member(
+    const std::optional<std::string>& instance_id) const {
+    const auto found = instance_id ? static_members_.find(*instance_id) : static_members_.end();
+    return found == static_members_.end() ? nullptr : &found->second;
+}
+
+// A joining member owns no partitions.  A static member that returns finds its target again.
 ErrorCode ConsumerGroup::admit(const MemberIdentity& who) {
-    const auto holder = holder_of(members_, who.instance_id);
-    if (holder != members_.end() && holder->first != who.member_id) {
-        if (!holder->second.is_away || members_.contains(who.member_id))
+    const std::string* const holder = static_member(who.instance_id);
+    if (holder != nullptr && *holder != who.member_id) {
+        if (!members_.at(*holder).is_away || members_.contains(who.member_id))
             return ErrorCode::kUnreleasedInstanceId;
-        times_.erase(holder->first);
-        auto moved = members_.extract(holder);
+        times_.erase(*holder);
+        changes_.members.insert(*holder);
+        auto moved = members_.extract(*holder);
         moved.key() = who.member_id;
         members_.insert(std::move(moved));
     }
     Consumer& member = members_[who.member_id];
+    if (member.instance_id) static_members_.erase(*member.instance_id);
     member.instance_id = who.instance_id;
+    if (who.instance_id) static_members_[*who.instance_id] = who.member_id;
     member.is_away = false;
-    member.assigned = member.revoking = {};
-    ++changes_;
+    release_partitions(member);
+    if (member.subscription != nullptr)
+        assignment_.subscribe(who.member_id, member, member.subscription);
+    empty_since_ms_ = 0;
+    changes_.members.insert(who.member_id);
     return ErrorCode::kNone;
 }
 
 ErrorCode ConsumerGroup::identify(const ConsumerHeartbeat& beat) const {
-    const auto holder = holder_of(members_, beat.who.instance_id);
-    if (holder != members_.end() && holder->first != beat.who.member_id)
-        return ErrorCode::kFencedInstanceId;
+    const std::string* const holder = static_member(beat.who.instance_id);
+    if (holder != nullptr && *holder != beat.who.member_id) return ErrorCode::kFencedInstanceId;
     const auto found = members_.find(beat.who.member_id);
     if (found == members_.end()) return ErrorCode::kUnknownMemberId;
     if (beat.who.generation < 0) return ErrorCode::kNone;
@@ -99,74 +106,166 @@ ErrorCode ConsumerGroup::identify(const ConsumerHeartbeat& beat) const {
                                                                     : ErrorCode::kFencedMemberEpoch;
 }
 
-bool ConsumerGroup::subscribe(const ConsumerHeartbeat& beat, const TopicView& view,
-                              std::uint64_t now_ms) {
-    Consumer& member = members_.at(beat.who.member_id);
-    member.client_id = beat.client_id;
-    member.client_host = beat.client_host;
-    take_told(member.rack, beat.rack);
-    take_told(member.rebalance_timeout_ms, beat.rebalance_timeout_ms);
-    const std::set<std::string> before = member.subscribed();
-    take_told(member.topics, beat.topics);
-    std::uint64_t& due_ms = times_.at(beat.who.member_id).match_due_ms;
-    if (take_told(member.pattern, beat.pattern) || now_ms >= due_ms) {
-        member.matched =
-            member.pattern.empty() ? std::vector<std::string>() : view.matching(member.pattern);
-        due_ms = now_ms + kMatchMs;
+void ConsumerGroup::leave(const MemberIdentity& who) {
+    const auto member = members_.find(who.member_id);
+    if (who.generation != ConsumerHeartbeat::kWillBeBack || !member->second.instance_id) {
+        remove_member(member);
+        return rebalance();
     }
-    const std::set<std::string> subscribed = member.subscribed();
-    bool has_news = take_told(member.assignor, beat.assignor) || subscribed != before;
-    for (const std::string& name : subscribed)
-        has_news |= take_told(topics_[name], std::optional(view.shape(name)));
-    return has_news;
+    member->second.is_away = true;
+    release_partitions(member->second);
+    changes_.members.insert(who.member_id);
 }
 
-void ConsumerGroup::reconcile(const ConsumerHeartbeat& beat, std::uint64_t now_ms) {
+bool ConsumerGroup::update_member(const ConsumerHeartbeat& beat) {
     Consumer& member = members_.at(beat.who.member_id);
-    const auto is_held = [&](const PartitionId& part) {
+    const bool has_other_assignor = update_if_sent(member.assignor, beat.assignor);
+    bool has_changed = has_other_assignor;
+    has_changed |= update_if_sent(member.client_id, &beat.client_id);
+    has_changed |= update_if_sent(member.client_host, &beat.client_host);
+    has_changed |= update_if_sent(member.rack, beat.rack);
+    has_changed |= update_if_sent(member.rebalance_timeout_ms, beat.rebalance_timeout_ms);
+    if (has_changed) changes_.members.insert(beat.who.member_id);
+    return has_other_assignor;
+}
+
+bool ConsumerGroup::subscribe(const ConsumerHeartbeat& beat, const TopicView& view,
+                              std::uint64_t now_ms) {
+    static const Subscription kNothing;
+    Consumer& member = members_.at(beat.who.member_id);
+    const SharedSubscription former = member.subscription;
+    const Subscription& known = former == nullptr ? kNothing : *former;
+    const std::vector<std::string>& topics = beat.topics ? *beat.topics : known.topics;
+    const std::string& pattern = beat.pattern ? *beat.pattern : known.pattern;
+
+    Match* const match = pattern.empty() ? nullptr : &matches_[{pattern, view.viewer}];
+    std::vector<std::string> fresh;
+    const std::vector<std::string>* matched = &fresh;
+    if (match != nullptr && pattern == known.pattern && now_ms < match->due_ms) {
+        matched = &match->subscription->matched;
+    } else if (match != nullptr) {
+        fresh = view.matching(pattern);
+        match->due_ms = now_ms + kMatchMs;
+    }
+    const auto is_same = [](const auto& left, const auto& right) {
+        return &left == &right || left == right;
+    };
+    if (former == nullptr || pattern != known.pattern || !is_same(topics, known.topics) ||
+        !is_same(*matched, known.matched)) {
+        const auto [shared, is_new] = assignment_.share({topics, pattern, *matched});
+        if (is_new) changes_.subscriptions.push_back(shared);
+        assignment_.subscribe(beat.who.member_id, member, shared);
+        changes_.members.insert(beat.who.member_id);
+    }
+    if (match != nullptr) match->subscription = member.subscription;
+    return !is_same(member.subscription->names, known.names);
+}
+
+bool ConsumerGroup::refresh_topics(const Consumer& member, bool is_needed, const TopicView& view,
+                                   std::uint64_t now_ms) {
+    bool has_changed = false;
+    const auto refresh = [&](const std::string& name) {
+        if (!assignment_.set_shape(name, view.shape(name))) return;
+        changes_.topics.insert(name);
+        has_changed = true;
+    };
+    if (now_ms >= refresh_due_ms_) {
+        refresh_due_ms_ = now_ms + kTopicRefreshMs;
+        for (const auto& [name, shape] : topics()) refresh(name);
+        std::erase_if(matches_, [&](const auto& match) { return match.second.due_ms <= now_ms; });
+    } else if (is_needed) {
+        for (const std::string& name : member.subscription->names) refresh(name);
+    }
+    return has_changed;
+}
+
+bool ConsumerGroup::reconcile(const ConsumerHeartbeat& beat, std::uint64_t now_ms) {
+    const std::string& id = beat.who.member_id;
+    Consumer& member = members_.at(id);
+    if (member.epoch == epoch_ && member.revoking.empty() && member.assigned == member.target)
+        return false;
+    const auto is_owned = [&](const PartitionId& part) {
         return !beat.owned || beat.owned->contains(part);
     };
-    if (std::ranges::any_of(member.revoking, is_held)) return;
-    member.revoking.clear();
+    if (std::ranges::any_of(member.revoking, is_owned)) return false;
+    if (member.epoch != epoch_ || !member.revoking.empty()) changes_.members.insert(id);
+    held_.release(member.revoking);
     std::ranges::set_difference(member.assigned, member.target,
                                 std::inserter(member.revoking, member.revoking.end()));
     for (const PartitionId& part : member.revoking) member.assigned.erase(part);
-    // Who never heard of them has nothing to say when they are taken back.
-    if (std::ranges::any_of(member.revoking, is_held)) {
-        times_.at(beat.who.member_id).revoking_since_ms = now_ms;
-        return;
+    bool has_changed = !member.revoking.empty();
+    if (std::ranges::any_of(member.revoking, is_owned)) {
+        times_.at(id).revoking_since_ms = now_ms;
+    } else {
+        // A member that never learned of these partitions will not report that it has revoked them.
+        held_.release(member.revoking);
+        if (std::exchange(member.epoch, epoch_) != epoch_)
+            member.previous_epoch = static_cast<std::uint32_t>(beat.who.generation);
+        for (const PartitionId& part : member.target) {
+            if (!held_.hold(part)) continue;
+            member.assigned.insert(member.assigned.end(), part);
+            has_changed = true;
+        }
     }
-    member.revoking.clear();
-    if (std::exchange(member.epoch, epoch_) != epoch_)
-        member.previous_epoch = static_cast<std::uint32_t>(beat.who.generation);
-    if (member.assigned == member.target) return;
-    PartitionIds free = member.target;
-    for (const auto& [id, other] : members_) {
-        for (const PartitionId& part : other.assigned) free.erase(part);
-        for (const PartitionId& part : other.revoking) free.erase(part);
-    }
-    member.assigned.insert(free.begin(), free.end());
+    if (has_changed) changes_.members.insert(id);
+    return has_changed;
 }
 
 void ConsumerGroup::rebalance() {
-    std::set<std::string> read;
-    for (const auto& [id, member] : members_) read.merge(member.subscribed());
-    std::erase_if(topics_, [&](const auto& topic) { return !read.contains(topic.first); });
-    std::erase_if(times_, [&](const auto& times) { return !members_.contains(times.first); });
-    (assignor() == kRangeAssignor ? assign_ranges : assign_uniformly)(topics_, members_);
+    restart_assignment();
+    assignment_.advance();
     ++epoch_;
-    ++changes_;
+    changes_.group = true;
+}
+
+void ConsumerGroup::restart_assignment() {
+    const auto votes = [&](std::string_view name) {
+        return std::ranges::count_if(
+            members_, [&](const auto& entry) { return entry.second.assignor == name; });
+    };
+    uses_ranges_ = votes(kRangeAssignor) > votes(kUniformAssignor);
+    assignment_.restart(uses_ranges_);
+}
+
+void ConsumerGroup::release_partitions(Consumer& member) {
+    held_.release(member.assigned);
+    held_.release(member.revoking);
+}
+
+void ConsumerGroup::remove_member(Consumers::iterator member) {
+    release_partitions(member->second);
+    assignment_.remove(member->second);
+    if (member->second.instance_id) static_members_.erase(*member->second.instance_id);
+    times_.erase(member->first);
+    changes_.members.insert(member->first);
+    members_.erase(member);
+}
+
+std::uint64_t ConsumerGroup::deadline_ms(const Consumers::value_type& member) const {
+    const Times& times = times_.at(member.first);
+    const std::uint64_t session_end_ms = times.heard_ms + session_ms_;
+    if (member.second.revoking.empty()) return session_end_ms;
+    return std::min(session_end_ms, times.revoking_since_ms + member.second.rebalance_timeout_ms);
 }
 
 void ConsumerGroup::expire(std::uint64_t now_ms) {
-    const auto is_late = [&](const auto& entry) {
-        const Consumer& member = entry.second;
-        const Times& times = times_.at(entry.first);
-        return now_ms - times.heard_ms > session_ms_ ||
-               (!member.revoking.empty() &&
-                now_ms - times.revoking_since_ms > member.rebalance_timeout_ms);
-    };
-    if (std::erase_if(members_, is_late) > 0) rebalance();
+    if (now_ms < next_expiry_ms_) return;
+    next_expiry_ms_ = UINT64_MAX;
+    const std::size_t count = members_.size();
+    for (auto at = members_.begin(); at != members_.end();) {
+        const auto member = at++;
+        const std::uint64_t last_ms = deadline_ms(*member);
+        if (now_ms > last_ms)
+            remove_member(member);
+        else
+            next_expiry_ms_ = std::min(next_expiry_ms_, last_ms + 1);
+    }
+    if (members_.size() != count) rebalance();
+}
+
+void ConsumerGroup::set_empty_since_ms(std::uint64_t wall_ms) {
+    empty_since_ms_ = wall_ms;
+    changes_.group = true;
 }
 
 ErrorCode ConsumerGroup::check_commit(const MemberIdentity& who) const {
@@ -184,14 +283,6 @@ GroupState ConsumerGroup::state() const {
         return entry.second.epoch == epoch_ && entry.second.assigned == entry.second.target;
     });
     return have_arrived ? GroupState::kStable : GroupState::kReconciling;
-}
-
-std::string_view ConsumerGroup::assignor() const {
-    const auto votes = [&](std::string_view name) {
-        return std::ranges::count_if(
-            members_, [&](const auto& entry) { return entry.second.assignor == name; });
-    };
-    return votes(kRangeAssignor) > votes(kUniformAssignor) ? kRangeAssignor : kUniformAssignor;
 }
 
 }  // namespace walrus::broker

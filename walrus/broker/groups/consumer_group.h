@@ -8,28 +8,22 @@
 // Invariant: no partition is `assigned` to, or `revoking` by, two members.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 
 #include "walrus/broker/groups/group_types.h"
-#include "walrus/broker/types.h"
+#include "walrus/broker/groups/held_partitions.h"
+#include "walrus/broker/groups/target_assignment.h"
 
 namespace walrus::broker {
-
-using PartitionId = std::pair<TopicUuid, std::int32_t>;
-struct PartitionIds : std::set<PartitionId> {};
-
-struct TopicShape {
-    TopicUuid id = {};
-    std::uint32_t partitions = 0;  // 0: there is no such topic.
-
-    bool operator==(const TopicShape&) const = default;
-};
 
 // The topics, as a member may see them.
 struct TopicView {
     std::function<TopicShape(const std::string& name)> shape;
     std::function<std::vector<std::string>(const std::string& pattern)> matching;
+    // Members with the same `viewer` get the same result from `matching`, so they can share it.
+    std::string viewer = {};
 };
 
 // What is nothing is as it was.
@@ -57,30 +51,6 @@ struct ConsumerAnswer {
     std::optional<PartitionIds> assigned = {};  // Nothing: as it was.
 };
 
-struct Consumer {
-    std::optional<std::string> instance_id = {};
-    std::optional<std::string> rack = {};
-    std::string client_id = {};
-    std::string client_host = {};
-    std::uint32_t epoch = 0;
-    std::uint32_t previous_epoch = 0;  // It may not have heard of the present one.
-    bool is_away = false;
-    std::uint64_t rebalance_timeout_ms = 0;
-    std::vector<std::string> topics = {};
-    std::string pattern = {};
-    std::vector<std::string> matched = {};
-    std::string assignor = {};
-    PartitionIds target = {};
-    PartitionIds assigned = {};
-    PartitionIds revoking = {};
-
-    std::set<std::string> subscribed() const;
-    bool operator==(const Consumer&) const = default;
-};
-
-using Consumers = std::map<std::string, Consumer>;
-using TopicShapes = std::map<std::string, TopicShape>;
-
 class ConsumerGroup {
 public:
     static constexpr std::uint64_t kHeartbeatMs = 1'000;
@@ -88,44 +58,96 @@ public:
 
     ConsumerAnswer heartbeat(const ConsumerHeartbeat& beat, const TopicView& view,
                              std::uint64_t now_ms);
-    // Takes out who is silent, or does not let go, for too long.
+    // Removes the members whose session or rebalance timeout has passed.
     void expire(std::uint64_t now_ms);
+    // Returns a time before which expire() has nothing to do.
+    std::uint64_t next_expiry_ms() const { return next_expiry_ms_; }
     // May it commit offsets?
     ErrorCode check_commit(const MemberIdentity& who) const;
 
     std::uint32_t epoch() const { return epoch_; }
     const Consumers& members() const { return members_; }
-    const TopicShapes& topics() const { return topics_; }
+    // Returns the id of the static member with this instance id, or null.
+    const std::string* static_member(const std::optional<std::string>& instance_id) const;
+    const TopicShapes& topics() const { return assignment_.shapes(); }
+    const TargetAssignment& assignment() const { return assignment_; }
     GroupState state() const;
-    std::string_view assignor() const;  // What most members ask for.
-    // Rises with everything that changes its image.
-    std::uint64_t changes() const { return changes_; }
+    // Returns the assignor that most members ask for.
+    std::string_view assignor() const { return uses_ranges_ ? kRangeAssignor : kUniformAssignor; }
+    // The wall-clock time at which the last member left, or 0.  A new member resets it.
+    std::uint64_t empty_since_ms() const { return empty_since_ms_; }
+    void set_empty_since_ms(std::uint64_t wall_ms);
 
-    // consumer_group_image.cc.  Members of a restored group have a session's time to be heard of.
+    // --- persistence (consumer_group_image.cc) ---
+
+    // Returns the whole group, in the format of cluster version 3.
     std::string image() const;
+    // Returns the whole group in the earlier format, which repeats the topics for each member.
+    std::string legacy_image() const;
+    // Returns what has changed since the previous call, or "" if nothing has.  An image() that was
+    // made at the previous call, followed by these bytes, is an image of the current group.
+    std::string take_changes();
     static bool is_image(std::string_view bytes);
+    // Returns nothing if the image is corrupt.  Each member gets a whole session to reappear.
     static std::optional<ConsumerGroup> restore(std::string_view image, std::uint64_t now_ms);
 
 private:
+    friend struct StoredConsumerGroup;
+
     struct Times {
         std::uint64_t heard_ms = 0;
         std::uint64_t revoking_since_ms = 0;
-        std::uint64_t match_due_ms = 0;
+    };
+    // A pattern's last match, as the subscription of a member that has used the result.
+    struct Match {
+        SharedSubscription subscription = {};
+        std::uint64_t due_ms = 0;
+    };
+    // What take_changes() has not returned yet.
+    struct Changes {
+        bool group = false;
+        std::vector<SharedSubscription> subscriptions = {};
+        std::set<std::string> topics = {};
+        std::set<std::string> members = {};
     };
 
     ErrorCode admit(const MemberIdentity& who);
     ErrorCode identify(const ConsumerHeartbeat& beat) const;
-    // True: the targets have to be found anew.
+    void leave(const MemberIdentity& who);
+    // Updates the member's client id, host, rack, timeout and assignor.  Returns true if the
+    // assignor has changed.
+    bool update_member(const ConsumerHeartbeat& beat);
+    // Updates the member's subscription.  Returns true if it now has other topics.
     bool subscribe(const ConsumerHeartbeat& beat, const TopicView& view, std::uint64_t now_ms);
-    void reconcile(const ConsumerHeartbeat& beat, std::uint64_t now_ms);
+    // Looks up the member's topics if `is_needed`, and periodically all topics of the group.
+    // Returns true if one of them has changed.
+    bool refresh_topics(const Consumer& member, bool is_needed, const TopicView& view,
+                        std::uint64_t now_ms);
+    // Moves the member towards its target.  Returns true if its assigned partitions have changed.
+    bool reconcile(const ConsumerHeartbeat& beat, std::uint64_t now_ms);
+    // Begins a new epoch, and does the first slice of its assignment.
     void rebalance();
+    void restart_assignment();
+    // Frees the member's assigned and revoking partitions for other members.
+    void release_partitions(Consumer& member);
+    void remove_member(Consumers::iterator member);
+    // Returns the last moment at which the member is still in the group.
+    std::uint64_t deadline_ms(const Consumers::value_type& member) const;
 
     std::uint32_t epoch_ = 0;
     Consumers members_;
-    TopicShapes topics_;  // That members read.
+    std::map<std::string, std::string> static_members_;  // Member ids by instance id.
+    TargetAssignment assignment_;
+    HeldPartitions held_;  // The partitions that a member is assigned or is revoking.
+    bool uses_ranges_ = false;
+    std::uint64_t empty_since_ms_ = 0;
+    Changes changes_;
+
     std::map<std::string, Times> times_;
-    std::uint64_t changes_ = 0;
+    std::map<std::pair<std::string, std::string>, Match> matches_;  // By pattern and viewer.
     std::uint64_t session_ms_ = kSessionMs;
+    std::uint64_t next_expiry_ms_ = UINT64_MAX;
+    std::uint64_t refresh_due_ms_ = 0;
 };
 
 }  // namespace walrus::broker

@@ -17,19 +17,10 @@ std::string_view group_state_name(GroupState state) {
     return "Dead";
 }
 
-void GroupWorld::give_answers() {
-    if (answering) return;  // The loop below goes on.
-    answering = true;
-    while (!answers.empty()) {
-        const std::function<void()> next = std::move(answers.front());
-        answers.pop_front();
-        next();
-    }
-    answering = false;
-}
-
 Group::Group(GroupWorld& world, std::string name)
-    : world_(world), name_(std::move(name)), generation_(world.first_generation) {}
+    : world_(world), name_(std::move(name)), generation_(world.first_generation) {
+    update_idle();
+}
 
 Group::~Group() {
     world_.first_generation = std::max(world_.first_generation, generation_);
@@ -48,8 +39,13 @@ void Group::join(JoinRequest request, JoinCallback done) {
     if (!has_protocols_of(request))
         return answer(
             done, {.error = ErrorCode::kInconsistentGroupProtocol, .member_id = request.member_id});
-    if (request.member_id.empty()) return join_first(std::move(request), std::move(done));
-    join_again(std::move(request), std::move(done));
+    if (request.protocol_type == "consumer")
+        for (GroupProtocol& protocol : request.protocols) topic_lists_.share(protocol);
+    if (request.member_id.empty())
+        join_first(std::move(request), std::move(done));
+    else
+        join_again(std::move(request), std::move(done));
+    update_idle();
 }
 
 // There must be a protocol that everybody speaks.
@@ -91,7 +87,10 @@ std::string Group::new_member_id(const JoinRequest& request) {
 void Group::join_first(JoinRequest request, JoinCallback done) {
     if (request.instance_id && static_ids_.contains(*request.instance_id))
         return replace_static(std::move(request), std::move(done));
-    if (is_full()) return answer(done, {.error = ErrorCode::kGroupMaxSizeReached});
+    if (is_full()) {
+        world_.reject(GroupLimit::kClassicMembers, name_, members_.size() + pending_.size() + 1);
+        return answer(done, {.error = ErrorCode::kGroupMaxSizeReached});
+    }
     std::string id = new_member_id(request);
     if (!request.needs_member_id || request.instance_id)
         return add(std::move(id), std::move(request), std::move(done));
@@ -99,6 +98,7 @@ void Group::join_first(JoinRequest request, JoinCallback done) {
         world_.run([this, id] {
             pending_.erase(id);
             complete_join_if_all_are_here();
+            update_idle();
         });
     });
     somebody_came_ = true;
@@ -200,8 +200,11 @@ JoinAnswer Group::joined(const std::string& id) const {
     JoinAnswer answer{
         .generation = generation_, .protocol = protocol_, .leader = leader_, .member_id = id};
     if (id != leader_) return answer;
-    for (const auto& [other_id, other] : members_)
-        answer.members.push_back({other_id, other.instance_id, metadata_of(other)});
+    for (const auto& [other_id, other] : members_) {
+        const GroupProtocol& chosen = protocol_of(other);
+        answer.members.push_back(
+            {other_id, other.instance_id, chosen.metadata, chosen.metadata_prefix});
+    }
     return answer;
 }
 
@@ -292,12 +295,14 @@ void Group::next_generation() {
 
 // Each votes for what it likes best of what all speak.
 std::string Group::vote() const {
+    std::map<std::string_view, std::size_t> speakers;
+    for (const auto& [id, member] : members_) {
+        std::set<std::string_view> names;
+        for (const GroupProtocol& protocol : member.protocols)
+            if (names.insert(protocol.name).second) ++speakers[protocol.name];
+    }
     const auto all_speak = [&](const std::string& name) {
-        return std::all_of(members_.begin(), members_.end(), [&](const auto& entry) {
-            const auto& known = entry.second.protocols;
-            return std::any_of(known.begin(), known.end(),
-                               [&](const GroupProtocol& other) { return other.name == name; });
-        });
+        return speakers.at(name) == members_.size();
     };
     std::map<std::string, std::size_t> votes;
     for (const auto& [id, member] : members_) {
@@ -312,10 +317,10 @@ std::string Group::vote() const {
         ->first;
 }
 
-std::string Group::metadata_of(const Member& member) const {
-    for (const GroupProtocol& protocol : member.protocols)
-        if (protocol.name == protocol_) return protocol.metadata;
-    return {};
+const GroupProtocol& Group::protocol_of(const Member& member) const {
+    static const GroupProtocol kNoProtocol = {};
+    const auto found = std::ranges::find(member.protocols, protocol_, &GroupProtocol::name);
+    return found == member.protocols.end() ? kNoProtocol : *found;
 }
 
 std::uint64_t Group::rebalance_timeout_ms() const {
@@ -332,6 +337,7 @@ void Group::become_empty() {
     advance_generation();
     protocol_.clear();
     leader_.clear();
+    empty_since_ms_ = world_.loop.wall_ms();
     keep([] {});
 }
 
@@ -431,6 +437,7 @@ ErrorCode Group::leave(const std::string& member_id,
         world_.loop.cancel(pending->second);
         pending_.erase(pending);
         complete_join_if_all_are_here();
+        update_idle();
         return ErrorCode::kNone;
     }
     const auto member = members_.find(member_id);
@@ -528,9 +535,11 @@ GroupDescription Group::describe() const {
                                  .protocol_type = protocol_type_,
                                  .protocol = protocol_,
                                  .leader = leader_};
-    for (const auto& [id, member] : members_)
+    for (const auto& [id, member] : members_) {
+        const GroupProtocol& chosen = protocol_of(member);
         description.members.push_back({id, member.instance_id, member.client_id, member.client_host,
-                                       metadata_of(member), member.assignment});
+                                       chosen.metadata, member.assignment, chosen.metadata_prefix});
+    }
     return description;
 }
 

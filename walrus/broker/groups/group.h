@@ -5,44 +5,19 @@
 //              +---- somebody joins, leaves or is not heard of any more
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "walrus/base/random.h"
-#include "walrus/broker/broker.h"
 #include "walrus/broker/groups/group_image.h"
-#include "walrus/broker/groups/group_types.h"
-#include "walrus/net/loop.h"
+#include "walrus/broker/groups/group_world.h"
+#include "walrus/broker/groups/topic_lists.h"
 
 namespace walrus::broker {
-
-// What the groups of a coordinator share.
-struct GroupWorld {
-    net::Loop& loop;
-    Random& random;
-    OffsetStore& offsets;  // Keeps what groups must know after a restart.
-    const GroupOptions options;
-    // Answers to be given when the state machine is at rest: they may lead to the next request.
-    std::deque<std::function<void()>> answers = {};
-    bool answering = false;
-    // A group that comes again under its name goes on here: a generation means one thing.
-    std::int32_t first_generation = 0;
-
-    // Runs a step of a state machine, and then gives the answers, unless one is being given.
-    template <class Step>
-    void run(Step step) {
-        const bool was_answering = std::exchange(answering, true);
-        step();
-        answering = was_answering;
-        give_answers();
-    }
-    void give_answers();
-};
 
 // On the loop only.  Every callback is called once, also when the group is destroyed with its
 // members (then with kCoordinatorNotAvailable).
@@ -67,7 +42,13 @@ public:
     // May it commit offsets?  That it speaks counts as a heartbeat.
     ErrorCode check_commit(const MemberIdentity& who);
     GroupDescription describe() const;
-    bool reads(const std::string& topic) const;
+    // Adds the topics that the members subscribe to.  Returns false if that is not known for all
+    // members, because they are not consumers or their metadata is malformed.
+    bool add_subscribed_topics(std::set<std::string>& topics) const;
+    // Returns the wall-clock time at which the last member left.  If an earlier release has not
+    // recorded that time, records and returns the current time.
+    std::uint64_t record_empty_since_ms();
+    std::size_t size() const { return members_.size(); }
     // Nobody is in it, and nobody is expected.
     bool unused() const { return members_.empty() && pending_.empty(); }
     // Somebody has been in it, so tools see it until it is removed.
@@ -118,11 +99,15 @@ private:
     void become_empty();
     std::uint64_t rebalance_timeout_ms() const;
     std::string vote() const;
-    std::string metadata_of(const Member& member) const;
+    // Returns the member's entry for the group's protocol, or an empty one.
+    const GroupProtocol& protocol_of(const Member& member) const;
     void become_stable();
     GroupImage image() const;
     void keep(std::function<void()> then);
     void keep_generation();
+    // Persists the image, or deletes the persisted metadata if there is no image.
+    void write(const std::optional<GroupImage>& image, StatusCallback done);
+    void update_idle();
     void keep_room_for_generations();
 
     // --- members ---
@@ -139,6 +124,7 @@ private:
     static constexpr std::int32_t kNotKept = 100;  // Generations that a restart may have lost.
 
     GroupWorld& world_;
+    const std::uint64_t epoch_ = world_.epoch;
     const std::string name_;
     GroupState state_ = GroupState::kEmpty;
     std::int32_t generation_;
@@ -146,6 +132,9 @@ private:
     std::string protocol_;
     std::string leader_;  // Invariant: "" or a member.
     Members members_;
+    TopicLists topic_lists_;
+    std::uint64_t empty_since_ms_ = 0;
+    std::size_t writes_in_flight_ = 0;
     std::map<std::string, std::string> static_ids_;  // Instance -> member.
     std::map<std::string, net::TimerId> pending_;    // Ids that were given out and not used yet.
     // Until the next generation: a static member may have come again just before the restart, and

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <deque>
 #include <limits>
+#include <map>
 #include <utility>
 
 #include "walrus/protocol/kafka/wire.h"
@@ -11,14 +13,18 @@
 namespace walrus::broker {
 namespace {
 
-constexpr std::int8_t kImageVersion = 1;
+constexpr auto kNewestImageVersion = static_cast<std::int8_t>(GroupImageVersion::kVersion2);
 
 // As stored: the primitive types of Kafka's protocol, big-endian.
 struct StoredProtocol {
     std::string name = {};
     Bytes metadata = {};
+    std::int32_t prefix = -1;  // An index into StoredGroup::prefixes, or -1.
 
-    static void fields(auto& io, auto& m) { io(m.name, m.metadata); }
+    static void fields(auto& io, auto& m) {
+        io(m.name, m.metadata);
+        if (io.version() >= 2) io(m.prefix);
+    }
 };
 
 struct StoredMember {
@@ -43,9 +49,12 @@ struct StoredGroup {
     std::string protocol = {};
     std::string leader = {};
     std::vector<StoredMember> members = {};
+    std::vector<Bytes> prefixes = {};
+    std::int64_t empty_since_ms = 0;
 
     static void fields(auto& io, auto& m) {
         io(m.generation, m.protocol_type, m.protocol, m.leader, m.members);
+        if (io.version() >= 2) io(m.prefixes, m.empty_since_ms);
     }
 };
 
@@ -76,7 +85,9 @@ std::uint64_t not_negative(std::int32_t value) {
     return static_cast<std::uint64_t>(std::max(value, 0));
 }
 
-MemberImage member_image(StoredMember& stored) {
+// Returns nothing if the member refers to a prefix that does not exist.
+std::optional<MemberImage> member_image(StoredMember& stored,
+                                        const std::vector<SharedBytes>& prefixes) {
     MemberImage member{.id = std::move(stored.id),
                        .instance_id = std::move(stored.instance_id),
                        .client_id = std::move(stored.client_id),
@@ -84,19 +95,35 @@ MemberImage member_image(StoredMember& stored) {
                        .session_timeout_ms = not_negative(stored.session_timeout_ms),
                        .rebalance_timeout_ms = not_negative(stored.rebalance_timeout_ms),
                        .assignment = std::string(as_text(stored.assignment))};
-    for (StoredProtocol& protocol : stored.protocols)
+    for (StoredProtocol& protocol : stored.protocols) {
+        if (std::cmp_greater_equal(protocol.prefix, prefixes.size())) return std::nullopt;
         member.protocols.push_back(
-            {std::move(protocol.name), std::string(as_text(protocol.metadata))});
+            {std::move(protocol.name), std::string(as_text(protocol.metadata)),
+             protocol.prefix < 0 ? nullptr : prefixes[static_cast<std::size_t>(protocol.prefix)]});
+    }
     return member;
 }
 
 }  // namespace
 
-std::string encode(const GroupImage& image) {
+std::string encode(const GroupImage& image, GroupImageVersion version) {
     StoredGroup stored{.generation = image.generation,
                        .protocol_type = image.protocol_type,
                        .protocol = image.protocol,
-                       .leader = image.leader};
+                       .leader = image.leader,
+                       .empty_since_ms = static_cast<std::int64_t>(image.empty_since_ms)};
+    std::map<const std::string*, std::int32_t> prefix_indexes;
+    std::deque<std::string> joined;  // `stored` points into these.
+    const auto stored_protocol = [&](const GroupProtocol& protocol) -> StoredProtocol {
+        const std::string* const prefix = protocol.metadata_prefix.get();
+        if (prefix == nullptr) return {protocol.name, as_bytes(protocol.metadata)};
+        if (version == GroupImageVersion::kVersion1)
+            return {protocol.name, as_bytes(joined.emplace_back(*prefix + protocol.metadata))};
+        const auto [entry, is_new] =
+            prefix_indexes.emplace(prefix, static_cast<std::int32_t>(stored.prefixes.size()));
+        if (is_new) stored.prefixes.push_back(as_bytes(*prefix));
+        return {protocol.name, as_bytes(protocol.metadata), entry->second};
+    };
     for (const MemberImage& member : image.members) {
         StoredMember& to =
             stored.members.emplace_back(StoredMember{.id = member.id,
@@ -107,32 +134,38 @@ std::string encode(const GroupImage& image) {
         to.rebalance_timeout_ms = milliseconds(member.rebalance_timeout_ms);
         to.assignment = as_bytes(member.assignment);
         for (const GroupProtocol& protocol : member.protocols)
-            to.protocols.push_back({protocol.name, as_bytes(protocol.metadata)});
+            to.protocols.push_back(stored_protocol(protocol));
     }
     std::string out;
-    protocol::kafka::Writer writer(out, kImageVersion, false);
-    writer(kImageVersion, stored);
+    protocol::kafka::Writer writer(out, static_cast<std::int8_t>(version), false);
+    writer(version, stored);
     return out;
 }
 
 Result<GroupImage> decode_group_image(Bytes bytes) {
-    protocol::kafka::Reader reader(bytes, kImageVersion, false);
-    std::int8_t version = 0;
+    std::int8_t version = bytes.empty() ? std::int8_t{1} : std::to_integer<std::int8_t>(bytes[0]);
+    if (version < 1 || version > kNewestImageVersion)
+        return Error{Errc::kUnsupported,
+                     fmt::format("the group metadata has format version {}, but this release reads "
+                                 "only versions 1 to {}",
+                                 version, kNewestImageVersion)};
+    protocol::kafka::Reader reader(bytes, version, false);
     reader(version);
-    if (reader.ok() && version != kImageVersion)
-        return Error{
-            Errc::kUnsupported,
-            fmt::format(
-                "the group metadata has format version {}, but this release reads only version {}",
-                version, kImageVersion)};
     StoredGroup stored;
     reader(stored);
     GroupImage image{.generation = stored.generation,
                      .protocol_type = std::move(stored.protocol_type),
                      .protocol = std::move(stored.protocol),
-                     .leader = std::move(stored.leader)};
-    for (StoredMember& member : stored.members) image.members.push_back(member_image(member));
-    if (!reader.finish("group") || !makes_sense(image))
+                     .leader = std::move(stored.leader),
+                     .empty_since_ms = static_cast<std::uint64_t>(stored.empty_since_ms)};
+    std::vector<SharedBytes> prefixes;
+    for (const Bytes prefix : stored.prefixes)
+        prefixes.push_back(std::make_shared<const std::string>(as_text(prefix)));
+    for (StoredMember& member : stored.members)
+        if (auto decoded = member_image(member, prefixes))
+            image.members.push_back(*std::move(decoded));
+    if (!reader.finish("group") || image.members.size() != stored.members.size() ||
+        !makes_sense(image))
         return Error{Errc::kCorruption, "the group metadata is corrupt"};
     return image;
 }

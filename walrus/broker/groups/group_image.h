@@ -1,5 +1,5 @@
 // GroupImage: what the coordinator of a group must know after a restart, as an OffsetStore keeps
-// it: walrus/spec/offset_store.md.
+// it: walrus/spec/consumer_groups.md.
 #pragma once
 
 #include <cstdint>
@@ -33,11 +33,17 @@ struct GroupImage {
     std::string protocol = {};
     std::string leader = {};
     std::vector<MemberImage> members = {};
+    // The wall-clock time at which the last member left, or 0.  Format version 1 does not store it.
+    std::uint64_t empty_since_ms = 0;
 
     bool operator==(const GroupImage&) const = default;
 };
 
-std::string encode(const GroupImage& image);
+// Version 2 stores each shared topic list once, and needs cluster version 3.
+enum class GroupImageVersion : std::int8_t { kVersion1 = 1, kVersion2 = 2 };
+
+std::string encode(const GroupImage& image,
+                   GroupImageVersion version = GroupImageVersion::kVersion1);
 // kCorruption: the bytes are none.  kUnsupported: of a newer version.
 Result<GroupImage> decode_group_image(Bytes bytes);
 

@@ -81,7 +81,7 @@ TEST(GroupImage, WhatACoordinatorCouldNotWorkWithIsCorruption) {
 
 TEST(GroupImage, ANewerVersionIsNamed) {
     std::string other = encode(sample_image());
-    other[0] = 2;
+    other[0] = 3;
     EXPECT_EQ(decode_group_image(as_bytes(other)).error().code, Errc::kUnsupported);
 }
 

@@ -1,14 +1,18 @@
 // What a Group keeps beyond this process, and what it knows of its members' own bytes.
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
-#include "walrus/base/log.h"
 #include "walrus/broker/groups/group.h"
-#include "walrus/protocol/kafka/wire.h"
 
 namespace walrus::broker {
+namespace {
+
+// Returns the part of the metadata that has the topic list.
+const std::string& metadata_start(const GroupProtocol& protocol) {
+    return protocol.metadata_prefix == nullptr ? protocol.metadata : *protocol.metadata_prefix;
+}
+
+}  // namespace
 
 Group::Group(GroupWorld& world, std::string name, const GroupImage& image)
     : world_(world),
@@ -18,7 +22,9 @@ Group::Group(GroupWorld& world, std::string name, const GroupImage& image)
       protocol_type_(image.protocol_type),
       protocol_(image.protocol),
       leader_(image.leader),
+      empty_since_ms_(image.empty_since_ms),
       is_restored_(true) {
+    std::map<SharedBytes, SharedBytes> shared_lists;  // Saves hashing a list for each member.
     for (const MemberImage& kept : image.members) {
         Member& member = members_[kept.id];
         member.instance_id = kept.instance_id;
@@ -27,19 +33,30 @@ Group::Group(GroupWorld& world, std::string name, const GroupImage& image)
         member.session_timeout_ms = kept.session_timeout_ms;
         member.rebalance_timeout_ms = kept.rebalance_timeout_ms;
         member.protocols = kept.protocols;
+        for (GroupProtocol& protocol : member.protocols) {
+            const SharedBytes stored = protocol.metadata_prefix;
+            if (stored != nullptr && shared_lists.contains(stored)) {
+                protocol.metadata_prefix = shared_lists.at(stored);
+            } else if (protocol_type_ == "consumer") {
+                topic_lists_.share(protocol);
+                shared_lists[stored] = protocol.metadata_prefix;
+            }
+        }
         member.assignment = kept.assignment;
         member.is_new = false;
         member.has_synced = true;
         if (kept.instance_id) static_ids_[*kept.instance_id] = kept.id;
         heard_of(kept.id, member);
     }
+    update_idle();
 }
 
 GroupImage Group::image() const {
     GroupImage image{.generation = generation_,
                      .protocol_type = protocol_type_,
                      .protocol = protocol_,
-                     .leader = leader_};
+                     .leader = leader_,
+                     .empty_since_ms = members_.empty() ? empty_since_ms_ : 0};
     for (const auto& [id, member] : members_)
         image.members.push_back({.id = id,
                                  .instance_id = member.instance_id,
@@ -55,44 +72,69 @@ GroupImage Group::image() const {
 // A group that could not be kept works all the same; after a restart its members join again.
 void Group::keep(std::function<void()> then) {
     // Nothing is worth remembering of one that left no offsets.
-    const bool is_past = members_.empty() && world_.offsets.of_group(name_).empty();
-    world_.offsets.keep_group(
-        name_, is_past ? "" : encode(image()),
-        [this, &world = world_, name = name_, alive = std::weak_ptr<int>(alive_),
-         then = std::move(then)](const Status& status) {
-            if (!status)
-                log(LogLevel::kWarn, fmt::format("the members of consumer group '{}' will have to "
-                                                 "rejoin after a coordinator failover: {}",
-                                                 name, status.error().to_string()));
-            if (alive.expired()) return;
-            if (!status && status.error().code == Errc::kTooLarge) keep_generation();
-            world.run(then);
-        });
+    const bool is_past = members_.empty() && !world_.offsets.has_offsets(name_);
+    write(is_past ? std::nullopt : std::optional(image()),
+          [this, then = std::move(then)](const Status& status) {
+              if (!status && status.error().code == Errc::kTooLarge) keep_generation();
+              world_.run(then);
+          });
 }
 
 // So that none that members remember comes again.
 void Group::keep_generation() {
-    world_.offsets.keep_group(
-        name_, encode(GroupImage{.generation = generation_, .protocol_type = protocol_type_}),
-        [](const Status&) {});
+    write(GroupImage{.generation = generation_, .protocol_type = protocol_type_},
+          [](const Status&) {});
 }
 
-// Of two restarts in a row the second must not begin where the first did.
+// Of two restarts in a row the second must not begin where the first did.  New members are left
+// out, because they have no assignment and may not support the protocol of the old generation.
 void Group::keep_room_for_generations() {
     GroupImage later = image();
     later.generation += kNotKept / 2;
-    world_.offsets.keep_group(name_, encode(later), [](const Status&) {});
+    std::erase_if(later.members,
+                  [&](const MemberImage& member) { return members_.at(member.id).is_new; });
+    if (std::ranges::find(later.members, leader_, &MemberImage::id) == later.members.end())
+        later.leader = later.members.empty() ? "" : later.members.front().id;
+    write(later, [](const Status&) {});
+}
+
+// `done` is not called if the group has been destroyed or the coordinator has changed.
+void Group::write(const std::optional<GroupImage>& image, StatusCallback done) {
+    if (epoch_ != world_.epoch) return;
+    const GroupImageVersion version = world_.offsets.features().has_large_groups
+                                          ? GroupImageVersion::kVersion2
+                                          : GroupImageVersion::kVersion1;
+    ++writes_in_flight_;
+    update_idle();
+    world_.offsets.keep_group(
+        name_, image ? encode(*image, version) : "",
+        [this, alive = std::weak_ptr<int>(alive_), done = std::move(done)](const Status& status) {
+            if (alive.expired() || epoch_ != world_.epoch) return;
+            --writes_in_flight_;
+            update_idle();
+            if (!status) world_.report_write_failure(name_, status.error());
+            done(status);
+        });
+}
+
+void Group::update_idle() {
+    if (epoch_ == world_.epoch) world_.set_idle(name_, unused() && writes_in_flight_ == 0);
+}
+
+std::uint64_t Group::record_empty_since_ms() {
+    if (empty_since_ms_ == 0 && has_a_past() && world_.offsets.features().has_large_groups) {
+        empty_since_ms_ = world_.loop.wall_ms();
+        if (world_.offsets.has_offsets(name_)) keep([] {});
+    }
+    return empty_since_ms_;
 }
 
 // Of a consumer's metadata the part that a restart does not change: what it owns and where it runs
 // follow.  Of other kinds of members nothing is known.
 std::vector<std::string> Group::topics_of(const Member& member) const {
-    std::int16_t version = 0;
-    std::vector<std::string> topics;
-    if (protocol_type_ != "consumer") return topics;
-    const std::string metadata = metadata_of(member);
-    protocol::kafka::Reader reader(as_bytes(metadata), 0, false);
-    reader(version, topics);
+    const auto names = subscribed_topics(metadata_start(protocol_of(member)));
+    if (protocol_type_ != "consumer" || !names) return {};
+    std::vector<std::string> topics(names->begin(), names->end());
     std::ranges::sort(topics);
     return topics;
 }
@@ -102,10 +144,19 @@ bool Group::keeps_parts(const Member& member, const std::vector<std::string>& re
     return vote() == protocol_ && topics_of(member) == read_before;
 }
 
-bool Group::reads(const std::string& topic) const {
-    return std::ranges::any_of(members_, [&](const auto& entry) {
-        return std::ranges::binary_search(topics_of(entry.second), topic);
-    });
+bool Group::add_subscribed_topics(std::set<std::string>& topics) const {
+    if (protocol_type_ != "consumer") return false;
+    bool is_known = true;
+    std::set<const std::string*> seen;
+    for (const auto& [id, member] : members_) {
+        const std::string& metadata = metadata_start(protocol_of(member));
+        if (!seen.insert(&metadata).second) continue;
+        const auto names = subscribed_topics(metadata);
+        is_known = is_known && names;
+        if (!names) continue;
+        for (const std::string_view name : *names) topics.emplace(name);
+    }
+    return is_known;
 }
 
 }  // namespace walrus::broker

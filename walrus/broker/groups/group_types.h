@@ -4,10 +4,13 @@
 // because a group is a thing of Kafka's clients: what they do next depends on the code.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -27,15 +30,56 @@ struct GroupOptions {
     // A member that never was in a generation is dropped when it has waited that long: its client
     // may be gone, and nobody would know.
     std::uint64_t new_member_timeout_ms = 300'000;
-    std::size_t max_group_members = 1'000;
-    std::size_t max_groups = 10'000;
-    std::size_t max_member_bytes = 1 << 20;  // Of all that a member gives or is given.
-    std::size_t max_id_bytes = 1'024;        // Of a group or a member.
+    std::size_t max_group_members = INT32_MAX;           // Kafka: group.max.size.
+    std::size_t max_consumer_group_members = INT32_MAX;  // Kafka: group.consumer.max.size.
+    std::size_t max_groups = 100'000;                    // Only groups with members count.
+    std::size_t max_member_bytes = 1 << 20;              // Of all that a member gives or is given.
+    std::size_t max_id_bytes = 1'024;                    // Of a group or a member.
+    // Kafka: offsets.retention.minutes.  With 0, the cluster's origin decides (offset_expiry.h).
+    std::uint64_t offsets_retention_ms = 0;
+    // Kafka: offsets.retention.check.interval.ms.  With 0, there are no checks.
+    std::uint64_t offsets_retention_check_interval_ms = 0;
 };
 
+// The limit of one group's persisted metadata, from cluster version 3.
+inline constexpr std::size_t kMaxGroupMetadataBytes = 32 << 20;
+
+enum class GroupLimit : std::uint8_t {
+    kActiveGroups,
+    kClassicMembers,
+    kConsumerMembers,
+    kMemberBytes,
+    kMetadataBytes,
+};
+// Returns the name of the limit's setting, which is also its label in metrics.
+std::string_view group_limit_name(GroupLimit limit);
+// The number of rejected requests, by GroupLimit.
+using GroupRejections = std::array<std::uint64_t, 5>;
+
+struct GroupStats {
+    std::uint64_t active_groups = 0;  // Groups with members that this coordinator has loaded.
+    std::uint64_t max_active_groups = 0;
+    std::uint64_t offsets = 0;
+    std::optional<std::uint64_t> offsets_retention_ms = {};  // No value if offsets do not expire.
+    std::uint64_t expired_offsets = 0;
+    std::uint64_t expired_groups = 0;
+    GroupRejections rejections = {};
+};
+
+// Replaces `first` with the first key of `map` after `after`, if that key is smaller.
+void lower_to_next_key(std::optional<std::string>& first, const auto& map, std::string_view after) {
+    const auto next = map.upper_bound(after);
+    if (next != map.end() && (!first || next->first < *first)) first = next->first;
+}
+
+using SharedBytes = std::shared_ptr<const std::string>;
+
+// Here and below, a member's metadata is `metadata_prefix`, unless that is null, followed by
+// `metadata`.  Members share a long topic list in this way (topic_lists.h).
 struct GroupProtocol {
     std::string name;
     std::string metadata;
+    SharedBytes metadata_prefix = {};
     bool operator==(const GroupProtocol&) const = default;
 };
 
@@ -59,6 +103,7 @@ struct JoinedMember {
     std::string member_id;
     std::optional<std::string> instance_id;
     std::string metadata;
+    SharedBytes metadata_prefix = {};
 };
 
 struct JoinAnswer {
@@ -112,6 +157,7 @@ struct MemberDescription {
     std::string client_host;
     std::string metadata;  // Of the protocol that was chosen.
     std::string assignment;
+    SharedBytes metadata_prefix = {};
 };
 
 struct GroupDescription {

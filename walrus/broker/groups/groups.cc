@@ -6,10 +6,17 @@
 #include <utility>
 
 #include "walrus/base/log.h"
+#include "walrus/broker/groups/consumer_group_host.h"
 #include "walrus/broker/groups/group.h"
 
 namespace walrus::broker {
 namespace {
+
+// Groups without members stay in memory until the next expiry check, up to this number.
+constexpr std::size_t kMaxIdleGroups = 10'000;
+// A slice frees retired groups with about this many members and partitions together.
+constexpr std::size_t kRetiredSliceSize = 8'192;
+constexpr std::size_t kRetiredSizePerMember = 16;
 
 std::size_t bytes_of(const JoinRequest& request) {
     std::size_t bytes = request.protocol_type.size() + request.client_id.size();
@@ -18,31 +25,59 @@ std::size_t bytes_of(const JoinRequest& request) {
     return bytes;
 }
 
-std::optional<GroupImage> image_of(const OffsetStore& offsets, std::string_view group) {
-    const std::string kept = offsets.kept_group(group);
-    if (kept.empty() || ConsumerGroup::is_image(kept)) return std::nullopt;
-    Result<GroupImage> image = decode_group_image(as_bytes(kept));
-    if (image) return *std::move(image);
-    log(LogLevel::kWarn,
-        fmt::format("cannot load the persisted metadata of consumer group '{}': {}; its members "
-                    "must rejoin, and its committed offsets are unaffected",
-                    group, image.error().to_string()));
-    return std::nullopt;
-}
-
 }  // namespace
+
+struct GroupCoordinator::Retired {
+    decltype(groups_) classic;
+    decltype(consumer_groups_) consumer;
+    decltype(GroupWorld::idle) idle;
+
+    // Frees one group.  Returns its size, or 0 if none is left.
+    std::size_t free_one() {
+        if (!idle.empty()) idle.erase(idle.begin());
+        std::size_t size = kRetiredSizePerMember;
+        if (!classic.empty()) {
+            size += kRetiredSizePerMember * classic.begin()->second->size();
+            classic.erase(classic.begin());
+            return size;
+        }
+        if (consumer.empty()) return 0;
+        for (const auto& [id, member] : consumer.begin()->second->group().members())
+            size += kRetiredSizePerMember + member.target.size();
+        consumer.erase(consumer.begin());
+        return size;
+    }
+};
 
 GroupCoordinator::GroupCoordinator(net::Loop& loop, Random& random, OffsetStore& offsets,
                                    GroupOptions options)
-    : offsets_(offsets), world_(new GroupWorld{loop, random, offsets, options}) {}
+    : offsets_(offsets),
+      world_(new GroupWorld{loop, random, offsets, options}),
+      expiry_(*world_, *this) {}
 
 GroupCoordinator::~GroupCoordinator() {
     forget_members();
+    world_->loop.cancel(retired_timer_);
+    retired_.clear();
+    world_->give_answers();
 }
 
 void GroupCoordinator::forget_members() {
-    groups_.clear();
-    consumer_groups_.clear();
+    ++world_->epoch;
+    retired_.push_back(std::make_unique<Retired>(Retired{std::exchange(groups_, {}),
+                                                         std::exchange(consumer_groups_, {}),
+                                                         std::exchange(world_->idle, {})}));
+    free_retired();
+}
+
+void GroupCoordinator::free_retired() {
+    world_->loop.cancel(std::exchange(retired_timer_, 0));
+    for (std::size_t freed = 0; freed < kRetiredSliceSize && !retired_.empty();) {
+        const std::size_t size = retired_.back()->free_one();
+        if (size == 0) retired_.pop_back();
+        freed += size;
+    }
+    if (!retired_.empty()) retired_timer_ = world_->loop.after_ms(1, [this] { free_retired(); });
     world_->give_answers();
 }
 
@@ -54,35 +89,74 @@ ErrorCode GroupCoordinator::refusal() const {
                                               : ErrorCode::kCoordinatorNotAvailable;
 }
 
-Group* GroupCoordinator::find(std::string_view name) {
-    const auto found = groups_.find(name);
-    if (found != groups_.end()) return found->second.get();
-    if (consumer_groups_.contains(name)) return nullptr;
-    const std::optional<GroupImage> kept = image_of(offsets_, name);
-    if (!kept || !has_room()) return nullptr;
-    return groups_
-        .emplace(std::string(name), std::make_unique<Group>(*world_, std::string(name), *kept))
-        .first->second.get();
+void GroupCoordinator::load(std::string_view name) {
+    if (groups_.contains(name) || consumer_groups_.contains(name)) return;
+    const std::string bytes = offsets_.kept_group(name);
+    if (bytes.empty()) return;
+    loaded_bytes_ += bytes.size();
+    limit_idle_groups();
+    std::string fault = "the group metadata is corrupt";
+    if (!ConsumerGroup::is_image(bytes)) {
+        const Result<GroupImage> image = decode_group_image(as_bytes(bytes));
+        if (image) {
+            groups_.emplace(name, std::make_unique<Group>(*world_, std::string(name), *image));
+            return;
+        }
+        fault = image.error().to_string();
+    } else if (auto group = ConsumerGroup::restore(bytes, world_->loop.now_ms())) {
+        consumer_groups_.emplace(name, std::make_shared<ConsumerGroupHost>(
+                                           *world_, std::string(name), *std::move(group)));
+        return;
+    }
+    if (world_->log_limiter.is_due("load", world_->loop.now_ms()))
+        log(LogLevel::kWarn,
+            fmt::format("cannot load the persisted metadata of consumer group '{}': {}; its "
+                        "members must rejoin, and its committed offsets are unaffected",
+                        name, fault));
 }
 
-// Groups fall empty by timers of their own, so they are not dropped where that happens.
-bool GroupCoordinator::has_room() {
-    if (groups_.size() + consumer_groups_.size() < world_->options.max_groups) return true;
-    std::erase_if(consumer_groups_, [&](const auto& entry) {
-        entry.second->group.expire(world_->loop.now_ms());
-        return entry.second->group.members().empty();
-    });
-    std::erase_if(groups_, [](const auto& entry) { return entry.second->unused(); });
-    return groups_.size() + consumer_groups_.size() < world_->options.max_groups;
+void GroupCoordinator::unload(std::string_view name) {
+    const std::string key(name);  // `name` may belong to what is erased.
+    groups_.erase(key);
+    consumer_groups_.erase(key);
+    world_->idle.erase(key);
+}
+
+void GroupCoordinator::limit_idle_groups() {
+    // Two for each new group make the number fall, and never take long.
+    for (int i = 0; i < 2 && world_->idle.size() >= kMaxIdleGroups; ++i)
+        unload(*world_->idle.begin());
+}
+
+Group* GroupCoordinator::find(std::string_view name) {
+    load(name);
+    const auto found = groups_.find(name);
+    return found == groups_.end() ? nullptr : found->second.get();
+}
+
+std::size_t GroupCoordinator::active_groups() const {
+    return groups_.size() + consumer_groups_.size() - world_->idle.size();
+}
+
+bool GroupCoordinator::admit_group(std::string_view name) {
+    if (active_groups() < world_->options.max_groups) return true;
+    world_->reject(GroupLimit::kActiveGroups, name, active_groups() + 1);
+    return false;
+}
+
+bool GroupCoordinator::admit_member_bytes(std::string_view name, std::size_t size_bytes) {
+    if (size_bytes <= world_->options.max_member_bytes) return true;
+    world_->reject(GroupLimit::kMemberBytes, name, size_bytes);
+    return false;
 }
 
 void GroupCoordinator::drop_if_never_used(std::string_view name) {
     const auto found = groups_.find(name);
     if (found != groups_.end() && found->second->unused() && !found->second->has_a_past())
-        groups_.erase(found);
+        unload(name);
 }
 
-ErrorCode GroupCoordinator::check(const JoinRequest& request) const {
+ErrorCode GroupCoordinator::check(const JoinRequest& request) {
     const GroupOptions& options = world_->options;
     if (request.group.empty() || request.group.size() > options.max_id_bytes)
         return ErrorCode::kInvalidGroupId;
@@ -90,7 +164,7 @@ ErrorCode GroupCoordinator::check(const JoinRequest& request) const {
     if (request.session_timeout_ms < options.min_session_timeout_ms ||
         request.session_timeout_ms > options.max_session_timeout_ms)
         return ErrorCode::kInvalidSessionTimeout;
-    if (bytes_of(request) > options.max_member_bytes) return ErrorCode::kInvalidRequest;
+    if (!admit_member_bytes(request.group, bytes_of(request))) return ErrorCode::kInvalidRequest;
     if (request.instance_id && request.instance_id->size() > options.max_id_bytes)
         return ErrorCode::kInvalidRequest;
     return ErrorCode::kNone;
@@ -102,13 +176,19 @@ void GroupCoordinator::join(JoinRequest request, JoinCallback done) {
     if (error == ErrorCode::kNone && !close_consumer_group(request.group))
         error = ErrorCode::kInconsistentGroupProtocol;
     if (error != ErrorCode::kNone) return done({.error = error, .member_id = request.member_id});
-    Group* group = find(request.group);
+    // find() would load the consumer group again that has just been closed.
+    const auto loaded = groups_.find(request.group);
+    Group* group = loaded == groups_.end() ? nullptr : loaded->second.get();
     if (group == nullptr && !request.member_id.empty()) error = ErrorCode::kUnknownMemberId;
-    if (group == nullptr && !has_room()) error = ErrorCode::kCoordinatorNotAvailable;
+    const bool is_active = group != nullptr && !world_->idle.contains(request.group);
+    if (error == ErrorCode::kNone && !is_active && !admit_group(request.group))
+        error = ErrorCode::kCoordinatorNotAvailable;
     if (error != ErrorCode::kNone) return done({.error = error, .member_id = request.member_id});
-    if (group == nullptr)
+    if (group == nullptr) {
+        limit_idle_groups();
         group = groups_.emplace(request.group, std::make_unique<Group>(*world_, request.group))
                     .first->second.get();
+    }
     request.rebalance_timeout_ms = std::max<std::uint64_t>(request.rebalance_timeout_ms, 1);
     world_->run([&] { group->join(std::move(request), std::move(done)); });
 }
@@ -118,7 +198,7 @@ void GroupCoordinator::sync(SyncRequest request, SyncCallback done) {
     Group* group = find(request.member.group);
     if (group == nullptr) return done({.error = ErrorCode::kUnknownMemberId});
     for (const auto& [member, assignment] : request.assignments)
-        if (assignment.size() > world_->options.max_member_bytes)
+        if (!admit_member_bytes(request.member.group, assignment.size()))
             return done({.error = ErrorCode::kInvalidRequest});
     world_->run([&] { group->sync(std::move(request), std::move(done)); });
 }
@@ -133,7 +213,8 @@ ErrorCode GroupCoordinator::leave(std::string_view name, const std::string& memb
                                   const std::optional<std::string>& instance_id) {
     if (const ErrorCode error = refusal(); error != ErrorCode::kNone) return error;
     if (consumer_group(name) != nullptr)
-        return expel(name, {.member_id = member_id, .instance_id = instance_id});
+        return consumer_groups_.find(name)->second->expel(
+            {.member_id = member_id, .instance_id = instance_id});
     Group* group = find(name);
     if (group == nullptr) return ErrorCode::kUnknownMemberId;
     ErrorCode error = ErrorCode::kNone;
@@ -182,7 +263,7 @@ std::optional<GroupDescription> GroupCoordinator::describe(std::string_view name
     }
     Group* group = find(name);
     if (group != nullptr && (!group->unused() || group->has_a_past())) return group->describe();
-    if (name.empty() || (offsets_.of_group(name).empty() && !offsets_.has_pending_offsets(name)))
+    if (name.empty() || (!offsets_.has_offsets(name) && !offsets_.has_pending_offsets(name)))
         return std::nullopt;
     return GroupDescription{.group = std::string(name)};
 }
@@ -191,12 +272,12 @@ void GroupCoordinator::remove(std::string_view name, std::function<void(ErrorCod
     if (const ErrorCode error = refusal(); error != ErrorCode::kNone) return done(error);
     // "": the text protocol's.
     if (name.empty()) return done(ErrorCode::kInvalidGroupId);
-    const std::optional<GroupDescription> known = describe(name);
-    if (!known) return done(ErrorCode::kGroupIdNotFound);
+    if (!summary(name) && !offsets_.has_pending_offsets(name))
+        return done(ErrorCode::kGroupIdNotFound);
     if (!close_consumer_group(name)) return done(ErrorCode::kNonEmptyGroup);
     const auto found = groups_.find(name);
     if (found != groups_.end() && !found->second->unused()) return done(ErrorCode::kNonEmptyGroup);
-    if (found != groups_.end()) groups_.erase(found);
+    unload(name);
     offsets_.forget_group(
         name, [done = std::move(done)](const Status& status) { done(commit_error(status)); });
 }
@@ -213,9 +294,11 @@ void GroupCoordinator::forget_offsets(std::string_view name, std::vector<TopicPa
     std::vector<ErrorCode> errors;
     std::vector<TopicPartition> forgotten;
     const ConsumerGroup* const consumers = consumer_group(name);
+    std::set<std::string> topics;
+    if (has_members) group->add_subscribed_topics(topics);
     for (TopicPartition& place : places) {
         const bool is_read = consumers != nullptr ? consumers->topics().contains(place.topic)
-                                                  : has_members && group->reads(place.topic);
+                                                  : topics.contains(place.topic);
         errors.push_back(is_read ? ErrorCode::kGroupSubscribedToTopic : ErrorCode::kNone);
         if (!is_read) forgotten.push_back(std::move(place));
     }
@@ -225,23 +308,66 @@ void GroupCoordinator::forget_offsets(std::string_view name, std::vector<TopicPa
                                 const Status& status) { done(commit_error(status), errors); });
 }
 
+std::optional<std::string> GroupCoordinator::group_after(std::string_view after) const {
+    std::optional<std::string> first = offsets_.group_after(after);
+    lower_to_next_key(first, groups_, after);
+    lower_to_next_key(first, consumer_groups_, after);
+    return first;
+}
+
+std::optional<GroupSummary> GroupCoordinator::summary(std::string_view name) {
+    if (const ConsumerGroup* const consumers = consumer_group(name))
+        return GroupSummary{std::string(name), "consumer", consumers->state(), true};
+    const Group* const group = find(name);
+    if (group != nullptr && (!group->unused() || group->has_a_past()))
+        return GroupSummary{std::string(name), group->protocol_type(), group->state()};
+    if (!offsets_.has_offsets(name)) return std::nullopt;
+    return GroupSummary{.group = std::string(name)};
+}
+
 std::vector<GroupSummary> GroupCoordinator::list() {
-    std::map<std::string, GroupSummary, std::less<>> all;
-    for (const std::string& name : offsets_.groups()) all[name] = {.group = name};
-    for (const std::string& name : offsets_.kept_groups())
-        if (const ConsumerGroup* consumers = consumer_group(name))
-            all[name] = {name, "consumer", consumers->state(), true};
-        else if (const std::optional<GroupImage> kept = image_of(offsets_, name))
-            all[name] = {name, kept->protocol_type,
-                         kept->members.empty() ? GroupState::kEmpty : GroupState::kStable};
-    for (const auto& [name, group] : groups_)
-        if (!group->unused() || group->has_a_past())
-            all[name] = {name, group->protocol_type(), group->state()};
-    all.erase("");  // The text protocol's.
-    std::vector<GroupSummary> list;
-    list.reserve(all.size());
-    for (auto& [name, summary] : all) list.push_back(std::move(summary));
-    return list;
+    std::vector<GroupSummary> all;
+    for (std::optional<std::string> name = group_after(""); name; name = group_after(*name))
+        if (std::optional<GroupSummary> found = summary(*name)) all.push_back(*std::move(found));
+    return all;
+}
+
+GroupStats GroupCoordinator::stats() const {
+    return {.active_groups = active_groups(),
+            .max_active_groups = world_->options.max_groups,
+            .offsets = offsets_.offset_count(),
+            .offsets_retention_ms = expiry_.retention_ms(),
+            .expired_offsets = expiry_.expired_offsets(),
+            .expired_groups = expired_groups_,
+            .rejections = world_->rejections};
+}
+
+GroupUsage GroupCoordinator::usage(const std::string& name) {
+    // A client that got a member id and never joined must not hide the persisted group.
+    drop_if_never_used(name);
+    std::set<std::string> topics;
+    if (const ConsumerGroup* const consumers = consumer_group(name)) {
+        if (consumers->members().empty()) return {.empty_since_ms = consumers->empty_since_ms()};
+        for (const auto& [topic, shape] : consumers->topics()) topics.insert(topics.end(), topic);
+        return {.has_members = true, .topics = std::move(topics)};
+    }
+    Group* const group = find(name);
+    if (group == nullptr) return {};
+    if (group->unused()) return {.empty_since_ms = group->record_empty_since_ms()};
+    if (group->state() != GroupState::kStable || !group->add_subscribed_topics(topics))
+        return {.has_members = true};
+    return {.has_members = true, .topics = std::move(topics)};
+}
+
+void GroupCoordinator::release(const std::string& name) {
+    if (refusal() != ErrorCode::kNone) return;
+    load(name);
+    const bool is_loaded = groups_.contains(name) || consumer_groups_.contains(name);
+    if (is_loaded && !world_->idle.contains(name)) return;
+    unload(name);
+    if (offsets_.has_offsets(name) || offsets_.has_pending_offsets(name)) return;
+    ++expired_groups_;
+    offsets_.keep_group(name, "", [](const Status&) {});
 }
 
 ErrorCode commit_error(const Status& status) {

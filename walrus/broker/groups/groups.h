@@ -16,12 +16,13 @@
 #include "walrus/broker/broker.h"
 #include "walrus/broker/groups/consumer_group.h"
 #include "walrus/broker/groups/group_types.h"
+#include "walrus/broker/groups/offset_expiry.h"
 #include "walrus/net/loop.h"
 
 namespace walrus::broker {
 
+class ConsumerGroupHost;
 class Group;
-struct GroupWorld;
 
 // One line of a list of groups.
 struct GroupSummary {
@@ -66,8 +67,17 @@ public:
 
     // Empty when nobody knows the group.
     std::optional<GroupDescription> describe(std::string_view group);
-    // With members or with offsets, and those whose last member left a while ago.
+    // Returns the first group id after `after` that may exist.  "" comes before all ids.
+    std::optional<std::string> group_after(std::string_view after) const;
+    // Returns nothing if the group has no members or offsets, and had no member recently.
+    std::optional<GroupSummary> summary(std::string_view group);
+    // Returns the summaries of all groups.  On the event loop of a server, use group_after().
     std::vector<GroupSummary> list();
+    // Takes constant time.
+    GroupStats stats() const;
+    // Returns the bytes of persisted metadata that have been loaded so far.  Work that visits many
+    // groups uses it to limit its slices.
+    std::uint64_t loaded_bytes() const { return loaded_bytes_; }
 
     // With everything it has committed.  kNonEmptyGroup: it has members; kGroupIdNotFound.
     void remove(std::string_view group, std::function<void(ErrorCode)> done);
@@ -77,27 +87,48 @@ public:
     void forget_offsets(std::string_view name, std::vector<TopicPartition> places,
                         std::function<void(ErrorCode, std::vector<ErrorCode>)> done);
 
-private:
-    struct KeptConsumerGroup {
-        ConsumerGroup group;
-        std::uint64_t kept_changes = 0;
-    };
+    // --- for OffsetExpiry ---
 
+    // Loads the group if necessary, which also starts the session timeouts of its members.
+    GroupUsage usage(const std::string& group);
+    // Unloads the group if it has no members, and deletes it if it has no offsets either.
+    void release(const std::string& group);
+
+private:
+    // The groups of earlier coordinator epochs, which are freed in slices.
+    struct Retired;
+
+    // Loads the group from its persisted metadata, unless it is loaded or has none.
+    void load(std::string_view name);
+    void unload(std::string_view name);
+    // Unloads idle groups if there are many.
+    void limit_idle_groups();
+    // Frees one slice of retired groups, and schedules the next.
+    void free_retired();
     ErrorCode open_consumer_group(const MemberIdentity& who);
-    ErrorCode expel(std::string_view name, MemberIdentity who);
     // False: a ConsumerGroup with members has the name.
     bool close_consumer_group(std::string_view name);
     ErrorCode check_commit(const MemberIdentity& who);
     // Null: nobody is or was in it.
     Group* find(std::string_view name);
-    bool has_room();
+    std::size_t active_groups() const;
+    // Returns false, and reports the rejection, if the group may not get its first member.
+    bool admit_group(std::string_view name);
+    // Returns false, and reports the rejection, if one member may not have that much metadata.
+    bool admit_member_bytes(std::string_view name, std::size_t size_bytes);
     void drop_if_never_used(std::string_view name);
-    ErrorCode check(const JoinRequest& request) const;
+    ErrorCode check(const JoinRequest& request);
+    ErrorCode check(const ConsumerHeartbeat& beat);
 
     OffsetStore& offsets_;
     const std::unique_ptr<GroupWorld> world_;
     std::map<std::string, std::unique_ptr<Group>, std::less<>> groups_;
-    std::map<std::string, std::shared_ptr<KeptConsumerGroup>, std::less<>> consumer_groups_;
+    std::map<std::string, std::shared_ptr<ConsumerGroupHost>, std::less<>> consumer_groups_;
+    std::vector<std::unique_ptr<Retired>> retired_;
+    net::TimerId retired_timer_ = 0;
+    std::uint64_t loaded_bytes_ = 0;
+    std::uint64_t expired_groups_ = 0;
+    OffsetExpiry expiry_;
 };
 
 // What a client is told when an offset could not be committed.

@@ -2,13 +2,13 @@
 // changes that when it has no members.
 #include <algorithm>
 
+#include "walrus/broker/groups/consumer_group_host.h"
 #include "walrus/broker/groups/group.h"
 #include "walrus/broker/groups/groups.h"
 
 namespace walrus::broker {
-namespace {
 
-ErrorCode check_heartbeat(const ConsumerHeartbeat& beat, const GroupOptions& options) {
+ErrorCode GroupCoordinator::check(const ConsumerHeartbeat& beat) {
     const MemberIdentity& who = beat.who;
     std::size_t bytes = beat.pattern.value_or("").size();
     if (beat.topics)
@@ -17,96 +17,67 @@ ErrorCode check_heartbeat(const ConsumerHeartbeat& beat, const GroupOptions& opt
         std::max({who.group.size(), who.member_id.size(), who.instance_id.value_or("").size(),
                   beat.rack.value_or("").size()});
     const bool says_all = beat.rebalance_timeout_ms && (beat.topics || beat.pattern);
-    const bool is_possible = !who.group.empty() && longest <= options.max_id_bytes &&
-                             bytes <= options.max_member_bytes &&
+    const bool is_possible = !who.group.empty() && longest <= world_->options.max_id_bytes &&
+                             admit_member_bytes(who.group, bytes) &&
                              who.generation >= ConsumerHeartbeat::kWillBeBack &&
                              (says_all || who.generation != ConsumerHeartbeat::kJoins);
-    return is_possible ? ErrorCode::kNone : ErrorCode::kInvalidRequest;
+    if (!is_possible) return ErrorCode::kInvalidRequest;
+    // The group checks this too, but a rejected request must not create the group.
+    return !beat.assignor || is_assignor(*beat.assignor) ? ErrorCode::kNone
+                                                         : ErrorCode::kUnsupportedAssignor;
 }
 
-}  // namespace
-
-// Members expire when somebody looks: until then nobody waits for their partitions.
 const ConsumerGroup* GroupCoordinator::consumer_group(std::string_view name) {
-    auto found = consumer_groups_.find(name);
-    if (found == consumer_groups_.end()) {
-        if (groups_.contains(name)) return nullptr;
-        auto kept = ConsumerGroup::restore(offsets_.kept_group(name), world_->loop.now_ms());
-        if (!kept) return nullptr;
-        found =
-            consumer_groups_
-                .emplace(name,
-                         std::make_shared<KeptConsumerGroup>(KeptConsumerGroup{*std::move(kept)}))
-                .first;
-    }
-    found->second->group.expire(world_->loop.now_ms());
-    return &found->second->group;
+    load(name);
+    const auto found = consumer_groups_.find(name);
+    if (found == consumer_groups_.end()) return nullptr;
+    found->second->expire_members();
+    return &found->second->group();
 }
 
 ErrorCode GroupCoordinator::open_consumer_group(const MemberIdentity& who) {
     const bool joins = who.generation == ConsumerHeartbeat::kJoins;
-    if (const ConsumerGroup* group = consumer_group(who.group)) {
-        const bool is_full = group->members().size() >= world_->options.max_group_members;
-        return joins && is_full && !group->members().contains(who.member_id)
-                   ? ErrorCode::kGroupMaxSizeReached
-                   : ErrorCode::kNone;
+    const ConsumerGroup* const group = consumer_group(who.group);
+    if (!joins) return group == nullptr ? ErrorCode::kUnknownMemberId : ErrorCode::kNone;
+    if (group != nullptr && !world_->idle.contains(who.group)) {
+        const std::size_t size = group->members().size();
+        if (size < world_->options.max_consumer_group_members ||
+            group->members().contains(who.member_id) ||
+            group->static_member(who.instance_id) != nullptr)
+            return ErrorCode::kNone;
+        world_->reject(GroupLimit::kConsumerMembers, who.group, size + 1);
+        return ErrorCode::kGroupMaxSizeReached;
     }
-    if (!joins) return ErrorCode::kUnknownMemberId;
     if (const Group* classic = find(who.group); classic != nullptr && !classic->unused())
         return ErrorCode::kGroupIdNotFound;
-    groups_.erase(who.group);
-    if (!has_room()) return ErrorCode::kCoordinatorNotAvailable;
-    consumer_groups_.emplace(who.group, std::make_shared<KeptConsumerGroup>());
+    if (!admit_group(who.group)) return ErrorCode::kCoordinatorNotAvailable;
+    if (group != nullptr) return ErrorCode::kNone;
+    unload(who.group);
+    limit_idle_groups();
+    consumer_groups_.emplace(
+        who.group, std::make_shared<ConsumerGroupHost>(*world_, who.group, ConsumerGroup()));
     return ErrorCode::kNone;
 }
 
 bool GroupCoordinator::close_consumer_group(std::string_view name) {
     const ConsumerGroup* const group = consumer_group(name);
-    if (group != nullptr && !group->members().empty()) return false;
-    consumer_groups_.erase(std::string(name));
+    if (group == nullptr) return true;
+    if (!group->members().empty()) return false;
+    unload(name);
     return true;
 }
 
-// Nobody is told what the next coordinator would not know.
 void GroupCoordinator::heartbeat(ConsumerHeartbeat beat, const TopicView& view,
                                  std::function<void(const ConsumerAnswer&)> done) {
     ErrorCode error = refusal();
-    if (error == ErrorCode::kNone) error = check_heartbeat(beat, world_->options);
+    if (error == ErrorCode::kNone) error = check(beat);
     if (error == ErrorCode::kNone) error = open_consumer_group(beat.who);
     if (error != ErrorCode::kNone) return done({error});
     if (beat.who.member_id.empty())
         beat.who.member_id = "member-" + std::to_string(world_->random.next());
-
-    const std::shared_ptr<KeptConsumerGroup> entry = consumer_groups_.at(beat.who.group);
-    ConsumerAnswer answer = entry->group.heartbeat(beat, view, world_->loop.now_ms());
-    const std::uint64_t changes = entry->group.changes();
-    if (changes == entry->kept_changes) return done(answer);
-    offsets_.keep_group(
-        beat.who.group, entry->group.image(),
-        [entry, changes, answer = std::move(answer), done = std::move(done)](const Status& status) {
-            if (status) {
-                entry->kept_changes = changes;
-                return done(answer);
-            }
-            if (status.error().code != Errc::kTooLarge) return done({commit_error(status)});
-            // The others go on without it.
-            entry->group.heartbeat(
-                {.who = {.generation = ConsumerHeartbeat::kLeaves, .member_id = answer.member_id}},
-                {}, 0);
-            done({ErrorCode::kGroupMaxSizeReached});
-        });
-}
-
-ErrorCode GroupCoordinator::expel(std::string_view name, MemberIdentity who) {
-    ConsumerGroup& group = consumer_groups_.find(name)->second->group;
-    for (const auto& [id, member] : group.members())
-        if (who.member_id.empty() && who.instance_id && member.instance_id == who.instance_id)
-            who.member_id = id;
-    who.generation = ConsumerHeartbeat::kLeaves;
-    const ErrorCode error =
-        group.heartbeat({.who = std::move(who)}, {}, world_->loop.now_ms()).error;
-    offsets_.keep_group(name, group.image(), [](const Status&) {});
-    return error;
+    // The response may lead to a request that unloads the group.
+    const std::shared_ptr<ConsumerGroupHost> host = consumer_groups_.at(beat.who.group);
+    host->heartbeat(beat, view, std::move(done));
 }
 
 }  // namespace walrus::broker

@@ -2,82 +2,234 @@
 
 #include <fmt/format.h>
 
+#include <charconv>
 #include <utility>
 
+#include "walrus/base/wire.h"
+#include "walrus/broker/groups/group_types.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
 
 namespace walrus::broker {
 namespace {
 
-Status status_of(const std::string& group, const Result<cluster::CommandResult>& result) {
+// The first byte of a group's entry that refers to chunks.  No group image begins with it.
+constexpr std::uint8_t kChunkRangeTag = 128;
+constexpr std::size_t kMaxInlineImageBytes = 4 << 10;
+// A chunk and the deletions beside it fit into the 128 KiB that the smallest WAL files allow.
+constexpr std::size_t kGroupChunkBytes = 64 << 10;
+constexpr std::size_t kChunkDeletionBytes = 32 << 10;
+
+std::string chunk_prefix(std::string_view group) {
+    return fmt::format("{}{}/{}/", kGroupChunkNotes, group.size(), group);
+}
+
+std::string chunk_name(std::string_view prefix, std::uint64_t number) {
+    return fmt::format("{}{:016x}", prefix, number);
+}
+
+// Returns a number above those of all chunks of the group, including abandoned ones.
+std::uint64_t unused_chunk_number(const cluster::ClusterData& data, std::string_view group) {
+    const std::string prefix = chunk_prefix(group);
+    auto last = data.notes.upper_bound(chunk_name(prefix, UINT64_MAX));
+    if (last == data.notes.begin() || !(--last)->first.starts_with(prefix)) return 0;
+    const std::string_view digits = std::string_view(last->first).substr(prefix.size());
+    std::uint64_t number = 0;
+    std::from_chars(digits.data(), digits.data() + digits.size(), number, 16);
+    return number + 1;
+}
+
+Error coordinator_has_moved(std::string_view group) {
+    return {Errc::kFenced,
+            fmt::format("cannot persist consumer group '{}': its coordinator has changed", group)};
+}
+
+Status persist_status(const std::string& group, const Result<cluster::CommandResult>& result) {
     if (!result) return result.error();
     if (result->applied()) return {};
-    if (result->outcome == cluster::Outcome::kStaleVersion)
-        return Error{
-            Errc::kFenced,
-            fmt::format("cannot persist consumer group '{}': another broker is now its coordinator",
-                        group)};
+    if (result->outcome == cluster::Outcome::kStaleVersion) return coordinator_has_moved(group);
     return command_error(fmt::format("cannot persist consumer group '{}'", group), result->outcome);
+}
+
+bool stores_chunks(const Core& core) {
+    return core.state().cluster_version() >= cluster::kClusterVersion3;
 }
 
 }  // namespace
 
+std::optional<KeptGroups::ChunkRange> KeptGroups::decode_range(std::string_view text) {
+    wire::Reader reader(as_bytes(text));
+    std::uint8_t tag = 0;
+    ChunkRange range;
+    reader(tag, range.first, range.end);
+    return reader.done() && tag == kChunkRangeTag ? std::optional(range) : std::nullopt;
+}
+
+std::string KeptGroups::encode_range(ChunkRange range) {
+    std::string text;
+    wire::Writer writer(text);
+    writer(kChunkRangeTag, range.first, range.end);
+    return text;
+}
+
 void KeptGroups::keep(std::string_view group, std::string image, StatusCallback done) {
     if (core_.member == nullptr) return done(broker_closed());
-    std::string name(group);
-    if (group_note(name).size() > cluster::kMaxNoteNameBytes)
+    if (group.size() > cluster::kMaxNameBytes)
         return done(Error{
             Errc::kInvalidArgument,
             fmt::format("cannot persist consumer group: the group id is {} bytes, the limit is {}",
-                        name.size(), cluster::kMaxNoteNameBytes - kGroupNotes.size())});
-    if (image.size() > cluster::kMaxNoteBytes)
+                        group.size(), cluster::kMaxNameBytes)});
+    const std::size_t limit =
+        stores_chunks(core_) ? kMaxGroupMetadataBytes : cluster::kMaxNoteBytes;
+    if (image.size() > limit)
         return done(Error{
             Errc::kTooLarge,
             fmt::format(
                 "cannot persist consumer group '{}': member metadata is {} bytes, the limit is {}",
-                name, image.size(), cluster::kMaxNoteBytes)});
-    const auto found = sending_.find(name);
-    if (found == sending_.end()) return send(name, {std::move(image), {std::move(done)}});
-    found->second.image = std::move(image);
-    found->second.done.push_back(std::move(done));
+                group, image.size(), limit)});
+    enqueue(group, {.replaces = true, .bytes = std::move(image), .done = {std::move(done)}});
 }
 
-void KeptGroups::send(const std::string& group, Waiting next) {
-    const cluster::KeptNote& before = core_.state().note(group_note(group));
-    if (before.text == next.image) {
-        for (const StatusCallback& done : next.done) done({});
-        return;
+void KeptGroups::append(std::string_view group, std::string_view bytes, StatusCallback done) {
+    if (core_.member == nullptr) return done(broker_closed());
+    enqueue(group, {.bytes = std::string(bytes), .done = {std::move(done)}});
+}
+
+void KeptGroups::enqueue(std::string_view group, Write write) {
+    const std::string name(group);
+    const auto [entry, is_idle] = writes_.try_emplace(name);
+    Write& next = entry->second.next;
+    next.replaces = next.replaces || write.replaces;
+    if (write.replaces)
+        next.bytes = std::move(write.bytes);
+    else
+        next.bytes += write.bytes;
+    next.done.push_back(std::move(write.done.front()));
+    if (is_idle) start(name);
+}
+
+void KeptGroups::start(const std::string& group) {
+    Writes& writes = writes_.at(group);
+    const cluster::KeptNote& entry = core_.state().note(group_note(group));
+    writes = {.current = std::move(writes.next), .version = entry.version};
+    Write& write = writes.current;
+    if (write.replaces ? write.bytes == entry.text : write.bytes.empty()) return finish(group, {});
+    if (!write.replaces) {
+        if (entry.text.empty()) return finish(group, coordinator_has_moved(group));
+        if (const std::optional<ChunkRange> range = decode_range(entry.text)) {
+            writes.chunks = *range;
+            return send(group);
+        }
+        write.bytes.insert(0, entry.text);
+        write.replaces = true;
     }
-    sending_[group] = {};
-    core_.member->propose(
-        cluster::SetNotes{{{group_note(group), std::move(next.image), before.version}}},
-        [this, group, done = std::move(next.done)](const Result<cluster::CommandResult>& result) {
-            on_sent(group, done, result);
-        });
+    writes.is_inline = write.bytes.size() <= kMaxInlineImageBytes || !stores_chunks(core_);
+    const std::uint64_t unused = unused_chunk_number(core_.state().data(), group);
+    writes.chunks = {unused, unused};
+    send(group);
 }
 
-// Whoever is answered may keep more.
-void KeptGroups::on_sent(const std::string& group, const std::vector<StatusCallback>& done,
-                         const Result<cluster::CommandResult>& result) {
-    auto waiting = sending_.extract(group);
-    if (!waiting.empty() && !waiting.mapped().done.empty() && core_.member != nullptr)
-        send(group, std::move(waiting.mapped()));
-    const Status status = status_of(group, result);
+// New chunks count only once the group's entry refers to them, which the last of them does in the
+// same command.  Every chunk belongs to a group with an entry, so that expiry can find it.
+void KeptGroups::send(const std::string& group) {
+    Writes& writes = writes_.at(group);
+    const std::string& bytes = writes.current.bytes;
+    std::vector<cluster::Note> notes;
+    if (!writes.is_inline && writes.sent_bytes < bytes.size()) {
+        notes.push_back({chunk_name(chunk_prefix(group), writes.chunks.end++),
+                         bytes.substr(writes.sent_bytes, kGroupChunkBytes), 0});
+        writes.sent_bytes += notes.back().text.size();
+    }
+    const bool has_all_bytes = writes.is_inline || writes.sent_bytes == bytes.size();
+    const bool is_last = has_all_bytes && delete_other_chunks(group, writes.chunks, notes);
+    const bool writes_entry = has_all_bytes || writes.version == 0;
+    if (writes_entry) {
+        std::string text = encode_range({});
+        if (has_all_bytes && (is_last || !bytes.empty()))
+            text = writes.is_inline ? bytes : encode_range(writes.chunks);
+        notes.push_back({group_note(group), std::move(text), writes.version});
+    }
+    auto on_result = [this, group, is_last,
+                      writes_entry](const Result<cluster::CommandResult>& result) {
+        const auto found = writes_.find(group);
+        if (found == writes_.end() || core_.member == nullptr) return;
+        if (found->second.is_fenced) return finish(group, coordinator_has_moved(group));
+        if (is_last || !result || !result->applied())
+            return finish(group, persist_status(group, result));
+        if (writes_entry) found->second.version = result->index;
+        send(group);
+    };
+    core_.member->propose_in_term(core_.member->controller_term(),
+                                  cluster::SetNotes{std::move(notes)}, std::move(on_result));
+}
+
+bool KeptGroups::delete_other_chunks(const std::string& group, ChunkRange kept,
+                                     std::vector<cluster::Note>& notes) const {
+    const auto& all = core_.state().data().notes;
+    const std::string prefix = chunk_prefix(group);
+    std::size_t size_bytes = 0;
+    const auto delete_between = [&](std::uint64_t first, std::uint64_t end) {
+        const auto stop = all.lower_bound(chunk_name(prefix, end));
+        for (auto at = all.lower_bound(chunk_name(prefix, first)); at != stop; ++at) {
+            size_bytes += at->first.size() + sizeof(cluster::Index) * 2;
+            if (size_bytes > kChunkDeletionBytes) return false;
+            notes.push_back({at->first, "", at->second.version});
+        }
+        return true;
+    };
+    return delete_between(0, kept.first) && delete_between(kept.end, UINT64_MAX);
+}
+
+// The callbacks run last, because they may write again.
+void KeptGroups::finish(const std::string& group, const Status& status) {
+    const auto found = writes_.find(group);
+    std::vector<StatusCallback> done = std::move(found->second.current.done);
+    Write& next = found->second.next;
+    // An append after a failed write would leave a gap.
+    if (!status && !next.replaces)
+        for (StatusCallback& each : std::exchange(next.done, {})) done.push_back(std::move(each));
+    if (next.done.empty())
+        writes_.erase(found);
+    else
+        start(group);
     for (const StatusCallback& each : done) each(status);
 }
 
 std::string KeptGroups::find(std::string_view group) const {
-    return core_.member == nullptr ? "" : core_.state().note(group_note(group)).text;
+    if (core_.member == nullptr) return {};
+    const std::string& text = core_.state().note(group_note(group)).text;
+    const std::optional<ChunkRange> range = decode_range(text);
+    if (!range) return text;
+    const std::string prefix = chunk_prefix(group);
+    std::string bytes;
+    for (std::uint64_t number = range->first; number < range->end; ++number) {
+        const std::string& chunk = core_.state().note(chunk_name(prefix, number)).text;
+        if (chunk.empty()) return {};
+        bytes += chunk;
+    }
+    return bytes;
 }
 
-std::vector<std::string> KeptGroups::names() const {
-    return core_.notes_under(kGroupNotes);
+std::optional<std::string> KeptGroups::group_after(std::string_view after) const {
+    if (core_.member == nullptr) return std::nullopt;
+    const auto& notes = core_.state().data().notes;
+    const auto next = notes.upper_bound(group_note(after));
+    if (next == notes.end() || !next->first.starts_with(kGroupNotes)) return std::nullopt;
+    return next->first.substr(kGroupNotes.size());
+}
+
+void KeptGroups::controller_changed() {
+    for (auto& [group, writes] : writes_) {
+        writes.is_fenced = true;
+        for (StatusCallback& done : std::exchange(writes.next, {}).done)
+            writes.current.done.push_back(std::move(done));
+    }
 }
 
 void KeptGroups::close() {
-    for (auto& [group, waiting] : std::exchange(sending_, {}))
-        for (const StatusCallback& done : waiting.done) done(broker_closed());
+    controller_changed();
+    for (const auto& [group, writes] : std::exchange(writes_, {}))
+        for (const StatusCallback& done : writes.current.done) done(broker_closed());
 }
 
 }  // namespace walrus::broker

@@ -1,8 +1,14 @@
-// KeptGroups: who is in which group, as notes of the metadata log, so that members go on when
-// another node coordinates.
+// KeptGroups: persists the metadata of consumer groups in the metadata log, so that their members
+// can continue with another coordinator.
+//
+// A group's metadata is a string of bytes that can be replaced or appended to.  From cluster
+// version 3, a long string is stored in chunks.  The layout is in walrus/spec/consumer_groups.md.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,33 +18,68 @@
 
 namespace walrus::broker {
 
-// On the loop.  `core` outlives it.  While an image is being agreed on, of those that come only the
-// last is sent.  Each says what it replaces: what a former coordinator still sends changes nothing.
+// Used on the event loop.  `core` must outlive it.
+//
+// Each write is atomic, and is durable when its callback reports success.  The writes that arrive
+// while one is in flight are merged into one.  kFenced: the coordinator has changed.  kTooLarge:
+// the metadata exceeds its limit.  After an error, the caller must replace before it appends again.
 class KeptGroups {
 public:
     explicit KeptGroups(Core& core) : core_(core) {}
 
-    // "": nothing needs to be known of the group.  kFenced: another node coordinates it.
+    // Replaces the group's metadata.  An empty `image` deletes it.
     void keep(std::string_view group, std::string image, StatusCallback done);
+    // Appends to the metadata that this coordinator has stored with keep().  Needs cluster version
+    // 3.  With empty `bytes`, it only waits for the earlier writes.
+    void append(std::string_view group, std::string_view bytes, StatusCallback done);
+    // Returns the group's metadata, or "" if there is none.
     std::string find(std::string_view group) const;
-    std::vector<std::string> names() const;
-    // Answers all that waits.
+    // Returns the first group after `after` that has metadata.
+    std::optional<std::string> group_after(std::string_view after) const;
+
+    // Makes all unfinished writes fail, because another coordinator may have loaded their groups.
+    void controller_changed();
+    // Fails all unfinished writes immediately.
     void close();
 
 private:
-    struct Waiting {
-        std::string image;
+    // The chunks [first, end) of a group.
+    struct ChunkRange {
+        std::uint64_t first = 0;
+        std::uint64_t end = 0;
+    };
+    struct Write {
+        bool replaces = false;
+        std::string bytes = {};
         std::vector<StatusCallback> done = {};
     };
-    // Of a group while something of it is being agreed on.
-    using Sending = std::map<std::string, Waiting, std::less<>>;
+    struct Writes {
+        Write current = {};
+        Write next = {};  // Without callbacks if no write waits.
+        bool is_fenced = false;
+        cluster::Index version = 0;  // What the group's entry must have for the next command.
+        ChunkRange chunks = {};      // Those that `current` keeps or has sent.
+        std::size_t sent_bytes = 0;  // Of `current`.
+        bool is_inline = false;      // `current` goes into the group's entry.
+    };
 
-    void send(const std::string& group, Waiting next);
-    void on_sent(const std::string& group, const std::vector<StatusCallback>& done,
-                 const Result<cluster::CommandResult>& result);
+    static std::optional<ChunkRange> decode_range(std::string_view text);
+    static std::string encode_range(ChunkRange range);
+
+    // Merges the write into those that wait, and starts it if none is in flight.
+    void enqueue(std::string_view group, Write write);
+    // Makes the waiting write the current one, and decides where its bytes go.
+    void start(const std::string& group);
+    // Proposes the next command of the current write.
+    void send(const std::string& group);
+    // Adds deletions of the chunks outside `kept`.  Returns false if they did not all fit.
+    bool delete_other_chunks(const std::string& group, ChunkRange kept,
+                             std::vector<cluster::Note>& notes) const;
+    // Reports the result of the current write, and starts the next.
+    void finish(const std::string& group, const Status& status);
 
     Core& core_;
-    Sending sending_;
+    std::map<std::string, Writes, std::less<>> writes_;
 };
 
 }  // namespace walrus::broker

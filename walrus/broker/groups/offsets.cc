@@ -3,10 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <set>
 #include <tuple>
 #include <utility>
 
+#include "walrus/base/log.h"
+#include "walrus/broker/groups/group_types.h"
+#include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
@@ -19,6 +23,7 @@ namespace {
 
 constexpr std::uint64_t kLoadRetryMs = 50;
 constexpr int kTries = 5;
+constexpr std::size_t kOffsetsPerPage = 1'024;
 // Of the clients' metadata in one command; the metadata log takes a few MiB.
 constexpr std::size_t kMaxCommandBytes = 256 << 10;
 
@@ -30,7 +35,8 @@ CommittedOffset committed_of(const cluster::Cursor& cursor) {
     return {.offset = cursor.offset,
             .leader_epoch = static_cast<std::int32_t>(cursor.note.leader_epoch),
             .metadata = cursor.note.metadata,
-            .commit_time_ms = cursor.note.commit_time_ms};
+            .commit_time_ms = cursor.note.commit_time_ms,
+            .expire_time_ms = cursor.expire_time_ms};
 }
 
 Error taken(std::string_view group) {
@@ -85,6 +91,7 @@ void ClusterOffsets::commit(std::string_view group, std::vector<OffsetCommit> of
     if (!is_shared(group)) job->term = core_.member->controller_term();
     std::set<PendingOffsets::Key> superseded;
     std::vector<cluster::CursorCommit> superseding;
+    cluster::GroupOffsetChanges changes{.group = job->group};
     for (auto& [name, partition, committed] : offsets) {
         const cluster::Topic* topic = core_.find(name, partition);
         if (topic != nullptr && committed.metadata.size() <= cluster::kMaxCommitMetadataBytes &&
@@ -96,10 +103,16 @@ void ClusterOffsets::commit(std::string_view group, std::vector<OffsetCommit> of
                                    .note = note_of(committed)});
             continue;
         }
+        const bool fits = committed.metadata.size() <= cluster::kMaxCommitMetadataBytes;
+        if (topic != nullptr && fits && uses_writer(group)) {
+            changes.commits.push_back(
+                {topic->id, committed.offset, note_of(committed), committed.expire_time_ms});
+            continue;
+        }
         ++job->parts_left;
         if (topic == nullptr)
             job->end_part(no_topic(name));
-        else if (committed.metadata.size() > cluster::kMaxCommitMetadataBytes)
+        else if (!fits)
             job->end_part(Error{Errc::kInvalidArgument,
                                 fmt::format("cannot commit an offset of partition {}-{}: its "
                                             "metadata is {} bytes, the limit is {}",
@@ -108,6 +121,8 @@ void ClusterOffsets::commit(std::string_view group, std::vector<OffsetCommit> of
         else
             start({job, topic->id, std::move(committed)});
     }
+    ++job->parts_left;
+    writer_.submit(std::move(changes), [job](Status status) { job->end_part(std::move(status)); });
     if (!superseding.empty()) {
         ++job->parts_left;
         transactions_.supersede_offsets(std::move(superseded), std::move(superseding),
@@ -115,6 +130,10 @@ void ClusterOffsets::commit(std::string_view group, std::vector<OffsetCommit> of
     }
     flush();
     job->end_part();
+}
+
+bool ClusterOffsets::uses_writer(std::string_view group) const {
+    return !is_shared(group) && core_.state().cluster_version() >= cluster::kClusterVersion3;
 }
 
 // Who owns the cursor moves it, together with others; everybody else takes it.
@@ -164,6 +183,12 @@ void ClusterOffsets::on_taken_over(Part part, const Result<cluster::CommandResul
     if (again) return;
     if (!result) return job->end_part(result.error());
     if (result->applied()) return job->end_part();
+    if (result->outcome == Outcome::kLimit && log_limiter_.is_due("groups", core_.loop.now_ms()))
+        log(LogLevel::kWarn,
+            fmt::format("cannot commit an offset of consumer group '{:.200}': {} groups have an "
+                        "offset in the partition, which is the limit below cluster version 3; "
+                        "delete unused groups, or complete the rolling upgrade",
+                        job->group, cluster::kMaxCursorsPerTopic));
     const bool was_taken = result->outcome == Outcome::kStaleVersion;
     job->end_part(was_taken ? taken(job->group)
                             : command_error("cannot commit an offset", result->outcome));
@@ -256,10 +281,7 @@ void ClusterOffsets::forget_group(std::string_view group, StatusCallback done) {
     const std::string consumer(group);
     const auto on_discarded = [this, consumer, done](const Status& status) {
         if (!status || core_.member == nullptr) return done(status ? broker_closed() : status);
-        std::vector<cluster::TopicId> topics;
-        for (const auto& [id, topic] : core_.state().data().topics)
-            if (topic.cursors.contains(consumer)) topics.push_back(id);
-        delete_cursors(consumer, topics, done);
+        delete_cursors(consumer, partitions_of(consumer), done);
     };
     kept_.keep(group, "", [this, consumer, on_discarded](const Status& status) {
         status ? discard_pending(consumer, std::nullopt, on_discarded) : on_discarded(status);
@@ -281,6 +303,27 @@ void ClusterOffsets::forget_offsets(std::string_view group, std::vector<TopicPar
                     });
 }
 
+void ClusterOffsets::expire_offsets(std::string_view group,
+                                    const std::vector<TopicPartition>& places,
+                                    std::function<void(const Result<std::size_t>&)> done) {
+    if (core_.member == nullptr) return done(broker_closed());
+    if (!uses_writer(group) || transactions_.is_loading())
+        return done(Error{Errc::kBusy, "cannot expire offsets: the coordinator is not ready"});
+    cluster::GroupOffsetChanges changes{.group = std::string(group),
+                                        .observed_index = core_.state().applied_index(),
+                                        .guard = group_note(group)};
+    for (const TopicPartition& place : places) {
+        const cluster::Topic* const topic = core_.find(place.topic, place.partition);
+        if (topic != nullptr &&
+            !transactions_.pending_offsets().contains({changes.group, topic->id}))
+            changes.deletions.push_back(topic->id);
+    }
+    const std::size_t count = changes.deletions.size();
+    writer_.submit(std::move(changes), [count, done = std::move(done)](const Status& status) {
+        status ? done(count) : done(status.error());
+    });
+}
+
 void ClusterOffsets::discard_pending(const std::string& group,
                                      const std::optional<std::vector<cluster::TopicId>>& partitions,
                                      const StatusCallback& done) {
@@ -299,6 +342,10 @@ void ClusterOffsets::discard_pending(const std::string& group,
 void ClusterOffsets::delete_cursors(const std::string& group,
                                     const std::vector<cluster::TopicId>& topics,
                                     StatusCallback done) {
+    // The index removes its last partition fastest, so the order is descending.
+    if (uses_writer(group))
+        return writer_.submit({.group = group, .deletions = {topics.rbegin(), topics.rend()}},
+                              std::move(done));
     const auto job = std::make_shared<Job>(Job{group, std::move(done)});
     std::vector<cluster::DeleteCursor> commands;  // Each may change what is looked at here.
     for (const cluster::TopicId id : topics) {
@@ -333,50 +380,98 @@ std::optional<CommittedOffset> ClusterOffsets::committed(std::string_view group,
     return committed_of(cursor->second);
 }
 
+const std::vector<cluster::TopicId>& ClusterOffsets::partitions_of(std::string_view group) const {
+    static const std::vector<cluster::TopicId> kNone;
+    if (core_.member == nullptr) return kNone;
+    const cluster::GroupIndex::Groups& groups = core_.state().data().group_index.groups();
+    const auto found = groups.find(group);
+    return found == groups.end() ? kNone : found->second.partitions;
+}
+
+// A position is a partition id.
+std::optional<std::uint64_t> ClusterOffsets::read_page(std::string_view group,
+                                                       std::uint64_t position,
+                                                       std::vector<OffsetCommit>& page) const {
+    const std::string consumer(group);
+    const std::vector<cluster::TopicId>& partitions = partitions_of(group);
+    auto next = std::ranges::lower_bound(partitions, position);
+    for (std::size_t count = 0; count < kOffsetsPerPage && next != partitions.end(); ++count) {
+        const cluster::Topic* const topic = core_.topic(*next++);
+        if (topic == nullptr) continue;
+        const auto place = parse_cluster_topic(topic->name);
+        const auto cursor = topic->cursors.find(consumer);
+        if (!place || cursor == topic->cursors.end()) continue;
+        page.push_back({std::string(place->topic), place->partition, committed_of(cursor->second)});
+    }
+    return next == partitions.end() ? std::nullopt : std::optional(*next);
+}
+
 std::vector<OffsetCommit> ClusterOffsets::of_group(std::string_view group) const {
     std::vector<OffsetCommit> all;
-    if (core_.member == nullptr) return all;
-    const std::string consumer(group);
-    for (const auto& [name, id] : core_.state().data().topic_ids) {
-        const auto place = parse_cluster_topic(name);
-        const cluster::Topic* topic = core_.topic(id);
-        if (!place || topic == nullptr) continue;
-        const auto cursor = topic->cursors.find(consumer);
-        if (cursor == topic->cursors.end()) continue;
-        all.push_back({std::string(place->topic), place->partition, committed_of(cursor->second)});
-    }
-    // By the cluster's names "t", "t-b", "t/1": not the order of topic and partition.
-    std::ranges::sort(all, [](const OffsetCommit& a, const OffsetCommit& b) {
+    all.reserve(partitions_of(group).size());
+    for (std::optional<std::uint64_t> position = 0; position;)
+        position = read_page(group, *position, all);
+    const auto is_before = [](const OffsetCommit& a, const OffsetCommit& b) {
         return std::tie(a.topic, a.partition) < std::tie(b.topic, b.partition);
-    });
+    };
+    if (!std::ranges::is_sorted(all, is_before)) std::ranges::sort(all, is_before);
     return all;
 }
 
+bool ClusterOffsets::has_offsets(std::string_view group) const {
+    return std::ranges::any_of(partitions_of(group),
+                               [&](cluster::TopicId id) { return core_.topic(id) != nullptr; });
+}
+
+std::uint64_t ClusterOffsets::offset_count() const {
+    return core_.member == nullptr ? 0 : core_.state().data().group_index.offset_count();
+}
+
 std::vector<std::string> ClusterOffsets::groups() const {
-    std::set<std::string> names;
-    if (core_.member != nullptr)
-        for (const auto& [id, topic] : core_.state().data().topics)
-            for (const auto& [consumer, cursor] : topic.cursors) names.insert(consumer);
-    return {names.begin(), names.end()};
+    std::vector<std::string> names;
+    if (core_.member == nullptr) return names;
+    for (const auto& [name, entry] : core_.state().data().group_index.groups())
+        if (has_offsets(name)) names.push_back(name);
+    return names;
+}
+
+std::optional<std::string> ClusterOffsets::group_after(std::string_view after) const {
+    if (core_.member == nullptr) return std::nullopt;
+    std::optional<std::string> first = kept_.group_after(after);
+    lower_to_next_key(first, core_.state().data().group_index.groups(), after);
+    return first;
+}
+
+OffsetStoreFeatures ClusterOffsets::features() const {
+    if (core_.member == nullptr || core_.state().cluster_version() < cluster::kClusterVersion3)
+        return {};
+    return {.has_large_groups = true,
+            .can_expire = true,
+            .expires_by_default =
+                cluster::cluster_origin(core_.state().data()) >= cluster::kClusterVersion3};
 }
 
 bool ClusterOffsets::has_pending_offsets(std::string_view group) const {
     return !transactions_.pending_offsets().partitions_of(std::string(group)).empty();
 }
 
+// `at` is the position of the group's next page, or 0 after its last, followed by the group id.
 bool ClusterOffsets::next_offsets(std::optional<std::string>& at,
                                   std::vector<GroupOffset>& all) const {
     if (core_.member == nullptr) return false;
-    const auto& ids = core_.state().data().topic_ids;
-    const auto next = at ? ids.upper_bound(*at) : ids.begin();
-    if (next == ids.end()) return false;
-    at = next->first;
-    const auto place = parse_cluster_topic(next->first);
-    const cluster::Topic* topic = core_.topic(next->second);
-    if (!place || topic == nullptr) return true;
-    for (const auto& [consumer, cursor] : topic->cursors)
-        all.push_back(
-            {consumer, {std::string(place->topic), place->partition, committed_of(cursor)}});
+    const std::uint64_t position = at ? load_le<std::uint64_t>(as_bytes(*at).data()) : 0;
+    std::string group = at ? at->substr(sizeof position) : "";
+    if (position == 0) {
+        const cluster::GroupIndex::Groups& groups = core_.state().data().group_index.groups();
+        const auto next = at ? groups.upper_bound(group) : groups.begin();
+        if (next == groups.end()) return false;
+        group = next->first;
+    }
+    std::vector<OffsetCommit> page;
+    std::array<std::byte, sizeof position> next_position = {};
+    store_le(next_position.data(), read_page(group, position, page).value_or(0));
+    at = std::string(as_text(next_position)) + group;
+    for (OffsetCommit& offset : page) all.push_back({group, std::move(offset)});
     return true;
 }
 
@@ -394,6 +489,9 @@ Status ClusterOffsets::coordinates() const {
 void ClusterOffsets::controller_changed() {
     ++reign_;
     loaded_ = false;
+    kept_.controller_changed();
+    // A commit that was proposed later could replace what the next coordinator has committed.
+    writer_.fail_queued({Errc::kFenced, "cannot change offsets: the coordinator has changed"});
     if (core_.member != nullptr && core_.member->controller() == core_.self()) load();
 }
 
@@ -416,6 +514,7 @@ void ClusterOffsets::load() {
 void ClusterOffsets::close() {
     ++reign_;
     kept_.close();
+    writer_.fail_queued(broker_closed());
     for (Part& part : std::exchange(waiting_, {})) part.job->end_part(broker_closed());
     for (auto& [cursor, behind] : std::exchange(taking_, {}))
         for (Part& part : behind) part.job->end_part(broker_closed());

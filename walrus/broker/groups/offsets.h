@@ -1,6 +1,9 @@
 // ClusterOffsets: what groups have read, as cursors of the metadata log; the group's name is the
 // cursor's consumer.
 //
+// From cluster version 3, the OffsetWriter changes the offsets of consumer groups.  The rest of
+// this comment describes the shared cursor, and consumer groups below that version.
+//
 // A cursor belongs to one incarnation of one node.  A group's commit takes it, whoever had it, and
 // may be of any offset, as its client sent it; the shared cursor (group "") is taken by acquire()
 // alone and a commit fails when it is another's, so that a record is never given out twice. Commits
@@ -20,6 +23,8 @@
 #include "walrus/broker/broker.h"
 #include "walrus/broker/core.h"
 #include "walrus/broker/groups/kept_groups.h"
+#include "walrus/broker/groups/offset_writer.h"
+#include "walrus/net/seldom.h"
 
 namespace walrus::broker {
 
@@ -32,7 +37,7 @@ namespace walrus::broker {
 class ClusterOffsets final : public OffsetStore {
 public:
     ClusterOffsets(Core& core, TransactionCoordinator& transactions)
-        : core_(core), transactions_(transactions), kept_(core) {}
+        : core_(core), transactions_(transactions), kept_(core), writer_(core) {}
     ~ClusterOffsets() override;
 
     void commit(std::string_view group, std::vector<OffsetCommit> offsets,
@@ -40,20 +45,31 @@ public:
     std::optional<CommittedOffset> committed(std::string_view group, std::string_view topic,
                                              std::int32_t partition) const override;
     std::vector<OffsetCommit> of_group(std::string_view group) const override;
+    std::optional<std::uint64_t> read_page(std::string_view group, std::uint64_t position,
+                                           std::vector<OffsetCommit>& page) const override;
+    bool has_offsets(std::string_view group) const override;
+    std::uint64_t offset_count() const override;
     std::vector<std::string> groups() const override;
+    std::optional<std::string> group_after(std::string_view after) const override;
     bool has_pending_offsets(std::string_view group) const override;
-    // A partition is a piece.
+    // A page of one group is a piece.
     bool next_offsets(std::optional<std::string>& at, std::vector<GroupOffset>& all) const override;
     void forget_group(std::string_view group, StatusCallback done) override;
     void forget_offsets(std::string_view group, std::vector<TopicPartition> places,
                         StatusCallback done) override;
+    void expire_offsets(std::string_view group, const std::vector<TopicPartition>& places,
+                        std::function<void(const Result<std::size_t>&)> done) override;
+    OffsetStoreFeatures features() const override;
     void acquire(std::string_view group, std::string_view topic, std::int32_t partition,
                  StatusCallback done) override;
     void keep_group(std::string_view group, std::string image, StatusCallback done) override {
         kept_.keep(group, std::move(image), std::move(done));
     }
     std::string kept_group(std::string_view group) const override { return kept_.find(group); }
-    std::vector<std::string> kept_groups() const override { return kept_.names(); }
+    void append_group(std::string_view group, std::string_view bytes,
+                      StatusCallback done) override {
+        kept_.append(group, bytes, std::move(done));
+    }
     Status coordinates() const override;
 
     // This node leads the metadata log, or no longer.
@@ -70,6 +86,10 @@ private:
         int tries = 0;
     };
 
+    // Returns true if the OffsetWriter changes the offsets of this group.
+    bool uses_writer(std::string_view group) const;
+    // Returns the partitions that the index lists for the group.  Some may have been deleted.
+    const std::vector<cluster::TopicId>& partitions_of(std::string_view group) const;
     void start(Part part);
     void take_over(Part part, const cluster::Cursor* found);
     void on_taken_over(Part part, const Result<cluster::CommandResult>& result);
@@ -86,6 +106,8 @@ private:
     Core& core_;
     TransactionCoordinator& transactions_;
     KeptGroups kept_;
+    OffsetWriter writer_;
+    net::Seldom log_limiter_;
     std::deque<Part> waiting_;  // To be agreed on.
     // Cursors that are being taken, and what is to be committed to them behind that, in its order.
     std::map<std::pair<cluster::TopicId, std::string>, std::deque<Part>> taking_;

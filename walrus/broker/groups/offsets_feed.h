@@ -2,7 +2,8 @@
 // that read it there.
 //
 // The metadata has the offsets; this only shows them.  The leader of the topic's partition 0 writes
-// what has changed once a second, and everything when it begins to lead.
+// what has changed once a second, and everything when it begins to lead.  It visits the groups in
+// slices, and reads the offsets only of groups that have changed.
 #pragma once
 
 #include <map>
@@ -20,17 +21,29 @@ public:
     void wait();
 
 private:
-    using Entries = std::map<std::string, std::string>;  // Keys and values of records.
+    // What has been written, or waits in `unsent_`, for one group.
+    struct Known {
+        // The group's entry in the index as of the last comparison.
+        cluster::Index changed = 0;
+        std::size_t partitions = 0;
+        std::map<std::string, std::size_t> value_hashes = {};  // By the key of the record.
+    };
 
+    // Compares the next slice of groups with what is known about them.
     void look();
+    // Frees a slice of `known_` on a broker that no longer leads the partition.
+    void forget();
+    // Queues a record for each changed or deleted offset of the group.  Returns the offsets read.
+    std::size_t compare(const std::string& group, Known& known);
     void send();
 
     Core& core_;
     const OffsetStore& offsets_;
     const std::weak_ptr<ClusterPartition> partition_;
-    cluster::Index seen_ = 0;
-    Entries known_;   // As of seen_.
-    Entries unsent_;  // "": it was deleted.
+    std::string group_;  // The group that the round has reached, or "" between rounds.
+    bool is_forgetting_ = false;
+    std::map<std::string, Known> known_;
+    std::map<std::string, std::string> unsent_;  // Values by key.  "" is a tombstone.
 };
 
 }  // namespace walrus::broker

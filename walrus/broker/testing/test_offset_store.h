@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "walrus/broker/broker.h"
+#include "walrus/broker/groups/group_types.h"
 #include "walrus/broker/upgrade/group_offsets.h"
 #include "walrus/net/loop.h"
 
@@ -67,6 +68,7 @@ public:
         write(std::move(record), std::move(done));
     }
     void keep_group(std::string_view group, std::string image, StatusCallback done) override {
+        written_bytes += image.size();
         write({.kind = OffsetRecordKind::kImage,
                .name = std::string(group),
                .image = std::move(image)},
@@ -75,11 +77,40 @@ public:
     std::string kept_group(std::string_view group) const override {
         return offsets_->images.contains(group) ? offsets_->images.find(group)->second : "";
     }
-    std::vector<std::string> kept_groups() const override {
-        std::vector<std::string> names;
-        for (const auto& [name, image] : offsets_->images) names.push_back(name);
-        return names;
+    void append_group(std::string_view group, std::string_view bytes,
+                      StatusCallback done) override {
+        written_bytes += bytes.size();
+        loop_.post([offsets = offsets_, group = std::string(group), bytes = std::string(bytes),
+                    done = std::move(done)] {
+            if (!bytes.empty()) offsets->images.at(group) += bytes;
+            done({});
+        });
     }
+    std::optional<std::uint64_t> read_page(std::string_view group, std::uint64_t /*position*/,
+                                           std::vector<OffsetCommit>& page) const override {
+        for (OffsetCommit& offset : of_group(group)) page.push_back(std::move(offset));
+        return std::nullopt;
+    }
+    bool has_offsets(std::string_view group) const override {
+        return offsets_->groups.contains(group);
+    }
+    std::uint64_t offset_count() const override {
+        std::uint64_t count = 0;
+        for (const auto& [name, positions] : offsets_->groups) count += positions.size();
+        return count;
+    }
+    std::optional<std::string> group_after(std::string_view after) const override {
+        std::optional<std::string> first;
+        lower_to_next_key(first, offsets_->groups, after);
+        lower_to_next_key(first, offsets_->images, after);
+        return first;
+    }
+    void expire_offsets(std::string_view group, const std::vector<TopicPartition>& places,
+                        std::function<void(const Result<std::size_t>&)> done) override {
+        forget_offsets(group, places,
+                       [done, count = places.size()](const Status&) { done(count); });
+    }
+    OffsetStoreFeatures features() const override { return supported; }
     void acquire(std::string_view /*group*/, std::string_view /*topic*/, std::int32_t /*partition*/,
                  StatusCallback done) override {
         done({});
@@ -88,7 +119,9 @@ public:
 
     Status commit_status = {};  // An error makes every commit fail.
     Status coordinator_status = {};
+    OffsetStoreFeatures supported = {true, true, true};
     int commit_calls = 0;
+    std::size_t written_bytes = 0;  // Of group metadata.
 
 private:
     void write(OffsetRecord record, StatusCallback done) {

@@ -85,7 +85,7 @@ public:
     bool gather() override { return survey_.gather(); }
     Result<std::string> write() override {
         JsonList groups("groups");
-        const std::vector<broker::GroupOffset> all = survey_.take_offsets();
+        const std::deque<broker::GroupOffset> all = survey_.take_offsets();
         for (std::size_t at = 0; at < all.size();) {
             const std::string& group = all[at].group;
             Json offsets = Json::array();

@@ -8,9 +8,11 @@
 #include <vector>
 
 #include "walrus/base/version.h"
+#include "walrus/broker/groups/groups.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/node/admin/admin_documents.h"
 #include "walrus/node/admin/exposition.h"
+#include "walrus/node/admin/group_metrics.h"
 #include "walrus/node/admin/limit_usage.h"
 #include "walrus/node/admin/log_metrics.h"
 #include "walrus/node/admin/survey.h"
@@ -275,6 +277,7 @@ public:
         add_limit_metrics(limit_usage(source_), head_);
         add_produce(source_.broker->counters(), head_);
         add_transactions(*source_.broker, head_);
+        if (source_.groups != nullptr) add_group_coordinator(source_.groups->stats(), head_);
         add_logs(source_.cluster->logs(), head_);
         if (source_.syncs != nullptr) add_syncs(source_.syncs->totals(), middle_);
         add_listeners(source_, tail_);

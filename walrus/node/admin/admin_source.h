@@ -16,6 +16,10 @@
 #include "walrus/node/disk_watch.h"
 #include "walrus/node/text/text_handler.h"
 
+namespace walrus::broker {
+class GroupCoordinator;
+}  // namespace walrus::broker
+
 namespace walrus::node {
 
 class MemoryManager;
@@ -35,6 +39,7 @@ struct AdminSource {
     std::function<std::string()> not_ready = {};  // The reason, or "".
     std::function<const DiskWatch&()> disk = {};  // As it is now.
     const broker::OffsetStore* offsets = nullptr;
+    const broker::GroupCoordinator* groups = nullptr;
     const TextService* text = nullptr;
     const broker::SyncTimes* syncs = nullptr;
     const net::ServerTls* client_tls = nullptr;

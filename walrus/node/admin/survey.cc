@@ -1,6 +1,7 @@
 #include "walrus/node/admin/survey.h"
 
 #include <algorithm>
+#include <iterator>
 #include <tuple>
 #include <utility>
 
@@ -24,12 +25,11 @@ bool Survey::gather() {
 }
 
 bool Survey::gather_offsets() {
-    const std::size_t enough = offsets_.size() + kPerTurn;
-    for (std::size_t pieces = 0; pieces < kPerTurn && offsets_.size() < enough; ++pieces)
-        if (!store_.next_offsets(offsets_at_, offsets_)) {
-            has_offsets_ = true;
-            break;
-        }
+    std::vector<broker::GroupOffset> slice;
+    for (std::size_t pieces = 0; pieces < kPerTurn && slice.size() < kPerTurn && !has_offsets_;
+         ++pieces)
+        has_offsets_ = !store_.next_offsets(offsets_at_, slice);
+    std::ranges::move(slice, std::back_inserter(offsets_));
     return true;
 }
 
@@ -50,11 +50,11 @@ bool Survey::gather_partitions() {
     return false;
 }
 
-std::vector<broker::GroupOffset> Survey::take_offsets() {
+std::deque<broker::GroupOffset> Survey::take_offsets() {
     const auto key = [](const broker::GroupOffset& offset) {
         return std::tie(offset.group, offset.commit.topic, offset.commit.partition);
     };
-    std::ranges::sort(offsets_, [&](const auto& a, const auto& b) { return key(a) < key(b); });
+    if (!std::ranges::is_sorted(offsets_, {}, key)) std::ranges::sort(offsets_, {}, key);
     return std::move(offsets_);
 }
 

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,7 +30,7 @@ public:
     // --- then, on any thread ---
     const std::vector<Topic>& topics() const { return topics_; }  // By name.
     // By group, topic and partition.
-    std::vector<broker::GroupOffset> take_offsets();
+    std::deque<broker::GroupOffset> take_offsets();
     // Null: it is not there any more.
     const broker::PartitionInfo* find(std::string_view topic, std::int32_t partition) const;
 
@@ -39,9 +40,9 @@ private:
 
     const broker::Broker& broker_;
     const broker::OffsetStore& store_;
-    std::vector<broker::GroupOffset> offsets_;
-    std::optional<std::string> offsets_at_;  // What next_offsets() wants to know.
-    bool has_offsets_ = false;               // All of them.
+    std::deque<broker::GroupOffset> offsets_;  // A vector would block the loop when it grows.
+    std::optional<std::string> offsets_at_;    // What next_offsets() wants to know.
+    bool has_offsets_ = false;                 // All of them.
     std::vector<Topic> topics_;
     bool has_names_ = false;
     std::size_t next_ = 0;  // The topic whose partitions are gathered.

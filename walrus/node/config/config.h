@@ -59,6 +59,14 @@ struct Config {
     std::uint32_t default_partitions = 1;
     std::uint64_t group_min_session_timeout_ms = 6'000;
     std::uint64_t group_max_session_timeout_ms = 1'800'000;
+    std::uint64_t group_initial_rebalance_delay_ms = 100;
+    std::uint32_t group_max_size = INT32_MAX;
+    std::uint32_t group_consumer_max_size = INT32_MAX;
+    std::uint64_t group_max_member_bytes = 1 << 20;
+    std::uint32_t max_active_groups = 100'000;
+    std::uint32_t offset_metadata_max_bytes = 4'096;
+    std::uint32_t offsets_retention_minutes = 0;            // 0: the cluster's origin decides.
+    std::uint64_t offsets_retention_check_interval_ms = 0;  // 0: see the setting's help.
     std::uint64_t transaction_max_timeout_ms = 900'000;
     std::uint64_t transactional_id_expiration_ms = 604'800'000;
     std::uint64_t max_transactional_ids = 2'000'000;

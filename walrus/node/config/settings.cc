@@ -6,6 +6,7 @@
 
 #include "walrus/base/amount.h"
 #include "walrus/node/config/config.h"
+#include "walrus/node/config/group_settings.h"
 #include "walrus/node/config/setting_kinds.h"
 #include "walrus/node/memory/memory_limit.h"
 
@@ -339,14 +340,6 @@ std::vector<Setting> topic_settings() {
 
 std::vector<Setting> coordinator_settings() {
     return {
-        number<&C::group_min_session_timeout_ms, 1, kDayMs>(
-            "group_min_session_timeout_ms",
-            "Minimum session.timeout.ms that a consumer may request, in milliseconds (Kafka: "
-            "group.min.session.timeout.ms)."),
-        number<&C::group_max_session_timeout_ms, 1, kDayMs>(
-            "group_max_session_timeout_ms",
-            "Maximum session.timeout.ms that a consumer may request, in milliseconds (Kafka: "
-            "group.max.session.timeout.ms)."),
         number<&C::transaction_max_timeout_ms, 1, kMaxInt32>(
             "transaction_max_timeout_ms",
             "Maximum transaction.timeout.ms that a producer may request, in milliseconds (Kafka: "
@@ -496,7 +489,8 @@ std::vector<Setting> make_settings() {
     add("TLS for clients", client_tls_settings());
     add("Authentication and authorization", authentication_settings());
     add("Topics", topic_settings());
-    add("Consumer groups and transactions", coordinator_settings());
+    add("Consumer groups", group_settings());
+    add("Transactions", coordinator_settings());
     add("Storage", storage_settings());
     add("Cluster", cluster_settings());
     add("TLS between brokers", peer_tls_settings());

@@ -69,6 +69,15 @@ std::vector<broker::ConfigEntry> configs_of_broker(const Context& context) {
     if (log && std::ranges::count(all, name, &broker::ConfigEntry::name) == 0)
         all.push_back(
             {name, std::to_string(std::min<std::size_t>(3, log->addresses.size())), true});
+    const broker::GroupOptions& groups = context.options.groups;
+    if (groups.offsets_retention_check_interval_ms == 0) return all;
+    // Kafka has no value for "never", so its users set the largest one.
+    const auto retention_ms = context.groups.stats().offsets_retention_ms;
+    all.push_back({"offsets.retention.check.interval.ms",
+                   std::to_string(groups.offsets_retention_check_interval_ms)});
+    all.push_back({"offsets.retention.minutes",
+                   std::to_string(retention_ms ? *retention_ms / 60'000 : INT32_MAX),
+                   groups.offsets_retention_ms == 0});
     return all;
 }
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 
+#include "walrus/node/kafka/groups/group_list_response.h"
 #include "walrus/node/kafka/kept_configs.h"
 #include "walrus/node/kafka/name_pattern.h"
 #include "walrus/node/kafka/requests.h"
@@ -22,10 +23,14 @@ std::vector<Topic> by_topic(const broker::PartitionIds& parts) {
     return topics;
 }
 
-broker::TopicView view_of(const broker::Broker& broker, const Asker& asker) {
+broker::TopicView view_of(const Context& context, const Asker& asker, const Client& client) {
+    const broker::Broker& broker = context.broker;
     const auto shape = [&broker](const std::string& name) {
+        // Doubles the step up to the first missing partition, and then halves it.
         std::int32_t count = 0;
-        for (std::int32_t step = 1 << 16; step > 0; step /= 2)
+        std::int32_t step = 1;
+        for (; broker.find(name, count + step - 1) != nullptr; step *= 2) count += step;
+        for (step /= 2; step > 0; step /= 2)
             if (broker.find(name, count + step - 1) != nullptr) count += step;
         return broker::TopicShape{broker.topic_uuid(name), static_cast<std::uint32_t>(count)};
     };
@@ -37,7 +42,9 @@ broker::TopicView view_of(const broker::Broker& broker, const Asker& asker) {
         });
         return names;
     };
-    return {shape, matching};
+    // ACLs can depend on both the principal and the host.
+    const bool has_acls = context.guard != nullptr && context.guard->rules() != nullptr;
+    return {shape, matching, has_acls ? client.host + " " + asker.principal() : ""};
 }
 
 ConsumerGroupHeartbeatResponse response_to(const broker::ConsumerAnswer& answer, GroupTimes times) {
@@ -49,6 +56,10 @@ ConsumerGroupHeartbeatResponse response_to(const broker::ConsumerAnswer& answer,
     if (answer.error == ErrorCode::kUnsupportedAssignor)
         response.error_message =
             "unsupported assignor: group.remote.assignor must be 'uniform' or 'range'";
+    if (answer.error == ErrorCode::kGroupMaxSizeReached)
+        response.error_message =
+            "cannot join: the group has reached group_consumer_max_size or the size limit of its "
+            "metadata; the coordinator's server log has the numbers";
     if (answer.error != ErrorCode::kNone) return response;
     response.member_id = answer.member_id;
     response.member_epoch = answer.epoch;
@@ -57,20 +68,10 @@ ConsumerGroupHeartbeatResponse response_to(const broker::ConsumerAnswer& answer,
     return response;
 }
 
-DescribedConsumerGroup describe_consumers(const Context& context, const Asker& asker,
-                                          const std::string& name) {
-    if (!asker.may(Operation::kDescribe, Resource::kGroup, name))
-        return {ErrorCode::kGroupAuthorizationFailed};
-    if (const ErrorCode error = context.groups.refusal(); error != ErrorCode::kNone) return {error};
-    const broker::ConsumerGroup* const group = context.groups.consumer_group(name);
-    if (group == nullptr)
-        return {ErrorCode::kGroupIdNotFound,
-                "the consumer group does not exist, or does not use group.protocol=consumer"};
+// Members with the same subscription share the encoding of its topics.
+void write_consumers(const broker::ConsumerGroup& group, ReplyBuilder& out) {
     std::map<Uuid, std::string> names;
-    for (const auto& [topic, shape] : group->topics()) {
-        if (!asker.sees(Resource::kTopic, topic)) return {ErrorCode::kTopicAuthorizationFailed};
-        names[shape.id] = topic;
-    }
+    for (const auto& [topic, shape] : group.topics()) names[shape.id] = topic;
     const auto named = [&](const broker::PartitionIds& parts) {
         NamedHeldTopics held{by_topic<NamedHeldTopic>(parts)};
         std::erase_if(held.topics,
@@ -78,18 +79,53 @@ DescribedConsumerGroup describe_consumers(const Context& context, const Asker& a
         for (NamedHeldTopic& topic : held.topics) topic.name = names[topic.id];
         return held;
     };
-    const auto epoch = static_cast<std::int32_t>(group->epoch());
-    DescribedConsumerGroup out{.state = std::string(broker::group_state_name(group->state())),
-                               .group_epoch = epoch,
-                               .assignment_epoch = epoch,
-                               .assignor = std::string(group->assignor())};
-    for (const auto& [id, member] : group->members())
-        out.members.push_back({id, member.instance_id, member.rack,
-                               member.is_away ? broker::ConsumerHeartbeat::kWillBeBack
-                                              : static_cast<std::int32_t>(member.epoch),
-                               member.client_id, member.client_host, member.topics, member.pattern,
-                               named(member.assigned), named(member.target)});
-    return out;
+    std::map<std::uint64_t, broker::SharedBytes> topic_lists;
+    out.write_length(group.members().size());
+    for (const auto& [id, member] : group.members()) {
+        const std::int32_t epoch = member.is_away ? broker::ConsumerHeartbeat::kWillBeBack
+                                                  : static_cast<std::int32_t>(member.epoch);
+        const DescribedConsumer described{.member_id = id,
+                                          .instance_id = member.instance_id,
+                                          .rack_id = member.rack,
+                                          .member_epoch = epoch,
+                                          .client_id = member.client_id,
+                                          .client_host = member.client_host,
+                                          .pattern = member.subscription->pattern,
+                                          .assignment = named(member.assigned),
+                                          .target = named(member.target)};
+        broker::SharedBytes& topics = topic_lists[member.subscription->number];
+        if (topics == nullptr) topics = out.encode(member.subscription->topics);
+        out.write_replacing(described, described.topics, [&] { out.write_shared(topics); });
+    }
+}
+
+void describe_consumers(const std::string& name, bool includes_operations,
+                        GroupListResponse<ConsumerGroupDescribeResponse>& list) {
+    const Asker& asker = list.call().asker;
+    DescribedConsumerGroup described{.error = list.context().groups.refusal(), .group_id = name};
+    if (list.is_full()) described.error = ErrorCode::kInvalidRequest;
+    if (!asker.may(Operation::kDescribe, Resource::kGroup, name))
+        described.error = ErrorCode::kGroupAuthorizationFailed;
+    if (includes_operations)
+        described.authorized_operations = asker.operations_on(Resource::kGroup, name);
+    ReplyBuilder& out = list.add();
+    if (described.error != ErrorCode::kNone) return out.write(described);
+    const broker::ConsumerGroup* const group = list.context().groups.consumer_group(name);
+    if (group == nullptr) {
+        described.error = ErrorCode::kGroupIdNotFound;
+        described.error_message =
+            "the consumer group does not exist, or does not use group.protocol=consumer";
+        return out.write(described);
+    }
+    const auto sees = [&](const auto& topic) { return asker.sees(Resource::kTopic, topic.first); };
+    if (!std::ranges::all_of(group->topics(), sees)) {
+        described.error = ErrorCode::kTopicAuthorizationFailed;
+        return out.write(described);
+    }
+    described.state = broker::group_state_name(group->state());
+    described.group_epoch = described.assignment_epoch = static_cast<std::int32_t>(group->epoch());
+    described.assignor = group->assignor();
+    out.write_replacing(described, described.members, [&] { write_consumers(*group, out); });
 }
 
 }  // namespace
@@ -124,7 +160,7 @@ void handle(const Context& context, const Client& client, ConsumerGroupHeartbeat
         for (const HeldTopic& topic : *request.owned)
             for (const std::int32_t index : topic.partitions) beat.owned->emplace(topic.id, index);
     }
-    const broker::TopicView view = view_of(context.broker, call.asker);
+    const broker::TopicView view = view_of(context, call.asker, client);
     const GroupTimes times = group_times(context.broker, beat.who.group);
     beat.session_ms = times.session_ms;
     context.groups.heartbeat(
@@ -135,17 +171,15 @@ void handle(const Context& context, const Client& client, ConsumerGroupHeartbeat
 }
 
 void handle(const Context& context, ConsumerGroupDescribeRequest request, Call call) {
-    ConsumerGroupDescribeResponse response;
-    std::set<std::string_view> seen;
-    for (const std::string& name : request.group_ids) {
-        if (!seen.insert(name).second) continue;
-        response.groups.push_back(describe_consumers(context, call.asker, name));
-        response.groups.back().group_id = name;
-        if (request.include_authorized_operations)
-            response.groups.back().authorized_operations =
-                call.asker.operations_on(Resource::kGroup, name);
-    }
-    call.answer(response);
+    using List = GroupListResponse<ConsumerGroupDescribeResponse>;
+    auto step = [request = std::move(request), next = std::size_t{0},
+                 seen = std::set<std::string>()](List& list) mutable {
+        if (next == request.group_ids.size()) return false;
+        const auto [name, is_new] = seen.insert(std::move(request.group_ids[next++]));
+        if (is_new) describe_consumers(*name, request.include_authorized_operations, list);
+        return true;
+    };
+    List::respond(context, std::move(call), std::move(step));
 }
 
 }  // namespace walrus::node::kafka

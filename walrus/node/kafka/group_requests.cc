@@ -1,14 +1,11 @@
-// JoinGroup, SyncGroup, Heartbeat, LeaveGroup, OffsetCommit, OffsetFetch, DeleteGroups and the two
-// that look at groups.
+// JoinGroup, SyncGroup, Heartbeat, LeaveGroup, OffsetCommit, OffsetFetch and OffsetDelete.
 #include <algorithm>
-#include <cctype>
-#include <set>
 
 #include "walrus/base/defect.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/node/kafka/commits.h"
+#include "walrus/node/kafka/groups/group_list_response.h"
 #include "walrus/node/kafka/requests.h"
-#include "walrus/node/kafka/waiting_answer.h"
 
 namespace walrus::node::kafka {
 
@@ -16,8 +13,6 @@ using namespace protocol::kafka;
 
 namespace {
 
-// An answer that describes groups ends here: their members' metadata may be large.
-constexpr std::size_t kMaxDescribedBytes = 64 << 20;
 // From this version on a member is given an id before it joins.
 constexpr std::int16_t kMemberIdFirst = 4;
 // From this version on several members leave at once, perhaps taken out by an operator.
@@ -26,8 +21,8 @@ constexpr std::int16_t kLeavesByMember = 3;
 constexpr std::int16_t kSkipsAssignment = 9;
 // From this version on one request may be about several groups.
 constexpr std::int16_t kOffsetsOfGroups = 8;
-// From this version on a group that is not known is an error.
-constexpr std::int16_t kUnknownGroupIsError = 6;
+// The retention time with which OffsetCommit asks for the broker's default.
+constexpr std::int64_t kDefaultRetentionTime = -1;
 
 std::string text(Bytes bytes) {
     return std::string(as_text(bytes));
@@ -37,46 +32,25 @@ std::uint64_t milliseconds(std::int32_t value) {
     return value < 0 ? 0 : static_cast<std::uint64_t>(value);
 }
 
-DescribedGroup described(const broker::GroupDescription& group) {
-    DescribedGroup out{.group_id = group.group,
-                       .state = std::string(broker::group_state_name(group.state)),
-                       .protocol_type = group.protocol_type,
-                       .protocol_data = group.protocol};
-    for (const broker::MemberDescription& member : group.members)
-        out.members.push_back({.member_id = member.member_id,
-                               .group_instance_id = member.instance_id,
-                               .client_id = member.client_id,
-                               .client_host = member.client_host,
-                               .metadata = as_bytes(member.metadata),
-                               .assignment = as_bytes(member.assignment)});
-    return out;
-}
-
-// Kafka does not care how a filter's words are written.
-bool passes(const std::vector<std::string>& filter, std::string_view word) {
-    const auto same = [](char a, char b) {
-        return std::tolower(static_cast<unsigned char>(a)) ==
-               std::tolower(static_cast<unsigned char>(b));
-    };
-    return filter.empty() || std::ranges::any_of(filter, [&](const std::string& wanted) {
-               return std::ranges::equal(wanted, word, same);
-           });
-}
-
-std::size_t size_of(const broker::GroupDescription& group) {
-    std::size_t size = 0;
-    for (const broker::MemberDescription& member : group.members)
-        size += member.metadata.size() + member.assignment.size() + member.member_id.size();
-    return size;
-}
-
 // As a member of it.
 bool may_use(const Call& call, std::string_view group) {
     return call.asker.may(Operation::kRead, Resource::kGroup, group);
 }
 
-bool may_list(const Asker& asker, std::string_view group) {
-    return asker.sees(Resource::kCluster) || asker.sees(Resource::kGroup, group);
+// The leader's response has the metadata of all members, whose topic lists are not copied.
+void send_join_response(JoinGroupResponse response,
+                        const std::vector<broker::JoinedMember>& members, Call& call) {
+    response.throttle_time_ms = call.report_throttle_ms();
+    ReplyBuilder out(JoinGroupResponse::kKey, call.version);
+    out.write_replacing(response, response.members, [&] {
+        out.write_length(members.size());
+        for (const broker::JoinedMember& member : members) {
+            const JoinGroupMember joined{member.member_id, member.instance_id};
+            out.write_replacing(joined, joined.metadata,
+                                [&] { out.write_bytes(member.metadata_prefix, member.metadata); });
+        }
+    });
+    out.send(call);
 }
 
 }  // namespace
@@ -108,10 +82,7 @@ void handle(const Context& context, const Client& client, JoinGroupRequest reque
                                    .leader = std::move(joined.leader),
                                    .skip_assignment = joined.skip_assignment,
                                    .member_id = std::move(joined.member_id)};
-        for (const broker::JoinedMember& member : joined.members)
-            response.members.push_back(
-                {member.member_id, member.instance_id, as_bytes(member.metadata)});
-        call->answer(response);
+        send_join_response(std::move(response), joined.members, *call);
     });
 }
 
@@ -163,6 +134,11 @@ void handle(const Context& context, OffsetCommitRequest request, Call call) {
     const ErrorCode refusal = may_commit ? ErrorCode::kNone : ErrorCode::kGroupAuthorizationFailed;
     auto offsets = check_offsets(context, call.asker, refusal, request.topics, response.topics);
     if (!may_commit) return call.answer(response);
+    if (request.retention_time_ms != kDefaultRetentionTime)
+        for (broker::OffsetCommit& offset : offsets)
+            offset.committed.expire_time_ms =
+                offset.committed.commit_time_ms +
+                static_cast<std::uint64_t>(std::max<std::int64_t>(request.retention_time_ms, 0));
     context.groups.commit(
         identity(request), std::move(offsets),
         [call = share(std::move(call)), response = std::move(response)](ErrorCode error) mutable {
@@ -232,89 +208,27 @@ OffsetFetchGroupResponse committed_of(const Context& context, const Asker& asker
 }  // namespace
 
 void handle(const Context& context, OffsetFetchRequest request, Call call) {
-    OffsetFetchResponse response;
     if (call.version < kOffsetsOfGroups) {
         OffsetFetchGroupResponse group = committed_of(
             context, call.asker,
             {.group_id = std::move(request.group_id), .topics = std::move(request.topics)},
             request.require_stable);
-        response.topics = std::move(group.topics);
-        response.error = group.error;
-    } else {
-        for (const OffsetFetchGroup& asked : request.groups)
-            response.groups.push_back(
-                committed_of(context, call.asker, asked, request.require_stable));
+        return call.answer(
+            OffsetFetchResponse{.topics = std::move(group.topics), .error = group.error});
     }
-    call.answer(response);
-}
-
-namespace {
-
-// Returns false for a group with group.protocol=consumer that subscribes to a topic which the
-// client may not describe.  Kafka never describes such groups with DescribeGroups.  We do it for
-// older clients, with the ACLs that ConsumerGroupDescribe requires.
-bool sees_topics_of_group(const Context& context, const Asker& asker, const std::string& name) {
-    const broker::ConsumerGroup* const group = context.groups.consumer_group(name);
-    return group == nullptr || std::ranges::all_of(group->topics(), [&](const auto& topic) {
-               return asker.sees(Resource::kTopic, topic.first);
-           });
-}
-
-}  // namespace
-
-void handle(const Context& context, DescribeGroupsRequest request, Call call) {
-    const std::set<std::string> names(request.groups.begin(), request.groups.end());
-    std::vector<broker::GroupDescription> groups;  // The response looks into it.
-    groups.reserve(names.size());
-    DescribeGroupsResponse response;
-    std::size_t size = 0;
-    for (const std::string& name : names) {
-        const ErrorCode refusal = call.asker.may(Operation::kDescribe, Resource::kGroup, name)
-                                      ? context.groups.refusal()
-                                      : ErrorCode::kGroupAuthorizationFailed;
-        if (refusal != ErrorCode::kNone) {
-            response.groups.push_back({.error = refusal, .group_id = name});
-            continue;
-        }
-        std::optional<broker::GroupDescription> group;
-        if (sees_topics_of_group(context, call.asker, name)) group = context.groups.describe(name);
-        // What Kafka calls a group that it does not know.
-        if (!group) {
-            DescribedGroup& unknown = response.groups.emplace_back();
-            unknown.group_id = name;
-            unknown.state = "Dead";
-            if (call.version < kUnknownGroupIsError) continue;
-            unknown.error = ErrorCode::kGroupIdNotFound;
-            unknown.error_message = "there is no classic group with this id";
-            continue;
-        }
-        size += size_of(*group);
-        if (size > kMaxDescribedBytes) {
-            response.groups.push_back({.error = ErrorCode::kInvalidRequest, .group_id = name});
-            continue;
-        }
-        groups.push_back(*std::move(group));
-        response.groups.push_back(described(groups.back()));
-        if (request.include_authorized_operations)
-            response.groups.back().authorized_operations =
-                call.asker.operations_on(Resource::kGroup, name);
-    }
-    call.answer(response);
-}
-
-void handle(const Context& context, DeleteGroupsRequest request, Call call) {
-    auto answer = make_waiting_answer<DeleteGroupsResponse>(std::move(call));
-    answer->response.results.resize(request.group_ids.size());
-    for (std::size_t i = 0; i < request.group_ids.size(); ++i) {
-        answer->response.results[i] = {request.group_ids[i], ErrorCode::kCoordinatorNotAvailable};
-        if (!answer->asker().may(Operation::kDelete, Resource::kGroup, request.group_ids[i])) {
-            answer->response.results[i].error = ErrorCode::kGroupAuthorizationFailed;
-            continue;
-        }
-        context.groups.remove(request.group_ids[i], [answer, i](ErrorCode error) {
-            answer->response.results[i].error = error;
-        });
-    }
+    using List = GroupListResponse<OffsetFetchResponse>;
+    auto step = [request = std::move(request), next = std::size_t{0}](List& list) mutable {
+        if (next == request.groups.size()) return false;
+        const OffsetFetchGroup asked = std::move(request.groups[next++]);
+        const OffsetFetchGroupResponse group =
+            list.is_full()
+                ? OffsetFetchGroupResponse{.group_id = asked.group_id,
+                                           .error = ErrorCode::kInvalidRequest}
+                : committed_of(list.context(), list.call().asker, asked, request.require_stable);
+        list.add().write(group);
+        return true;
+    };
+    List::respond(context, std::move(call), std::move(step));
 }
 
 void handle(const Context& context, OffsetDeleteRequest request, Call call) {
@@ -342,23 +256,6 @@ void handle(const Context& context, OffsetDeleteRequest request, Call call) {
             }
             call->answer(response);
         });
-}
-
-void handle(const Context& context, ListGroupsRequest request, Call call) {
-    // Every broker is asked, and each tells the groups that it coordinates.
-    ListGroupsResponse response{.error = context.groups.refusal()};
-    if (response.error == ErrorCode::kNotCoordinator)
-        response.error = ErrorCode::kNone;
-    else if (response.error == ErrorCode::kNone)
-        for (broker::GroupSummary& group : context.groups.list()) {
-            const std::string state(broker::group_state_name(group.state));
-            const std::string type = group.is_consumer_group ? "consumer" : "classic";
-            if (passes(request.states_filter, state) && passes(request.types_filter, type) &&
-                may_list(call.asker, group.group))
-                response.groups.push_back(
-                    {std::move(group.group), std::move(group.protocol_type), state, type});
-        }
-    call.answer(response);
 }
 
 }  // namespace walrus::node::kafka

@@ -55,10 +55,12 @@ void handle(const Context& context, wire::HeartbeatRequest request, Call call);
 void handle(const Context& context, wire::LeaveGroupRequest request, Call call);
 void handle(const Context& context, wire::OffsetCommitRequest request, Call call);
 void handle(const Context& context, wire::OffsetFetchRequest request, Call call);
+void handle(const Context& context, wire::OffsetDeleteRequest request, Call call);
+
+// groups/group_admin_requests.cc
 void handle(const Context& context, wire::DescribeGroupsRequest request, Call call);
 void handle(const Context& context, wire::ListGroupsRequest request, Call call);
 void handle(const Context& context, wire::DeleteGroupsRequest request, Call call);
-void handle(const Context& context, wire::OffsetDeleteRequest request, Call call);
 
 // user_requests.cc
 void handle(const Context& context, wire::DescribeUserScramCredentialsRequest request, Call call);

@@ -1,0 +1,11 @@
+// The metrics of the group coordinator: its limits, and the expiry of committed offsets.
+#pragma once
+
+#include "walrus/broker/groups/group_types.h"
+#include "walrus/node/admin/exposition.h"
+
+namespace walrus::node {
+
+void add_group_coordinator(const broker::GroupStats& stats, Exposition& out);
+
+}  // namespace walrus::node
