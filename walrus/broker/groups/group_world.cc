@@ -14,7 +14,7 @@ std::string_view group_limit_name(GroupLimit limit) {
         case GroupLimit::kMemberBytes: return "group_max_member_bytes";
         case GroupLimit::kMetadataBytes: break;
     }
-    return "group_metadata_bytes";
+    return "single_group_metadata_bytes";
 }
 
 void GroupWorld::give_answers() {

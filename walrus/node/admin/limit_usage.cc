@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "walrus/broker/groups/groups.h"
 #include "walrus/broker/notes.h"
 #include "walrus/cluster/metadata/note_budget.h"
 #include "walrus/cluster/metadata/segment_list.h"
@@ -73,6 +74,11 @@ std::vector<LimitUsage> limit_usage(const AdminSource& source) {
     const auto replicas = source.cluster->member().replica_usage();
     limits.push_back({"segment_replicas", replicas.replicas, replicas.limit,
                       "delete topics, lower their retention or raise max_segment_replicas"});
+    if (source.groups != nullptr) {
+        const broker::GroupStats groups = source.groups->stats();
+        limits.push_back({"active_groups", groups.active_groups, groups.max_active_groups,
+                          "stop unused consumers or raise max_active_groups"});
+    }
     for (const Door& listener : source.doors) {
         limits.push_back({"connections:" + (listener.name == "client" ? "text" : listener.name),
                           listener.server->stats().connections,
