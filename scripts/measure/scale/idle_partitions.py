@@ -3,7 +3,8 @@
 
 Two single brokers run side by side, and only one has the idle partitions.  They are measured in
 alternating rounds, so that a change in the machine's load affects both.  The results are medians of
-the rounds, and include the CPU time that the idle partitions cause by themselves.
+the rounds, and include the CPU time that the idle partitions cause by themselves.  That part grows
+when the machine or its disk is slow, so the net ratio subtracts what each broker uses at rest.
 
 Examples:
     idle_partitions.py --partitions 10000
@@ -31,7 +32,7 @@ class Workload:
     """The two measured operations on one broker."""
 
     def __init__(self, broker: Broker):
-        self.broker, self.offset = broker, 0
+        self.broker, self.offset, self.resting_share = broker, 0, 0.0
         partitions = create_partitions(broker, 1, prefix="busy")
         write_all([broker], partitions)
         self.topic = partitions[0][0]
@@ -53,11 +54,22 @@ class Workload:
         threads = Path(f"/proc/{self.broker.process.pid}/task").glob("*/schedstat")
         return sum(int(thread.read_text().split()[0]) for thread in threads)
 
-    def cost_ms(self, operation: Callable[["Workload"], None], count: int) -> float:
-        before_ns = self.cpu_ns()
+    def cost_ms(self, operation: Callable[["Workload"], None], count: int) -> tuple[float, float]:
+        """Returns the CPU time of one operation, with and without the broker's use at rest."""
+        before_ns, began_ns = self.cpu_ns(), time.monotonic_ns()
         for _ in range(count):
             operation(self)
-        return (self.cpu_ns() - before_ns) / 1e6 / count
+        used_ns = self.cpu_ns() - before_ns
+        resting_ns = self.resting_share * (time.monotonic_ns() - began_ns)
+        return used_ns / 1e6 / count, (used_ns - resting_ns) / 1e6 / count
+
+
+def measure_rest(workloads: list[Workload], seconds: float) -> None:
+    """Sets the share of a core that each broker uses without any request."""
+    before_ns, began_ns = [workload.cpu_ns() for workload in workloads], time.monotonic_ns()
+    time.sleep(seconds)
+    for workload, first_ns in zip(workloads, before_ns):
+        workload.resting_share = (workload.cpu_ns() - first_ns) / (time.monotonic_ns() - began_ns)
 
 
 def main() -> int:
@@ -82,14 +94,19 @@ def main() -> int:
                 last = min(first + 2000, options.open_transactions)
                 open_transactions(clients, [f"open-{i}" for i in range(first, last)])
         time.sleep(5)  # The broker finishes the background work that the creation has caused.
+        measure_rest([alone, beside], 15)
+        rows += [Row("at rest, alone", 100 * alone.resting_share, "% CPU"),
+                 Row("at rest, with the idle ones", 100 * beside.resting_share, "% CPU")]
         for name, operation in (("offset commit", Workload.commit_offset),
                                 ("transaction", Workload.commit_transaction)):
-            rounds = [[workload.cost_ms(operation, options.operations)
-                       for workload in (alone, beside)] for _ in range(options.rounds)]
-            alone_ms, beside_ms = (statistics.median(column) for column in zip(*rounds))
+            rounds = [alone.cost_ms(operation, options.operations) +
+                      beside.cost_ms(operation, options.operations) for _ in range(options.rounds)]
+            alone_ms, alone_net_ms, beside_ms, beside_net_ms = (
+                float(statistics.median(column)) for column in zip(*rounds))
             rows += [Row(f"{name}, alone", alone_ms, "ms"),
                      Row(f"{name}, beside the idle ones", beside_ms, "ms"),
-                     Row(f"{name}, ratio", beside_ms / alone_ms, "times", 1.2)]
+                     Row(f"{name}, ratio", beside_ms / alone_ms, "times", 1.2),
+                     Row(f"{name}, net ratio", beside_net_ms / alone_net_ms, "times")]
     return report(rows, options.output)
 
 
