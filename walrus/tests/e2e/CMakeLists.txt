@@ -47,6 +47,7 @@ set(programs
   limits_test
   memory_budget_test
   min_insync_test
+  offset_expiry_test
   operating_test
   ordering_test
   power_cut_test
