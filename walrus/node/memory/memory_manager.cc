@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 #include <malloc.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <fstream>
 
 #include "walrus/base/log.h"
 
@@ -20,6 +22,25 @@ void trim_heap() {
 #ifdef __GLIBC__
     ::malloc_trim(0);
 #endif
+}
+
+std::uint64_t anonymous_resident_bytes() {
+    std::uint64_t total = 0;
+    std::uint64_t resident = 0;
+    std::uint64_t shared = 0;
+    std::ifstream("/proc/self/statm") >> total >> resident >> shared;
+    return (resident - shared) * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+}
+
+// Trims the heap if it has grown by `step_bytes` since the last time.  Large aligned buffers of
+// varying sizes fragment the heap, which can then grow under a steady load.
+void trim_grown_heap(std::uint64_t step_bytes) {
+    thread_local std::uint64_t low_bytes = 0;
+    const std::uint64_t bytes = anonymous_resident_bytes();
+    low_bytes = std::min(low_bytes, bytes);
+    if (bytes - low_bytes < step_bytes) return;
+    trim_heap();
+    low_bytes = anonymous_resident_bytes();
 }
 
 // Each arena of glibc reserves 64 MiB of addresses, and each thread would get its own.
@@ -63,7 +84,9 @@ void MemoryManager::tick(std::uint64_t wals) {
     demand_.wals = wals;
     demand_.connection_bytes = budget_->used_bytes(net::MemoryKind::kConnections);
     apply_plan();
-    if (trims_.is_due(budget_->take_peak_bytes()) && trimmer_ != nullptr) trimmer_->run(trim_heap);
+    if (trimmer_ == nullptr) return;
+    if (trims_.is_due(budget_->take_peak_bytes())) return trimmer_->run(trim_heap);
+    trimmer_->run([step_bytes = size_.bytes / 8] { trim_grown_heap(step_bytes); });
 }
 
 void MemoryManager::apply_plan() {
