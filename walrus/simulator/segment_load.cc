@@ -17,6 +17,12 @@ cluster::SegmentNodeOptions node_options(std::uint64_t seed) {
     options.leader.max_window_bytes = seed % 5 == 0 ? 1'000 : 10'000;
     options.controller.suspect_ticks = 20;
     options.controller.monitor_ticks = 40;
+    options.controller.repair.timeout_ticks = 5;
+    if (seed % 2 == 1) {
+        options.controller.repair.rate_bytes_per_second = 200'000;
+        options.controller.repair.piece_bytes = 500;
+        options.controller.repair.max_small_segments = 4;
+    }
     return options;
 }
 

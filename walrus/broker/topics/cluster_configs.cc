@@ -87,6 +87,16 @@ bool has_entry(const std::vector<ConfigEntry>& entries, std::string_view name) {
     return std::ranges::find(entries, name, &ConfigEntry::name) != entries.end();
 }
 
+// Every partition stores all settings of its topic, so their size is limited.  The lists that
+// kafka-reassign-partitions sets for hundreds of partitions do not fit, and become "all replicas".
+void widen_long_throttle_lists(cluster::TopicConfig& config) {
+    std::size_t size_bytes = 0;
+    for (const auto& [name, value] : config.settings) size_bytes += name.size() + value.size();
+    if (size_bytes <= cluster::kMaxSettingsBytes) return;
+    for (auto& [name, value] : config.settings)
+        if (name.ends_with(".replication.throttled.replicas") && !value.empty()) value = "*";
+}
+
 }  // namespace
 
 void enable_default_timestamp_limit(cluster::TopicConfig& config) {
@@ -150,6 +160,7 @@ Result<cluster::TopicConfig> ClusterConfigs::with_quorums(const Draft& draft) {
 Result<cluster::TopicConfig> ClusterConfigs::finish(Draft draft,
                                                     const std::vector<ConfigEntry>& changes) const {
     cluster::TopicConfig& config = draft.config;
+    widen_long_throttle_lists(config);
     if (!allows_deletion(config))
         config.retention = {.reclaim_read = config.retention.reclaim_read};
     if (has_entry(changes, kMinCompactionLagConfig) ||

@@ -16,7 +16,6 @@ constexpr std::int64_t kMostReplicas = 16;  // cluster::kMaxReplicas
 constexpr std::string_view kStoredAsTheyCame = "the broker never recompresses batches";
 constexpr std::string_view kNoIndexOfThatKind = "Walrus does not use Kafka's index files";
 constexpr std::string_view kNoRemoteStorage = "Walrus has no tiered storage";
-constexpr std::string_view kNoThrottle = "replication is not throttled";
 
 std::vector<ConfigRule> make_rules() {
     using enum ConfigKind;
@@ -36,9 +35,9 @@ std::vector<ConfigRule> make_rules() {
         {"file.delete.delay.ms", kLong, "60000", kNowhere, "files are deleted without a delay"},
         {"flush.messages", kLong, kNeverConfig, kEverywhere, {}, {}, 1},
         {"flush.ms", kLong, kNeverConfig},
-        {"follower.replication.throttled.replicas", kList, "", kNowhere, kNoThrottle},
+        {"follower.replication.throttled.replicas", kList, ""},
         {"index.interval.bytes", kInt, "4096", kNowhere, kNoIndexOfThatKind, {}, 0, kMaxInt},
-        {"leader.replication.throttled.replicas", kList, "", kNowhere, kNoThrottle},
+        {"leader.replication.throttled.replicas", kList, ""},
         {"local.retention.bytes", kLong, "-2", kNowhere, kNoRemoteStorage, {}, -2},
         {"local.retention.ms", kLong, "-2", kNowhere, kNoRemoteStorage, {}, -2},
         {kMaxCompactionLagConfig, kLong, kNeverConfig, kEverywhere, {}, {}, 1},

@@ -25,7 +25,7 @@ constexpr std::int8_t kTopicResource = 2;
 constexpr std::int8_t kSet = 0;
 constexpr std::int8_t kBackToDefault = 1;
 
-// Replication is not throttled, so it has no effect; it takes pairs of numbers.
+// The config takes pairs of numbers.  It has no effect unless a broker has the mark as its id.
 constexpr std::string_view kMark = "follower.replication.throttled.replicas";
 // What lone nodes do not know cannot be overridden, so it is not set before the end: how much is
 // kept, and how many records a segment, and so a batch, may have.

@@ -213,6 +213,14 @@ std::size_t ClusterMember::damaged_copies() const {
     return impl_->segments_->node().damaged_copies();
 }
 
+cluster::RepairStats ClusterMember::repair_stats() const {
+    return impl_->segments_->node().repair_stats();
+}
+
+cluster::RepairRate ClusterMember::repair_rate() const {
+    return impl_->repair_rate_.rate(impl_->loop_.now_ms());
+}
+
 std::vector<std::pair<std::string, wal::Stats>> ClusterMember::logs() const {
     std::vector<std::pair<std::string, wal::Stats>> all = {
         {"meta", impl_->raft_->store().log_stats()}};

@@ -22,6 +22,7 @@
 #include "walrus/cluster/member/trace.h"
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/segments/output.h"
+#include "walrus/cluster/segments/repair/options.h"
 #include "walrus/cluster/store/replica_limit.h"
 #include "walrus/net/loop.h"
 #include "walrus/net/peers/transport.h"
@@ -42,6 +43,7 @@ struct MemberOptions {
     std::uint32_t election_ticks = 10;
     std::uint32_t suspect_ticks = 10;   // A node that is silent for so long is taken for dead.
     std::uint32_t monitor_ticks = 200;  // Limits, repair, retention.
+    cluster::RepairOptions repair = {};
     std::uint64_t propose_timeout_ms = 5'000;
     std::uint64_t producer_id_expiration_ms = 86'400'000;  // As in cluster::SegmentNodeOptions.
     std::uint64_t ring_size_bytes = 32 << 20;              // Of the records' log.
@@ -264,6 +266,8 @@ public:
     Trace& trace();
     // This node's copies that cannot be read whole, and are not replaced yet.
     std::size_t damaged_copies() const;
+    cluster::RepairStats repair_stats() const;  // Of this broker.
+    cluster::RepairRate repair_rate() const;    // Of the whole cluster.
 
 private:
     class Impl;

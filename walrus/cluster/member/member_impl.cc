@@ -361,6 +361,9 @@ void ClusterMember::Impl::apply(const raft::Entry& command) {
         nodes_changed_ = true;
     }
     segments_->metadata_changed(result);
+    // Before it has registered, a broker replays old commands much faster than they happened.
+    if (registered_)
+        repair_rate_.applied(loop_.now_ms(), state_, as_bytes(command.data.text()), result);
     proposals_->applied(command, result);
 }
 

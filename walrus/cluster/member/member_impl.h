@@ -27,6 +27,7 @@
 #include "walrus/cluster/member/segment_host.h"
 #include "walrus/cluster/member/version_upgrade.h"
 #include "walrus/cluster/member/wake.h"
+#include "walrus/cluster/segments/repair/rate_meter.h"
 
 namespace walrus::member {
 
@@ -101,6 +102,7 @@ private:
     std::optional<Operators> operators_;
     std::optional<Claims> claims_;
     std::optional<VersionUpgrade> version_upgrade_;
+    cluster::RepairRateMeter repair_rate_;
 
     int watched_fd_ = -1;  // Of the log that the loop writes.
     net::TimerId timer_ = 0;

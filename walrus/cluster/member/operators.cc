@@ -5,6 +5,7 @@
 
 #include "walrus/base/log.h"
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/segments/repair/missing_replicas.h"
 
 namespace walrus::member {
 namespace {
@@ -13,7 +14,9 @@ using cluster::NodeId;
 using cluster::NodeState;
 using cluster::SegmentState;
 
-constexpr std::uint64_t kStepTicks = 2;  // Between two looks at what goes on.
+constexpr std::uint64_t kStepTicks = 2;        // Between two looks at what goes on.
+constexpr std::size_t kChecksPerStep = 8'000;  // Partitions or segments.
+constexpr std::uint64_t kScanExpiryTicks = 200;
 // How long a seal must have stood still before an operator may give up what it waits for is the
 // controller's `stuck()`.
 constexpr const char* kNoController = "no controller is known: too few brokers are up or reachable";
@@ -105,6 +108,9 @@ void Operators::tick() {
     }
     std::erase_if(asked_, [](const auto& each) { return !each->done; });
 
+    std::erase_if(scans_, [&](const auto& entry) {
+        return ticks_ - entry.second.used_tick >= kScanExpiryTicks;
+    });
     if (ticks_ % kStepTicks == 0) {
         const auto running = running_;
         for (const RunningPtr& each : running) {
@@ -174,7 +180,8 @@ Operators::Step Operators::need_node(NodeId node) const {
 }
 
 // Without `node` every topic could still be written to.
-Operators::Step Operators::need_others(NodeId node) const {
+Operators::Step Operators::need_others(Running& running) const {
+    const NodeId node = running.operation.node;
     std::uint64_t others = 0;
     for (const auto& [id, each] : parts_.state.data().nodes) {
         if (id != node && each.state == NodeState::kLive) ++others;
@@ -185,7 +192,10 @@ Operators::Step Operators::need_others(NodeId node) const {
                          " is the last live broker, so no other can take over; "
                          "start or add another broker first"};
     }
-    for (const auto& [id, topic] : parts_.state.data().topics) {
+    const auto& topics = parts_.state.data().topics;
+    auto at = topics.lower_bound(running.next_for_others);
+    for (std::size_t i = 0; i < kChecksPerStep && at != topics.end(); ++i, ++at) {
+        const cluster::Topic& topic = at->second;
         if (topic.config.min_ack <= others) continue;
         return Error{Errc::kInvalidArgument,
                      "without " + name_of(node) + ", the number of live brokers would be " +
@@ -195,14 +205,28 @@ Operators::Step Operators::need_others(NodeId node) const {
                          "the replication factor: topics alter " +
                          topic.name + " --replicas 1"};
     }
+    running.next_for_others = at == topics.end() ? 0 : at->first;
+    running.others_suffice |= at == topics.end();
     return {};
 }
 
-bool Operators::leads_any(NodeId node) const {
-    return std::ranges::any_of(parts_.state.data().topics, [&](const auto& entry) {
-        const cluster::Segment& last = entry.second.last();
-        return last.state != SegmentState::kSealed && last.leader.node == node;
-    });
+// A draining broker gets no new leadership, so partitions that were passed need no second check.
+bool Operators::may_lead_any(Running& running) const {
+    const auto& topics = parts_.state.data().topics;
+    auto at = topics.lower_bound(running.next_for_leader);
+    for (std::size_t i = 0; i < kChecksPerStep && at != topics.end(); ++i, ++at) {
+        const cluster::Segment& last = at->second.last();
+        if (last.state != SegmentState::kSealed && last.leader.node == running.operation.node)
+            break;
+    }
+    if (at != topics.end()) running.next_for_leader = at->first;
+    return at != topics.end();
+}
+
+Operators::Scan& Operators::scan_for(OperationKind kind, NodeId node) {
+    Scan& scan = scans_[{kind, node}];
+    scan.used_tick = ticks_;
+    return scan;
 }
 
 // --- nodes ---
@@ -216,11 +240,11 @@ Operators::Step Operators::drain(const RunningPtr& running) {
             return Error{Errc::kBusy,
                          name_of(node) + " is down and cannot be drained; start it or remove it"};
         case NodeState::kLive:
-            if (auto wrong = need_others(node)) return wrong;
-            set_state(running, NodeState::kDraining);
+            if (auto wrong = need_others(*running)) return wrong;
+            if (running->others_suffice) set_state(running, NodeState::kDraining);
             return {};
         case NodeState::kDraining:
-            if (leads_any(node)) return {};
+            if (may_lead_any(*running)) return {};
             return name_of(node) + " is drained: it leads no partition and gets no new replicas";
     }
     return {};
@@ -247,7 +271,11 @@ Operators::Step Operators::remove(const RunningPtr& running) {
         return name_of(node) + " was removed; its node id cannot be reused";
     }
     if (out) return {};  // Admission goes on with it.
-    if (auto wrong = need_others(node)) return wrong;
+    if (auto too_few = need_others(*running)) {
+        parts_.segments.repair_planner().set_decommissioning(node, false);
+        return too_few;
+    }
+    if (!running->others_suffice) return {};
     if (node == parts_.self.node) {
         parts_.raft.hand_over();
         return Error{Errc::kNotLeader,
@@ -257,9 +285,11 @@ Operators::Step Operators::remove(const RunningPtr& running) {
         set_state(running, NodeState::kDraining);
         return {};
     }
-    bool is_evacuated = false;
-    if (auto wrong = evacuate(node, is_evacuated)) return wrong;
-    if (!is_evacuated || std::exchange(running->proposed, true)) return {};
+    bool is_empty = false;
+    Step wrong = evacuate(node, is_empty);
+    parts_.segments.repair_planner().set_decommissioning(node, !wrong);
+    if (wrong) return wrong;
+    if (!is_empty || std::exchange(running->proposed, true)) return {};
     parts_.admission.remove(node, parts_.now_ms(), [running](const Status& status) {
         running->proposed = false;
         if (!status && status.error().code == Errc::kInvalidArgument) {
@@ -269,79 +299,54 @@ Operators::Step Operators::remove(const RunningPtr& running) {
     return {};
 }
 
-// Moves the broker's first remaining replicas elsewhere.  `is_done` becomes true when the search
-// has reached the last segment without finding one.  The command that removes the broker checks
-// that again, so the next search starts from the beginning.
-Operators::Step Operators::evacuate(NodeId node, bool& is_done) {
-    constexpr std::uint64_t kReplicasPerStep = 256;
-    constexpr std::uint64_t kSegmentsPerStep = 50'000;
-    cluster::SegmentKey& first_left = evacuated_until_[node];
-    const cluster::SegmentKey start = first_left;
-    const auto& topics = parts_.state.data().topics;
-    std::uint64_t visited = 0;
-    std::uint64_t found = 0;
-    for (auto at = topics.lower_bound(start.topic); at != topics.end(); ++at) {
-        const cluster::Topic& topic = at->second;
-        for (auto each = topic.segments.lower_bound(topic.id == start.topic ? start.segment : 0);
-             each != topic.segments.end(); ++each) {
-            const cluster::Segment& segment = each->second;
-            if (found == 0) first_left = {topic.id, segment.number};
-            if (found == kReplicasPerStep || ++visited > kSegmentsPerStep) return {};
-            const bool leads = segment.state == SegmentState::kOpen && segment.leader.node == node;
-            if (!leads && !segment.has_replica(node)) continue;
-            ++found;
-            if (auto wrong = evacuate_segment(node, topic, segment)) return wrong;
-        }
-    }
-    is_done = found == 0;
-    if (is_done) evacuated_until_.erase(node);
-    return {};
-}
-
-Operators::Step Operators::evacuate_segment(NodeId node, const cluster::Topic& topic,
-                                            const cluster::Segment& segment) {
-    const cluster::SegmentKey key{topic.id, segment.number};
-    if (segment.state == SegmentState::kOpen && segment.leader.node != node) {
+// The repair planner moves the replicas of sealed segments.  Open segments are rolled here.
+Operators::Step Operators::evacuate(NodeId node, bool& is_empty) {
+    constexpr std::size_t kRollsPerStep = 256;
+    Scan& scan = scan_for(OperationKind::kRemove, node);
+    Step wrong;
+    std::optional<StuckSeals> stuck;
+    const auto visit = [&](const cluster::Topic& topic,
+                           const cluster::Segment& segment) -> std::size_t {
+        const bool is_open = segment.state == SegmentState::kOpen;
+        const bool leads = is_open && segment.leader.node == node;
+        if (!leads && !segment.has_replica(node)) return 1;
+        ++scan.pending;
+        wrong = need_movable(node, topic, segment, stuck);
+        if (wrong) return kChecksPerStep;
+        if (!is_open || leads) return 1;
         // Its leader begins a segment without the node.
         const Operation roll{.kind = OperationKind::kTransferTopic, .topic = topic.name};
         parts_.calls.call(segment.leader.node, encode(roll, 1'000), parts_.now_ms() + 1'000,
                           [](const Result<std::string>&) {});
-    }
-    if (segment.state == SegmentState::kSealing &&
-        parts_.segments.node().controller().stuck().contains(key)) {
+        return kChecksPerStep / kRollsPerStep;
+    };
+    const bool has_more = scan.cursor.advance(parts_.state.data(), kChecksPerStep, visit);
+    is_empty = !has_more && scan.pending == 0;
+    if (wrong || !has_more) scans_.erase({OperationKind::kRemove, node});
+    return wrong;
+}
+
+Operators::Step Operators::need_movable(NodeId node, const cluster::Topic& topic,
+                                        const cluster::Segment& segment,
+                                        std::optional<StuckSeals>& stuck) const {
+    const auto is_live = [&](const cluster::ReplicaId& replica) {
+        return cluster::is_live_copy(parts_.state.data(), replica);
+    };
+    const bool is_sealing = segment.state == SegmentState::kSealing;
+    if (is_sealing && !stuck) stuck = parts_.segments.node().controller().stuck();
+    if (is_sealing && stuck && stuck->contains({topic.id, segment.number})) {
         return Error{Errc::kInvalidArgument,
                      "segment " + std::to_string(segment.number) + " of partition " + topic.name +
                          " is waiting for offline replicas, and " + name_of(node) +
                          " has one of them; start it, or accept the data loss with unclean-seal"};
     }
-    if (segment.state != SegmentState::kSealed) return {};
-    std::size_t staying = 0;
-    bool serves = false;
-    for (const cluster::ReplicaId& copy : segment.replicas) {
-        const cluster::Node* holder = parts_.state.node(copy.node);
-        const bool is_here = holder != nullptr && holder->disk == copy.disk;
-        serves |= is_here && holder->serves();
-        if (copy.node != node && is_here && holder->state == NodeState::kLive) ++staying;
-    }
-    if (!serves && segment.length > 0) {
+    if (segment.state == SegmentState::kSealed && segment.length > 0 &&
+        std::ranges::none_of(segment.replicas, is_live)) {
         return Error{Errc::kInvalidArgument,
                      name_of(node) + " is down and has the last replica of segment " +
                          std::to_string(segment.number) + " of partition " + topic.name +
                          "; start it so that the segment can be replicated, or delete the topic"};
     }
-    const auto live = static_cast<std::size_t>(
-        std::ranges::count_if(parts_.state.data().nodes, [&](const auto& entry) {
-            return entry.first != node && entry.second.state == NodeState::kLive;
-        }));
-    const std::size_t wanted = std::min<std::size_t>(topic.config.replication_factor, live);
-    if (staying < wanted && segment.length > 0) {
-        parts_.segments.ask_for_copy(key);
-        return {};
-    }
-    parts_.propose(
-        cluster::ChangeReplicas{
-            .key = key, .expect_version = segment.version, .remove = {*segment.replica(node)}},
-        [](const Result<cluster::CommandResult>&) {});
     return {};
 }
 
@@ -410,25 +415,22 @@ Operators::Step Operators::transfer_controller(const RunningPtr& running) {
 // --- copies ---
 
 Operators::Step Operators::repair() {
-    std::uint64_t segments = 0;
-    std::uint64_t thin = 0;
-    std::uint64_t asked = 0;
-    for (const auto& [id, topic] : parts_.state.data().topics) {
-        for (const auto& [number, segment] : topic.segments) {
-            ++segments;
-            const auto dead = cluster::dead_copies(parts_.state.data(), segment).size();
-            if (segment.replicas.size() - dead >= topic.config.replication_factor) continue;
-            ++thin;
-            const bool sealed = segment.state == SegmentState::kSealed && !segment.replicas.empty();
-            if (sealed && cluster::place_copy(parts_.state.data(), segment, {})) {
-                parts_.segments.ask_for_copy({id, number});
-                ++asked;
-            }
-        }
-    }
-    return std::to_string(thin) + " of " + std::to_string(segments) +
-           " segments are under-replicated; " + std::to_string(asked) +
-           " new replicas were requested";
+    const cluster::ClusterData& data = parts_.state.data();
+    Scan& scan = scan_for(OperationKind::kRepair, cluster::kNobody);
+    if (scan.segments == 0) parts_.segments.repair_planner().request_scan();
+    const auto visit = [&](const cluster::Topic& topic, const cluster::Segment& segment) {
+        ++scan.segments;
+        if (cluster::live_replicas(data, segment) >= topic.config.replication_factor) return 1U;
+        ++scan.under_replicated;
+        scan.pending += cluster::repairable_replicas(data, topic.config, segment);
+        return 2U;
+    };
+    if (scan.cursor.advance(data, kChecksPerStep, visit)) return {};
+    std::string message = std::to_string(scan.under_replicated) + " of " +
+                          std::to_string(scan.segments) + " segments are under-replicated; " +
+                          std::to_string(scan.pending) + " new replicas were requested";
+    scans_.erase({OperationKind::kRepair, cluster::kNobody});
+    return message;
 }
 
 Operators::Step Operators::unclean_seal(const RunningPtr& running) {

@@ -14,12 +14,14 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "walrus/cluster/member/admission.h"
 #include "walrus/cluster/member/calls.h"
 #include "walrus/cluster/member/raft_host.h"
 #include "walrus/cluster/member/segment_host.h"
+#include "walrus/cluster/metadata/segment_cursor.h"
 
 namespace walrus::member {
 
@@ -72,9 +74,23 @@ private:
         std::uint64_t begun_tick = 0;
         cluster::SegmentNumber began_with = 0;  // The topic's last segment.
         std::optional<Result<std::string>> result = {};
+        // The checks of all partitions run in slices, and continue at these partitions.
+        cluster::TopicId next_for_others = 0;
+        cluster::TopicId next_for_leader = 0;
+        bool others_suffice = false;  // need_others() has checked every partition.
+    };
+    // A pass over all segments.  It can take longer than a request, so the next request for the
+    // same operation continues it.
+    struct Scan {
+        cluster::SegmentCursor cursor = {};
+        std::uint64_t used_tick = 0;
+        std::uint64_t segments = 0;
+        std::uint64_t under_replicated = 0;
+        std::uint64_t pending = 0;  // Replicas that have to be created or moved.
     };
     using RunningPtr = std::shared_ptr<Running>;
     using Step = std::optional<Result<std::string>>;  // Nothing: not yet.
+    using StuckSeals = std::map<cluster::SegmentKey, cluster::SealCoordinator::Found>;
 
     cluster::NodeId responsible(const Operation& operation) const;
     void route(const std::shared_ptr<Asked>& asked);
@@ -91,20 +107,25 @@ private:
     Step unclean_seal(const RunningPtr& running);
 
     Step need_node(cluster::NodeId node) const;
-    Step need_others(cluster::NodeId node) const;
+    Step need_others(Running& running) const;
     void set_state(const RunningPtr& running, cluster::NodeState state);
     void propose(const RunningPtr& running, cluster::CommandBody body);
-    bool leads_any(cluster::NodeId node) const;
-    Step evacuate(cluster::NodeId node, bool& is_done);
-    Step evacuate_segment(cluster::NodeId node, const cluster::Topic& topic,
-                          const cluster::Segment& segment);
+    // Returns false once the operation's broker is known to lead no partition.
+    bool may_lead_any(Running& running) const;
+    Scan& scan_for(OperationKind kind, cluster::NodeId node);
+    // Checks the next slice of segments.  Sets `is_empty` if a whole pass found nothing on the
+    // broker.  Returns an error if a replica cannot be moved.
+    Step evacuate(cluster::NodeId node, bool& is_empty);
+    // Returns an error if removing the broker's replica could lose the segment's records.  Fetches
+    // `stuck` when it is first needed.
+    Step need_movable(cluster::NodeId node, const cluster::Topic& topic,
+                      const cluster::Segment& segment, std::optional<StuckSeals>& stuck) const;
 
     const Parts parts_;
     std::uint64_t ticks_ = 0;
     std::vector<std::shared_ptr<Asked>> asked_;
     std::vector<RunningPtr> running_;
-    // For each broker that is being removed, the segment at which evacuate() continues.
-    std::map<cluster::NodeId, cluster::SegmentKey> evacuated_until_;
+    std::map<std::pair<OperationKind, cluster::NodeId>, Scan> scans_;
 };
 
 }  // namespace walrus::member

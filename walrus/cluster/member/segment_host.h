@@ -66,7 +66,7 @@ public:
     void metadata_replaced() { node_->metadata_replaced(); }
     void node_lost(cluster::NodeId node) { node_->node_lost(node); }
     void transfer(cluster::TopicId topic, cluster::NodeId to) { node_->transfer(topic, to); }
-    void ask_for_copy(const cluster::SegmentKey& key) { node_->ask_for_copy(key); }
+    cluster::RepairPlanner& repair_planner() { return node_->repair_planner(); }
     void set_controller(bool active) { node_->set_controller(active); }
     // Does all that can be done now.  An error: the node cannot go on.
     Status work(SegmentEffects& effects);

@@ -104,6 +104,8 @@ cluster::SegmentNodeOptions segment_options(const MemberOptions& options) {
             cluster::LagLimit{.max_bytes = options.max_follower_lag_bytes});
     node.controller.suspect_ticks = options.suspect_ticks;
     node.controller.monitor_ticks = options.monitor_ticks;
+    node.controller.repair = options.repair;
+    node.controller.repair.tick_ms = options.tick_ms;
     return node;
 }
 

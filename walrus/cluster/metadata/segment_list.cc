@@ -1,8 +1,5 @@
 #include "walrus/cluster/metadata/segment_list.h"
 
-#include <algorithm>
-#include <iterator>
-
 namespace walrus::cluster {
 
 std::size_t max_partitions(const ClusterData& data) {
@@ -11,12 +8,6 @@ std::size_t max_partitions(const ClusterData& data) {
 
 bool has_no_offsets(const Segment& segment) {
     return segment.state == SegmentState::kSealed && segment.end() == segment.base;
-}
-
-bool has_removable_segments(const ClusterState& state, const Topic& topic) {
-    return state.cluster_version() >= kClusterVersion3 &&
-           std::any_of(topic.segments.begin(), std::prev(topic.segments.end()),
-                       [](const auto& entry) { return has_no_offsets(entry.second); });
 }
 
 const Segment* segment_containing(const Topic& topic, Offset offset) {

@@ -19,9 +19,6 @@ std::size_t max_partitions(const ClusterData& data);
 // Returns true if the segment is sealed and covers no offset, so that nothing depends on it.
 bool has_no_offsets(const Segment& segment);
 
-// Returns true if DropSegments would remove an empty segment.  It visits all of the segments.
-bool has_removable_segments(const ClusterState& state, const Topic& topic);
-
 // Returns the last segment whose base is at most `offset`, or null if there is none.
 const Segment* segment_containing(const Topic& topic, Offset offset);
 

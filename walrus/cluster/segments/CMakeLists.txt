@@ -1,7 +1,9 @@
 set(cluster_segments_sources
   balance.cc controller.cc copy_proof.cc read_rounds.cc lost_ends.cc message_codec.cc node_damage.cc
   node_metadata.cc node_tick.cc replica.cc retention.cc rollover.cc seal_coordinator.cc
-  node_repair.cc repair_planner.cc
+  node_repair.cc repair_planner.cc repair/copy_schedule.cc repair/missing_replicas.cc
+  repair/rate_meter.cc repair/receiver.cc repair/retention_planner.cc repair/sender.cc
+  repair/throttle.cc
 
   absent_followers.cc failovers.cc leader_catch_up.cc partition_window.cc
   node_producers.cc node_replicas.cc producer_scan.cc retired_replicas.cc
@@ -12,8 +14,10 @@ walrus_room(cluster_segments
           retired_replicas.h
           controller.h copy_proof.h read_rounds.h lost_ends.h message.h message_codec.h output.h
           replica.h rollover.h seal_coordinator.h segment_leader.h segment_node.h tail_copier.h
-          repair_planner.h
           lag_limit.h
+          repair_planner.h repair/copy_schedule.h repair/missing_replicas.h repair/options.h
+          repair/rate_meter.h repair/receiver.h repair/retention_planner.h repair/sender.h
+          repair/throttle.h retention.h
   SOURCES ${cluster_segments_sources}
   DEPS    walrus::base walrus::cluster_metadata walrus::records
   TESTS   catch_up_test.cc failovers_test.cc retired_replicas_test.cc
@@ -21,6 +25,7 @@ walrus_room(cluster_segments
           direct_append_test.cc rollover_test.cc segment_node_test.cc segment_protocol_test.cc
           tail_copier_test.cc testing/producer_scenario.cc testing/test_nodes.cc
           lag_limit_test.cc
+          repair/repair_test.cc repair/planner_test.cc
   TEST_DEPS walrus::testing
   FUZZERS command_fuzz.cc replica_fuzz.cc
 )

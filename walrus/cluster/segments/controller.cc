@@ -10,14 +10,13 @@ Controller::Controller(const ControllerOptions& options, NodeId self, const Clus
     : options_(options),
       self_(self),
       state_(state),
-      repairs_({.propose_ticks = options.propose_ticks, .monitor_ticks = options.monitor_ticks},
-               self, state) {}
+      repairs_({.monitor_ticks = options.monitor_ticks, .repair = options.repair}, self, state) {}
 
 void Controller::set_active(bool active, Output& out) {
     if (active == this->active()) return;
     failovers_.reset();
     balance_.reset();
-    repairs_.reset(ticks_);
+    repairs_.reset();
     seen_.clear();
     if (!active) return;
     // Who was heard as a follower counts, so that a node that died together with the former

@@ -32,6 +32,7 @@ struct ControllerOptions {
     std::uint32_t loss_ticks = 1200;
     std::size_t failover_window = 256;  // Partitions that fail over at a time.
     CoordinatorOptions coordinator = {};
+    RepairOptions repair = {};  // Also used while the broker is not the controller.
 };
 
 // One thread at a time.  `state` must outlive it; the driver applies commands to it between calls.
@@ -43,6 +44,7 @@ public:
     // and takes over unfinished seals with an epoch of its own.
     void set_active(bool active, Output& out);
     bool active() const { return failovers_.has_value(); }
+    RepairPlanner& repair_planner() { return repairs_; }
 
     void heard(NodeId node, const NodeHeartbeat& heartbeat);
     // The node's process has ended, says the network.  Believed until the node is heard again.

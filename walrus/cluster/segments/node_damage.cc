@@ -6,28 +6,39 @@
 
 namespace walrus::cluster {
 
+namespace {
+
+// The number of corrupt replicas that one step examines.
+constexpr std::size_t kDamagedPerStep = 1'000;
+
+}  // namespace
+
 void SegmentNode::found_damaged(const SegmentKey& key) {
-    if (Replica* replica = find_replica(key)) replica->found_damaged();
+    Replica* found = find_replica(key);
+    if (found == nullptr) return;
+    found->found_damaged();
+    damaged_.insert(key);
 }
 
 std::size_t SegmentNode::damaged_copies() const {
-    return static_cast<std::size_t>(
-        std::ranges::count_if(replicas_, [](const auto& copy) { return copy.second.damaged(); }));
+    return damaged_.size();
 }
 
 // Others have what is damaged here.  An open segment has to be sealed first; then the copy goes,
 // and the controller has another one made.
 void SegmentNode::heal_damaged() {
-    for (const auto& [key, copy] : replicas_) {
-        const Segment* segment = copy.damaged() ? state_.segment(key) : nullptr;
+    auto at = damaged_.lower_bound(next_damaged_);
+    for (std::size_t i = 0; i < kDamagedPerStep && at != damaged_.end(); ++i, ++at) {
+        const Segment* segment = state_.segment(*at);
         const bool is_open = segment != nullptr && segment->state == SegmentState::kOpen;
-        if (is_open && is_member(*segment)) report_damage(key, *segment);
+        if (is_open && is_member(*segment)) report_damage(*at, *segment);
     }
+    next_damaged_ = at == damaged_.end() ? SegmentKey() : *at;
     if (proof_) {
         proof_->tick(out_);
         end_proof();
     } else {
-        begin_proof(replicas_.begin());
+        begin_proof();
     }
 }
 
@@ -41,11 +52,12 @@ void SegmentNode::report_damage(const SegmentKey& key, const Segment& segment) {
 
 // One at a time, of the next copy that needs one and that the others can spare: while they are too
 // few, nothing is read, and another one is made where there is a node for it.
-void SegmentNode::begin_proof(std::map<SegmentKey, Replica>::const_iterator at) {
+void SegmentNode::begin_proof() {
     bool asked = false;
-    for (; at != replicas_.end() && !proof_; ++at) {
-        const auto& [key, copy] = *at;
-        const Segment* segment = copy.damaged() ? state_.segment(key) : nullptr;
+    auto at = damaged_.lower_bound(next_to_prove_);
+    for (std::size_t i = 0; i < kDamagedPerStep && at != damaged_.end() && !proof_; ++i, ++at) {
+        const SegmentKey& key = *at;
+        const Segment* segment = state_.segment(key);
         const bool is_ill =
             segment != nullptr && segment->state == SegmentState::kSealed && is_member(*segment);
         if (is_ill && !can_spare(*segment)) {
@@ -62,6 +74,7 @@ void SegmentNode::begin_proof(std::map<SegmentKey, Replica>::const_iterator at) 
                                       .end = {segment->length, segment->bytes, segment->chain}});
         proof_->read(out_);
     }
+    next_to_prove_ = at == damaged_.end() ? SegmentKey() : *at;
 }
 
 // Not the same one each time, in case one cannot.
@@ -82,7 +95,8 @@ void SegmentNode::end_proof() {
     if (counts && !proof_->done() && !proof_->failed()) return;
     if (counts && proof_->done()) give_up_copy(key, *segment);
     proof_.reset();
-    begin_proof(replicas_.upper_bound(key));
+    // After the last corrupt replica, the next pass waits for heal_damaged().
+    if (next_to_prove_ > key) begin_proof();
 }
 
 void SegmentNode::give_up_copy(const SegmentKey& key, const Segment& segment) {

@@ -26,6 +26,7 @@ void SegmentNode::metadata_changed(const CommandResult& result) {
         const Segment* named = topic->segment(result.segment);
         if (named != nullptr && named->number < first->first) update_copy(id, *named);
         for (auto at = first; at != topic->segments.end(); ++at) update_copy(id, at->second);
+        update_repairs({id, result.segment});
     }
     finish_update(id);
     admit_waiting();
@@ -79,7 +80,6 @@ void SegmentNode::finish_update(TopicId id) {
     drop_copies(id);
     const Topic* topic = state_.topic(id);
     if (topic == nullptr) return end_reign(id);
-    finish_copies(id);
     update_reign(*topic);
     retire_copies(*topic);
 }

@@ -1,4 +1,4 @@
-// How a broker fetches the replicas of sealed segments that it lacks.
+// How a broker fetches the replicas of sealed segments that it lacks, and serves those of others.
 #include <algorithm>
 #include <utility>
 
@@ -7,69 +7,112 @@
 
 namespace walrus::cluster {
 
+// --- receiving ---
+
+RepairReceiver::Host SegmentNode::repair_host() {
+    return {.self = self_,
+            .boot = options_.boot,
+            .find = [this](const SegmentKey& key) { return replica(key); },
+            .prepare = [this](const SegmentKey& key,
+                              const Segment& segment) { return prepare_copy(key, segment); }};
+}
+
 void SegmentNode::handle(NodeId, const CopyRequest& body) {
+    copies_.request(body.key, out_);
+}
+
+const Replica* SegmentNode::prepare_copy(const SegmentKey& key, const Segment& segment) {
+    if (is_member(segment) && holds_complete(key)) return nullptr;
+    const Replica* own = find_replica(key);
+    if (own != nullptr && own->damaged()) return nullptr;  // It has to go first.
+    // A source had something else.  The receiver has found another live replica to copy from.
+    if (own != nullptr && own->corrupt()) remove_copy(key);
+    if (find_replica(key) == nullptr) create_copy(key.topic, segment);
+    return replica(key);
+}
+
+void SegmentNode::update_repairs(const SegmentKey& key) {
+    copies_.update(key, out_);
+    if (controller_.active()) controller_.repair_planner().update(key, out_);
+}
+
+// --- sending ---
+
+// A failover reads unsealed segments and this broker's own replicas.  Those reads never wait.
+void SegmentNode::handle(NodeId from, const ReadRequest& body) {
     const Segment* segment = state_.segment(body.key);
-    if (segment == nullptr || segment->state != SegmentState::kSealed) return;
-    if (copies_.contains(body.key)) return;
-    const Replica* own = find_replica(body.key);
-    if (own != nullptr && own->damaged()) return;  // It has to go first.
-    // A source had something else.  The last copy stays, whatever it is.
-    if (own != nullptr && own->corrupt()) {
-        if (another_holder(*segment) == nullptr) return;
-        remove_copy(body.key);
+    const bool is_repair = segment != nullptr && segment->state == SegmentState::kSealed &&
+                           from != options_.id && body.first < segment->length;
+    if (is_repair) {
+        sender_.enqueue({body.key, from, body.epoch, body.first, body.max_bytes});
+        return start_repair_reads();
     }
-    if (find_replica(body.key) == nullptr) create_copy(body.key.topic, *segment);
-    // Another source each time, in case one cannot.
-    const std::size_t holders = segment->replicas.size();
-    for (std::size_t i = 0; i < holders; ++i) {
-        const ReplicaId& source = segment->replicas[(ticks_ + i) % holders];
-        const Node* node = state_.node(source.node);
-        if (node == nullptr || !node->serves() || source == self_) continue;
-        TailCopier copier({.self = self_.node,
-                           .key = body.key,
-                           .epoch = std::max(segment->epoch, find_replica(body.key)->promised()),
-                           .source = source,
-                           .target = self_,
-                           .end = {segment->length, segment->bytes, segment->chain}});
-        copier.start(out_);
-        copies_.emplace(body.key, std::move(copier));
-        return;
+    read_replica(from, body);
+}
+
+void SegmentNode::read_replica(NodeId from, const ReadRequest& request) {
+    if (Replica* found = find_replica(request.key)) return found->on(from, request, out_);
+    send(from, ReadReply{.key = request.key,
+                         .epoch = request.epoch,
+                         .status = ReadStatus::kUnknown,
+                         .first = request.first});
+}
+
+void SegmentNode::start_repair_reads() {
+    constexpr std::size_t kMaxReadsPerStep = 512;  // Reached only if the replicas reject them.
+    for (std::size_t i = 0; i < kMaxReadsPerStep; ++i) {
+        const std::optional<DiskRead> read = sender_.next();
+        if (!read) return;
+        const std::size_t before = out_.reads.size();
+        // A retired replica is read without being revived.
+        if (holds_complete(read->key) && read->first < readable_length(read->key))
+            out_.reads.push_back(*read);
+        else
+            read_replica(read->for_node, {read->key, read->epoch, read->first, read->max_bytes});
+        if (out_.reads.size() == before) sender_.finished(*read, 0);
     }
 }
 
-void SegmentNode::ask_for_copy(const SegmentKey& key) {
+void SegmentNode::finish_repair_read(const DiskReadDone& done) {
+    std::uint64_t size_bytes = 0;
+    for (const Batch& batch : done.batches) size_bytes += batch.data.size();
+    sender_.finished(done.request, size_bytes);
+    start_repair_reads();
+}
+
+// --- replicas that the metadata counts, but that are incomplete ---
+
+bool SegmentNode::is_incomplete(const SegmentKey& key, const Replica& copy) const {
+    if (copy.complete() || copy.failed()) return false;
     const Segment* segment = state_.segment(key);
-    if (segment == nullptr || segment->state != SegmentState::kSealed) return;
-    const auto target =
-        loads_.count(place_copy(state_.data(), *segment, loads_.at(ticks_, state_.data())));
-    if (target) send(target->node, CopyRequest{key});
-    settle();
+    return segment != nullptr && segment->state == SegmentState::kSealed && is_member(*segment);
 }
 
-// A repair ends when the metadata names this node as a holder.
-void SegmentNode::finish_copies(TopicId topic) {
-    std::erase_if(copies_, [&](const auto& entry) {
-        if (entry.first.topic != topic) return false;
-        const Segment* segment = state_.segment(entry.first);
-        const Replica* copy = replica(entry.first);
-        return segment == nullptr || copy == nullptr || (is_member(*segment) && copy->complete());
-    });
+void SegmentNode::find_incomplete_copies() {
+    constexpr std::size_t kReplicasPerTick = 500;
+    if (!next_to_check_) return;
+    auto at = replicas_.lower_bound(*next_to_check_);
+    for (std::size_t i = 0; i < kReplicasPerTick && at != replicas_.end(); ++i, ++at)
+        if (is_incomplete(at->first, at->second)) incomplete_.insert(at->first);
+    next_to_check_ = at == replicas_.end() ? std::nullopt : std::optional(at->first);
 }
 
-// The metadata counts this node's copy of a sealed segment, but it is damaged or missing: get it
-// from another holder.
+// A pass takes at most heal_ticks, because the controller forgets older reports of lost ends.
 void SegmentNode::heal_copies() {
-    std::vector<SegmentKey> ill;
-    for (const auto& [key, copy] : replicas_) {
-        const Segment* segment = state_.segment(key);
-        const bool counted =
-            segment != nullptr && segment->state == SegmentState::kSealed && is_member(*segment);
-        if (counted && !copy.complete() && !copy.failed()) ill.push_back(key);
+    constexpr std::size_t kMinPerTick = 64;
+    if (!next_to_heal_) return;
+    auto at = incomplete_.lower_bound(*next_to_heal_);
+    std::size_t left = incomplete_.size() / options_.heal_ticks + kMinPerTick;
+    for (; left > 0 && at != incomplete_.end(); --left) {
+        const Replica* copy = replica(*at);
+        if (copy == nullptr || !is_incomplete(*at, *copy)) {
+            at = incomplete_.erase(at);
+            continue;
+        }
+        report_lost_end(*at);
+        copies_.request(*at++, out_);
     }
-    for (const SegmentKey& key : ill) {
-        report_lost_end(key);
-        handle(options_.id, CopyRequest{key});
-    }
+    next_to_heal_ = at == incomplete_.end() ? std::nullopt : std::optional(*at);
 }
 
 // To whoever is the controller: perhaps no other copy has it either.
@@ -82,49 +125,22 @@ void SegmentNode::report_lost_end(const SegmentKey& key) {
         if (node.serves()) send(id, reply);
 }
 
-// A source that is gone for good never answers, so waiting for it would keep others from being
-// asked.  Once the copy is there, nothing more is needed from it.
-bool SegmentNode::is_hopeless(const TailCopier& copier, const Segment& segment) const {
-    if (copier.done()) return false;
-    const ReplicaId& source = copier.job().source;
-    const Node* node = state_.node(source.node);
-    const ReplicaId* holder = segment.replica(source.node);
-    return node == nullptr || !node->serves() || holder == nullptr || *holder != source;
-}
-
 void SegmentNode::tick_copies() {
     if (ticks_ % options_.heal_ticks == 0) {
-        heal_copies();
+        if (!next_to_check_) next_to_check_.emplace();
+        if (!next_to_heal_) next_to_heal_.emplace();
         heal_damaged();
     }
-    if (ticks_ % options_.propose_ticks != 0) return;
-    for (auto at = copies_.begin(); at != copies_.end();) {
-        const SegmentKey key = at->first;
-        TailCopier& copier = at->second;
-        const Segment* segment = state_.segment(key);
-        if (segment == nullptr || copier.failed() || is_hopeless(copier, *segment)) {
-            // The controller asks again, and then another source may be tried.
-            at = copies_.erase(at);
-            continue;
-        }
-        const Replica* copy = replica(key);
-        const bool complete = copier.done() && copy != nullptr && copy->complete();
-        if (complete && is_member(*segment)) {
-            at = copies_.erase(at);
-            continue;
-        }
-        if (complete) {
-            out_.proposals.emplace_back(ChangeReplicas{
-                .key = key,
-                .expect_version = segment->version,
-                .add = {self_},
-                .holder = {options_.id, options_.boot},
-            });
-        } else {
-            copier.start(out_);
-        }
-        ++at;
-    }
+    find_incomplete_copies();
+    heal_copies();
+    copies_.tick(out_);
+    sender_.tick();
+    start_repair_reads();
+}
+
+RepairStats SegmentNode::repair_stats() const {
+    return {
+        .received = copies_.traffic(), .sent = sender_.traffic(), .timeouts = copies_.timeouts()};
 }
 
 }  // namespace walrus::cluster

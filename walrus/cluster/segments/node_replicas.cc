@@ -122,6 +122,7 @@ void SegmentNode::remove_copy(const SegmentKey& key) {
     const Replica* copy = replica(key);
     write_removal(key, copy != nullptr ? copy->last_ticket() : 0);
     replicas_.erase(key);
+    damaged_.erase(key);
     restored_.erase(key);
 }
 

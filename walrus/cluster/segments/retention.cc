@@ -1,6 +1,7 @@
 #include "walrus/cluster/segments/retention.h"
 
 #include <algorithm>
+#include <limits>
 #include <optional>
 
 namespace walrus::cluster {
@@ -27,21 +28,52 @@ bool is_compact_only(const TopicConfig& config) {
 }  // namespace
 
 SegmentNumber first_kept_segment(const Topic& topic, std::uint64_t now_ms) {
+    std::size_t budget = std::numeric_limits<std::size_t>::max();
+    return RetentionScan().advance(topic, now_ms, budget).value_or(topic.first().number);
+}
+
+bool RetentionScan::measure(const Topic& topic, std::size_t& budget) {
     const Retention& keep = topic.config.retention;
-    std::uint64_t bytes = 0;
-    std::uint64_t records = 0;
-    for (const auto& [number, segment] : topic.segments) {
-        bytes += segment.bytes;
-        records += segment.length;
+    const bool has_size_limit = keep.max_bytes != 0 || keep.max_records != 0;
+    if (!has_size_limit && topic.compacted.companion == 0) return true;
+    auto at = topic.segments.lower_bound(measured_from_);
+    while (at != topic.segments.begin() && (has_size_limit || last_with_records_ == 0)) {
+        // What stays without the older segments must still fill the limit.
+        if ((keep.max_bytes != 0 && bytes_ >= keep.max_bytes) ||
+            (keep.max_records != 0 && records_ >= keep.max_records)) {
+            first_kept_ = measured_from_;
+            break;
+        }
+        if (budget == 0) return false;
+        --budget;
+        const Segment& segment = (--at)->second;
+        measured_from_ = segment.number;
+        bytes_ += segment.bytes;
+        records_ += segment.length;
+        if (segment.length > 0) last_with_records_ = std::max(last_with_records_, segment.number);
     }
+    return true;
+}
+
+std::optional<SegmentNumber> RetentionScan::advance(const Topic& topic, std::uint64_t now_ms,
+                                                    std::size_t& budget) {
+    if (topic_ != topic.id || config_version_ != topic.version || measured_from_ == 0) {
+        *this = {};
+        topic_ = topic.id;
+        config_version_ = topic.version;
+        measured_from_ = topic.last().number + 1;
+    }
+    is_measured_ = is_measured_ || measure(topic, budget);
+    if (!is_measured_ || budget == 0) return {};
+    const Retention& keep = topic.config.retention;
     const std::optional<Offset> read_up_to =
         keep.reclaim_read && !is_compact_only(topic.config) ? slowest_cursor(topic) : std::nullopt;
-    for (const auto& [number, segment] : topic.segments) {
-        const bool last = number == topic.last().number;
-        if (last || segment.state != SegmentState::kSealed) return number;
-        // What stays without this segment must still fill the limit.
-        const bool too_big = keep.max_bytes != 0 && bytes - segment.bytes >= keep.max_bytes;
-        const bool too_many = keep.max_records != 0 && records - segment.length >= keep.max_records;
+    for (auto at = topic.segments.lower_bound(first_kept_); at != topic.segments.end(); ++at) {
+        const auto& [number, segment] = *at;
+        first_kept_ = number;
+        if (budget == 0) return {};
+        --budget;
+        if (number == topic.last().number || segment.state != SegmentState::kSealed) break;
         const bool too_old = keep.max_age_ms != 0 && now_ms >= segment.sealed_ms &&
                              now_ms - segment.sealed_ms > keep.max_age_ms;
         const bool read = read_up_to && segment.end() <= *read_up_to;
@@ -49,12 +81,11 @@ SegmentNumber first_kept_segment(const Topic& topic, std::uint64_t now_ms) {
         // The last one with records tells the next leader of the producers.
         const bool compacted =
             topic.compacted.companion != 0 && segment.end() <= topic.compacted.end &&
-            (records > segment.length || now_ms > segment.sealed_ms + kProducersMs);
-        if (!too_big && !too_many && !too_old && !read && !deleted && !compacted) return number;
-        bytes -= segment.bytes;
-        records -= segment.length;
+            (number < last_with_records_ || now_ms > segment.sealed_ms + kProducersMs);
+        if (!too_old && !read && !deleted && !compacted) break;
     }
-    return topic.last().number;
+    measured_from_ = 0;
+    return first_kept_;
 }
 
 }  // namespace walrus::cluster

@@ -1,7 +1,9 @@
 // Retention: which sealed segments of a topic may go.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 
 #include "walrus/cluster/metadata/metadata.h"
 
@@ -10,5 +12,28 @@ namespace walrus::cluster {
 // The first segment to keep: everything below exceeds a limit of the topic's retention.  Unsealed
 // segments and the last one always stay.  `now_ms` is the wall clock.
 SegmentNumber first_kept_segment(const Topic& topic, std::uint64_t now_ms);
+
+// Computes first_kept_segment() in slices, because one partition can have very many segments.
+class RetentionScan {
+public:
+    // Continues the computation, and subtracts the segments that it examines from `budget`.
+    // Returns nothing if the budget runs out.  Starts over for another partition or configuration.
+    std::optional<SegmentNumber> advance(const Topic& topic, std::uint64_t now_ms,
+                                         std::size_t& budget);
+
+private:
+    // Adds up the segments from the newest to the oldest, until they fill a size limit.  Segments
+    // that are added meanwhile are left out, which errs on the side of keeping data.
+    bool measure(const Topic& topic, std::size_t& budget);
+
+    TopicId topic_ = 0;
+    Index config_version_ = 0;
+    bool is_measured_ = false;
+    SegmentNumber measured_from_ = 0;  // The sums cover this segment and the newer ones.
+    std::uint64_t bytes_ = 0;
+    std::uint64_t records_ = 0;
+    SegmentNumber last_with_records_ = 0;
+    SegmentNumber first_kept_ = 0;  // All older segments are known to be past their retention.
+};
 
 }  // namespace walrus::cluster

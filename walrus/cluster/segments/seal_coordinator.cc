@@ -34,7 +34,7 @@ void SealCoordinator::tick(Output& out) {
     if (ticks_ % options_.resend_ticks != 0) return;
     start(out);
     if (!end_) return;
-    for (TailCopier& copier : copiers_) copier.start(out);
+    for (TailCopier& copier : copiers_) copier.tick(options_.resend_ticks, out);
     add_spares(out);
 }
 

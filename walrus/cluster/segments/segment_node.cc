@@ -157,14 +157,6 @@ void SegmentNode::handle(NodeId from, const FenceRequest& body) {
                           .status = FenceStatus::kUnknown});
 }
 
-void SegmentNode::handle(NodeId from, const ReadRequest& body) {
-    if (Replica* replica = find_replica(body.key)) return replica->on(from, body, out_);
-    send(from, ReadReply{.key = body.key,
-                         .epoch = body.epoch,
-                         .status = ReadStatus::kUnknown,
-                         .first = body.first});
-}
-
 void SegmentNode::handle(NodeId from, const ConfirmRequest& body) {
     // Without a copy there is no promise to speak of: no answer.
     if (Replica* replica = find_replica(body.key)) replica->on(from, body, out_);
@@ -180,16 +172,12 @@ void SegmentNode::handle(NodeId from, const AppendReply& body) {
         }
         hurry_rollover(body.key.topic);
     }
-    if (const auto copy = copies_.find(body.key); copy != copies_.end()) {
-        copy->second.on(from, body, out_);
-    }
+    copies_.on(from, body, out_);
     controller_.on(from, body, out_);
 }
 
 void SegmentNode::handle(NodeId from, const ReadReply& body) {
-    if (const auto copy = copies_.find(body.key); copy != copies_.end()) {
-        copy->second.on(from, body, out_);
-    }
+    copies_.on(from, body, out_);
     if (proof_) {
         proof_->on(from, body, out_);
         end_proof();
@@ -230,6 +218,7 @@ void SegmentNode::write_failed(const SegmentKey& key) {
 
 void SegmentNode::read_done(DiskReadDone done) {
     if (done.damaged) found_damaged(done.request.key);
+    finish_repair_read(done);
     ReadReply reply{.key = done.request.key,
                     .epoch = done.request.epoch,
                     .status = done.ok ? ReadStatus::kOk : ReadStatus::kFailed,

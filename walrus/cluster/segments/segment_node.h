@@ -34,6 +34,8 @@
 #include "walrus/cluster/segments/output.h"
 #include "walrus/cluster/segments/partition_window.h"
 #include "walrus/cluster/segments/producer_scan.h"
+#include "walrus/cluster/segments/repair/receiver.h"
+#include "walrus/cluster/segments/repair/sender.h"
 #include "walrus/cluster/segments/replica.h"
 #include "walrus/cluster/segments/retired_replicas.h"
 #include "walrus/cluster/segments/segment_leader.h"
@@ -100,8 +102,9 @@ public:
     // This broker is draining because it stops, and is expected back.  Its successors keep it as a
     // follower where they can.
     void expect_restart() { is_restarting_ = true; }
-    // Has another copy of a sealed segment made, where there is the most room.
-    void ask_for_copy(const SegmentKey& key);
+    // Operators use the planner while this broker is the controller.
+    RepairPlanner& repair_planner() { return controller_.repair_planner(); }
+    RepairStats repair_stats() const;
 
     bool has_output() const { return !out_.empty() || !unsent_.empty(); }
     Output take_output();
@@ -220,16 +223,26 @@ private:
     std::optional<NextSegment> place_next(const Reign& reign, const Topic& topic);
 
     // node_repair.cc
-    void finish_copies(TopicId topic);
-    bool is_hopeless(const TailCopier& copier, const Segment& segment) const;
+    RepairReceiver::Host repair_host();
+    // Returns the replica to copy a sealed segment into, or null if no copy is to be made.
+    const Replica* prepare_copy(const SegmentKey& key, const Segment& segment);
+    // Tells the receiver and the planner that a command has named this segment.
+    void update_repairs(const SegmentKey& key);
+    void read_replica(NodeId from, const ReadRequest& request);
+    void start_repair_reads();
+    void finish_repair_read(const DiskReadDone& done);
     void tick_copies();
+    // Returns true if the metadata counts this replica of a sealed segment, but it lacks records.
+    bool is_incomplete(const SegmentKey& key, const Replica& copy) const;
+    // These two continue their passes over `replicas_` and `incomplete_` by one slice.
+    void find_incomplete_copies();
     void heal_copies();
     void report_lost_end(const SegmentKey& key);
 
     // node_damage.cc
     void heal_damaged();
     void report_damage(const SegmentKey& key, const Segment& segment);
-    void begin_proof(std::map<SegmentKey, Replica>::const_iterator at);
+    void begin_proof();
     void end_proof();
     const ReplicaId* another_holder(const Segment& segment);
     void give_up_copy(const SegmentKey& key, const Segment& segment);
@@ -248,9 +261,16 @@ private:
     std::map<SegmentKey, std::uint64_t> removing_;  // Last tickets of copies that are going.
     std::map<TopicId, Reign> reigns_;
     std::vector<TopicId> awake_;
-    TopicId next_look_ = 0;                    // Of those where nothing happens.
-    std::map<SegmentKey, TailCopier> copies_;  // Repairs of this node's own copies.
-    std::optional<CopyProof> proof_;           // Of another node's, before a damaged one here goes.
+    TopicId next_look_ = 0;  // Of those where nothing happens.
+    RepairReceiver copies_{options_.controller.repair, state_, repair_host()};
+    RepairSender sender_{options_.controller.repair, state_, options_.id};
+    std::set<SegmentKey> incomplete_;
+    std::set<SegmentKey> damaged_;
+    std::optional<SegmentKey> next_to_check_;
+    std::optional<SegmentKey> next_to_heal_;
+    SegmentKey next_to_prove_ = {};
+    SegmentKey next_damaged_ = {};
+    std::optional<CopyProof> proof_;  // Of another node's, before a damaged one here goes.
     std::size_t proofs_ = 0;
     KnownLoads loads_;
     PartitionWindow rollovers_;

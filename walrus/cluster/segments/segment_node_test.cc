@@ -305,7 +305,6 @@ TEST(SegmentNode, ARepairWhoseSourceDiesGoesOnFromAnotherHolder) {
         if (asks) sources.push_back(message.to);
         return asks;
     };
-    nodes.run(1);  // The source follows from the tick: now it is node 2.
     nodes.node(4).step({1, 4, CopyRequest{key}});
     nodes.settle();
     ASSERT_EQ(sources, (std::vector<NodeId>{2}));

@@ -2,7 +2,8 @@
 //
 // Pure; used by seal coordinators (holders) and repairers (new copies).  It asks the target where
 // it is, reads the next piece from the source, appends it, and ends with the target's own word
-// that it holds everything up to the end on the same chain.
+// that it holds everything up to the end on the same chain.  Each piece is requested once, unless
+// it does not arrive within the timeout.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +15,9 @@ namespace walrus::cluster {
 
 class TailCopier {
 public:
+    // The timeout doubles each time that it expires, up to this factor.
+    static constexpr std::uint32_t kMaxBackoff = 8;
+
     struct Job {
         NodeId self = kNobody;
         SegmentKey key = {};
@@ -22,32 +26,48 @@ public:
         ReplicaId target = {};
         Mark end = {};
         std::uint64_t max_bytes = std::uint64_t{1} << 20;
+        std::uint32_t timeout_ticks = 10;  // For reading a piece, and again for storing it.
+        // If true, the owner requests each piece with read_piece(), so that it can throttle them.
+        bool is_paced = false;
     };
 
     explicit TailCopier(const Job& job) : job_(job) {}
 
-    // Asks the target where it is; also after a message was lost.
+    // Asks the target where it is.
     void start(Output& out);
+    // Lets `ticks` pass.  Repeats an unanswered question to the target immediately, because it
+    // carries no data.  Returns true if a piece has timed out and is started again.
+    bool tick(std::uint32_t ticks, Output& out);
     void on(NodeId from, const AppendReply& reply, Output& out);
     void on(NodeId from, const ReadReply& reply, Output& out);
 
+    // Returns true if a paced copier waits for read_piece().
+    bool wants_piece() const { return step_ == Step::kPaused; }
+    void read_piece(std::uint64_t max_bytes, Output& out);
+
     const Job& job() const { return job_; }
     // The target holds [0, end) durably and on the right chain.
-    bool done() const { return done_; }
+    bool done() const { return step_ == Step::kDone; }
     // Target or source cannot do it: another chain, a failed disk, a newer epoch.
-    bool failed() const { return failed_; }
+    bool failed() const { return step_ == Step::kFailed; }
+    // Returns the number of timeouts since a piece last arrived.
+    std::uint32_t timeouts() const { return timeouts_; }
 
-    // All of the state as bytes.  For comparing.
+    // All of the state as bytes, except for the timers.  For comparing.
     void append_state(std::string& out) const;
 
 private:
-    void read(Output& out);
+    enum class Step : std::uint8_t { kProbing, kPaused, kReading, kAppending, kDone, kFailed };
+
+    // Makes the piece at `position` the next one, and requests it unless the copier is paced.
+    void continue_at(std::uint64_t position, Output& out);
 
     Job job_;
-    std::uint64_t position_ = 0;  // Where the target goes on, once `reading_`.
-    bool reading_ = false;
-    bool done_ = false;
-    bool failed_ = false;
+    Step step_ = Step::kProbing;
+    std::uint64_t position_ = 0;  // Where the current piece starts.
+    std::uint32_t waited_ticks_ = 0;
+    std::uint32_t backoff_ = 1;
+    std::uint32_t timeouts_ = 0;
 };
 
 }  // namespace walrus::cluster

@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <vector>
+
 namespace walrus::cluster {
 namespace {
 
@@ -25,6 +28,34 @@ TEST(TailCopier, WaitsForTheDiskWhenTheLastPieceCameTwice) {
     EXPECT_EQ(std::get<AppendRequest>(out.messages.back().body).first, 12U);
     copier.on(kTarget, AppendReply{.length = 12, .durable_length = 12, .verified_length = 12}, out);
     EXPECT_TRUE(copier.done());
+}
+
+std::ptrdiff_t sent_to(const Output& out, NodeId node) {
+    return std::ranges::count(out.messages, node, &Message::to);
+}
+
+TEST(TailCopier, RequestsAPieceAgainOnlyAfterATimeoutThatDoubles) {
+    TailCopier copier(
+        {.source = {kSource}, .target = {kTarget}, .end = {.length = 12}, .timeout_ticks = 10});
+    Output out;
+    std::vector<int> requested_at;
+    for (int tick = 0; tick <= 230; ++tick) {
+        out = {};
+        copier.tick(1, out);
+        if (sent_to(out, kTarget) > 0)
+            copier.on(kTarget, AppendReply{.status = AppendStatus::kGap}, out);
+        if (sent_to(out, kSource) > 0) requested_at.push_back(tick);
+    }
+    EXPECT_EQ(requested_at, (std::vector{0, 10, 30, 70, 150, 230}));
+}
+
+TEST(TailCopier, ForwardsADuplicatedPieceOnce) {
+    TailCopier copier({.source = {kSource}, .target = {kTarget}, .end = {.length = 12}});
+    Output out;
+    copier.on(kTarget, AppendReply{.status = AppendStatus::kGap}, out);
+    for (int i = 0; i < 2; ++i)
+        copier.on(kSource, ReadReply{.batches = {Batch{.records = 2}}}, out);
+    EXPECT_EQ(sent_to(out, kTarget), 1);
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
 #include "walrus/node/cluster/cluster_facts.h"
 
+#include "walrus/cluster/segments/repair/missing_replicas.h"
+
 namespace walrus::node {
 namespace {
 
@@ -14,9 +16,21 @@ void count(const cluster::ClusterState& state, const cluster::Topic& topic,
     std::uint32_t serving = 0;
     for (const cluster::ReplicaId& replica : segment.replicas) {
         ++facts.copies[replica.node];
-        if (serves(state, replica.node)) ++serving;
+        const cluster::Node* const node = state.node(replica.node);
+        if (node == nullptr || !node->serves()) continue;
+        ++serving;
+        if (node->state == cluster::NodeState::kDraining &&
+            segment.state == cluster::SegmentState::kSealed) {
+            ++facts.draining.replicas;
+            facts.draining.bytes += segment.bytes;
+        }
     }
-    if (serving < topic.config.replication_factor) ++facts.under_replicated;
+    const bool is_under_replicated = serving < topic.config.replication_factor;
+    if (is_under_replicated) ++facts.under_replicated;
+    if (!is_under_replicated && topic.config.assigned.empty()) return;
+    const std::size_t missing = cluster::repairable_replicas(state.data(), topic.config, segment);
+    facts.to_repair.replicas += missing;
+    facts.to_repair.bytes += missing * segment.bytes;
 }
 
 }  // namespace
@@ -33,19 +47,16 @@ void ClusterCount::count_nodes() {
 bool ClusterCount::go_on() {
     constexpr std::uint64_t kSegmentsPerTurn = 1'000;
     const cluster::ClusterState& state = member_.state();
-    const std::uint64_t enough = facts_.segments + kSegmentsPerTurn;
-    const auto& topics = state.data().topics;
-    for (auto at = topics.lower_bound(next_); at != topics.end(); ++at) {
-        if (facts_.segments >= enough) return true;
-        const cluster::Topic& topic = at->second;
-        next_ = at->first + 1;
+    const auto visit = [&](const cluster::Topic& topic, const cluster::Segment& segment) {
+        count(state, topic, segment, facts_);
+        if (&segment != &topic.last()) return 1U;
         ++facts_.topics;
-        for (const auto& [number, segment] : topic.segments) count(state, topic, segment, facts_);
-        const cluster::Segment& last = topic.last();
-        const bool is_open = last.state == cluster::SegmentState::kOpen;
-        if (is_open && last.leader == member_.self()) ++facts_.segments_led;
-        if (!is_open || !serves(state, last.leader.node)) ++facts_.without_leader;
-    }
+        const bool is_open = segment.state == cluster::SegmentState::kOpen;
+        if (is_open && segment.leader == member_.self()) ++facts_.segments_led;
+        if (!is_open || !serves(state, segment.leader.node)) ++facts_.without_leader;
+        return 1U;
+    };
+    if (cursor_.advance(state.data(), kSegmentsPerTurn, visit)) return true;
     count_nodes();
     return false;
 }

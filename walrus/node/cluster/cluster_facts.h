@@ -7,8 +7,15 @@
 
 #include "walrus/cluster/member/member.h"
 #include "walrus/cluster/metadata/metadata.h"
+#include "walrus/cluster/metadata/segment_cursor.h"
 
 namespace walrus::node {
+
+// A number of segment replicas, and their total size.
+struct ReplicaTotal {
+    std::uint64_t replicas = 0;
+    std::uint64_t bytes = 0;
+};
 
 struct ClusterFacts {
     std::uint64_t nodes = 0;  // But those that were removed.
@@ -19,9 +26,11 @@ struct ClusterFacts {
     std::uint64_t under_replicated = 0;  // Fewer copies on serving nodes than the topic asks for.
     std::uint64_t without_leader = 0;    // Topics that nobody can append to now.
     std::map<cluster::NodeId, std::uint64_t> copies = {};
+    ReplicaTotal to_repair = {};  // Missing replicas that can be created now.
+    ReplicaTotal draining = {};   // Replicas of sealed segments on draining brokers.
 };
 
-// Counts some topics at a time, since there may be very many.  On the loop.
+// Counts some segments at a time, since there may be very many.  On the loop.
 class ClusterCount {
 public:
     explicit ClusterCount(const member::ClusterMember& member) : member_(member) {}
@@ -34,7 +43,7 @@ private:
     void count_nodes();
 
     const member::ClusterMember& member_;
-    cluster::TopicId next_ = 0;  // Topics below are counted.
+    cluster::SegmentCursor cursor_;
     ClusterFacts facts_;
 };
 

@@ -5,6 +5,7 @@
 #include "walrus/node/admin/exposition.h"
 #include "walrus/node/cluster/cluster_facts.h"
 #include "walrus/node/cluster/member_admin.h"
+#include "walrus/node/cluster/repair_progress.h"
 
 namespace walrus::node {
 
@@ -51,6 +52,7 @@ std::string MemberAdmin::metrics(const ClusterFacts& facts) const {
             "Number of corrupt segment replicas on this broker that have not been replaced yet.",
             member_.damaged_copies());
     out.alias("walrus_damaged_copies");
+    add_repair_metrics(out, member_, facts);
     out.one("walrus_cluster_version", kGauge,
             "Cluster version in effect, which decides the formats that the brokers write.",
             member_.state().cluster_version());

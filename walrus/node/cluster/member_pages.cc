@@ -1,4 +1,5 @@
 // What a member of a cluster knows of it, as JSON.
+#include <deque>
 #include <functional>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -10,6 +11,7 @@
 #include "walrus/node/cluster/cluster_facts.h"
 #include "walrus/node/cluster/member_admin.h"
 #include "walrus/node/cluster/operations.h"
+#include "walrus/node/cluster/repair_progress.h"
 #include "walrus/node/cluster/stop_check.h"
 #include "walrus/node/cluster/version_admin.h"
 
@@ -88,15 +90,11 @@ public:
 
     bool gather() override {
         constexpr std::size_t kSegmentsPerTurn = 1'000;
-        const std::size_t enough = segments_.size() + kSegmentsPerTurn;
-        const auto& topics = member_.state().data().topics;
-        for (auto at = topics.lower_bound(next_); at != topics.end(); ++at) {
-            if (segments_.size() >= enough) return true;
-            next_ = at->first + 1;
-            for (const auto& [number, segment] : at->second.segments)
-                segments_.emplace_back(at->second.name, at->first, segment);
-        }
-        return false;
+        const auto visit = [this](const cluster::Topic& topic, const cluster::Segment& segment) {
+            segments_.emplace_back(topic.name, topic.id, segment);
+            return 1U;
+        };
+        return cursor_.advance(member_.state().data(), kSegmentsPerTurn, visit);
     }
     Result<std::string> write() override {
         JsonList segments("segments");
@@ -107,8 +105,9 @@ public:
 
 private:
     const member::ClusterMember& member_;
-    cluster::TopicId next_ = 0;  // Topics below are gathered.
-    std::vector<std::tuple<std::string, cluster::TopicId, cluster::Segment>> segments_;
+    cluster::SegmentCursor cursor_;
+    // A vector would move all segments in one step when it grows.
+    std::deque<std::tuple<std::string, cluster::TopicId, cluster::Segment>> segments_;
 };
 
 class StopPage final : public AdminPage {
@@ -197,6 +196,7 @@ std::string MemberAdmin::cluster_json(const ClusterFacts& facts) const {
          {"segments_led_here", facts.segments_led},
          {"under_replicated_segments", facts.under_replicated},
          {"segments_without_leader", facts.without_leader},
+         {"repair", repair_json(member_, facts)},
          {"metadata", log_json(member_.metadata_facts())}});
 }
 

@@ -41,6 +41,8 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
     options.kafka_address = parts.kafka_address;
     options.monitor_ticks = static_cast<std::uint32_t>(
         std::max<std::uint64_t>(1, config.monitor_check_ms / options.tick_ms));
+    options.repair.rate_bytes_per_second = config.repair_rate_bytes;
+    options.repair.concurrency = config.repair_concurrency;
     options.ring_size_bytes = config.ring_size_bytes;
     options.log_file_bytes = config.log_file_bytes;
     options.max_segment_replicas = config.max_segment_replicas;

@@ -58,16 +58,6 @@ StopCheck::Without StopCheck::without_node(const cluster::Topic& topic,
                                                             : Without::kWaitsAlways;
 }
 
-StopCheck::Without StopCheck::without_node(const cluster::Topic& topic) const {
-    Without worst = Without::kGoesOn;
-    for (const auto& [number, segment] : topic.segments) {
-        const Without found = without_node(topic, segment);
-        if (found == Without::kWaits) return found;
-        worst = std::max(worst, found);
-    }
-    return worst;
-}
-
 void StopCheck::Topics::add(const std::string& name) {
     constexpr std::size_t kNamed = 5;
     if (count++ < kNamed) names += (names.empty() ? "" : ", ") + name;
@@ -76,18 +66,15 @@ void StopCheck::Topics::add(const std::string& name) {
 
 bool StopCheck::go_on() {
     constexpr std::size_t kSegmentsPerTurn = 1'000;
-    std::size_t looked_at = 0;
-    const auto& topics = state_.data().topics;
-    for (auto at = topics.lower_bound(next_); at != topics.end(); ++at) {
-        if (looked_at >= kSegmentsPerTurn) return true;
-        const cluster::Topic& topic = at->second;
-        next_ = at->first + 1;
-        looked_at += topic.segments.size();
-        const Without found = without_node(topic);
-        if (found == Without::kWaits) waiting_.add(topic.name);
-        if (found == Without::kWaitsAlways) always_waiting_.add(topic.name);
-    }
-    return false;
+    const auto visit = [this](const cluster::Topic& topic, const cluster::Segment& segment) {
+        if (std::exchange(current_, topic.id) != topic.id) worst_ = Without::kGoesOn;
+        worst_ = std::max(worst_, without_node(topic, segment));
+        if (&segment != &topic.last()) return 1U;
+        if (worst_ == Without::kWaits) waiting_.add(topic.name);
+        if (worst_ == Without::kWaitsAlways) always_waiting_.add(topic.name);
+        return 1U;
+    };
+    return cursor_.advance(state_.data(), kSegmentsPerTurn, visit);
 }
 
 std::vector<std::string> StopCheck::reasons() const {

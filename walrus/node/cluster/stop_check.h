@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "walrus/cluster/metadata/cluster_state.h"
+#include "walrus/cluster/metadata/segment_cursor.h"
 
 namespace walrus::node {
 
@@ -33,10 +34,10 @@ private:
 
         void add(const std::string& name);
     };
-    enum class Without : std::uint8_t { kGoesOn, kWaits, kWaitsAlways };
+    // In the order of precedence among the segments of one partition.
+    enum class Without : std::uint8_t { kGoesOn, kWaitsAlways, kWaits };
 
     void count_nodes(const std::vector<cluster::NodeId>& voters);
-    Without without_node(const cluster::Topic& topic) const;
     Without without_node(const cluster::Topic& topic, const cluster::Segment& segment) const;
     bool serves(cluster::NodeId id) const;
 
@@ -46,7 +47,9 @@ private:
     std::size_t others_serving_ = 0;
     std::size_t voters_ = 0;  // Of the metadata log.
     std::size_t other_voters_serving_ = 0;
-    cluster::TopicId next_ = 0;  // Topics below were looked at.
+    cluster::SegmentCursor cursor_;
+    cluster::TopicId current_ = 0;      // The partition that is being checked,
+    Without worst_ = Without::kGoesOn;  // and the result of its segments so far.
     Topics waiting_;
     Topics always_waiting_;
 };

@@ -107,6 +107,8 @@ struct Config {
     std::string peer_tls_ca;
     std::uint64_t first_start_wait_ms = 5'000;
     std::uint64_t monitor_check_ms = 10'000;
+    std::uint64_t repair_rate_bytes = 64 << 20;  // Per second.
+    std::uint32_t repair_concurrency = 4;
     std::uint64_t max_segment_entries = 1'000'000;
     bool hold_cluster_version = false;
 

@@ -444,6 +444,15 @@ std::vector<Setting> cluster_settings() {
             "monitor_check_ms",
             "Interval at which the cluster checks for segments to roll, replicas to repair and "
             "segments past their retention, in milliseconds."),
+        number<&C::repair_rate_bytes, 0, 1'048'576 * kMiB>(
+            "repair_rate_bytes",
+            "Maximum bytes per second that this broker sends, and that it receives, to recreate or "
+            "move replicas of sealed segments. 0 means no limit. Kafka's replication throttles "
+            "replace this rate for the replicas that they name."),
+        number<&C::repair_concurrency, 1, 256>(
+            "repair_concurrency",
+            "Number of segments that this broker copies from other brokers at a time. Segments "
+            "smaller than 256 KiB count in proportion to their size."),
         on_off<&C::hold_cluster_version>(
             "hold_cluster_version",
             "Keep the cluster at its current cluster version while this broker runs, so that "

@@ -37,18 +37,25 @@ GroupTimes times_in(const KeptValues& values) {
         static_cast<std::uint64_t>(number(kSessionConfig, broker::ConsumerGroup::kSessionMs))};
 }
 
+// These two configs throttle repair (cluster/segments/repair/throttle.h).
+bool is_throttle_rate(std::string_view name) {
+    return name == "leader.replication.throttled.rate" ||
+           name == "follower.replication.throttled.rate";
+}
+
 // Tools tune parts of Kafka that are not here.  What would change the fate of records, or who gets
 // in, is refused: many clients show no warning.
 bool is_idle_tuning(std::string_view name) {
-    return name.ends_with(".threads") || name.ends_with(".replication.throttled.rate") ||
-           name == "num.replica.fetchers" || name.starts_with("replica.alter.log.dirs.") ||
-           name.starts_with("sasl.kerberos.");
+    return name.ends_with(".threads") || name == "num.replica.fetchers" ||
+           name.starts_with("replica.alter.log.dirs.") || name.starts_with("sasl.kerberos.");
 }
 
 Status check_kept(std::int8_t type, const broker::ConfigEntry& entry) {
     const auto refuse = [&](const std::string& why) {
         return Error{Errc::kInvalidArgument, "config " + entry.name + ": " + why};
     };
+    if (type == kBrokerResource && is_throttle_rate(entry.name))
+        return broker::check_config({.name = entry.name}, entry);
     if (type == kBrokerResource)
         return is_idle_tuning(entry.name)
                    ? Status()
@@ -111,7 +118,7 @@ std::string kept_configs_warning(std::int8_t type,
                                  const std::vector<broker::ConfigEntry>& configs) {
     std::string all;
     for (const broker::ConfigEntry& entry : configs)
-        if (type == kBrokerResource && !entry.is_default)
+        if (type == kBrokerResource && !entry.is_default && !is_throttle_rate(entry.name))
             all += (all.empty() ? "" : "; ") + entry.name + " is kept and has no effect";
     return all;
 }

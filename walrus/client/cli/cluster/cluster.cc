@@ -75,6 +75,40 @@ ExitCode status(const Context& context) {
     return context.finish();
 }
 
+std::string replicas_text(const Json& repair, const char* replicas, const char* bytes) {
+    return fmt::format("{} replicas, {:.1f} MB", field_text(repair, replicas),
+                       repair.value(bytes, 0.0) / 1e6);
+}
+
+ExitCode repair_status(const Context& context) {
+    const auto cluster = ask_admin(context, "/v1/cluster");
+    if (!cluster) return context.fail(cluster.error());
+    Json repair = cluster->value("repair", Json());
+    if (!repair.is_object())
+        return context.fail(
+            Error{Errc::kUnsupported,
+                  fmt::format("the broker at {} does not report the progress of repair; upgrade it",
+                              context.admin_address)});
+    repair["under_replicated_segments"] = cluster->value("under_replicated_segments", Json());
+    if (context.json()) {
+        print_json(context, repair);
+        return context.finish();
+    }
+    const Json estimate = repair.value("estimated_seconds", Json());
+    const std::uint64_t seconds = estimate.is_number() ? estimate.get<std::uint64_t>() : 0;
+    print_line("under-replicated    {} segments", field_text(repair, "under_replicated_segments"));
+    print_line("left to copy        {}",
+               replicas_text(repair, "remaining_replicas", "remaining_bytes"));
+    print_line("on draining brokers {}",
+               replicas_text(repair, "draining_replicas", "draining_bytes"));
+    print_line("rate                {:.1f} MB/s", repair.value("bytes_per_second", 0.0) / 1e6);
+    print_line("estimated time      {}",
+               estimate.is_number()
+                   ? fmt::format("{}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60)
+                   : "unknown");
+    return context.finish();
+}
+
 ExitCode nodes(const Context& context) {
     auto answer = ask_admin(context, "/v1/nodes");
     if (!answer) return context.fail(answer.error());
@@ -180,6 +214,11 @@ void add_cluster(CLI::App& app, Context& context) {
         "BASE is the segment's first offset. LOST counts the offsets that `unclean-seal` "
         "discarded.",
         segments);
+    add("repair-status", "Show the progress of repair, reassignments and decommissions",
+        "\"left to copy\" counts the missing replicas of sealed segments for which a live broker "
+        "is\n"
+        "available. Replicas on draining brokers move only during `cluster decommission`.",
+        repair_status);
     add_cluster_version(*noun, context);
     add_may_stop(*noun, context);
     add_cluster_operations(*noun, context);

@@ -23,7 +23,8 @@ RestoredReplica restore(const SegmentKey& key, const TestDisk::Copy& copy) {
 
 }  // namespace
 
-TestNodes::TestNodes(NodeId count) : state_(std::make_unique<ClusterState>()) {
+TestNodes::TestNodes(NodeId count, const SegmentNodeOptions& options)
+    : options_(options), state_(std::make_unique<ClusterState>()) {
     for (NodeId id = 1; id <= count; ++id) start(id);
     members_.at(1).node->set_controller(true);
 }
@@ -34,7 +35,10 @@ void TestNodes::start(NodeId id) {
     member.boot = before == 0 ? 100 + id : before + 1000;
     std::map<SegmentKey, RestoredReplica> restored;
     for (const auto& [key, copy] : member.disk.copies) restored.emplace(key, restore(key, copy));
-    const SegmentNodeOptions options{.id = id, .boot = member.boot, .disk = copy_on(id).disk};
+    SegmentNodeOptions options = options_;
+    options.id = id;
+    options.boot = member.boot;
+    options.disk = copy_on(id).disk;
     member.node = std::make_unique<SegmentNode>(options, *state_, std::move(restored));
     apply(upsert(id, member.boot, before));
     member.node->metadata_replaced();

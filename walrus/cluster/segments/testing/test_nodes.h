@@ -28,7 +28,8 @@ struct TestDisk {
 
 class TestNodes {
 public:
-    explicit TestNodes(NodeId count);
+    // `options` apply to every broker, except for its identity.
+    explicit TestNodes(NodeId count, const SegmentNodeOptions& options = {});
 
     // Starts or restarts a node with what its disk holds.
     void start(NodeId id);
@@ -77,6 +78,7 @@ private:
     void write(NodeId id, const DiskWrite& write);
     void read(NodeId id, const DiskRead& read);
 
+    SegmentNodeOptions options_;
     std::unique_ptr<ClusterState> state_;
     std::map<NodeId, Member> members_;
     std::deque<Message> network_;

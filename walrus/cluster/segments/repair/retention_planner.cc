@@ -1,0 +1,74 @@
+#include "walrus/cluster/segments/repair/retention_planner.h"
+
+#include <utility>
+
+namespace walrus::cluster {
+namespace {
+
+constexpr std::size_t kRetentionChecksPerTick = 4'000;
+// A proposal that has not been applied by then is left to the next pass.
+constexpr std::uint64_t kDropTimeoutTicks = 20;
+
+}  // namespace
+
+void RetentionPlanner::reset() {
+    next_.reset();
+    scan_ = {};
+    proposed_.clear();
+    with_empty_segments_.clear();
+}
+
+void RetentionPlanner::start_pass() {
+    if (next_) return;
+    next_ = 0;
+    empty_in_pass_ = std::exchange(with_empty_segments_, {});
+}
+
+void RetentionPlanner::tick(std::uint64_t wall_ms, Output& out) {
+    ++ticks_;
+    wall_ms_ = wall_ms;
+    budget_ = kRetentionChecksPerTick;
+    std::erase_if(proposed_, [&](const auto& entry) {
+        return ticks_ - entry.second.tick >= kDropTimeoutTicks;
+    });
+    resume_pass(out);
+}
+
+void RetentionPlanner::resume_pass(Output& out) {
+    if (!next_) return;
+    const auto& partitions = state_.data().topics;
+    for (auto at = partitions.lower_bound(*next_); at != partitions.end(); ++at) {
+        const Topic& partition = at->second;
+        next_ = partition.id;
+        if (proposed_.size() >= kMaxProposals) return;
+        if (proposed_.contains(partition.id)) continue;
+        const auto first_kept = scan_.advance(partition, wall_ms_, budget_);
+        if (!first_kept) return;
+        const bool has_empty = empty_in_pass_.erase(partition.id) > 0;
+        if (has_empty || *first_kept > partition.first().number)
+            propose(partition, *first_kept, out);
+    }
+    next_.reset();
+}
+
+void RetentionPlanner::propose(const Topic& partition, SegmentNumber goal, Output& out) {
+    auto kept = partition.segments.begin();
+    for (std::size_t i = 0; i < kMaxSegmentsPerProposal && kept->first < goal; ++i) ++kept;
+    proposed_[partition.id] = {goal, kept->first, partition.version, ticks_};
+    out.proposals.emplace_back(DropSegments{partition.id, kept->first});
+}
+
+void RetentionPlanner::update(TopicId id, Output& out) {
+    const auto found = proposed_.find(id);
+    if (found == proposed_.end()) return;
+    const Drop drop = found->second;
+    const Topic* partition = state_.topic(id);
+    if (partition != nullptr && partition->first().number < drop.proposed) return;
+    proposed_.erase(found);
+    if (partition != nullptr && partition->version == drop.config_version &&
+        partition->first().number < drop.goal)
+        return propose(*partition, drop.goal, out);
+    resume_pass(out);
+}
+
+}  // namespace walrus::cluster
