@@ -3,9 +3,11 @@
 
 import json
 import os
+import struct
 import subprocess
 import unittest
 
+from lib.kafka_wire import Wire, text
 from lib.one_and_three import SMALL
 from lib.server_case import ServerCase
 from lib.waiting import PATIENCE_S, until
@@ -185,6 +187,36 @@ class Changing(ClusterCase):
         self.assertEqual(values, ["one", "led by 2", "led by 3", "led by 1"])
         self.cli("cluster", "add", "1", code=1)
         self.assertIn("cannot be reused", self.last_error)
+
+    def alter_config(self, kind: int, resource: str, name: str, value: str) -> int:
+        """Sets a config with IncrementalAlterConfigs, and returns the error code."""
+        body = (struct.pack(">ib", 1, kind) + text(resource) + struct.pack(">i", 1) + text(name) +
+                b"\0" + text(value) + b"\0")
+        with Wire(self.nodes[1].kafka) as client:
+            return struct.unpack_from(">h", client.ask(44, 0, body) or b"", 8)[0]
+
+    def test_a_replication_throttle_holds_a_repair_until_it_is_raised(self) -> None:
+        topic, broker, rate = 2, 4, "follower.replication.throttled.rate"
+        self.cli("topics", "create", "logs", "-r", "3")
+        self.cli("put", "logs", "one")
+        # This list is too long to be stored, so it stands for all replicas.
+        replicas = ",".join(f"{partition}:4" for partition in range(1000))
+        name = "follower.replication.throttled.replicas"
+        self.assertEqual(self.alter_config(topic, "logs", name, replicas), 0)
+        self.assertNotEqual(self.alter_config(broker, "", rate, "fast"), 0)
+        self.assertEqual(self.alter_config(broker, "", rate, "0"), 0)
+        self.kill(3)
+        self.start_node(4)
+        until("a copy that waits",
+              lambda: "walrus_repair_running_copies 1\n" in self.nodes[4].get("/metrics"))
+        until("one replica left",
+              lambda: self.json("cluster", "repair-status")["remaining_replicas"] == 1)
+        self.assertGreater(self.json("cluster", "repair-status")["remaining_bytes"], 0)
+        self.assertIn("walrus_repair_received_bytes_total 0\n", self.nodes[4].get("/metrics"))
+        self.assertEqual(self.alter_config(broker, "4", rate, "1000000"), 0)
+        until("the repair", lambda: "under-replicated    0 segments\nleft to copy        0 replicas"
+              in self.cli("cluster", "repair-status"))
+        self.assertNotIn("has no effect", self.nodes[1].log())
 
     def test_leaders_are_spread_again(self) -> None:
         self.cli("topics", "create", "even", "-p", "6", "-r", "3")
