@@ -48,7 +48,7 @@ TEST_F(OldSegments, AreRetiredExceptTheOneWithTheNewestProducers) {
 
 TEST_F(OldSegments, AreCopiedToANewBrokerAndRetiredAgain) {
     nodes_.start(2);
-    nodes_.node(1).ask_for_copy({topic_, 1});
+    nodes_.node(2).step({1, 2, CopyRequest{{topic_, 1}}});
     nodes_.run(200);
     EXPECT_TRUE(nodes_.node(2).holds_complete({topic_, 1}));
     EXPECT_TRUE(is_retired(1));
