@@ -13,7 +13,7 @@ walrus_room(broker
           transactions/transaction_coordinator.h transactions/transaction_types.h
           transactions/transactional_ids.h transactions/check_queue.h
           transactions/open_transaction_index.h
-          upgrade/group_offsets.h upgrade/offset_record.h
+          upgrade/group_offsets.h upgrade/offset_record.h mutants.h
           partition/fetch_gaps.h partition/record_validation.h partition/segment_summary.h
           groups/group_world.h groups/held_partitions.h groups/offset_expiry.h
           groups/offset_writer.h groups/subscription.h groups/target_assignment.h

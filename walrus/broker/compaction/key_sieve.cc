@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "walrus/broker/mutants.h"
 #include "walrus/records/batch_copy.h"
 
 namespace walrus::broker {
@@ -49,7 +50,8 @@ bool KeySieve::stays(const records::Record& record, Offset offset) {
     if (!record.key) return true;
     const auto last = last_.find(as_text(*record.key));
     if (last != last_.end() && last->second > offset) return false;
-    if (record.value) return true;
+    if (record.value) return !mutant_on(Mutant::kLatestValueRemoved);
+    if (mutant_on(Mutant::kTombstoneRemovedEarly)) return false;
     has_new_tombstones_ |= offset >= plan_.dirty;
     return offset >= plan_.tombstones_from;
 }

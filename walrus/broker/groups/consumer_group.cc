@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/broker/mutants.h"
+
 namespace walrus::broker {
 namespace {
 
@@ -202,7 +204,7 @@ bool ConsumerGroup::reconcile(const ConsumerHeartbeat& beat, std::uint64_t now_m
         if (std::exchange(member.epoch, epoch_) != epoch_)
             member.previous_epoch = static_cast<std::uint32_t>(beat.who.generation);
         for (const PartitionId& part : member.target) {
-            if (!held_.hold(part)) continue;
+            if (!held_.hold(part) && !mutant_on(Mutant::kAssignsBeforeRevocation)) continue;
             member.assigned.insert(member.assigned.end(), part);
             has_changed = true;
         }

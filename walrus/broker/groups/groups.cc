@@ -8,6 +8,7 @@
 #include "walrus/base/log.h"
 #include "walrus/broker/groups/consumer_group_host.h"
 #include "walrus/broker/groups/group.h"
+#include "walrus/broker/mutants.h"
 
 namespace walrus::broker {
 namespace {
@@ -229,6 +230,7 @@ ErrorCode GroupCoordinator::check_commit(const MemberIdentity& who) {
     if (who.group.empty() || who.group.size() > world_->options.max_id_bytes)
         return ErrorCode::kInvalidGroupId;
     if (const ErrorCode error = refusal(); error != ErrorCode::kNone) return error;
+    if (mutant_on(Mutant::kCommitNotChecked)) return ErrorCode::kNone;
     if (const ConsumerGroup* group = consumer_group(who.group)) return group->check_commit(who);
     if (Group* group = find(who.group)) return group->check_commit(who);
     return who.generation >= 0 ? ErrorCode::kIllegalGeneration : ErrorCode::kNone;

@@ -8,6 +8,7 @@
 
 #include "walrus/base/defect.h"
 #include "walrus/base/log.h"
+#include "walrus/broker/mutants.h"
 #include "walrus/broker/partition/partition.h"
 #include "walrus/broker/transactions/transaction.h"
 #include "walrus/records/record_batch_builder.h"
@@ -51,7 +52,8 @@ std::optional<ProducerStamp> ClusterPartition::due_marker(cluster::ProducerId pr
     const bool is_due = is_part ? transaction.is_decided()
                                 : ledger() != nullptr && ledger()->open.contains(producer);
     if (!is_due) return std::nullopt;
-    const bool commits = is_part && transaction.state == TransactionState::kCommitting;
+    const bool commits = is_part && (transaction.state == TransactionState::kCommitting ||
+                                     mutant_on(Mutant::kAbortWritesCommitMarker));
     return ProducerStamp{
         producer, static_cast<std::uint16_t>(transaction.epoch | ProducerStamp::kTransactional),
         commits ? ProducerStamp::kCommitMarker : ProducerStamp::kAbortMarker};
@@ -142,7 +144,8 @@ void ClusterPartition::fetch_committed(std::weak_ptr<const void> reader, Offset 
     const cluster::Topic* const found = topic();
     const Offset end = usable(found) ? high_watermark(*found) : Offset{};
     // There are no records to be given.
-    if (from >= end || from < found->log_start_offset() || defect_on(Defect::kDirtyRead))
+    if (from >= end || from < found->log_start_offset() || defect_on(Defect::kDirtyRead) ||
+        mutant_on(Mutant::kReadsPastStableOffset))
         return fetch_for(std::move(reader), from, max_bytes, std::move(done));
     const Result<Offset> stable = stable_end(end);
     if (!stable) return answer_fetch(stable.error(), done);

@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "walrus/broker/mutants.h"
 #include "walrus/broker/notes.h"
 #include "walrus/cluster/metadata/metadata_fields.h"
 
@@ -53,6 +54,7 @@ bool Transaction::has(cluster::TopicId partition) const {
 ErrorCode Transaction::check(const Transactor& who) const {
     if (producer == 0 || !std::cmp_equal(who.producer, producer))
         return ErrorCode::kInvalidProducerIdMapping;
+    if (mutant_on(Mutant::kOldEpochAccepted)) return ErrorCode::kNone;
     return who.epoch == epoch && epoch <= kLastEpoch ? ErrorCode::kNone
                                                      : ErrorCode::kProducerFenced;
 }
@@ -86,7 +88,7 @@ ErrorCode Transaction::add(const Transactor& who, const Participants& more, std:
     if (is_decided()) return ErrorCode::kConcurrentTransactions;
     if (std::exchange(state, TransactionState::kOngoing) != TransactionState::kOngoing) {
         began_ms = wall_ms;
-        if (more.records_groups) groups.emplace();
+        if (more.records_groups || mutant_on(Mutant::kNewFormatTooEarly)) groups.emplace();
     }
     asked_as = 0;  // It has heard the answer.
     add_sorted(partitions, more.partitions);
@@ -130,7 +132,7 @@ std::vector<cluster::CursorCommit> Transaction::finish(std::uint64_t wall_ms) {
     began_ms = wall_ms;
     partitions.clear();
     groups.reset();
-    if (!commits) offsets.clear();
+    if (!commits && !mutant_on(Mutant::kAbortCommitsOffsets)) offsets.clear();
     return std::exchange(offsets, {});
 }
 

@@ -8,6 +8,7 @@
 #include "walrus/base/log.h"
 #include "walrus/broker/call_codec.h"
 #include "walrus/broker/core.h"
+#include "walrus/broker/mutants.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/transactions/forced_abort.h"
@@ -563,7 +564,7 @@ void TransactionCoordinator::check_timeouts(const std::string& name) {
                                                               : ErrorCode::kConcurrentTransactions);
         return;
     }
-    if (now_ms < active.deadline_ms) return;
+    if (now_ms < active.deadline_ms || mutant_on(Mutant::kTimeoutNeverAborts)) return;
     const auto rule = [this, name](Transaction& transaction, cluster::ProducerId) {
         if (transaction.state != TransactionState::kOngoing ||
             core_.loop.now_ms() < active_.at(name).deadline_ms)

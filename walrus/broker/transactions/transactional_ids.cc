@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/broker/mutants.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/transactions/transaction.h"
 #include "walrus/cluster/metadata/note_budget.h"
@@ -100,6 +101,8 @@ std::uint64_t TransactionalIds::target_bytes(const cluster::ClusterState& state)
 }
 
 bool TransactionalIds::is_expired(const Candidate& candidate, std::uint64_t wall_ms) const {
+    if (mutant_on(Mutant::kIdsNeverExpire)) return false;
+    if (mutant_on(Mutant::kIdsExpireEarly)) wall_ms += expiration_ms_ / 2;
     return minus_or_zero(wall_ms, candidate.last_used_ms) >= expiration_ms_;
 }
 

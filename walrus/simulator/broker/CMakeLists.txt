@@ -3,10 +3,28 @@ add_library(walrus_broker_simulator STATIC EXCLUDE_FROM_ALL
   peer_network.cc process_loop.cc sim_context.cc version_checker.cc
   checked_partition.cc compaction_workload.cc group_checker.cc group_member.cc group_workload.cc
   partition_reader.cc partition_writer.cc record_checker.cc transaction_checker.cc
-  transaction_workload.cc transactional_producer.cc)
+  transaction_workload.cc transactional_producer.cc expiry_checker.cc expiry_workload.cc)
 walrus_target(walrus_broker_simulator COLD)
 target_link_libraries(walrus_broker_simulator PUBLIC walrus::broker walrus::testing fmt::fmt)
 
 walrus_test(walrus_sim_broker_test LABEL sim
             SOURCES deposed_coordinator_test.cc sim_broker_test.cc ../sim_shrink.cc
             DEPS walrus_broker_simulator ${allocator})
+
+# The same simulation with the known bugs of broker/mutants.h.  Only the sources that have one are
+# compiled a second time.  The linker prefers these copies to the library's, provided that each
+# source is an object of its own there, so the sources are left out of the library's unity build.
+set(mutated_sources
+  compaction/key_sieve.cc groups/consumer_group.cc groups/groups.cc
+  partition/partition_transactions.cc transactions/transaction.cc
+  transactions/transaction_coordinator.cc transactions/transactional_ids.cc)
+list(TRANSFORM mutated_sources PREPEND ${PROJECT_SOURCE_DIR}/walrus/broker/)
+set_source_files_properties(${mutated_sources} TARGET_DIRECTORY walrus_broker
+                            PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+walrus_test(walrus_sim_broker_mutants_test LABEL sim SOURCES sim_broker_mutants_test.cc
+            DEPS walrus_broker_simulator ${allocator})
+target_sources(walrus_sim_broker_mutants_test PRIVATE ${mutated_sources})
+target_compile_definitions(walrus_sim_broker_mutants_test PRIVATE WALRUS_BROKER_MUTANTS)
+if(WALRUS_UNITY)
+  set_target_properties(walrus_sim_broker_mutants_test PROPERTIES WALRUS_BATCH_SIZE 12)
+endif()

@@ -4,6 +4,7 @@
 
 #include "walrus/base/log.h"
 #include "walrus/simulator/broker/compaction_workload.h"
+#include "walrus/simulator/broker/expiry_workload.h"
 #include "walrus/simulator/broker/fault_injector.h"
 #include "walrus/simulator/broker/group_workload.h"
 #include "walrus/simulator/broker/transaction_workload.h"
@@ -26,6 +27,7 @@ BrokerSettings settings_for(const SimulationOptions& options, SimContext& contex
     settings.broker.compaction_interval_ms = 700;
     if (context.one_in(4)) settings.broker.compaction_key_bytes = 400;
     settings.groups.min_session_timeout_ms = kSessionTimeoutMs;
+    if (options.workload == WorkloadKind::kExpiry) ExpiryWorkload::configure(settings);
     return settings;
 }
 
@@ -34,6 +36,7 @@ std::unique_ptr<Workload> start_workload(WorkloadKind kind, BrokerCluster& clust
         case WorkloadKind::kTransactions: return std::make_unique<TransactionWorkload>(cluster);
         case WorkloadKind::kGroups: return std::make_unique<GroupWorkload>(cluster);
         case WorkloadKind::kCompaction: return std::make_unique<CompactionWorkload>(cluster);
+        case WorkloadKind::kExpiry: return std::make_unique<ExpiryWorkload>(cluster);
     }
     return nullptr;
 }

@@ -14,10 +14,10 @@
 
 namespace walrus::broker_sim {
 
-enum class WorkloadKind : std::uint8_t { kTransactions, kGroups, kCompaction };
+enum class WorkloadKind : std::uint8_t { kTransactions, kGroups, kCompaction, kExpiry };
 // In the order of WorkloadKind.
-inline constexpr std::array<std::string_view, 3> kWorkloadNames = {"transactions", "groups",
-                                                                   "compaction"};
+inline constexpr std::array<std::string_view, 4> kWorkloadNames = {"transactions", "groups",
+                                                                   "compaction", "expiry"};
 
 struct SimulationOptions {
     std::uint64_t seed = 0;

@@ -128,7 +128,8 @@ TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
           "transactional offsets read", "aborted records found hidden",
           "retried batches recognized", "classic assignments", "KIP-848 assignments",
           "offset commits acknowledged", "stale commits rejected",
-          "superseded records found removed", "tombstones found removed", "rollbacks accepted",
+          "superseded records found removed", "tombstones found removed", "offsets expired",
+          "producer ids expired", "transactional ids expired", "rollbacks accepted",
           "rollbacks rejected", "frames checked for an older release"})
         EXPECT_GT(counts()[event], 0U) << event;
 }

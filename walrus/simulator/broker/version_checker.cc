@@ -82,6 +82,8 @@ void VersionChecker::check_disk(BrokerHost& host) {
     if (const char version = host.member().state().snapshot().front();
         version > released::kSnapshotCodec)
         reject(host, fmt::format("a snapshot of version {}", int{version}));
+    for (const std::string& path : host.disk().files())
+        if (path.ends_with("/catalog")) reject(host, fmt::format("the file {}", path));
 }
 
 void VersionChecker::check_rejected_rollback(BrokerHost& host, const Error& error) {

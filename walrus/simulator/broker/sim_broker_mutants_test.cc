@@ -1,0 +1,74 @@
+// Shows that the checkers can fail: each known bug of broker/mutants.h must violate its invariant.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <array>
+
+#include "walrus/broker/mutants.h"
+#include "walrus/simulator/broker/broker_simulation.h"
+
+namespace walrus::broker_sim {
+namespace {
+
+using broker::Mutant;
+using enum WorkloadKind;
+
+constexpr std::uint64_t kMaxMutantSeeds = 60;
+
+struct KnownBug {
+    Mutant mutant;
+    const char* name;
+    WorkloadKind workload;
+    const char* invariant;
+    std::uint32_t first_cluster_version = 0;
+};
+
+constexpr std::array<KnownBug, 12> kKnownBugs = {{
+    {Mutant::kOldEpochAccepted, "OldEpochAccepted", kTransactions, "zombie-not-fenced"},
+    {Mutant::kAbortCommitsOffsets, "AbortCommitsOffsets", kTransactions, "atomicity"},
+    {Mutant::kAbortWritesCommitMarker, "AbortWritesCommitMarker", kTransactions, "dirty-read"},
+    {Mutant::kReadsPastStableOffset, "ReadsPastStableOffset", kTransactions, "dirty-read"},
+    {Mutant::kTimeoutNeverAborts, "TimeoutNeverAborts", kTransactions, "no-progress"},
+    {Mutant::kCommitNotChecked, "CommitNotChecked", kGroups, "stale-commit"},
+    {Mutant::kAssignsBeforeRevocation, "AssignsBeforeRevocation", kGroups, "two-owners"},
+    {Mutant::kLatestValueRemoved, "LatestValueRemoved", kCompaction, "record-lost"},
+    {Mutant::kTombstoneRemovedEarly, "TombstoneRemovedEarly", kCompaction,
+     "tombstone-removed-early"},
+    {Mutant::kIdsExpireEarly, "IdsExpireEarly", kExpiry, "expired-early"},
+    {Mutant::kIdsNeverExpire, "IdsNeverExpire", kExpiry, "no-progress"},
+    {Mutant::kNewFormatTooEarly, "NewFormatTooEarly", kTransactions, "format-too-new", 1},
+}};
+
+class BrokerMutant : public ::testing::TestWithParam<KnownBug> {
+protected:
+    ~BrokerMutant() override { broker::active_mutant = Mutant::kNone; }
+};
+
+TEST_P(BrokerMutant, ViolatesItsInvariantInARunThatPassesWithoutIt) {
+    const KnownBug& bug = GetParam();
+    for (std::uint64_t seed = 1; seed <= kMaxMutantSeeds; ++seed) {
+        const SimulationOptions options{.seed = seed,
+                                        .workload = bug.workload,
+                                        .first_cluster_version = bug.first_cluster_version};
+        broker::active_mutant = bug.mutant;
+        const std::string violation = simulate(options).violation.value_or("");
+        if (!violation.starts_with(bug.invariant)) continue;
+        fmt::print("caught at seed {}: {}\n", seed, violation);
+        broker::active_mutant = Mutant::kNone;
+        EXPECT_EQ(simulate(options).violation.value_or(""), "") << "seed " << seed;
+        return;
+    }
+    ADD_FAILURE() << "no violation of " << bug.invariant << " in " << kMaxMutantSeeds << " seeds";
+}
+
+INSTANTIATE_TEST_SUITE_P(Mutants, BrokerMutant, ::testing::ValuesIn(kKnownBugs),
+                         [](const auto& each) { return std::string(each.param.name); });
+
+TEST(BrokerMutants, EachHasAChecker) {
+    for (int i = 1; i < static_cast<int>(Mutant::kCount); ++i)
+        EXPECT_EQ(std::ranges::count(kKnownBugs, static_cast<Mutant>(i), &KnownBug::mutant), 1)
+            << "mutant " << i;
+}
+
+}  // namespace
+}  // namespace walrus::broker_sim
