@@ -14,16 +14,19 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from pathlib import Path
 
 from cxx_text import source_files
+from tidy_batches import Flags, batches, compile_flags, join_sources, restore_locations
 
 ROOT = Path(__file__).resolve().parent.parent
 OLDER = ROOT / "scripts" / "clang_tidy_older.txt"
 # Version 14, Debian 12's default, cannot parse the ranges of GCC 12's standard library.
 CLANG_TIDY = "clang-tidy-16"
+COMPILE_ERROR = "[clang-diagnostic-error]"
 PROJECT_INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*"([^"\n]+)"', re.MULTILINE)
 
 
@@ -61,11 +64,38 @@ def fingerprint(path: str, tool: str, checked: list[str]) -> str:
     return digest.hexdigest()
 
 
-def check(path: str, build: Path, headers: str) -> tuple[bool, str]:
-    command = [CLANG_TIDY, "--quiet", "-p", str(build), f"--header-filter={headers}",
-               "--extra-arg=-w", path]
+def run_tidy(headers: str, *arguments: str) -> tuple[bool, str]:
+    command = [CLANG_TIDY, "--quiet", f"--config-file={ROOT / '.clang-tidy'}",
+               f"--header-filter={headers}", "--extra-arg=-w", *arguments]
     result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     return result.returncode == 0, result.stdout or result.stderr
+
+
+def check(paths: list[str], flags: Flags, build: Path, headers: str) -> tuple[list[str], str]:
+    """Checks the files together.  Returns those that are clean, and the findings."""
+    if len(paths) == 1:
+        ok, output = run_tidy(headers, "-p", str(build), paths[0])
+        return (paths, "") if ok else ([], output)
+    text, origins = join_sources({path: (ROOT / path).read_text() for path in paths})
+    with tempfile.NamedTemporaryFile("w", suffix=".cc", dir=build) as joined:
+        joined.write(text)
+        joined.flush()
+        ok, output = run_tidy(headers, joined.name, "--", *flags)
+    if ok:
+        return paths, ""
+    output = restore_locations(output, joined.name, origins)
+    if COMPILE_ERROR not in output:
+        named = set(re.findall(r"(?m)^(\S+):\d+:\d+: error", output))
+        is_located = bool(named) and named <= set(paths)
+        return [path for path in paths if is_located and path not in named], output
+    # Names in the files' anonymous namespaces collide, or a file does not compile.
+    errors = [line for line in output.splitlines() if COMPILE_ERROR in line]
+    apart = [path for path in paths if any(line.startswith(path) for line in errors)]
+    if len(apart) in (0, len(paths)):
+        apart = paths[:len(paths) // 2]
+    first = check(apart, flags, build, headers)
+    second = check([path for path in paths if path not in apart], flags, build, headers)
+    return first[0] + second[0], first[1] + second[1]
 
 
 def main() -> int:
@@ -89,19 +119,18 @@ def main() -> int:
     memory = build / "clang_tidy.clean"
     clean = set(memory.read_text().split()) if memory.exists() else set()
     units = {fingerprint(path, tool, files): path for path in translation_units(ROOT, files)}
-    todo = {key: path for key, path in units.items() if key not in clean}
-    headers = header_filter(files)
-    failed = 0
+    todo = {path: key for key, path in units.items() if key not in clean}
+    headers, flags = header_filter(files), compile_flags(build, ROOT)
+    failed = len(todo)
     with ThreadPoolExecutor(options.jobs) as pool:
-        results = pool.map(lambda path: check(path, build, headers), todo.values())
-        for key, (ok, output) in zip(todo, results):
-            if ok:
-                clean.add(key)
-            else:
-                failed += 1
-                print(output, end="", flush=True)
+        for passed, findings in pool.map(
+                lambda paths: check(paths, flags.get(paths[0], ()), build, headers),
+                batches(list(todo), flags)):
+            clean |= {todo[path] for path in passed}
+            failed -= len(passed)
+            print(findings, end="", flush=True)
     memory.write_text("\n".join(sorted(clean if wanted else clean & units.keys())) + "\n")
-    print(f"clang-tidy: {len(files)} files, {len(todo)} runs now, {failed} with findings")
+    print(f"clang-tidy: {len(files)} files, {len(todo)} checked now, {failed} not clean")
     return 1 if failed or gone else 0
 
 

@@ -38,7 +38,7 @@ std::optional<LoneProducers> decode(Bytes bytes) {
         if (!times) return std::nullopt;
         snapshot.times = std::move(*times);
     }
-    Result<cluster::ProducerTable> producers = cluster::ProducerTable::decode(table);
+    Result<records::ProducerTable> producers = records::ProducerTable::decode(table);
     if (!producers) return std::nullopt;
     snapshot.table = std::move(*producers);
     return snapshot;

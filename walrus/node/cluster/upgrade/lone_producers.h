@@ -24,7 +24,7 @@ namespace walrus::node {
 struct LoneProducers {
     std::uint64_t sequence = 0;  // Counts up; 0 is before the first.
     Offset upto = {};
-    cluster::ProducerTable table = {};
+    records::ProducerTable table = {};
     broker::TimeIndex times = {};
 };
 
