@@ -4,6 +4,7 @@ import argparse
 import contextlib
 import os
 import select
+import signal
 import sys
 import threading
 import time
@@ -56,6 +57,7 @@ class Broker(Walrusd):
 @contextlib.contextmanager
 def cluster(program: str, count: int, *flags: str) -> Iterator[list[Broker]]:
     """Runs a cluster.  Brokers that the caller adds to the list are also removed at the end."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(2))  # Removes the data, as Ctrl-C does.
     brokers: list[Broker] = []
     try:
         for node_id in range(1, count + 1):

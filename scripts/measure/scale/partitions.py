@@ -75,7 +75,8 @@ def write_all(brokers: list[Broker], partitions: list[Partition], records: bytes
     left, deadline = set(partitions), time.monotonic() + timeout_s
     running = [broker for broker in brokers if broker.process]
     while True:
-        _, led = leaders(running[0], sorted({topic for topic, _ in left}))
+        led = (dict.fromkeys(left, running[0].node_id) if len(brokers) == 1
+               else leaders(running[0], sorted({topic for topic, _ in left}))[1])
         for broker in running:
             if own := [partition for partition in left if led.get(partition) == broker.node_id]:
                 with Wire(broker.kafka) as client:
