@@ -343,11 +343,11 @@ TEST_F(ClusterBrokerTest, SegmentsEndWhileAProducerWritesAndNothingIsLost) {
 // Each copy knows the times of its records: nobody reads the log from its start to find one.
 TEST_F(ClusterBrokerTest, ANewLeaderFindsATimeWithoutReadingTheLog) {
     make();
-    constexpr std::uint64_t kBatches = 40;
+    constexpr std::uint64_t kBatches = 240;
     std::vector<std::int64_t> times;
     const cluster::NodeId first = world_.leader("t");
     for (std::uint64_t i = 0; i < kBatches; ++i) {
-        world_.run_for(1'000);
+        world_.run_for(100);
         times.push_back(static_cast<std::int64_t>(world_.loop().wall_ms()));
         const auto result = world_.produce(first, "t", {std::string(100 << 10, 'x')});
         ASSERT_EQ(result.outcome, AppendOutcome::kAppended);
@@ -367,7 +367,8 @@ TEST_F(ClusterBrokerTest, ANewLeaderFindsATimeWithoutReadingTheLog) {
     EXPECT_EQ(world_.offset_at(next, "t", times.back()).value().offset, Offset{kBatches - 1});
     EXPECT_EQ(world_.offset_at(next, "t", times[20]).value().offset, Offset{20});
     world_.disk(next).clear_faults();
-    EXPECT_LT(read_bytes, 2U << 20) << "of 4 MB";
+    // The index has an entry for every 2 MiB, and the search reads ahead.
+    EXPECT_LT(read_bytes, 12U << 20) << "of 24 MB";
 }
 
 TEST_F(ClusterBrokerTest, RecordsAreGivenUpWhereItWasAskedForAndWholeSegmentsGoFromTheDisk) {

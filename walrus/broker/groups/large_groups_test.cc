@@ -336,6 +336,7 @@ TEST_F(GroupStoreTest, AnInterruptedWriteLeavesThePreviousMetadata) {
 TEST_F(GroupStoreTest, ACommitAndADeletionAreOneEntryEachAlsoAfterAFailover) {
     ASSERT_TRUE(world_.create(world_.controller(), {.name = "t", .partitions = 20}));
     std::vector<OffsetCommit> offsets;
+    offsets.reserve(20);
     for (std::int32_t i = 0; i < 20; ++i) offsets.push_back({"t", i, {Offset{5}}});
     const auto entries_of = [&](const std::function<void(StatusCallback)>& request) {
         world_.run_for(3'000);

@@ -33,7 +33,7 @@ TEST_F(ReplicaStatusTest, ARestartedBrokerJoinsTheIsrOnlyWithTheSegmentsThatItMi
     const cluster::NodeId dead = world_.follower("t");
     world_.kill(dead);
     ASSERT_EQ(write().outcome, AppendOutcome::kAppended);
-    world_.run_for(10'000);
+    world_.run_for(310'000);
     ASSERT_EQ(write().outcome, AppendOutcome::kAppended);
     ASSERT_FALSE(partition().last().has_replica(dead));
     EXPECT_THAT(info().replicas, UnorderedElementsAre(1, 2, 3));
@@ -42,6 +42,20 @@ TEST_F(ReplicaStatusTest, ARestartedBrokerJoinsTheIsrOnlyWithTheSegmentsThatItMi
     ASSERT_TRUE(world_.run_until([&] { return info().in_sync.size() == 3; }));
     for (const auto& [number, segment] : partition().segments)
         EXPECT_TRUE(segment.length == 0 || segment.has_replica(dead)) << number;
+}
+
+TEST_F(ReplicaStatusTest, ABrokerThatKeptItsPlaceJoinsTheIsrOnlyWithTheRecordsThatItMissed) {
+    create();
+    const cluster::NodeId dead = world_.follower("t");
+    world_.kill(dead);
+    world_.run_for(2'000);
+    for (int i = 0; i < 3; ++i) ASSERT_EQ(write().outcome, AppendOutcome::kAppended);
+    world_.run_for(2'000);
+    ASSERT_TRUE(partition().last().has_replica(dead));
+    EXPECT_THAT(info().offline, UnorderedElementsAre(dead));
+    world_.start(dead);
+    ASSERT_TRUE(world_.run_until([&] { return info().in_sync.size() == 3; }));
+    EXPECT_EQ(world_.member(dead).readable_end(partition().id), Offset{4});
 }
 
 TEST_F(ReplicaStatusTest, ALeaderThatIsCutOffRejectsWritesAndStoresNothing) {

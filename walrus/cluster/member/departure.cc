@@ -30,7 +30,9 @@ void Departure::tick(std::uint64_t now_ms, bool registered) {
     if (!others_live()) return finish({});
     if (self->state == cluster::NodeState::kLive) {
         if (!std::exchange(was_drained_, true)) parts_.note_drained(true);
-        set_state(cluster::NodeState::kDraining);
+        // After a crash without the note, the draining would pass for an operator's and never end.
+        if (parts_.is_noting() && now_ms < deadline_ms_) return;
+        if (!parts_.is_noting()) set_state(cluster::NodeState::kDraining);
     }
     if (!is_needed()) {
         if (!parts_.raft.leads()) return finish({});

@@ -27,6 +27,8 @@ public:
         std::function<void(cluster::CommandBody, ProposeCallback)> propose;
         // Remembers, durably and soon, whether this node is drained for a stop.
         std::function<void(bool)> note_drained;
+        // Returns true until the last note is durable, or has failed to be written.
+        std::function<bool()> is_noting;
     };
     // `drained`: an earlier run was, for its stop.
     Departure(Parts parts, bool drained) : parts_(std::move(parts)), was_drained_(drained) {}

@@ -145,16 +145,20 @@ void ClusterMember::Impl::make_parts() {
         .raft = raft_->raft(),
         .propose = propose,
     });
-    departure_.emplace(Departure::Parts{.state = state_,
-                                        .raft = *raft_,
-                                        .self = {options_.id, boot_},
-                                        .propose = propose,
-                                        .note_drained =
-                                            [this](bool drained) {
-                                                file_.drained = drained;
-                                                file_stale_ = nodes_changed_ = true;
-                                            }},
-                       file_.drained);
+    departure_.emplace(
+        Departure::Parts{
+            .state = state_,
+            .raft = *raft_,
+            .self = {options_.id, boot_},
+            .propose = propose,
+            .note_drained =
+                [this](bool drained) {
+                    file_.drained = drained;
+                    file_stale_ = nodes_changed_ = true;
+                    file_failed_ = false;
+                },
+            .is_noting = [this] { return (file_stale_ || file_busy_) && !file_failed_; }},
+        file_.drained);
     operators_.emplace(Operators::Parts{.self = {options_.id, boot_},
                                         .state = state_,
                                         .raft = *raft_,
@@ -518,6 +522,7 @@ void ClusterMember::Impl::write_file() {
                file = file_] { return write_member_file(*env, directory, file); },
               [this](const Status& written) {
                   file_busy_ = false;
+                  file_failed_ = !written;
                   if (written) {
                       nodes_changed_ |= file_stale_;
                       return;

@@ -118,6 +118,7 @@ private:
     std::map<cluster::NodeId, std::uint64_t> departing_;  // Removed ones, since which tick.
     bool nodes_changed_ = true;
     bool file_busy_ = false;
+    bool file_failed_ = false;  // The last attempt to write the file failed.
     bool file_stale_ = false;
 
     // To be told at the end of the turn.

@@ -97,7 +97,7 @@ TEST_F(GroupOffsetsTest, TheOffsetsOfADeletedPartitionAreReclaimedInSlices) {
 TEST(ChangeOffsetsCodec, TheBytesAreThoseOfTheFormat) {
     const ChangeOffsets command{{{"g", 2, {{3, Offset{4}, {5, 6, "m"}, 7}}, {8}, "n"}}};
     constexpr std::size_t kHeaderBytes = 18;  // Version, command id and tag.
-    EXPECT_EQ(hex(encode(Command{{}, command}).substr(kHeaderBytes)),
+    EXPECT_EQ(to_hex(encode(Command{{}, command}).substr(kHeaderBytes)),
               "01000000"          // groups
               "0100000067"        // group
               "0200000000000000"  // observed_index

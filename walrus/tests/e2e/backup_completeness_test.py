@@ -103,6 +103,9 @@ class ReplicationFactor(Served):
 
         def newest_segment_has_two_replicas() -> bool:
             cli(first, "produce", "orders", stdin="record\n")
+            # A transfer ends the time for which the dead broker keeps its place.
+            for leader in "21":
+                cli(first, "cluster", "transfer", "--topic", "orders", "--to", leader)
             segments = json.loads(cli(first, "-o", "json", "cluster", "segments").stdout)
             return len([s for s in segments if s["topic"] == "orders"][-1]["replicas"]) == 2
 

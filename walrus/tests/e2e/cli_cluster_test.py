@@ -206,6 +206,7 @@ class Changing(ClusterCase):
         self.assertNotEqual(self.alter_config(broker, "", rate, "fast"), 0)
         self.assertEqual(self.alter_config(broker, "", rate, "0"), 0)
         self.kill(3)
+        until("broker 3 is down", lambda: self.json("cluster", "nodes")[2]["state"] == "down")
         self.start_node(4)
         until("a copy that waits",
               lambda: "walrus_repair_running_copies 1\n" in self.nodes[4].get("/metrics"))

@@ -80,8 +80,8 @@ TEST_F(AdoptionTest, PartitionsAreRowsOfSealedSegments) {
 
 TEST_F(AdoptionTest, TimesAreFoundAgain) {
     LonePartition& partition = add("orders", {0, 40});
-    partition.times.add(Offset{5}, Offset{20}, 300'000, 1000);
-    partition.times.add(Offset{20}, Offset{30}, 300'000, 2000);
+    partition.times.add(Offset{5}, Offset{20}, 3'000'000, 1000);
+    partition.times.add(Offset{20}, Offset{30}, 3'000'000, 2000);
     const auto index =
         replica_store::CopyIndex::decode(as_bytes(content().records.copies.front().second.index));
     ASSERT_TRUE(index);
