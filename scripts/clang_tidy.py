@@ -84,18 +84,20 @@ def check(paths: list[str], flags: Flags, build: Path, headers: str) -> tuple[li
     if ok:
         return paths, ""
     output = restore_locations(output, joined.name, origins)
-    if COMPILE_ERROR not in output:
-        named = set(re.findall(r"(?m)^(\S+):\d+:\d+: error", output))
-        is_located = bool(named) and named <= set(paths)
-        return [path for path in paths if is_located and path not in named], output
-    # Names in the files' anonymous namespaces collide, or a file does not compile.
-    errors = [line for line in output.splitlines() if COMPILE_ERROR in line]
-    apart = [path for path in paths if any(line.startswith(path) for line in errors)]
-    if len(apart) in (0, len(paths)):
-        apart = paths[:len(paths) // 2]
-    first = check(apart, flags, build, headers)
-    second = check([path for path in paths if path not in apart], flags, build, headers)
-    return first[0] + second[0], first[1] + second[1]
+    # Only a finding in a file by itself counts, because the names of two files can collide.
+    named = set(re.findall(r"(?m)^(\S+):\d+:\d+: error", output))
+    rest = [path for path in paths if path not in named]
+    parts = [[path] for path in paths if path in named]
+    passed: list[str] = []
+    if not parts:
+        parts = [paths[:len(paths) // 2], paths[len(paths) // 2:]]
+    elif COMPILE_ERROR in output or not named <= set(paths):
+        parts += [rest] if rest else []
+    else:
+        passed = rest
+    results = [check(part, flags, build, headers) for part in parts]
+    return (passed + [path for clean, _ in results for path in clean],
+            "".join(findings for _, findings in results))
 
 
 def main() -> int:

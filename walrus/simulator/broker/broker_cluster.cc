@@ -42,7 +42,8 @@ bool BrokerCluster::form() {
 
 void BrokerCluster::create_topic(const broker::TopicSpec& spec) {
     const auto created = std::make_shared<std::optional<Status>>();
-    host(1).broker().create_topic(spec, false, [created](Status status) { *created = status; });
+    host(1).broker().create_topic(spec, false,
+                                  [created](const Status& status) { *created = status; });
     const auto knows_topic = [&](const auto& each) {
         return each->broker().find(spec.name, 0) != nullptr;
     };

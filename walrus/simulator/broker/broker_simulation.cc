@@ -14,7 +14,9 @@ namespace {
 
 constexpr std::uint64_t kFaultPeriodMs = 12'000;
 // The time that the cluster, and then the workload, gets to finish after the last fault.
-constexpr std::uint64_t kRecoveryTimeoutMs = 40'000;
+// Below cluster version 3, a KIP-848 group's session timeout is not stored, so a new coordinator
+// waits for the default of 45 s before the group becomes empty and its offsets can expire.
+constexpr std::uint64_t kRecoveryTimeoutMs = 60'000;
 
 // Files, snapshots and intervals are small, so that a short run crosses their boundaries.
 BrokerSettings settings_for(const SimulationOptions& options, SimContext& context) {
