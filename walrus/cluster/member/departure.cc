@@ -19,7 +19,8 @@ void Departure::tick(std::uint64_t now_ms, bool registered) {
         return;
     }
     if (done_.empty()) {
-        if (!was_drained_) return;
+        // A run that has begun to stop keeps its note, because its command may still be applied.
+        if (!was_drained_ || deadline_ms_ != 0) return;
         if (self->state == cluster::NodeState::kDraining) {
             return set_state(cluster::NodeState::kLive);
         }

@@ -63,6 +63,19 @@ TEST_F(DepartureTest, NoOpenSegmentIsLeftWithoutItsQuorum) {
     EXPECT_EQ(last().leader.node, leader);
 }
 
+// A slow exit must not undo the draining, or erase the note that lets the next run undo it.
+TEST_F(DepartureTest, OnlyTheNextRunEndsTheDraining) {
+    ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
+    ASSERT_TRUE(step_aside(3));
+    const auto state = [&] { return members_[1].state().node(3)->state; };
+    ASSERT_TRUE(members_.run_until([&] { return state() == cluster::NodeState::kDraining; }));
+    members_.run_for(1'000);
+    EXPECT_EQ(state(), cluster::NodeState::kDraining);
+    ASSERT_TRUE(members_.stop(3));
+    ASSERT_TRUE(members_.start(3));
+    EXPECT_TRUE(members_.wait_for_live(3));
+}
+
 TEST_F(DepartureTest, ALoneMemberJustStops) {
     ASSERT_TRUE(members_.bootstrap(1));
     ASSERT_TRUE(members_.start(1));
