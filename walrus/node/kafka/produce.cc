@@ -15,7 +15,9 @@ namespace {
 
 // Deadlines are looked at so often; a producer that waits in vain waits that much longer.
 constexpr std::uint64_t kClockMs = 500;
-constexpr std::size_t kAppendsPerStep = 1000;
+// A request with more partitions than the first number is appended in steps of the second.
+constexpr std::size_t kAppendsInOneStep = 1000;
+constexpr std::size_t kAppendsPerStep = 250;
 constexpr std::int16_t kFirstProduceVersion = 3;  // Of record batches as we store them.
 
 enum : std::int16_t { kAcksAll = -1, kAcksNone = 0, kAcksLeader = 1 };
@@ -151,7 +153,7 @@ void Produces::start(Pending& pending, const ProduceRequest& request) {
 }
 
 bool Produces::must_defer(const Pending& pending) const {
-    return pending.appends.size() > kAppendsPerStep ||
+    return pending.appends.size() > kAppendsInOneStep ||
            std::ranges::find(deferred_, pending.resends, &Pending::resends) != deferred_.end();
 }
 
