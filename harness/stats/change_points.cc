@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cmath>
 #include <iterator>
-#include <limits>
 
 #include "harness/stats/rank_test.h"
 #include "harness/stats/stats.h"
@@ -56,22 +55,28 @@ double distance_to_median(const std::vector<double>& values) {
     return distance;
 }
 
-// A rank test knows that there is a change better than where: one point next to it may be on either
-// side.  It belongs where it is nearer to the level.
+// Returns the split near `at` that leaves the points closest to the medians of their two sides.  A
+// rank test shows that there is a change better than it shows where.  It can be several points off
+// when one side is short, so the search continues from each better split that it finds.
 std::size_t sharpen(const std::vector<double>& values, std::size_t begin, std::size_t end,
                     const ChangeRules& rules, std::size_t at) {
     const std::size_t least = std::max<std::size_t>(1, rules.least_points);
-    const std::size_t last = std::min(at + least, end - least);
-    std::size_t best = at;
-    double shortest = std::numeric_limits<double>::infinity();
-    for (std::size_t near = std::max(at - least, begin + least); near <= last; ++near) {
-        const double distance = distance_to_median(part(values, begin, near)) +
-                                distance_to_median(part(values, near, end));
-        if (distance >= shortest) continue;
-        shortest = distance;
-        best = near;
+    const auto distance_at = [&](std::size_t split) {
+        return distance_to_median(part(values, begin, split)) +
+               distance_to_median(part(values, split, end));
+    };
+    double shortest = distance_at(at);
+    for (std::size_t previous = end; previous != at;) {
+        previous = at;
+        const std::size_t last = std::min(at + least, end - least);
+        for (std::size_t near = std::max(at - least, begin + least); near <= last; ++near) {
+            const double distance = distance_at(near);
+            if (distance >= shortest) continue;
+            shortest = distance;
+            at = near;
+        }
     }
-    return best;
+    return at;
 }
 
 // Adds where [begin, end) splits, and where its parts do.

@@ -19,8 +19,12 @@ void add_points(std::vector<double>& values, std::size_t count, double level, do
     }
 }
 
+// The search is a statistical test, so it reports a change in pure noise at a small rate.  A test
+// that expects one exact result therefore uses fixed noise.
+constexpr std::uint64_t kFixedSeed = 1;
+
 TEST(ChangePoints, AStepIsFoundWhereItIsWithBothLevels) {
-    SeededRandom random(testing::test_seed());
+    SeededRandom random(kFixedSeed);
     std::vector<double> values;
     add_points(values, 12, 100, 0.03, random);
     add_points(values, 8, 80, 0.03, random);
@@ -31,7 +35,7 @@ TEST(ChangePoints, AStepIsFoundWhereItIsWithBothLevels) {
 }
 
 TEST(ChangePoints, ALossThatIsMendedIsTwoChanges) {
-    SeededRandom random(testing::test_seed());
+    SeededRandom random(kFixedSeed);
     std::vector<double> values;
     add_points(values, 12, 100, 0.03, random);
     add_points(values, 12, 70, 0.03, random);
@@ -71,14 +75,17 @@ TEST(ChangePoints, WhatIsTooSmallToMatterIsNotMarked) {
     EXPECT_EQ(find_changes(values, {.least_effect = 0.01}).size(), 1u);
 }
 
+// With the last two seeds, the rank test puts the step four points too early.
 TEST(ChangePoints, TheLatestStepOfALongHistoryIsFound) {
-    SeededRandom random(testing::test_seed());
-    std::vector<double> values;
-    add_points(values, 200, 100, 0.05, random);
-    add_points(values, 8, 75, 0.05, random);
-    const auto changes = find_changes(values);
-    ASSERT_FALSE(changes.empty());
-    EXPECT_EQ(changes.back().first, 200u);
+    for (const std::uint64_t seed : {kFixedSeed, 254090122597952UL, 223198588333061UL}) {
+        SeededRandom random(seed);
+        std::vector<double> values;
+        add_points(values, 200, 100, 0.05, random);
+        add_points(values, 8, 75, 0.05, random);
+        const auto changes = find_changes(values);
+        ASSERT_FALSE(changes.empty()) << "seed " << seed;
+        EXPECT_EQ(changes.back().first, 200u) << "seed " << seed;
+    }
 }
 
 TEST(ChangePoints, AFewPointsProveNothing) {

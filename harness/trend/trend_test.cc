@@ -72,9 +72,10 @@ TEST(TrendTest, KafkaWorkloadsShareALineOnlyWithEqualPartitionsAndReplication) {
     EXPECT_EQ(trends.rows[0].lines[1].points.size(), 2U);
 }
 
-// Nights from the first on, with a loss of a quarter from `first_slow` on.
+// Nights from the first on, with a loss of a quarter from `first_slow` on.  The noise is
+// fixed, because the tests expect exact changes and any noise shows a false one at a small rate.
 Trends nights(int count, int first_slow) {
-    SeededRandom random(testing::test_seed());
+    SeededRandom random(1);
     TrendCollector collector;
     for (int day = 1; day <= count; ++day) {
         collector.add(fmt::format("bundles/{}", day),
