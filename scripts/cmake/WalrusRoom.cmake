@@ -159,6 +159,11 @@ endfunction()
 function(walrus_test program)
   cmake_parse_arguments(TEST "" "LABEL" "SOURCES;DEPS" ${ARGN})
   add_executable(${program} ${TEST_SOURCES})
+  # The target walrus_<label>_programs builds every GoogleTest program with that label.
+  if(NOT TARGET walrus_${TEST_LABEL}_programs)
+    add_custom_target(walrus_${TEST_LABEL}_programs)
+  endif()
+  add_dependencies(walrus_${TEST_LABEL}_programs ${program})
   # What is tested is optimised in full; the tests themselves compile in two thirds of the time.
   walrus_target(${program} COLD HEADERS walrus_test_headers)
   target_compile_options(${program} PRIVATE $<$<CONFIG:RelWithDebInfo>:-g1>)
