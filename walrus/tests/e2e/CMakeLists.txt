@@ -67,11 +67,15 @@ set(programs
   watching_test
 )
 set(environment WALRUSD=$<TARGET_FILE:walrusd> WALRUS_CLI=$<TARGET_FILE:walrus-cli>)
+set(timeout 600)
+if(WALRUS_SANITIZE)
+  set(timeout 1200)
+endif()
 foreach(name IN LISTS programs)
   add_test(NAME e2e.${name}
            COMMAND ${WALRUS_SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py)
-  set_tests_properties(e2e.${name} PROPERTIES LABELS "system;e2e" TIMEOUT 600 SKIP_RETURN_CODE 77
-                       ENVIRONMENT "${environment}")
+  set_tests_properties(e2e.${name} PROPERTIES LABELS "system;e2e" TIMEOUT ${timeout}
+                       SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}")
 endforeach()
 
 # What earlier releases left behind: of the engine, too.

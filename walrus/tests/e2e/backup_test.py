@@ -269,7 +269,8 @@ class Backup:
                                         "--topics", topic], stdout=subprocess.DEVNULL,
                                        stderr=subprocess.PIPE, text=True)
             try:
-                _, said = process.communicate(timeout=0.01 * (kills + 1))
+                # Steps of 10 ms alone would take minutes with a slow build on a busy machine.
+                _, said = process.communicate(timeout=0.01 * max(kills + 1, 1.2 ** kills))
                 break
             except subprocess.TimeoutExpired:
                 process.kill()
