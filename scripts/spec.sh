@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Holds the code against its specification (walrus/spec/README.md).
-#   spec.sh                   a small model, and traces of 20 simulated clusters: part of check.sh
-#   spec.sh --full            all models, all known bugs, 100 clusters, and each bug in the code
+#   spec.sh                   a small model, and traces of 100 simulated clusters: part of check.sh
+#   spec.sh --full            all models, all known bugs, 300 clusters, and each bug in the code
 #   spec.sh model NAME        one model: a file walrus/spec/NAME.cfg
 #   spec.sh bug NAME          how a known bug does harm, as a story
 #   spec.sh trace SEED [BUG]  one simulated cluster, as it is or with a known bug in its code

@@ -24,6 +24,9 @@ struct Bug {
     const char* name;
     std::uint64_t max_seeds;
     std::uint64_t requests_per_s = 20;
+    // The search starts at this seed and wraps around.  For a rare bug it is a seed that shows the
+    // bug, which saves minutes.  A change of the simulation can make the search longer again.
+    std::uint64_t first_seed = 1;
 };
 
 constexpr Bug kBugs[] = {
@@ -44,19 +47,19 @@ constexpr Bug kBugs[] = {
     {Mutant::kRolloverBeforeDrain, "RolloverBeforeDrain", 100},
     {Mutant::kProducersForgotten, "ProducersForgotten", 100},
     {Mutant::kDropByOldMetadata, "DropByOldMetadata", 100},
-    {Mutant::kFinalByOldLeader, "FinalByOldLeader", 200},
-    {Mutant::kConfirmsWhileRollingOver, "ConfirmsWhileRollingOver", 500},
+    {Mutant::kFinalByOldLeader, "FinalByOldLeader", 200, 20, 102},
+    {Mutant::kConfirmsWhileRollingOver, "ConfirmsWhileRollingOver", 500, 20, 176},
     {Mutant::kTailKeptAtSeal, "TailKeptAtSeal", 500},
-    {Mutant::kWipedDiskCounts, "WipedDiskCounts", 600},
+    {Mutant::kWipedDiskCounts, "WipedDiskCounts", 600, 20, 190},
     {Mutant::kShowsWhatIsDurable, "ShowsWhatIsDurable", 100},
-    {Mutant::kOpenWithoutCas, "OpenWithoutCas", 500},
-    {Mutant::kCursorWithoutCas, "CursorWithoutCas", 300, 200},
+    {Mutant::kOpenWithoutCas, "OpenWithoutCas", 500, 20, 69},
+    {Mutant::kCursorWithoutCas, "CursorWithoutCas", 300, 200, 25},
     {Mutant::kIdsOfTheProcess, "IdsOfTheProcess", 10},
     {Mutant::kSnapshotForgets, "SnapshotForgets", 100},
     {StoreMutant::kSentIsDurable, "SentIsDurable", 100},
     {StoreMutant::kPromisesForgotten, "PromisesForgotten", 100},
     {StoreMutant::kDamageIsATornTail, "DamageIsATornTail", 400},
-    {StoreMutant::kCheckpointAhead, "CheckpointAhead", 600, 200},
+    {StoreMutant::kCheckpointAhead, "CheckpointAhead", 600, 200, 454},
 };
 
 void switch_on(const std::variant<Mutant, StoreMutant>& mutant) {
@@ -91,7 +94,8 @@ protected:
 };
 
 TEST_P(SimSegmentMutant, IsCaught) {
-    for (std::uint64_t seed = 1; seed <= GetParam().max_seeds; ++seed) {
+    for (std::uint64_t tried = 0; tried < GetParam().max_seeds; ++tried) {
+        const std::uint64_t seed = 1 + (GetParam().first_seed - 1 + tried) % GetParam().max_seeds;
         const SimClusterResult result = run(seed, GetParam().requests_per_s);
         if (!result.violation) continue;
         std::printf("caught at seed %llu: %s\n", static_cast<unsigned long long>(seed),
