@@ -32,6 +32,11 @@ void Departure::tick(std::uint64_t now_ms, bool registered) {
     if (self->state == cluster::NodeState::kLive) {
         if (!std::exchange(was_drained_, true)) parts_.note_drained(true);
         // After a crash without the note, the draining would pass for an operator's and never end.
+        if (parts_.has_note_failed()) {
+            return finish(Error{Errc::kIo,
+                                "the shutdown cannot be recorded in the data directory, so the "
+                                "other brokers will take over as they do after a crash"});
+        }
         if (parts_.is_noting() && now_ms < deadline_ms_) return;
         if (!parts_.is_noting()) set_state(cluster::NodeState::kDraining);
     }

@@ -29,6 +29,8 @@ public:
         std::function<void(bool)> note_drained;
         // Returns true until the last note is durable, or has failed to be written.
         std::function<bool()> is_noting;
+        // Returns true if the last note could not be written.
+        std::function<bool()> has_note_failed;
     };
     // `drained`: an earlier run was, for its stop.
     Departure(Parts parts, bool drained) : parts_(std::move(parts)), was_drained_(drained) {}

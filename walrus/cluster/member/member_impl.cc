@@ -157,7 +157,8 @@ void ClusterMember::Impl::make_parts() {
                     file_stale_ = nodes_changed_ = true;
                     file_failed_ = false;
                 },
-            .is_noting = [this] { return (file_stale_ || file_busy_) && !file_failed_; }},
+            .is_noting = [this] { return (file_stale_ || file_busy_) && !file_failed_; },
+            .has_note_failed = [this] { return file_failed_; }},
         file_.drained);
     operators_.emplace(Operators::Parts{.self = {options_.id, boot_},
                                         .state = state_,
