@@ -482,7 +482,8 @@ TEST_P(FrameServerTest, OneConnectionTooManyIsToldSo) {
 }
 
 TEST_P(FrameServerTest, ASilentClientIsClosedAndOneThatWaitsIsNot) {
-    serve({.idle_timeout_ms = 50});
+    // The first client must finish its TLS handshake within this time, also under a sanitizer.
+    serve({.idle_timeout_ms = 2'000});
     TestClient waiting = connect();
     waiting.send(frame_of("hold on"));
     wait_for("hold on");
