@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <cstdlib>
 
+#include "walrus/protocol/kafka/frame.h"
 #include "walrus/protocol/kafka/messages.h"
 
 namespace walrus::protocol::kafka {
