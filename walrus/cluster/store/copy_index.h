@@ -43,7 +43,7 @@ public:
     static constexpr std::size_t kFinePlaces = 4;
 
     // A batch behind all others.
-    void add(const cluster::Mark& before, Offset at, std::int64_t latest_ms);
+    void add(const records::Mark& before, Offset at, std::int64_t latest_ms);
     void cut(std::uint64_t length, Offset at);
     // Drops every place that is closer than kCoarseBytes to the previous one.
     void coarsen();
