@@ -79,8 +79,10 @@ void decode(Bytes bytes) {
         }
     static_cast<void>(decode_file_header(bytes).has_value());
     static_cast<void>(decode_log_format(as_text(bytes)).has_value());
-    if (const auto index = FileIndex::decode(bytes, 1, 2))
-        static_cast<void>((*index)->locate(1, Offset{1}));
+    if (const auto index = FileIndex::decode(bytes, 1, 2)) {
+        Stretches stretches;
+        (*index)->locate(1, Offset{1}, 1 << 20, stretches);
+    }
 }
 
 }  // namespace

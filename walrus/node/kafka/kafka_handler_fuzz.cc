@@ -14,9 +14,8 @@ void run(Bytes input) {
     KafkaFixture kafka;
     kafka.create("t", 2);
     const std::string batch = batch_of({"one", "two"});
-    kafka.send(
-        as_bytes(wire::encode_request({7, 1, "x"}, KafkaFixture::produce_request("t", 0, batch)))
-            .subspan(4));
+    kafka.send(as_bytes(wire::encode_request({7, 1, "x"}, kafka.produce_request("t", 0, batch)))
+                   .subspan(4));
     std::vector<std::uint64_t> numbers;
     while (input.size() >= 2) {
         const std::size_t size =
