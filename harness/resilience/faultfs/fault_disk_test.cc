@@ -188,6 +188,29 @@ TEST_F(FaultDiskTest, NamesAreDurableWhenTheirDirectoryWasSynced) {
     EXPECT_FALSE(fs::exists(path("removed")));
 }
 
+// Redis writes its append-only file in this way.
+TEST_F(FaultDiskTest, AFileThatIsMovedIntoASyncedDirectorySurvivesWithThatDirectory) {
+    ASSERT_TRUE(fs::create_directory(path("inner")));
+    const FileDescriptor file = open("first", O_RDWR | O_CREAT);
+    write(file, "durable", 0);
+    ASSERT_EQ(::fsync(file.get()), 0);
+    fs::rename(path("first"), path("second"));
+    fs::rename(path("second"), path("inner/last"));
+    ASSERT_EQ(::fsync(open("inner", O_RDONLY | O_DIRECTORY).get()), 0);
+    lose_power();
+    EXPECT_EQ(content("inner/last"), "durable");
+    EXPECT_EQ(content("first"), "(not there)");
+}
+
+TEST_F(FaultDiskTest, AnUnsyncedNameIsLostAlsoAfterItsDirectoryWasRenamed) {
+    ASSERT_TRUE(fs::create_directory(path("before")));
+    write(open("before/a", O_RDWR | O_CREAT), "lost", 0);
+    fs::rename(path("before"), path("after"));
+    sync_names();
+    lose_power();
+    EXPECT_TRUE(fs::is_empty(path("after")));
+}
+
 TEST_F(FaultDiskTest, ATornWriteSurvivesInSectors) {
     constexpr std::size_t kSize = 64 << 10;
     constexpr std::size_t kSector = 512;

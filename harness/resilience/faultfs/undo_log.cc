@@ -8,6 +8,8 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <iterator>
+#include <ranges>
 
 namespace walrus::harness {
 namespace {
@@ -203,13 +205,29 @@ void UndoLog::forget(const Entry& entry) {
 }
 
 void UndoLog::directory_synced(const std::string& path) {
-    std::erase_if(entries_, [&](const Entry& entry) {
+    // A name that is durable must have a durable history.  The entries are visited from the newest
+    // to the oldest, and `sources` maps the earlier names of durable files to their present ones.
+    std::map<std::string, std::string> sources;
+    std::vector<Entry> remaining;
+    for (Entry& entry : std::views::reverse(entries_)) {
+        const bool is_rename = entry.kind == Entry::Kind::kRenamed;
         // A rename across directories is durable when the new name is.
-        const std::string& name = entry.kind == Entry::Kind::kRenamed ? entry.to : entry.path;
-        if (parent_of(name) != path) return false;
-        forget(entry);
-        return true;
-    });
+        const std::string& name = is_rename ? entry.to : entry.path;
+        const auto source = sources.extract(name);
+        if (source || parent_of(name) == path) {
+            if (is_rename) sources[entry.path] = source ? source.mapped() : entry.to;
+            forget(entry);
+            continue;
+        }
+        // The entry may lie in a directory whose rename has become durable.
+        for (const auto& [before, now] : sources) {
+            if (is_below(entry.path, before)) entry.path.replace(0, before.size(), now);
+            if (is_below(entry.to, before)) entry.to.replace(0, before.size(), now);
+        }
+        remaining.push_back(std::move(entry));
+    }
+    entries_.assign(std::make_move_iterator(remaining.rbegin()),
+                    std::make_move_iterator(remaining.rend()));
 }
 
 // --- the power cut ---
@@ -220,6 +238,8 @@ void UndoLog::put_back(const Entry& entry, PowerCutReport& report) {
         case Entry::Kind::kCreated: failed = ::unlinkat(root_, entry.path.c_str(), 0); break;
         case Entry::Kind::kMade:
             failed = ::unlinkat(root_, entry.path.c_str(), AT_REMOVEDIR);
+            // A name inside it is durable, so file systems keep the directory too.
+            if (failed != 0 && errno == ENOTEMPTY) return;
             break;
         case Entry::Kind::kRemoved:
             failed = ::renameat(root_, entry.kept.c_str(), root_, entry.path.c_str());
