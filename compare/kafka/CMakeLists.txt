@@ -7,7 +7,7 @@ walrus_room(compare_kafka
   HEADERS kafka_driver.h kafka_options.h properties/client_properties.h
   SOURCES cluster_view.cc kafka_admin.cc kafka_driver.cc kafka_options.cc kafka_producer.cc
           kafka_reader.cc kafka_server.cc rdkafka_handle.cc server_group.cc server_membership.cc
-          server_ports.cc server_process.cc warm_up.cc request_steps.cc connection_check.cc
+          server_process.cc warm_up.cc request_steps.cc connection_check.cc
           kafka_download.cc kafka_streams.cc run_topics.cc server_certificate.cc
           properties/client_properties.cc properties/java_properties.cc
           properties/properties_file.cc properties/truststore.cc streams/group_consumer.cc

@@ -366,8 +366,8 @@ TEST(KafkaDriver, WalrusdIsToldHowToBecomeAMemberUntilItIsOne) {
 TEST(PortPicker, GivesDifferentPortsThatTheKernelGivesToNobodyElse) {
     SeededRandom random(1);
     PortPicker picker(random);
-    const auto one = picker.next_server();
-    const auto other = picker.next_server();
+    const auto one = pick_server_ports(picker);
+    const auto other = pick_server_ports(picker);
     ASSERT_TRUE(one && other);
     const std::set<std::uint16_t> ports = {one->clients, one->controller, one->text,
                                            one->admin,   other->clients,  other->controller,

@@ -156,6 +156,7 @@ Result<KafkaOptions> parse_kafka_options(Brand brand, const KafkaParts& parts,
         options.libs = reader.text("libs", parts.libs);
         options.heap_initial = reader.text("heap_initial", "1g");
         options.heap = reader.text("heap", "1g");
+        options.features = reader.with_prefix("feature.");
     } else {
         options.binary = program_path(reader.text("binary", parts.walrusd), parts.walrusd);
         options.arguments = split_words(reader.text("arguments", ""));

@@ -37,6 +37,7 @@ struct KafkaOptions {
     std::string warmed_up;
     std::string admins;  // Of walrusd: "host:port" of its admin ports, with spaces between them.
     harness::Settings broker_overrides;  // The settings broker.*, without that prefix.
+    harness::Settings features;  // kKafka: the feature levels with which storage is formatted.
     bool tls = false;
     std::string tls_directory;  // Holds the certificate (server_certificate.h) if `tls` is set.
 

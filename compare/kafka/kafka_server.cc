@@ -48,6 +48,9 @@ Status format_kafka(const ServerKind& kind, const ServerSpec& spec) {
                      {"kafka.tools.StorageTool", "format", "-t",
                       spec.cluster_id.empty() ? random_kafka_cluster_id() : spec.cluster_id, "-c",
                       "server.properties"});
+    for (const auto& [name, level] : kind.options.features) {
+        command.insert(command.end(), {"--feature", fmt::format("{}={}", name, level)});
+    }
     auto format = ServerProcess::start({.arguments = std::move(command),
                                         .directory = spec.directory,
                                         .log = spec.directory + "/server.log"});

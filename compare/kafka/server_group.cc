@@ -106,7 +106,7 @@ Status ServerGroup::give_ports() {
         const bool is_old =
             servers_.size() > 1 && read_ports(path, spec.ports) && has_data(spec.id - 1);
         if (!is_old) {
-            const auto ports = picker_.next_server();
+            const auto ports = pick_server_ports(picker_);
             if (!ports) return ports.error();
             spec.ports = *ports;
             WALRUS_RETURN_IF_ERROR(harness::write_whole_file(path, ports_text(spec.ports)));

@@ -2,14 +2,15 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
-#include <vector>
 
-#include "harness/driver/file_descriptor.h"
-#include "walrus/base/random.h"
+#include "harness/driver/ports.h"
 #include "walrus/base/result.h"
 
 namespace walrus::compare {
+
+using harness::accepts_connections;
+using harness::address_text;
+using harness::PortPicker;
 
 // Of a server of ours; 0: any free one.
 struct ServerPorts {
@@ -19,33 +20,15 @@ struct ServerPorts {
     std::uint16_t admin = 0;       // kWalrusd.
 };
 
-// Draws ports that nobody listens at, at this moment, all different.
-//
-// A server that is killed and started again wants its ports back.  So they are none of those that
-// the kernel gives to outgoing connections: a client that looks for the dead server would sooner or
-// later be given its port.  For the same reason they are reserved while the picker lives: a run
-// beside this one does not take them, whether or not somebody listens.
-class PortPicker {
-public:
-    explicit PortPicker(Random& random);
-
-    Result<std::uint16_t> next();
-    // All four.
-    Result<ServerPorts> next_server();
-
-private:
-    // False: another picker has it.
-    bool reserve(std::uint16_t port);
-
-    std::vector<harness::FileDescriptor> reservations_;
-    std::uint16_t first_;
-    std::uint16_t end_;
-    std::uint16_t last_ = 0;  // Of the last call: the next one is behind it.
-};
-
-bool accepts_connections(const std::string& host, std::uint16_t port);
-
-// "host:port".
-std::string address_text(const std::string& host, std::uint16_t port);
+// Picks all four ports of one server.
+inline Result<ServerPorts> pick_server_ports(PortPicker& picker) {
+    ServerPorts ports;
+    for (std::uint16_t* port : {&ports.clients, &ports.controller, &ports.text, &ports.admin}) {
+        const auto found = picker.next();
+        if (!found) return found.error();
+        *port = *found;
+    }
+    return ports;
+}
 
 }  // namespace walrus::compare

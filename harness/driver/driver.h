@@ -136,6 +136,12 @@ private:
 class Nodes;
 class Streams;
 
+// A finding that the system's client program, and not the system, limited the appends.
+struct ClientBottleneck {
+    std::string evidence = {};  // One sentence.  It is empty if the client was no bottleneck.
+    bool is_saturated = false;  // The client was also busy for most of the run.
+};
+
 // An open system.  producer() and reader() may be called from any thread.
 class System {
 public:
@@ -166,6 +172,10 @@ public:
     virtual Nodes* nodes() { return nullptr; }
     // Returns the interface for Kafka workloads (streams.h), or null if the system has none.
     virtual Streams* streams() { return nullptr; }
+    // Fails if a client program that the user supplied has crashed, hung or broken the protocol.
+    // The run then says nothing about the system.
+    virtual Status check_client() { return {}; }
+    virtual ClientBottleneck client_bottleneck() { return {}; }
     // Closes in an orderly way.  The destructor without stop() may behave like a crash.
     virtual Status stop() = 0;
 };
@@ -189,6 +199,8 @@ public:
     // the system needs is not on this machine; rows go on without it.
     virtual Result<Capabilities> capabilities(const Settings& settings) const = 0;
     virtual Result<std::unique_ptr<System>> open(const OpenRequest& request) const = 0;
+    // Returns the version of the system that `settings` select.
+    virtual std::string version(const Settings& /*settings*/) const { return describe().version; }
     // Downloads the system for the current user and returns its directory.  An empty `version`
     // selects the one that the published results use.
     virtual Result<std::string> fetch(const std::string& /*version*/) const {

@@ -14,6 +14,10 @@ inline constexpr const char* kSteps = "steps";
 // the bootstrap address.  The disk counters of this host say nothing about such a system.
 inline constexpr const char* kExternalCluster = "external_cluster";
 
+// Present in System::counters() if a client program limited the appends.  The value is the
+// evidence.
+inline constexpr const char* kClientBottleneck = "client_bottleneck";
+
 // The derived durability class of a system on an external cluster.
 inline constexpr const char* kClassNotVerifiable = "unknown (external cluster)";
 

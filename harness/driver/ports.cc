@@ -1,4 +1,4 @@
-#include "compare/kafka/server_ports.h"
+#include "harness/driver/ports.h"
 
 #include <arpa/inet.h>
 #include <fmt/format.h>
@@ -11,7 +11,7 @@
 #include <cstdlib>
 #include <utility>
 
-namespace walrus::compare {
+namespace walrus::harness {
 namespace {
 
 constexpr const char* kOutgoing = "/proc/sys/net/ipv4/ip_local_port_range";
@@ -29,7 +29,7 @@ sockaddr_in address_of(const std::string& host, std::uint16_t port) {
 
 // On every address of this machine.
 bool is_free(std::uint16_t port) {
-    const harness::FileDescriptor socket(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    const FileDescriptor socket(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
     const sockaddr_in address = address_of("0.0.0.0", port);
     return socket.valid() &&
            ::bind(socket.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0;
@@ -38,7 +38,7 @@ bool is_free(std::uint16_t port) {
 }  // namespace
 
 PortPicker::PortPicker(Random& random) : first_(kLeast), end_(kUsualOutgoing) {
-    const std::string range = harness::read_whole_file(kOutgoing).value_or("");
+    const std::string range = read_whole_file(kOutgoing).value_or("");
     const int begin = std::atoi(range.c_str());
     if (begin > kLeast + 1'000 && begin <= 65'535) end_ = static_cast<std::uint16_t>(begin);
     // Runs beside each other begin in different places.
@@ -55,7 +55,7 @@ Result<std::uint16_t> PortPicker::next() {
 
 // An abstract socket is known to the whole machine and gone with its process, however that ends.
 bool PortPicker::reserve(std::uint16_t port) {
-    harness::FileDescriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    FileDescriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
     sockaddr_un address{};
     address.sun_family = AF_UNIX;
     const std::string name = fmt::format("walrus-harness-port-{}", port);
@@ -69,18 +69,8 @@ bool PortPicker::reserve(std::uint16_t port) {
     return true;
 }
 
-Result<ServerPorts> PortPicker::next_server() {
-    ServerPorts ports;
-    for (std::uint16_t* port : {&ports.clients, &ports.controller, &ports.text, &ports.admin}) {
-        const auto found = next();
-        if (!found) return found.error();
-        *port = *found;
-    }
-    return ports;
-}
-
 bool accepts_connections(const std::string& host, std::uint16_t port) {
-    const harness::FileDescriptor socket(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    const FileDescriptor socket(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
     const sockaddr_in address = address_of(host, port);
     return socket.valid() && ::connect(socket.get(), reinterpret_cast<const sockaddr*>(&address),
                                        sizeof address) == 0;
@@ -90,4 +80,4 @@ std::string address_text(const std::string& host, std::uint16_t port) {
     return fmt::format("{}:{}", host, port);
 }
 
-}  // namespace walrus::compare
+}  // namespace walrus::harness
