@@ -6,6 +6,7 @@
 #include <CLI/CLI.hpp>
 #include <ctime>
 #include <filesystem>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <utility>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "harness/driver/settings.h"
 #include "harness/driver/shipped_files.h"
 #include "harness/gate/accept.h"
+#include "harness/gate/command/command_gate.h"
 #include "harness/gate/gate_run.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/runner/child_process.h"
@@ -29,6 +31,11 @@ Examples:
   walrus-harness gate --scenario mine.toml --build 'make -j4' v1.2 HEAD
                                                    use your own scenario; {side} in a setting
                                                    is the directory of the measured build
+  walrus-harness gate old new --run '{side}/tool input.txt'
+                                                   compare any command by time, CPU time,
+                                                   memory and instructions
+  walrus-harness gate main HEAD --build 'make -j4' --run '{side}/bench' --format gbench
+                                                   each benchmark in the output is a row
 
 To accept a regression, add this line to a commit message: Perf-Accept: ROW PERCENT REASON
 
@@ -36,6 +43,15 @@ Exit codes: 0 no regression (inconclusive rows are listed), 10 regression, 11 mo
 half of the rows are inconclusive, 1 the new build fails, 22 nothing could be measured.)";
 
 constexpr const char* kUsualScenario = "scenarios/gate.toml";
+
+const std::map<std::string, OutputFormat>& output_formats() {
+    static const std::map<std::string, OutputFormat> kFormats = {
+        {"time", OutputFormat::kTime},
+        {"gbench", OutputFormat::kGoogleBenchmark},
+        {"go", OutputFormat::kGo},
+        {"jmh", OutputFormat::kJmh}};
+    return kFormats;
+}
 
 ExitCode code_of(const GateResult& result) {
     switch (result.end()) {
@@ -60,6 +76,8 @@ struct GateCommand::Arguments {
     std::string bar = "5%";
     std::string budget;
     std::string only;
+    std::vector<std::string> commands;
+    std::string format = "time";
     bool quiet = false;
     GateOptions options;
 
@@ -70,7 +88,19 @@ struct GateCommand::Arguments {
 // Builds nothing before the scenario is known to be good.
 Result<GateSubject> GateCommand::Arguments::subject() const {
     GateSubject subject;
-    if (options.times) {
+    std::vector<BenchmarkCommand> checked;
+    for (const std::string& command : commands) {
+        checked.push_back({command, output_formats().at(format)});
+        WALRUS_RETURN_IF_ERROR(check_benchmark_command(checked.back()));
+    }
+    if (!checked.empty()) {
+        subject.measure_commands = [this, checked](const GateSubject& builds,
+                                                   const std::string& directory,
+                                                   GateResult& result) {
+            gate_commands(checked, builds, options, directory, result);
+        };
+    }
+    if (options.times && commands.empty()) {
         auto loaded = load_scenario(find_shipped_file(scenario), overrides);
         if (!loaded && loaded.error().code == Errc::kNotFound && scenario == kUsualScenario) {
             return Error{Errc::kNotFound, loaded.error().message +
@@ -138,8 +168,20 @@ GateCommand::GateCommand(CLI::App& app, std::string command_line)
         ->required();
     gate->add_option("head", a.head, "Build with the change: a commit, a directory or a program")
         ->required();
-    gate->add_option("--scenario", a.scenario,
-                     "Scenario with the rows to measure (default: scenarios/gate.toml)");
+    CLI::Option* scenario =
+        gate->add_option("--scenario", a.scenario,
+                         "Scenario with the rows to measure (default: scenarios/gate.toml)");
+    CLI::Option* run =
+        gate->add_option("--run", a.commands,
+                         "Command to measure instead of a scenario, in which {side} is the path of "
+                         "the base or the head. It can be given several times")
+            ->allow_extra_args(false)
+            ->excludes(scenario);
+    gate->add_option("--format", a.format,
+                     "What --run measures: time (the process itself; the default), or the "
+                     "benchmarks that it prints as gbench (Google Benchmark), go or jmh")
+        ->check(CLI::IsMember(output_formats()))
+        ->needs(run);
     gate->add_option("--set", a.overrides, "Override one scenario value, as key=value")
         ->allow_extra_args(false);
     gate->add_option("--bar", a.bar, "Regression threshold, as a percentage (default: 5%)");

@@ -16,6 +16,16 @@ namespace {
 
 constexpr const char* kCalibrationSchema = "walrus.gate-calibration/v1";
 
+constexpr std::size_t kMinCalibrationPairs = 10;
+constexpr std::size_t kKeptPairs = 400;  // Older pairs describe an older state of the machine.
+
+void add_pairs(const std::vector<double>& from, std::vector<double>& to) {
+    to.insert(to.end(), from.begin(), from.end());
+    if (to.size() > kKeptPairs) {
+        to.erase(to.begin(), to.end() - static_cast<std::ptrdiff_t>(kKeptPairs));
+    }
+}
+
 // Older files have neither pairs nor slowed builds.
 KnownErrors known_errors_from(const nlohmann::json& row) {
     KnownErrors known;
@@ -42,6 +52,19 @@ std::string workload_key(const GateRow& row) {
                                      {"durability", durability_name(row.row.durability)},
                                      {"workload", row.row.workload}};
     return row.id + "-" + sha256_hex(identity.dump()).substr(0, 12);
+}
+
+std::string add_calibration(KnownErrors& known, const CalibrationPairs& measured, double bar,
+                            const SessionRules& rules, Random& random) {
+    add_pairs(measured.equal, known.pairs.equal);
+    add_pairs(measured.slowed, known.pairs.slowed);
+    known.pairs.slower_percent = measured.slower_percent;
+    if (known.pairs.equal.size() < kMinCalibrationPairs) {
+        return fmt::format("has {} pairs but needs {}; run --calibrate again to add more",
+                           known.pairs.equal.size(), kMinCalibrationPairs);
+    }
+    known.rates = calibrate(known.pairs, bar, rules, random);
+    return "";
 }
 
 Result<Calibrations> read_calibrations(const std::string& path) {

@@ -23,6 +23,11 @@ using Calibrations = std::map<std::string, KnownErrors>;
 
 std::string workload_key(const GateRow& row);
 
+// Adds the measured pairs to `known`, and computes its rates again.  Returns "", or the reason why
+// the pairs are not enough yet.
+std::string add_calibration(KnownErrors& known, const CalibrationPairs& measured, double bar,
+                            const SessionRules& rules, Random& random);
+
 // Empty when there is no such file yet.  kCorruption: it is none of ours.
 Result<Calibrations> read_calibrations(const std::string& path);
 // Puts the file in its place as a whole.

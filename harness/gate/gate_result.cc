@@ -164,8 +164,8 @@ std::string gate_junit(const GateResult& result) {
         if (!program.left_out.empty()) add(program.name, "skipped", program.left_out);
         for (const CountedCost& cost : program.costs) {
             add(cost.id, cost.regressed() ? "failure" : "",
-                fmt::format("{} instead of {} per record", amount(cost.change.head),
-                            amount(cost.change.base)));
+                fmt::format("{} instead of {} per {}", amount(cost.change.head),
+                            amount(cost.change.base), result.cost_unit));
         }
     }
     if (result.only_documents) add("only documents differ", "", "");

@@ -39,6 +39,8 @@ enum class FigureUnit {
     kRecordsPerSecond,
     kBytesPerSecond,
     kInverseSeconds,  // 1 divided by a latency or another time.
+    kOperationsPerSecond,
+    kInverseBytes,  // 1 divided by an amount of memory.
 };
 
 struct GatedRow {
@@ -91,8 +93,9 @@ struct GateResult {
     Build head;
     std::vector<std::string> notes;
     bool interrupted = false;
-    bool calibrates = false;      // Base and head are equal, to measure the gate itself.
-    bool only_documents = false;  // Differ, so nothing had to be measured.
+    bool calibrates = false;           // Base and head are equal, to measure the gate itself.
+    bool only_documents = false;       // Differ, so nothing had to be measured.
+    std::string cost_unit = "record";  // What the counted costs refer to: a "record" or a "run".
     std::vector<CountedProgram> programs;
     std::vector<GatedRow> rows;
 

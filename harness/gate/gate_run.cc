@@ -28,8 +28,6 @@ constexpr std::uint32_t kMostFailures = 2;  // Of one pair; a third is no accide
 constexpr double kNoChance = 0.10;  // Timers and threads add less than this.
 
 constexpr std::uint32_t kSlowerPercent = 15;  // Of a calibration's builds with a delay.
-constexpr std::size_t kLeastPairs = 10;       // That say anything about errors.
-constexpr std::size_t kKeptPairs = 400;       // Of a row; older ones tell of an older machine.
 
 bool may_be_chance(const CountedCost& cost) {
     return cost.regressed() && cost.change.rise < kNoChance;
@@ -57,13 +55,6 @@ std::vector<GateRow> with_slowed(std::vector<GateRow> rows) {
     return rows;
 }
 
-void add_pairs(const std::vector<double>& from, std::vector<double>& to) {
-    to.insert(to.end(), from.begin(), from.end());
-    if (to.size() > kKeptPairs) {
-        to.erase(to.begin(), to.end() - static_cast<std::ptrdiff_t>(kKeptPairs));
-    }
-}
-
 // One run of a gate.
 class GateRun {
 public:
@@ -72,6 +63,7 @@ public:
         : subject_(subject),
           registry_(registry),
           options_(options),
+          workspace_(workspace),
           counter_(workspace, options.executable),
           meter_(registry, workspace, options.executable),
           rows_(options.calibrate ? with_slowed(gate_rows(subject.scenario))
@@ -88,11 +80,12 @@ public:
         result_.only_documents = subject_.only_documents;
         if (subject_.only_documents) return std::move(result_);
         result_.notes = subject_.accepted.problems;
-        if (options_.counts) {
+        if (!subject_.measure_commands && options_.counts) {
             count("engine", &Counter::engine);
             count("server", &Counter::server);
         }
-        if (options_.times) measure();
+        if (!subject_.measure_commands && options_.times) measure();
+        if (subject_.measure_commands) measure_commands();
         note_unused_acceptance();
         result_.interrupted = noted_signal() != 0;
         result_.elapsed_ns = now_ns() - begin_ns;
@@ -190,6 +183,17 @@ private:
         if (!options_.calibrations.empty()) add_known_errors();
     }
 
+    void measure_commands() {
+        const auto directory = workspace_.make_directory("commands");
+        if (!directory) return result_.notes.push_back(directory.error().message);
+        subject_.measure_commands(subject_, *directory, result_);
+        workspace_.remove_directory(*directory);
+        for (const GatedRow& row : result_.rows) used_.push_back(row.id);
+        for (const CountedProgram& program : result_.programs) {
+            for (const CountedCost& cost : program.costs) used_.push_back(cost.id);
+        }
+    }
+
     void add_known_errors() {
         auto known = read_calibrations(options_.calibrations);
         if (!known) {
@@ -210,18 +214,14 @@ private:
         const std::size_t count = rows_.size() / 2;
         for (std::size_t i = 0; i < count; ++i) {
             const GatedRow& row = result_.rows[i];
-            KnownErrors& errors = known[workload_key(rows_[i])];
-            add_pairs(row.outcome.first, errors.pairs.equal);
-            add_pairs(result_.rows[count + i].outcome.first, errors.pairs.slowed);
-            errors.pairs.slower_percent = kSlowerPercent;
-            if (errors.pairs.equal.size() < kLeastPairs) {
-                result_.notes.push_back(
-                    fmt::format("{}: has {} pairs but needs {}; run --calibrate again to add more",
-                                row.name, errors.pairs.equal.size(), kLeastPairs));
-                continue;
-            }
             progress(fmt::format("{}: simulating gate runs with the measured pairs", row.name));
-            errors.rates = calibrate(errors.pairs, row.bar, options_.rules, random);
+            const std::string note =
+                add_calibration(known[workload_key(rows_[i])],
+                                {.equal = row.outcome.first,
+                                 .slowed = result_.rows[count + i].outcome.first,
+                                 .slower_percent = kSlowerPercent},
+                                row.bar, options_.rules, random);
+            if (!note.empty()) result_.notes.push_back(fmt::format("{}: {}", row.name, note));
         }
         const Status written = write_calibrations(options_.calibrations, known);
         if (!written) result_.notes.push_back(written.error().message);
@@ -310,6 +310,7 @@ private:
     const GateSubject& subject_;
     const Registry& registry_;
     const GateOptions& options_;
+    const Workspace& workspace_;
     const Counter counter_;
     Meter meter_;
     const std::vector<GateRow> rows_;
@@ -354,7 +355,9 @@ std::vector<GateRow> gate_rows(const Scenario& scenario) {
 
 Result<GateResult> run_gate(const GateSubject& subject, const Registry& registry,
                             const GateOptions& options) {
-    if (options.times) WALRUS_RETURN_IF_ERROR(check_scenario(subject, registry));
+    if (options.times && !subject.measure_commands) {
+        WALRUS_RETURN_IF_ERROR(check_scenario(subject, registry));
+    }
     SystemRandom random;
     const std::string uuid = make_uuid(random);
     // Servers run in directories of their own, so their paths must not depend on ours.

@@ -40,6 +40,8 @@ struct GateSubject {
     Scenario scenario;
     AcceptedLosses accepted;
     bool only_documents = false;  // Differ, so both are the same programs and none was built.
+    // If it is set, it measures instead of the scenario.  It gets a directory for temporary files.
+    std::function<void(const GateSubject&, const std::string&, GateResult&)> measure_commands = {};
 };
 
 // Every row of the scenario on every one of its systems.

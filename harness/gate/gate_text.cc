@@ -154,10 +154,11 @@ std::string gate_markdown(const GateResult& result) {
     std::string text = fmt::format("**Performance: {}**\n", gate_headline(result));
     text += markdown_table("changed or inconclusive", notable, false) + how_to_accept(result);
     for (const std::string& note : result.notes) text += "\n" + markdown_text(note) + "\n";
-    text += fmt::format(
-        "\n<details><summary>All results: {} timed rows, {} costs per record</summary>\n",
-        rows.size(), costs.size());
-    text += markdown_table("row", rows, true) + markdown_table("cost per record", costs, false);
+    text +=
+        fmt::format("\n<details><summary>All results: {} timed rows, {} costs per {}</summary>\n",
+                    rows.size(), costs.size(), result.cost_unit);
+    text += markdown_table("row", rows, true) +
+            markdown_table("cost per " + result.cost_unit, costs, false);
     return text + fmt::format("\n{} against {}, {}. To repeat it:\n\n{}</details>\n",
                               markdown_text(revision_text(result.head)),
                               markdown_text(revision_text(result.base)),
@@ -169,7 +170,7 @@ std::string gate_text(const GateResult& result) {
     std::string text = fmt::format("{}: {} against {}\n", gate_headline(result),
                                    revision_text(result.head), revision_text(result.base));
     text += terminal_table("row", rows_of(result), true);
-    text += terminal_table("cost per record", costs_of(result), false);
+    text += terminal_table("cost per " + result.cost_unit, costs_of(result), false);
     for (const std::string& note : result.notes) text += "\n" + note + "\n";
     return text;
 }

@@ -64,6 +64,8 @@ std::string percent(double share) {
 std::string gate_figure_text(FigureUnit unit, double figure) {
     if (unit == FigureUnit::kBytesPerSecond) return amount(figure / 1e6) + " MB/s";
     if (unit == FigureUnit::kRecordsPerSecond) return amount(figure) + " records/s";
+    if (unit == FigureUnit::kOperationsPerSecond) return amount(figure) + " ops/s";
+    if (unit == FigureUnit::kInverseBytes) return amount(1 / figure / 1024) + " KiB";
     double time = 1 / figure;
     const char* name = "s";
     for (const char* smaller : {"ms", "us", "ns"}) {
@@ -84,6 +86,11 @@ std::string pair_text(FigureUnit unit, const MeasuredPair& pair) {
 std::string change_text(const GatedRow& row) {
     const Change& change = row.outcome.change;
     if (change.pairs == 0) return "";
+    if (row.unit == FigureUnit::kInverseBytes) {
+        const auto growth = [](double share) { return 1 / (1 + share) - 1; };
+        return fmt::format("memory {} [{}, {}]", percent(growth(change.value)),
+                           bound(growth(change.high)), bound(growth(change.low)));
+    }
     return fmt::format("{}{} [{}, {}]", row.unit == FigureUnit::kInverseSeconds ? "speed " : "",
                        percent(change.value), bound(change.low), bound(change.high));
 }

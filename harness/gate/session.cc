@@ -90,11 +90,17 @@ std::optional<NextPair> Session::next(std::uint64_t now_ns) {
         end();
         return std::nullopt;
     }
-    const std::size_t index = row->flagged ? row->confirm.size() : row->first.size();
-    return NextPair{.row = static_cast<std::size_t>(row - rows_.data()),
-                    .confirms = row->flagged,
+    return wanted_by(static_cast<std::size_t>(row - rows_.data()));
+}
+
+std::optional<NextPair> Session::wanted_by(std::size_t row) const {
+    const Row& state = rows_[row];
+    if (state.decided) return std::nullopt;
+    const std::size_t index = state.flagged ? state.confirm.size() : state.first.size();
+    return NextPair{.row = row,
+                    .confirms = state.flagged,
                     .index = static_cast<std::uint32_t>(index),
-                    .head_first = (row->flagged ? row->confirm_orders : row->orders)[index]};
+                    .head_first = (state.flagged ? state.confirm_orders : state.orders)[index]};
 }
 
 void Session::note(Row& row, const Decision& decision, bool confirms) {

@@ -51,6 +51,9 @@ public:
 
     // None: every row is decided, or the budget is used up.
     std::optional<NextPair> next(std::uint64_t now_ns);
+    // Returns the pair that the row needs next, or nothing if it is decided.  A caller whose pairs
+    // measure several rows at once uses it for the rows that next() did not name.
+    std::optional<NextPair> wanted_by(std::size_t row) const;
     // The figures of the pair that next() named; both above 0, and more is better.
     void add(const NextPair& pair, double base, double head, std::uint64_t took_ns);
     // Others used the machine during the pair.  True: take it again.  False: that was done often

@@ -1,0 +1,288 @@
+#include "harness/gate/command/command_gate.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+#include <filesystem>
+#include <map>
+#include <optional>
+
+#include "harness/driver/command_template.h"
+#include "harness/driver/secrets.h"
+#include "harness/gate/calibration_file.h"
+#include "harness/gate/gate_words.h"
+#include "harness/metrics/paced_clock.h"
+#include "harness/report/bundle.h"
+#include "harness/runner/child_process.h"
+#include "harness/runner/run_identity.h"
+
+namespace walrus::harness {
+namespace {
+
+// A command that fails once may have met a problem of the machine.
+constexpr std::uint32_t kCommandAttempts = 3;
+constexpr std::uint32_t kInstructionCounts = 3;
+constexpr double kCertainRise = 0.10;
+
+using FiguresByName = std::map<std::string, BenchmarkFigure>;
+
+struct CommandPair {
+    Result<FiguresByName> base = FiguresByName{};
+    Result<FiguresByName> head = FiguresByName{};
+    std::vector<std::string> names = {};  // Of both builds, in the order of their output.
+};
+
+// Where the values of a row come from.
+struct RowSource {
+    std::size_t command;
+    std::string benchmark;
+};
+
+// Returns the figure of a benchmark, or why there is none.
+Result<double> figure_in(const Result<FiguresByName>& figures, const std::string& name) {
+    if (!figures) return figures.error();
+    const auto found = figures->find(name);
+    if (found == figures->end()) return Error{Errc::kNotFound, "the output lacks this benchmark"};
+    if (found->second.error.empty()) return found->second.value;
+    return Error{Errc::kIo, found->second.error};
+}
+
+class CommandGate {
+public:
+    CommandGate(const std::vector<BenchmarkCommand>& commands, const GateSubject& subject,
+                const GateOptions& options, const std::string& directory, GateResult& result)
+        : commands_(commands),
+          subject_(subject),
+          options_(options),
+          meter_(directory, options.rules.budget_ns),
+          result_(result) {}
+
+    void run() {
+        for (std::size_t i = 0; i < commands_.size() && options_.counts; ++i) {
+            // A benchmark tool chooses its number of iterations by the clock, so counts would vary.
+            if (commands_[i].format == OutputFormat::kTime) count(i);
+        }
+        if (!options_.times) return;
+        const std::uint64_t begin_ns = machine_clock().monotonic_ns();
+        for (std::size_t i = 0; i < commands_.size(); ++i) discover_rows(i);
+        if (noted_signal() == 0) measure(begin_ns);
+        if (!options_.calibrations.empty()) add_known_errors();
+    }
+
+private:
+    void progress(const std::string& line) const {
+        if (options_.on_progress) options_.on_progress(line);
+    }
+
+    // Returns the name of a command's program.  A number follows if several commands have that
+    // name.
+    std::string label_of(std::size_t index) const {
+        const auto program_of = [](const BenchmarkCommand& command) {
+            const auto words = expand_command(command.text, {{"side", "command"}, {"result", ""}});
+            return std::filesystem::path(words->front()).filename().string();
+        };
+        const std::string name = program_of(commands_[index]);
+        const bool is_shared = std::ranges::count(commands_, name, program_of) > 1;
+        return is_shared ? fmt::format("{} {}", name, index + 1) : name;
+    }
+
+    std::optional<Accepted> accepted(const std::string& id) const {
+        const Accepted* found = subject_.accepted.find(id);
+        return found == nullptr ? std::nullopt : std::optional(*found);
+    }
+
+    // Counts both builds, and repeats that for a small rise, because chance only adds instructions.
+    void count(std::size_t index) {
+        CountedProgram program{.name = label_of(index), .left_out = "", .costs = {}};
+        CountedCost cost{.id = as_file_name(program.name + " instructions"), .change = {}};
+        cost.accepted = accepted(cost.id);
+        cost.limit = std::max(options_.cost_limit, cost.accepted ? cost.accepted->share : 0);
+        Costs base{HUGE_VAL};
+        Costs head{HUGE_VAL};
+        do {
+            progress(program.name + ": counting instructions");
+            const auto of_base = meter_.count_instructions(commands_[index], subject_.base);
+            const auto of_head =
+                of_base ? meter_.count_instructions(commands_[index], subject_.head) : of_base;
+            if (!of_head) {
+                program.left_out = of_head.error().message;
+                break;
+            }
+            base = smaller_of(base, {static_cast<double>(*of_base)});
+            head = smaller_of(head, {static_cast<double>(*of_head)});
+            cost.change = change_of(Cost::kInstructions, base, head);
+            program.costs = {cost};
+        } while (++program.takes < kInstructionCounts && cost.regressed() &&
+                 cost.change.rise < kCertainRise);
+        result_.programs.push_back(std::move(program));
+    }
+
+    // Runs the command on both builds.  It starts again if either of them fails.
+    CommandPair take_pair(std::size_t index, bool head_first) const {
+        CommandPair pair;
+        for (std::uint32_t attempt = 0; attempt < kCommandAttempts && noted_signal() == 0;
+             ++attempt) {
+            pair = {};
+            for (const bool is_head : {head_first, !head_first}) {
+                Result<FiguresByName>& half = is_head ? pair.head : pair.base;
+                const auto figures =
+                    meter_.measure(commands_[index], is_head ? subject_.head : subject_.base);
+                if (!figures) {
+                    half = figures.error();
+                    if (figures.error().code == Errc::kTimeout) return pair;
+                    continue;
+                }
+                const Result<FiguresByName>& other = is_head ? pair.base : pair.head;
+                for (const BenchmarkFigure& figure : *figures) {
+                    half->emplace(figure.name, figure);
+                    if (!other || !other->contains(figure.name)) pair.names.push_back(figure.name);
+                }
+            }
+            if (pair.base && pair.head) break;
+        }
+        return pair;
+    }
+
+    // Runs a first pair, which warms the caches and names the rows.  Its values are not used.
+    void discover_rows(std::size_t index) {
+        progress(label_of(index) + ": warming up");
+        CommandPair pair = take_pair(index, false);
+        if (!pair.base || !pair.head) pair.names = {""};
+        for (const std::string& benchmark : pair.names) {
+            const bool has_label = commands_.size() > 1 || benchmark.empty();
+            const std::string name =
+                (has_label ? label_of(index) + (benchmark.empty() ? "" : ": ") : "") + benchmark;
+            GatedRow row{.id = as_file_name(name),
+                         .name = name,
+                         .workload = mask_secret_argument(commands_[index].text),
+                         .left_out = ""};
+            row.accepted = accepted(row.id);
+            row.bar = std::max(options_.rules.first.bar, row.accepted ? row.accepted->share : 0);
+            const bool has_both = pair.base && pair.head;
+            if (has_both && !pair.base->contains(benchmark)) {
+                row.left_out = "only the head has this benchmark";
+            } else if (has_both && !pair.head->contains(benchmark)) {
+                row.left_out = "only the base has this benchmark";
+            } else if (check_figures(pair, benchmark, row)) {
+                row.unit = pair.base->at(benchmark).unit;
+            }
+            result_.rows.push_back(std::move(row));
+            sources_.push_back({index, benchmark});
+        }
+    }
+
+    // Returns true if both builds gave a figure.  Otherwise it records in `row` which one failed.
+    static bool check_figures(const CommandPair& pair, const std::string& benchmark,
+                              GatedRow& row) {
+        const auto base = figure_in(pair.base, benchmark);
+        const auto head = figure_in(pair.head, benchmark);
+        // If only the head's command fails, the base has no figure without a name, but it did run.
+        if (!base && !(benchmark.empty() && pair.base)) {
+            row.left_out = "the base fails: " + base.error().message;
+        } else if (!head) {
+            row.failed = head.error().message;
+        }
+        return base && head;
+    }
+
+    void measure(std::uint64_t begin_ns) {
+        std::vector<double> bars(result_.rows.size());
+        std::ranges::transform(result_.rows, bars.begin(), &GatedRow::bar);
+        SessionRules rules = options_.rules;
+        if (options_.calibrate) rules.first.looks = {rules.first.looks.back()};
+        Session session(bars, rules, options_.seed, begin_ns);
+        for (std::size_t i = 0; i < bars.size(); ++i) {
+            const GatedRow& row = result_.rows[i];
+            const std::string why = row.left_out + row.failed;
+            if (!why.empty()) session.give_up(i, why);
+        }
+        const std::vector<bool> orders =
+            draw_orders(rules.first.looks.back() + rules.confirm.looks.back(), options_.seed);
+        std::vector<std::size_t> pairs_taken(commands_.size(), 0);
+        while (const auto next = session.next(machine_clock().monotonic_ns())) {
+            const std::size_t index = sources_[next->row].command;
+            const bool head_first = orders[pairs_taken[index]++];
+            const std::uint64_t pair_begin_ns = machine_clock().monotonic_ns();
+            const CommandPair pair = take_pair(index, head_first);
+            if (noted_signal() != 0) break;
+            const std::size_t undecided = add_pair(session, index, pair, head_first,
+                                                   machine_clock().monotonic_ns() - pair_begin_ns);
+            progress(fmt::format("{}, pair {}: {} rows are undecided", label_of(index),
+                                 pairs_taken[index], undecided));
+        }
+        for (std::size_t i = 0; i < bars.size(); ++i) result_.rows[i].outcome = session.outcome(i);
+    }
+
+    // Gives the pair to every undecided row of its command.  Returns how many are still undecided.
+    std::size_t add_pair(Session& session, std::size_t index, const CommandPair& pair,
+                         bool head_first, std::uint64_t took_ns) {
+        std::size_t undecided = 0;
+        for (std::size_t i = 0; i < sources_.size(); ++i) {
+            const auto wanted = session.wanted_by(i);
+            if (!wanted || sources_[i].command != index) continue;
+            GatedRow& row = result_.rows[i];
+            if (!check_figures(pair, sources_[i].benchmark, row)) {
+                session.give_up(i, row.left_out + row.failed);
+                continue;
+            }
+            const double base = *figure_in(pair.base, sources_[i].benchmark);
+            const double head = *figure_in(pair.head, sources_[i].benchmark);
+            session.add(*wanted, base, head, took_ns);
+            row.pairs.push_back({.confirms = wanted->confirms,
+                                 .index = wanted->index,
+                                 .head_first = head_first,
+                                 .ratio = head / base,
+                                 .base = base,
+                                 .head = head,
+                                 .base_shown = gate_figure_text(row.unit, base),
+                                 .head_shown = gate_figure_text(row.unit, head),
+                                 .base_turns = {base},
+                                 .head_turns = {head},
+                                 .disturbance = ""});
+            if (session.wanted_by(i)) ++undecided;
+        }
+        return undecided;
+    }
+
+    // Adds the calibrated error rates to the rows, and measures them first if that was requested.
+    void add_known_errors() {
+        auto known = read_calibrations(options_.calibrations);
+        if (!known) return result_.notes.push_back(known.error().message);
+        SeededRandom random(options_.seed);
+        for (GatedRow& row : result_.rows) {
+            const std::string key =
+                row.id + "-" + sha256_hex(row.workload + row.name).substr(0, 12);
+            if (options_.calibrate && !row.outcome.first.empty()) {
+                progress(fmt::format("{}: simulating gate runs with the measured pairs", row.name));
+                const std::string note = add_calibration(
+                    (*known)[key], {.equal = row.outcome.first}, row.bar, options_.rules, random);
+                if (!note.empty()) result_.notes.push_back(fmt::format("{}: {}", row.name, note));
+            }
+            const auto found = known->find(key);
+            if (found != known->end() && found->second.say_something()) {
+                row.calibration = found->second.rates;
+            }
+        }
+        if (!options_.calibrate) return;
+        const Status written = write_calibrations(options_.calibrations, *known);
+        if (!written) result_.notes.push_back(written.error().message);
+    }
+
+    const std::vector<BenchmarkCommand>& commands_;
+    const GateSubject& subject_;
+    const GateOptions& options_;
+    const CommandMeter meter_;
+    GateResult& result_;
+    std::vector<RowSource> sources_;  // One for each row of the result.
+};
+
+}  // namespace
+
+void gate_commands(const std::vector<BenchmarkCommand>& commands, const GateSubject& subject,
+                   const GateOptions& options, const std::string& directory, GateResult& result) {
+    result.cost_unit = "run";
+    CommandGate(commands, subject, options, directory, result).run();
+}
+
+}  // namespace walrus::harness

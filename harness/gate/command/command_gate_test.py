@@ -1,0 +1,104 @@
+#!/usr/bin/env python3
+"""The gate for a user's own commands.  No verdict that is checked here depends on the clock.
+
+  command_gate_test.py HARNESS
+"""
+
+import json
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+HARNESS = Path(sys.argv[1]).resolve()
+
+
+def results(slow_row=None, rows=range(20)):
+    """Returns a script that prints fixed results as Go does.  One row can be 15 % slower."""
+    lines = (f"BenchmarkRow{row} 100 {1150 if row == slow_row else 1000} ns/op" for row in rows)
+    return "".join(f"echo '{line}'\n" for line in lines)
+
+
+class CommandGate(unittest.TestCase):
+    def setUp(self):
+        self.work = Path(self.enterContext(tempfile.TemporaryDirectory(suffix=" a;b %p")))
+        self.runs = 0
+
+    def tool(self, side, script):
+        (self.work / side).mkdir(exist_ok=True)
+        (self.work / side / "tool").write_text("#!/bin/sh\n" + script)
+        (self.work / side / "tool").chmod(0o755)
+
+    def gate(self, *options, sides=("old", "new"), command="{side}/tool"):
+        self.runs += 1
+        done = subprocess.run([HARNESS, "gate", *sides, "--run", command, "--quiet", "--out",
+                               f"out{self.runs}", *options], cwd=self.work, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=600)
+        return done.returncode, done.stdout
+
+    def rows(self):
+        document = json.loads((self.work / f"out{self.runs}/gate.json").read_text())
+        return {row["name"]: row for row in document["rows"]}
+
+    def test_one_slow_row_of_twenty_is_named_after_fresh_pairs_confirm_it(self):
+        self.tool("old", results())
+        self.tool("new", results(slow_row=7))
+        code, output = self.gate("--format", "go")
+        self.assertEqual(code, 10, output)
+        regressed = [row for row in self.rows().values() if row["verdict"] == "regressed"]
+        self.assertEqual([row["name"] for row in regressed], ["BenchmarkRow7"])
+        self.assertEqual({pair["confirms"] for pair in regressed[0]["pairs"]}, {False, True})
+        self.assertIn("Perf-Accept: BenchmarkRow7 ", (self.work / "out1/comment.md").read_text())
+
+    def test_added_and_removed_benchmarks_are_listed_and_do_not_fail(self):
+        self.tool("old", results(rows=[1, 2]))
+        self.tool("new", results(rows=[2, 3]))
+        code, output = self.gate("--format", "go")
+        self.assertEqual(code, 0, output)
+        self.assertIn("only the base", self.rows()["BenchmarkRow1"]["left_out"])
+        self.assertIn("only the head", self.rows()["BenchmarkRow3"]["left_out"])
+
+    def test_a_commit_can_accept_a_regression(self):
+        def commit(script, message):
+            self.tool(".", script)
+            for words in (["init", "-q"], ["add", "tool"], ["commit", "-q", "-m", message]):
+                subprocess.run(["git", "-c", "user.name=t", "-c", "user.email=t@example.com",
+                                *words], cwd=self.work, check=True)
+        commit(results(), "first")
+        commit(results(slow_row=7), "slower\n\nPerf-Accept: BenchmarkRow7 20% checksums")
+        code, output = self.gate("--format", "go", "--build", "true", sides=("HEAD^", "HEAD"))
+        self.assertEqual(code, 0, output)
+        self.assertIn("accepted: checksums", output)
+
+    def test_calibration_is_shown_by_later_runs(self):
+        self.tool("old", results(rows=[1]))
+        self.assertEqual(self.gate("--format", "go", "--calibrate", sides=("old", "old"))[0], 0)
+        self.assertIn("0.0 % false alarms", self.gate("--format", "go", sides=("old", "old"))[1])
+
+    def test_a_plain_command_is_judged_by_memory_and_instructions_too(self):
+        self.tool("old", "dd if=/dev/zero of=/dev/null bs=100M count=1\n")
+        self.tool("new", "dd if=/dev/zero of=/dev/null bs=150M count=1; seq 100000\n")
+        code, output = self.gate()
+        self.assertEqual(code, 10, output)
+        self.assertEqual(list(self.rows()), ["wall time", "CPU time", "peak memory"])
+        self.assertRegex(output, r"peak memory .* memory \+4\d\.\d % .* regressed")
+        self.assertRegex(output, r"tool: instructions .* regressed")
+
+    def test_failures_and_mistakes_have_their_exit_codes(self):
+        self.tool("old", results())
+        self.tool("new", "echo no input >&2; exit 3\n")
+        for expected, message, options in [
+            (1, "exited with code 3: no input", {}),
+            (22, "the base fails", {"sides": ("new", "old")}),
+            (22, "no benchmark results", {"command": "echo {side}"}),
+            (2, "the command has no {side}", {"command": "old/tool"}),
+            (2, "shell operator", {"command": "{side}/tool > log"}),
+        ]:
+            code, output = self.gate("--format", "go", **options)
+            self.assertEqual(code, expected, output)
+            self.assertIn(message, output)
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1] + sys.argv[2:])

@@ -1,0 +1,44 @@
+// Runs a user's benchmark command on one build, and measures it.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "harness/gate/build.h"
+#include "harness/gate/command/benchmark_output.h"
+
+namespace walrus::harness {
+
+struct BenchmarkCommand {
+    std::string text;  // With the placeholders {side} and {result}.
+    OutputFormat format = OutputFormat::kTime;
+};
+
+// Fails with kInvalidArgument if the command cannot be expanded, or does not depend on the build.
+Status check_benchmark_command(const BenchmarkCommand& command);
+
+class CommandMeter {
+public:
+    // `directory` is for temporary files.  A command that runs longer than `timeout_ns` fails.
+    CommandMeter(std::string directory, std::uint64_t timeout_ns)
+        : directory_(std::move(directory)), timeout_ns_(timeout_ns) {}
+
+    // Runs the command once.  Fails if its exit code is not 0, or if it prints no results.
+    Result<std::vector<BenchmarkFigure>> measure(const BenchmarkCommand& command,
+                                                 const Build& build) const;
+    // Runs the command under callgrind, and returns the instructions of all its processes.
+    Result<std::uint64_t> count_instructions(const BenchmarkCommand& command,
+                                             const Build& build) const;
+
+private:
+    struct Execution;
+    // Runs the command behind the words of `prefix`.  Its standard output goes to a file.
+    Result<Execution> execute(std::vector<std::string> prefix, const BenchmarkCommand& command,
+                              const Build& build) const;
+
+    const std::string directory_;
+    const std::uint64_t timeout_ns_;
+};
+
+}  // namespace walrus::harness
