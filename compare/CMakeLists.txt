@@ -1,5 +1,8 @@
 # Drivers for walrus-harness, one folder each.  A system that is not installed is left out, and the
 # harness says so when a scenario asks for it.
+add_subdirectory(command)
+target_link_libraries(walrus-harness PRIVATE walrus::compare_command)
+
 if(TARGET walrus::wal)
   add_subdirectory(walrus)
   target_link_libraries(walrus-harness PRIVATE walrus::compare_walrus)

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "compare/command/command_driver.h"
 #include "harness/cli/cli.h"
 #include "harness/cli/prover.h"
 #include "harness/driver/driver.h"
@@ -11,7 +12,7 @@
 #include "harness/driver/null_driver.h"
 
 #ifdef WALRUS_HAVE_PROOFS
-#include "harness/resilience/prover.h"
+#include "harness/resilience/subcommands/prover.h"
 #endif
 #ifdef WALRUS_HAVE_ENGINE
 #include "compare/walrus/walrus_driver.h"
@@ -40,6 +41,7 @@ int main(int argc, char** argv) {
     Registry registry;
     registry.add(make_null_driver());
     registry.add(make_file_driver());
+    registry.add(walrus::compare::make_command_driver(std::string(variable("PATH"))));
 #ifdef WALRUS_HAVE_ENGINE
     registry.add(walrus::compare::make_walrus_driver());
 #else

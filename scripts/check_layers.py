@@ -54,6 +54,7 @@ MAY_INCLUDE = {
     "compare/walrus": [
         *("walrus/base", "walrus/env", "walrus/wal", "walrus/client", "harness"),
     ],
+    "compare/command": ["walrus/base", "walrus/protocol", "harness"],
     "compare/rocksdb": ["walrus/base", "harness"],
     "compare/upstream": ["walrus/base", "harness"],
     "compare/kafka": ["walrus/base", "walrus/client", "harness"],
@@ -62,6 +63,7 @@ TESTING = ("walrus/testing", "walrus/simulator")
 TESTS = ("*_test.cc", "*_bench.cc", "*_fuzz.cc", "*/test_*", "*/bench_*")
 MAINS = ("*/main.cc", "*_main.cc")  # Composition roots of programs.
 HARNESS_MAIN = "harness/main.cc"  # The one file of harness/ that knows the drivers.
+CLOCK_LIBRARY = "harness/resilience/clock/clock_preload.cc"  # It replaces functions of libc.
 GENERATED_HEADERS = ("walrus/base/version.h",)
 # What programs that use the engine include.
 ENGINE_HEADERS = tuple(f"walrus/wal/{name}.h" for name in ("options", "record", "verify", "wal"))
@@ -75,6 +77,7 @@ LIBRARIES = {
     "fmt/": ("*",),
     "gmock/": ("*_test.cc", "walrus/testing/*", "walrus/simulator/*"),
     "gtest/": ("*_test.cc", "*/test_*", "walrus/testing/*", "walrus/simulator/*"),
+    "hiredis/": ("compare/command/native/*",),
     "histedit": ("walrus/client/cli/*",),
     "httplib": (
         *("walrus/node/*", "walrus/client/cli/*", "compare/kafka/*", "harness/worker/*"),
@@ -85,6 +88,7 @@ LIBRARIES = {
     "liburing": ("walrus/env/*",),
     "lz4": ("walrus/records/*",),
     "malloc.h": ("walrus/testing/*", "*_bench.cc", "walrus/node/memory/*"),
+    "nats/": ("compare/command/native/*",),
     "nlohmann/": (
         *(*MAINS, "*_test.cc", "harness/*", "compare/*"),
         *("walrus/node/*", "walrus/client/*", "walrus/wal/tool/*"),
@@ -129,7 +133,7 @@ WORDS = (
             r"|(?<![\w.>:])time\s*\(\s*(?:nullptr|NULL|0)\s*\)"
         ),
         "take a walrus::Clock (base/clock.h)",
-        allowed=("walrus/base/clock.cc", "walrus/base/mutex.h", "harness/metrics/*"),
+        allowed=("walrus/base/clock.cc", "walrus/base/mutex.h", "harness/metrics/*", CLOCK_LIBRARY),
     ),
     Word(
         "entropy",
@@ -143,7 +147,7 @@ WORDS = (
         "environment",
         re.compile(r"\b(?:secure_)?getenv\b"),
         "pass an option; only main.cc files and Options::from_environment() read the environment",
-        allowed=(*MAINS, "walrus/wal/options.cc", "walrus/testing/seed.*"),
+        allowed=(*MAINS, "walrus/wal/options.cc", "walrus/testing/seed.*", CLOCK_LIBRARY),
     ),
     Word(
         "disk",

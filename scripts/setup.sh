@@ -57,6 +57,8 @@ packages=(
     libcpp-httplib-dev   # node: admin HTTP
     libedit-dev          # walrus-cli: history and completion
     librdkafka-dev       # client, compare/kafka
+    libnats-dev          # compare/command: native clients, with the next one
+    libhiredis-dev
     libfuse3-dev         # harness/resilience/faultfs: power cuts
     fuse3
     # Tools that the harness cuts networks with.

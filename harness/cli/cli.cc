@@ -9,8 +9,10 @@
 
 #include "harness/cli/benchmark_command.h"
 #include "harness/cli/bundle_commands.h"
+#include "harness/cli/check_driver_command.h"
 #include "harness/cli/commands.h"
 #include "harness/cli/doctor.h"
+#include "harness/cli/explore_command.h"
 #include "harness/cli/gate_command.h"
 #include "harness/cli/history_command.h"
 #include "harness/cli/prover.h"
@@ -31,6 +33,9 @@ Examples:
   walrus-harness run scenarios/compare/engine-quick.toml
   walrus-harness report --format html --out page.html BUNDLE
   walrus-harness run scenarios/suites/quick.toml
+  walrus-harness run scenarios/known
+  walrus-harness explore scenarios/resilience/cluster-transactions.toml --for 10m
+  walrus-harness check-driver scenarios/drivers/redis.toml
   walrus-harness judge BUNDLE
   walrus-harness verify BUNDLE
   walrus-harness compare --threshold 5% OLD_BUNDLE NEW_BUNDLE
@@ -50,6 +55,7 @@ Examples:
   walrus-harness run --data /mnt/disk/scratch --require FILE.toml
   walrus-harness -o json run --no-gate --quick FILE.toml >result.json
   walrus-harness run --jobs 6 scenarios/suites/quick.toml
+  walrus-harness run scenarios/drivers/power-loss.toml --driver-file my-system.toml
   walrus-harness run workload.yaml --driver-file kafka-throughput.yaml --address broker:9092
 
 A repetition that other load on the host disturbed is discarded and repeated. If that happens in
@@ -94,7 +100,8 @@ std::string join_arguments(int argc, char** argv) {
 void add_kafka_workload_options(CLI::App& run, RunArguments& arguments) {
     OmbOptions& omb = arguments.omb;
     run.add_option("--driver-file", omb.driver_file,
-                   "Kafka driver file (YAML) for OpenMessaging workloads");
+                   "Driver file (TOML) whose system replaces those of a fault injection scenario, "
+                   "or a Kafka driver file (YAML) for OpenMessaging workloads");
     CLI::Option* address = run.add_option("--address", omb.address,
                                           "Run OpenMessaging workloads on this cluster (default: "
                                           "the driver file's bootstrap.servers)");
@@ -117,7 +124,8 @@ CLI::App* add_run(CLI::App& app, RunArguments& arguments, bool& quiet) {
         app.add_subcommand("run", "Run benchmark scenarios, fault injection scenarios or suites");
     run->footer(kRunExamples);
     run->add_option("scenario", arguments.scenarios,
-                    "Scenario or suite files (TOML), or OpenMessaging workloads (YAML)")
+                    "Scenario or suite files (TOML), directories of scenarios, or OpenMessaging "
+                    "workloads (YAML)")
         ->required();
     run->add_option("--set", arguments.overrides,
                     "Override one scenario value, as key=value. In the key, * selects every "
@@ -235,6 +243,8 @@ int run_command_line(int argc, char** argv, const Registry& registry, Prover* pr
     bool quiet = false;
     BenchCommand bench(app, run.command_line, quiet);
     add_run(app, run, quiet);
+    ExploreCommand explore(app, run.command_line, quiet);
+    const CheckDriverCommand check_driver(app);
     ToolCommands tools(app);
     app.add_subcommand("list", "List the drivers in this build")->footer(kListExamples);
     std::vector<std::string> paths;
@@ -270,6 +280,8 @@ int run_command_line(int argc, char** argv, const Registry& registry, Prover* pr
     const auto code = [&] {
         if (app.got_subcommand("run")) return run_command(run, registry, prover, terminal);
         if (app.got_subcommand("bench")) return bench.run(registry, terminal);
+        if (app.got_subcommand("explore")) return explore.run(registry, prover, terminal);
+        if (app.got_subcommand("check-driver")) return check_driver.run(registry, terminal.output);
         if (app.got_subcommand("worker")) return tools.run_worker(registry);
         if (app.got_subcommand("fetch")) return tools.run_fetch(registry, terminal.output);
         if (app.got_subcommand("gate")) return gate.run(registry, terminal);

@@ -28,6 +28,7 @@
 #include "harness/runner/capacity.h"
 #include "harness/runner/child_process.h"
 #include "harness/runner/runner.h"
+#include "harness/scenario/driver_file.h"
 #include "harness/scenario/resilience.h"
 #include "harness/scenario/scale.h"
 #include "harness/worker/worker.h"
@@ -260,13 +261,25 @@ Result<Task> load_task(const RunArguments& arguments, const std::string& path, D
         task.measure = std::move(*scenario);
         return task;
     }
-    if (arguments.omb != OmbOptions{} || arguments.scale_down > 1 || !arguments.workers.empty()) {
+    if (kind == DocumentKind::kDriver) {
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("{0} is a driver file, not a scenario; to test its system, run "
+                                 "scenarios/drivers/kill.toml with --driver-file {0}",
+                                 path)};
+    }
+    std::vector<Override> overrides = arguments.overrides;
+    OmbOptions omb = arguments.omb;
+    if (omb.driver_file.ends_with(".toml")) {
+        overrides.insert(overrides.begin(),
+                         replace_systems_with(std::exchange(omb.driver_file, "")));
+    }
+    if (omb != OmbOptions{} || arguments.scale_down > 1 || !arguments.workers.empty()) {
         return Error{Errc::kInvalidArgument,
                      path +
                          ": the options for OpenMessaging workloads, --scale-down and --workers "
                          "do not apply to a fault injection scenario"};
     }
-    auto proof = load_resilience(path, arguments.overrides);
+    auto proof = load_resilience(path, overrides);
     if (!proof) return std::move(proof).error();
     if (arguments.seed) proof->scenario.seed = *arguments.seed;
     WALRUS_RETURN_IF_ERROR(check_against(proof->scenario, registry));
@@ -274,10 +287,32 @@ Result<Task> load_task(const RunArguments& arguments, const std::string& path, D
     return task;
 }
 
-// Suites in their scenarios' place.
+// Returns the scenarios in a directory, sorted by name.  Suites and driver files are left out.
+Result<std::vector<std::string>> scenarios_in(const std::string& directory) {
+    std::vector<std::string> found;
+    std::error_code error;
+    for (const auto& entry : std::filesystem::directory_iterator(directory, error)) {
+        if (entry.path().extension() != ".toml") continue;
+        const auto kind = document_kind(entry.path());
+        if (!kind) return kind.error();
+        if (*kind != DocumentKind::kSuite && *kind != DocumentKind::kDriver)
+            found.push_back(entry.path());
+    }
+    std::ranges::sort(found);
+    if (!found.empty()) return found;
+    return Error{Errc::kNotFound, fmt::format("the directory {} has no scenario files", directory)};
+}
+
+// Replaces each suite and each directory with its scenarios.
 Result<std::vector<std::string>> expand_suites(const std::vector<std::string>& paths) {
     std::vector<std::string> all;
     for (const std::string& path : paths) {
+        if (std::error_code error; std::filesystem::is_directory(path, error)) {
+            const auto inside = scenarios_in(path);
+            if (!inside) return inside.error();
+            all.insert(all.end(), inside->begin(), inside->end());
+            continue;
+        }
         const auto kind = document_kind(path);
         if (!kind) return kind.error();
         if (*kind != DocumentKind::kSuite) {
@@ -339,6 +374,16 @@ std::vector<std::optional<ProofEnd>> run_tasks(const RunArguments& arguments,
     return ends;
 }
 
+// A program that is not installed does not make the file invalid.
+Result<std::string> validate_driver_file(const std::string& path, const Registry& registry) {
+    const auto system = load_driver_file(path);
+    const auto driver = system ? registry.find(system->driver) : system.error();
+    if (!driver) return driver.error();
+    const auto offered = (*driver)->capabilities(system->settings);
+    if (offered || offered.error().code == Errc::kUnsupported) return std::string("a driver file");
+    return Error{offered.error().code, fmt::format("{}: {}", path, offered.error().message)};
+}
+
 // What is in it: "3 rows, 2 systems".
 Result<std::string> validate_file(const std::string& path, const Registry& registry) {
     const auto kind = document_kind(path);
@@ -351,6 +396,7 @@ Result<std::string> validate_file(const std::string& path, const Registry& regis
         }
         return fmt::format("{} scenarios", suite->scenarios.size());
     }
+    if (*kind == DocumentKind::kDriver) return validate_driver_file(path, registry);
     const auto task = load_task({}, path, *kind, registry);
     if (!task) return task.error();
     if (task->measure && task->measure->rows.size() == 1 &&
@@ -376,6 +422,23 @@ void print_summary(const std::vector<Task>& tasks,
         rows.push_back({name_of(tasks[i]), ends[i]->skipped ? "skipped" : code});
     }
     fmt::print("{}", align_columns(rows, 1));
+}
+
+// Writes the reports that cover all scenarios of the command.
+Status report_together(Prover& prover, const std::vector<std::string>& paths,
+                       const std::vector<std::optional<ProofEnd>>& ends,
+                       const std::string& directory, Output output) {
+    std::vector<MatrixRow> matrix;
+    std::vector<LossCell> losses;
+    for (const auto& end : ends) {
+        if (end && end->row) matrix.push_back(*end->row);
+        if (end) losses.insert(losses.end(), end->losses.begin(), end->losses.end());
+    }
+    WALRUS_RETURN_IF_ERROR(prover.report_suite(paths, ends, directory, output));
+    if (!matrix.empty()) WALRUS_RETURN_IF_ERROR(prover.report_matrix(matrix, directory, output));
+    if (losses.empty()) return {};
+    // The directory of a single scenario is its bundle, whose manifest is already written.
+    return prover.report_losses(losses, ends.size() > 1 ? directory : "", output);
 }
 
 // Of what was run; nothing at all is no success.
@@ -451,15 +514,10 @@ ExitCode run_command(const RunArguments& given, const Registry& registry, Prover
     note_signals_instead_of_dying();
     const auto ends = run_tasks(arguments, *tasks, registry, prover, terminal);
     const ExitCode worst = worst_of(ends);
-    std::vector<MatrixRow> matrix;
-    for (const auto& end : ends) {
-        if (end && end->row) matrix.push_back(*end->row);
-    }
     if (ends.size() > 1 && terminal.output == Output::kText) print_summary(*tasks, ends);
     if (prover == nullptr) return worst;
     const std::string directory = arguments.out.empty() ? "bundles" : arguments.out;
-    Status told = prover->report_suite(given.scenarios, ends, directory, terminal.output);
-    if (told && !matrix.empty()) told = prover->report_matrix(matrix, directory, terminal.output);
+    const Status told = report_together(*prover, given.scenarios, ends, directory, terminal.output);
     if (told) return worst;
     complain(told.error());
     return worse(worst, ExitCode::kFailure);

@@ -41,11 +41,35 @@ struct SuiteRow {
     std::string bundle = {};   // Empty if the run left none.
 };
 
+// One system under the faults of one scenario, in the table of losses.
+struct LossCell {
+    std::string system = {};  // Its title.
+    std::string version = {};
+    std::string durability = {};
+    std::string fault = {};
+    std::string source = {};
+    std::string outcome = {};
+    std::uint64_t acknowledged = 0;
+    std::uint64_t lost = 0;
+    bool is_counted = false;   // Every acknowledged record was looked for.
+    bool is_expected = false;  // The run passed the scenario's checks.
+};
+
+struct ExploreOptions {
+    std::string system;               // It may be empty if the scenario has only one.
+    std::vector<std::string> faults;  // Empty means all that the system must survive.
+    std::uint64_t seed = 1;
+    std::uint64_t duration_ns = 0;
+    std::uint64_t shrink_ns = 0;
+    std::uint64_t max_runs = UINT64_MAX;
+};
+
 struct ProofEnd {
     ExitCode code = ExitCode::kSetupFailed;
     bool skipped = false;               // Nothing was run for want of what it needs.
     std::optional<MatrixRow> row = {};  // Of a scenario with a deliberate defect.
     std::vector<SuiteRow> suite_rows = {};
+    std::vector<LossCell> losses = {};
 };
 
 class Prover {
@@ -63,6 +87,14 @@ public:
     virtual Status report_suite(const std::vector<std::string>& paths,
                                 const std::vector<std::optional<ProofEnd>>& ends,
                                 const std::string& directory, Output output) = 0;
+    // Prints the table of losses, and writes losses.svg and losses.json in `directory` unless that
+    // is empty.
+    virtual Status report_losses(const std::vector<LossCell>& cells, const std::string& directory,
+                                 Output output) = 0;
+    // Runs the scenario's load under random faults, and prints the result.
+    virtual ExitCode explore(const ProofTask& task, const ExploreOptions& limits,
+                             const Registry& registry, const RunOptions& options,
+                             const Terminal& terminal) = 0;
     // The child's side of run(), as ProveJob.
     virtual Status do_job(const Registry& registry, const Job& job,
                           std::shared_ptr<void>& held) = 0;

@@ -3,7 +3,7 @@
 #include "harness/cli/test_drivers.h"
 #include "harness/driver/file_driver.h"
 #include "harness/driver/null_driver.h"
-#include "harness/resilience/prover.h"
+#include "harness/resilience/subcommands/prover.h"
 
 int main(int argc, char** argv) {
     using namespace walrus::harness;

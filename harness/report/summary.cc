@@ -297,6 +297,15 @@ void add_footprint(const SystemResult& system, Line& line) {
     line.resident_bytes = static_cast<std::uint64_t>(median(resident));
 }
 
+// Returns the evidence that a client program limited the system in some repetition, or "".
+std::string client_bottleneck_of(const SystemResult& system) {
+    for (const Repetition& repetition : system.repetitions) {
+        const auto found = repetition.write.counters.find(kClientBottleneck);
+        if (repetition.measured() && found != repetition.write.counters.end()) return found->second;
+    }
+    return "";
+}
+
 // Every warning once, with how many repetitions it is about.
 void add_warnings(const SystemResult& system, Line& line) {
     std::map<std::string, std::uint32_t> counts;
@@ -308,6 +317,8 @@ void add_warnings(const SystemResult& system, Line& line) {
         line.warnings.push_back(
             fmt::format("{} ({} of {} repetitions)", warning, count, line.repetitions));
     }
+    const std::string evidence = client_bottleneck_of(system);
+    if (!evidence.empty()) line.warnings.push_back("the client is the bottleneck: " + evidence);
 }
 
 // What the line's ratio is to; null with the reason in line.no_verdict when there is nothing.
@@ -338,6 +349,7 @@ const SystemResult* baseline_of(const RunResult& result, const RowResult& row, L
 
 void add_ratio(const RunResult& result, const RowResult& row, const SystemResult& system,
                Line& line) {
+    bool is_client_bound = !client_bottleneck_of(system).empty();
     if (row.row.measure == Measure::kScan) {
         line.baseline = "plain reads";
         line.ratio = ratio_to_plain_reads(system, result.scenario.seed);
@@ -346,6 +358,7 @@ void add_ratio(const RunResult& result, const RowResult& row, const SystemResult
         if (base == nullptr) return;
         line.is_baseline = base == &system;
         if (line.is_baseline) return;
+        is_client_bound = is_client_bound || !client_bottleneck_of(*base).empty();
         line.ratio = ratio_between(result, row.row, system, *base);
         if (is_judged_by_latency(row.row)) {
             line.p50_ratio = ratio_between(result, row.row, system, *base, 0.5);
@@ -353,6 +366,7 @@ void add_ratio(const RunResult& result, const RowResult& row, const SystemResult
     }
     line.judgement = judge(line.ratio);
     line.no_verdict = why_no_judgement(line.ratio);
+    if (is_client_bound) line.no_verdict = "a client program was the bottleneck, not its system";
     if (!system.no_verdict.empty()) line.no_verdict = system.no_verdict;
     if (line.class_mismatch)
         line.no_verdict = "too few disk flushes for the declared durability class";

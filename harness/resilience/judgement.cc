@@ -24,9 +24,11 @@ public:
     }
     // On a busy machine nobody knows whose fault it is that something took long.  What was lost or
     // came twice is the system's fault on any machine.
-    void excuse_lateness(const std::vector<std::string>& busy) {
+    // The same holds if a client program could not keep up.
+    void excuse_lateness(const std::vector<std::string>& busy, const std::string& slow_client) {
         auto& late = reasons_[static_cast<std::size_t>(ProofOutcome::kLiveness)];
-        if (busy.empty() || late.empty()) return;
+        if ((busy.empty() && slow_client.empty()) || late.empty()) return;
+        if (!slow_client.empty()) add(ProofOutcome::kTooBusy, "slow client: " + slow_client);
         for (const std::string& why : busy) add(ProofOutcome::kTooBusy, "busy machine: " + why);
         for (std::string& reason : std::exchange(late, {})) {
             add(ProofOutcome::kTooBusy, std::move(reason));
@@ -294,7 +296,7 @@ ProofJudgement judge(const History& history, const ResilienceCheck& check) {
     for (const std::string& reason : reasons_for_invalidity(history, check.may_refuse)) {
         reasons.add(ProofOutcome::kInvalid, reason);
     }
-    reasons.excuse_lateness(history.busy);
+    reasons.excuse_lateness(history.busy, history.slow_client);
     reasons.give_to(judgement);
     return judgement;
 }
@@ -336,6 +338,7 @@ json judgement_json(const History& history, const ProofJudgement& judgement) {
                      {"copies", copies_json(history)},
                      {"faults", faults},
                      {"recovery", recovery_json(judgement.recovery)}};
+    if (!history.slow_client.empty()) document["slow_client"] = history.slow_client;
     add_workload_json(history.header, verdict, document);
     add_ageing_json(history, judgement, document);
     return document;
@@ -364,6 +367,12 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
                         total, expected ? " (expected)" : "", anomaly_meaning(kind));
     }
     if (verdict.found().empty()) text += "  anomalies: none\n";
+    if (!history.slow_client.empty()) {
+        text += fmt::format(
+            "  the client is the bottleneck, so the times below are not the system's: {}; lower "
+            "rate_per_s or add writers\n",
+            history.slow_client);
+    }
     text += retention_and_churn_text(history, verdict) + groups_text(verdict);
     if (history.copies) {
         text += fmt::format("  replicas on disk: {} pairs compared byte for byte, {} differ\n",

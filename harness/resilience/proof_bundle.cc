@@ -55,12 +55,7 @@ bool is_sentence(const std::string& path) {
 
 ProofRun judge_run(const std::string& system, History history, const ResilienceCheck& check) {
     ProofRun run{.system = system, .error = {}, .history = std::move(history), .judgement = {}};
-    ResilienceCheck own = check;
-    if (!check.expect_of.empty() && check.expect_of != system) {
-        own.expect.clear();
-        own.allow.clear();
-    }
-    run.judgement = judge(run.history, own);
+    run.judgement = judge(run.history, check_of(check, system));
     return run;
 }
 

@@ -2,19 +2,25 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/driver/secrets.h"
 #include "harness/metrics/machine.h"
+#include "harness/resilience/clock/node_clocks.h"
+#include "harness/resilience/fault/command_fault.h"
 #include "harness/resilience/faultfs/fault_disk.h"
 #include "harness/resilience/faultfs/private_mounts.h"
 #include "harness/runner/child_jobs.h"
 #include "harness/runner/run_identity.h"
 #include "harness/runner/topic_cleanup.h"
 #include "harness/runner/workspace.h"
+#include "harness/scenario/driver_file.h"
 #include "harness/scenario/resilience_secrets.h"
+#include "harness/scenario/toml_text.h"
 #include "walrus/base/version.h"
 
 namespace walrus::harness {
@@ -32,6 +38,7 @@ std::uint64_t longest_ms(const ResilienceScenario& scenario, std::uint64_t slack
     std::uint64_t ns = phases.warm_up_ns + phases.steady_ns + phases.fault_ns + phases.healed_ns +
                        scenario.load.settle_ns;
     for (const DueFault& due : due_faults(scenario)) {
+        ns += 2 * due.plan->command_timeout_ns;
         ns += due.plan->duration_ns + (due.plan->await_may_stop ? kRollingRestartSlackNs : 0);
     }
     return ns / 1'000'000 +
@@ -86,6 +93,9 @@ private:
     Status check_parts(const SystemSpec& system) const {
         WALRUS_RETURN_IF_ERROR(check_present(system, registry_));
         if (task_.scenario.disk_bytes > 0) WALRUS_RETURN_IF_ERROR(check_private_mounts());
+        if (std::ranges::any_of(task_.scenario.faults, is_clock_fault, &FaultPlan::kind)) {
+            WALRUS_RETURN_IF_ERROR(NodeClocks::check_present());
+        }
         return needs_fault_disk(task_.scenario) ? FaultDisk::check_present() : Status();
     }
 
@@ -101,12 +111,21 @@ private:
     }
 
     Status run_child(const SystemSpec& system, const std::string& history) {
+        if (system.driver == kCommandDriver) {
+            // The scenario only names the driver file, so the bundle gets its settings.
+            SystemSpec masked = system;
+            masked.settings = mask_secrets(system.settings);
+            WALRUS_RETURN_IF_ERROR(write_whole_file(
+                fmt::format("{}/driver-{}.toml", workspace_.bundle(), as_file_name(system.name)),
+                system_toml(masked)));
+        }
         const auto directory = workspace_.make_directory(as_file_name(system.name));
         if (!directory) return directory.error();
         Job job;
         job.kind = JobKind::kProve;
         job.directory = *directory;
         job.system = system;
+        job.row.durability = durability_of(task_.scenario, system);
         job.run_id = random_.next() >> (64 - kRunIdBits);
         job.proof = {.text = task_.text,
                      .path = task_.scenario.path,
@@ -116,6 +135,9 @@ private:
                      .logs = workspace_.bundle() + "/logs"};
         const auto answer = jobs_.ask(job, workspace_.log_path(as_file_name(system.name) + ".log"),
                                       longest_ms(task_.scenario, options_.child_slack_ms));
+        for (const std::string& message : heal_remaining_faults(*directory)) {
+            fmt::print(stderr, "walrus-harness: {}\n", message);
+        }
         delete_created_topics(jobs_, workspace_, job);
         if (!answer) workspace_.keep_server_logs(*directory, as_file_name(system.name));
         const bool keep = options_.keep_data && !answer;

@@ -19,10 +19,9 @@
 #include "harness/driver/streams.h"
 #include "harness/resilience/clients/run_builder.h"
 #include "harness/resilience/clients/side_load.h"
-#include "harness/resilience/fault/fault.h"
 #include "harness/resilience/fault/process_control.h"
+#include "harness/resilience/fault_runner.h"
 #include "harness/resilience/group_member.h"
-#include "harness/resilience/history/curves.h"
 #include "harness/resilience/history/history_writer.h"
 #include "harness/resilience/neighbours.h"
 #include "harness/resilience/proof_consumer.h"
@@ -33,7 +32,6 @@ namespace walrus::harness {
 namespace {
 
 constexpr std::uint64_t kLookNs = 5'000'000;
-constexpr std::uint64_t kPatienceForAcksNs = 30'000'000'000;
 constexpr std::uint64_t kPatienceForLateNs = 5'000'000'000;
 constexpr std::uint64_t kReadAgainNs = 1'000'000'000;
 // Final reads mostly wait for the broker, up to 10 s each if their topic is gone.
@@ -47,11 +45,7 @@ constexpr std::array<std::string_view, 8> kCrashWords = {
 class Proving {
 public:
     Proving(System& system, const ProveRequest& request, PacedClock& clock)
-        : system_(system),
-          request_(request),
-          scenario_(request.scenario),
-          clock_(clock),
-          random_(request.scenario.seed) {}
+        : system_(system), request_(request), scenario_(request.scenario), clock_(clock) {}
 
     Status run() {
         auto payloads = read_load_payloads(scenario_.load);
@@ -65,7 +59,12 @@ public:
         const ResiliencePhases& phases = scenario_.phases;
         begin_phase("warm-up", phases.warm_up_ns);
         begin_phase("steady", phases.steady_ns);
+        WALRUS_RETURN_IF_ERROR(system_.check_client());
+        // Faults make every client wait, so its speed is judged before the first one.
+        const ClientBottleneck bottleneck = system_.client_bottleneck();
+        if (bottleneck.is_saturated) history_->slow_client(bottleneck.evidence);
         fault_phase();
+        WALRUS_RETURN_IF_ERROR(system_.check_client());
         begin_phase("healed", phases.healed_ns);
         // Short-lived groups need records, so they stop before the writers do.
         if (side_load_) side_load_->stop();
@@ -75,7 +74,9 @@ public:
         // Together: each may have to wait for what a dead server will never answer.
         for (const auto& writer : writers_) writer->begin_stop();
         for (const auto& writer : writers_) writer->stop();
+        WALRUS_RETURN_IF_ERROR(system_.check_client());
         final_reads();
+        WALRUS_RETURN_IF_ERROR(system_.check_client());
         look_for_crashes();
         compare_copies();
         note_neighbours();
@@ -221,143 +222,21 @@ private:
     }
 
     void fault_phase() {
-        const std::uint64_t begin_ns = begin_phase("fault", 0);
-        for (const DueFault& due : due_faults(scenario_)) {
-            clock_.wait_until(begin_ns + due.at_ns);
-            wait_for_acks(due.plan->after_acks);
-            do_fault(*due.plan);
-            if (has_stalled_) break;
-        }
-        for (auto& [plan, begun] : lasting_) heal(*plan, begun);
-        if (!has_stalled_) clock_.wait_until(begin_ns + scenario_.phases.fault_ns);
+        FaultRunner faults({.system = system_,
+                            .request = request_,
+                            .clock = clock_,
+                            .history = *history_,
+                            .sampler = sampler_ ? &*sampler_ : nullptr,
+                            .acknowledged = [this] { return acknowledged(); },
+                            .some_record = [this] { return some_record(); }});
+        faults.run(begin_phase("fault", 0));
+        refused_ = faults.unhealed_nodes();
     }
 
     std::uint64_t acknowledged() const {
         std::uint64_t count = 0;
         for (const auto& writer : writers_) count += writer->acknowledged();
         return count;
-    }
-
-    void wait_for_acks(std::uint64_t count) {
-        const std::uint64_t target = acknowledged() + count;
-        const std::uint64_t deadline_ns = clock_.monotonic_ns() + kPatienceForAcksNs;
-        while (acknowledged() < target) {
-            if (clock_.monotonic_ns() >= deadline_ns) {
-                history_->note(fmt::format(
-                    "after_acks = {}: timed out waiting for the acknowledgements", count));
-                return;
-            }
-            clock_.wait_until(clock_.monotonic_ns() + kLookNs);
-        }
-    }
-
-    // One fault that was begun.
-    struct Begun {
-        std::uint32_t id;
-        std::uint32_t index;  // Of the node.
-        std::string node;
-        std::unique_ptr<Fault> fault;
-        std::uint64_t healing_ns = 0;
-    };
-
-    void do_fault(const FaultPlan& plan) {
-        Nodes* nodes = system_.nodes();
-        const auto targets =
-            nodes == nullptr
-                ? Error{Errc::kUnsupported,
-                        "faults can be injected only into brokers that the harness started"}
-                : nodes->find(plan.target);
-        if (!targets || targets->empty()) {
-            history_->note(
-                fmt::format("{} of {}: {}", fault_name(plan.kind), role_name(plan.target),
-                            targets ? "no node has this role" : targets.error().message));
-            return;
-        }
-        const std::vector<std::uint32_t> chosen = choose(plan, *targets);
-        if (!plan.in_turn) return break_nodes(plan, *nodes, chosen);
-        for (const std::uint32_t node : chosen) break_nodes(plan, *nodes, std::span(&node, 1));
-    }
-
-    std::vector<std::uint32_t> choose(const FaultPlan& plan, std::vector<std::uint32_t> nodes) {
-        for (std::size_t left = nodes.size(); plan.most > 0 && left > plan.most; --left) {
-            nodes.erase(nodes.begin() + static_cast<std::ptrdiff_t>(random_.below(left)));
-        }
-        return nodes;
-    }
-
-    // Returns true once the nodes may be stopped.  After a timeout, it records a stall and always
-    // returns false, because an operator would not continue either.
-    bool await_may_stop(Nodes& nodes, std::span<const std::uint32_t> chosen,
-                        std::uint64_t timeout_ms) {
-        for (const std::uint32_t node : chosen) {
-            if (has_stalled_) break;
-            const Status allowed = nodes.broker_admin()->await_may_stop(node, timeout_ms);
-            if (allowed) continue;
-            history_->stall(fmt::format(
-                "{} was not safe to stop within {} s, so no further fault was injected: {}",
-                nodes.facts(node).name, timeout_ms / 1000, allowed.error().message));
-            has_stalled_ = true;
-        }
-        return !has_stalled_;
-    }
-
-    // Broken together, healed together.
-    void break_nodes(const FaultPlan& plan, Nodes& nodes, std::span<const std::uint32_t> chosen) {
-        const std::uint64_t start_timeout_ms = kStartTimeoutMs * scenario_.check.timeout_multiplier;
-        if (plan.await_may_stop && !await_may_stop(nodes, chosen, start_timeout_ms)) return;
-        std::vector<Begun> begun;
-        for (const std::uint32_t node : chosen) {
-            begun.push_back({.id = next_fault_++,
-                             .index = node,
-                             .node = nodes.facts(node).name,
-                             .fault = make_fault(plan,
-                                                 {.nodes = nodes,
-                                                  .random = random_,
-                                                  .network = request_.network,
-                                                  .disk = request_.disk,
-                                                  .record = some_record(),
-                                                  .start_timeout_ms = start_timeout_ms},
-                                                 node)});
-            inject(plan, begun.back());
-        }
-        clock_.wait_until(clock_.monotonic_ns() + plan.duration_ns);
-        if (plan.lasts) {
-            lasting_.emplace_back(&plan, std::move(begun));
-        } else {
-            heal(plan, begun);
-        }
-    }
-
-    void heal(const FaultPlan& plan, std::vector<Begun>& begun) {
-        for (Begun& one : begun) {
-            note_step(plan, one, "healing", std::string());
-            one.healing_ns = clock_.monotonic_ns();
-            note_step(plan, one, "undone", one.fault->heal());
-        }
-        for (Begun& one : begun) {
-            const auto healed = one.fault->await_healed();
-            note_step(plan, one, "healed", healed);
-            if (!healed || !sampler_) continue;
-            sampler_->node_healed(one.index, one.healing_ns,
-                                  !replaces_broker(fault_name(plan.kind)));
-        }
-    }
-
-    void inject(const FaultPlan& plan, Begun& one) {
-        note_step(plan, one, "begun", std::string());
-        note_step(plan, one, "witnessed", one.fault->inject());
-    }
-
-    void note_step(const FaultPlan& plan, const Begun& one, std::string_view state,
-                   const Result<std::string>& seen) {
-        if (!seen && state != "witnessed") refused_.insert(one.node);
-        if (seen && state == "healed") refused_.erase(one.node);
-        history_->fault({.id = one.id,
-                         .kind = fault_name(plan.kind),
-                         .node = one.node,
-                         .state = seen ? state : "failed",
-                         .what = seen ? *seen : seen.error().message},
-                        clock_.monotonic_ns());
     }
 
     std::optional<RecordBytes> some_record() const {
@@ -545,7 +424,6 @@ private:
     const ProveRequest& request_;
     const ResilienceScenario& scenario_;
     PacedClock& clock_;
-    SeededRandom random_;
     std::unique_ptr<HistoryWriter> history_;
     Neighbours neighbours_;
     std::string phase_ = "start";
@@ -558,9 +436,6 @@ private:
     std::optional<SideLoad> side_load_;
     std::optional<ResourceSampler> sampler_;
     std::optional<PeriodicTask> sampling_;
-    bool has_stalled_ = false;
-    std::uint32_t next_fault_ = 0;
-    std::vector<std::pair<const FaultPlan*, std::vector<Begun>>> lasting_;
     std::set<std::string> refused_;  // Nodes that could not be brought back.
 };
 

@@ -6,6 +6,7 @@
 
 #include "harness/driver/driver.h"
 #include "harness/metrics/paced_clock.h"
+#include "harness/resilience/clock/node_clocks.h"
 #include "harness/resilience/faultfs/fault_disk.h"
 #include "harness/resilience/network/network.h"
 #include "harness/scenario/resilience.h"
@@ -22,6 +23,8 @@ struct ProveRequest {
     Network* network = nullptr;     // Between the nodes; outlives the system.
     std::string network_text = {};  // What it is, for the history.
     FaultDisk* disk = nullptr;      // Under the nodes, for faults that need it.
+    NodeClocks* clocks = nullptr;   // Null unless the scenario has clock faults.
+    std::string directory = {};     // The run's working directory, for the files of faults.
 };
 
 // Phases: warm-up, steady, fault (until every fault is healed), healed, final.  In the last one

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <utility>
 
@@ -21,6 +22,7 @@ namespace {
 struct Parts {
     std::unique_ptr<Network> network;
     std::unique_ptr<FaultDisk> disk;
+    std::unique_ptr<NodeClocks> clocks;
     std::unique_ptr<System> system;
 };
 
@@ -93,7 +95,7 @@ Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& he
         if (!mounted) return std::move(mounted).error();
         parts->disk = std::move(*mounted);
     }
-    job.row.durability = scenario->load.durability;
+    job.row.durability = scenario->load.durability = durability_of(*scenario, job.system);
     job.row.workload.writers = scenario->load.writers;
     scale_start_timeout(registry, scenario->check.timeout_multiplier, job.system);
     if (scenario->load.groups > 0) shorten_group_timeouts(registry, job.system);
@@ -106,20 +108,33 @@ Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& he
     parts->network = std::move(*network);
     if (!warning.empty()) fmt::print(stderr, "walrus-harness: {}\n", warning);
     put_into(parts->network.get(), places);
+    if (std::ranges::any_of(scenario->faults, is_clock_fault, &FaultPlan::kind)) {
+        auto clocks = NodeClocks::attach(places);
+        if (!clocks) return std::move(clocks).error();
+        parts->clocks = std::move(*clocks);
+    }
     auto opened = open_system(registry, job, std::move(places));
     if (!opened) return std::move(opened).error();
     parts->system = std::move(*opened);
-    return prove(*parts->system,
-                 {.scenario = *scenario,
-                  .system = job.system.name,
-                  .version = version_of(registry, job),
-                  .run_id = job.run_id,
-                  .history = job.proof.history,
-                  .logs = job.proof.logs,
-                  .network = parts->network.get(),
-                  .network_text = network_text(parts->network.get(), warning),
-                  .disk = parts->disk.get()},
-                 machine_clock());
+    const Status proved = prove(*parts->system,
+                                {.scenario = *scenario,
+                                 .system = job.system.name,
+                                 .version = version_of(registry, job),
+                                 .run_id = job.run_id,
+                                 .history = job.proof.history,
+                                 .logs = job.proof.logs,
+                                 .network = parts->network.get(),
+                                 .network_text = network_text(parts->network.get(), warning),
+                                 .disk = parts->disk.get(),
+                                 .clocks = parts->clocks.get(),
+                                 .directory = job.directory},
+                                machine_clock());
+    Status client = parts->system->check_client();
+    if (client) return proved;
+    // The history of a broken client must not be judged, because it would blame the system.
+    std::error_code ignored;
+    std::filesystem::remove(job.proof.history, ignored);
+    return client;
 }
 
 }  // namespace walrus::harness

@@ -49,6 +49,8 @@ std::string qualification(const ProofRun& run) {
         case ProofOutcome::kLiveness: return fmt::format("{} did not recover in time", joint);
         case ProofOutcome::kGrowth: return fmt::format("{} its curves are not flat", joint);
         case ProofOutcome::kTooBusy:
+            if (!run.history.slow_client.empty())
+                return ", but its client was too slow to judge its recovery";
             return run.judgement.flat.empty() ? ", but the host was too busy to judge its recovery"
                                               : ", but the host was too busy to judge its timings";
         case ProofOutcome::kInvalid: return ", but the run proves nothing";

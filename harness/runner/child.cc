@@ -76,6 +76,7 @@ Status do_write(const Registry& registry, const Job& job, Answer& answer,
     auto load = job.row.workload.stream.enabled()
                     ? run_stream_load(*system, job, request, send_progress, answer)
                     : run_load(*system, request, clock);
+    WALRUS_RETURN_IF_ERROR(system->check_client());
     if (!load) return std::move(load).error();
     WriteFigures& figures = answer.write;
     figures = std::move(load->write);
@@ -272,7 +273,7 @@ std::string version_of(const Registry& registry, const Job& job) {
     // The driver knows only the locally installed version, and the Kafka protocol reports none.
     if (is_external(job)) return "(external cluster, version unknown)";
     const auto driver = registry.find(job.system.driver);
-    return driver ? (*driver)->describe().version : "unknown";
+    return driver ? (*driver)->version(scenario_settings(job)) : "unknown";
 }
 
 int run_child(const Registry& registry, const ProveJob& prove) {

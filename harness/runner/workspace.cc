@@ -59,7 +59,10 @@ void Workspace::keep_server_logs(const std::string& directory, const std::string
     for (auto it = fs::recursive_directory_iterator(directory, error);
          !error && it != fs::recursive_directory_iterator(); it.increment(error)) {
         if (it.depth() >= kLogDepth) it.disable_recursion_pending();
-        if (it->path().filename() != "server.log") continue;
+        const std::string file = it->path().filename();
+        const bool is_client_log = file.starts_with("client-") && file.ends_with(".log");
+        std::error_code unreadable;
+        if (file != "server.log" && !(is_client_log && it->file_size(unreadable) > 0)) continue;
         std::string name = fs::relative(it->path(), directory, error).generic_string();
         std::ranges::replace(name, '/', '-');
         std::error_code ignored;

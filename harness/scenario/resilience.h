@@ -5,6 +5,8 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,18 +34,32 @@ enum class FaultKind {
     kEioOnSync,   // Its next sync fails.  Killed, what that sync was for is gone; started.
     kSlowDisk,    // Each write and sync takes longer.  As fast as before.
     // Of the network (harness/resilience/network/links.h); mended.
-    kIsolate,     // Nobody reaches it, and it reaches nobody.
-    kCutPeers,    // As kIsolate, but clients and it still reach each other.
-    kCutClients,  // Clients do not reach it, nor it them; its peers do.
-    kHalves,      // It and those after it, a minority, from the others.
-    kRing,        // Every node reaches a majority, no two the same one.
-    kOneWay,      // Nothing of its peers reaches it; or nothing of it reaches them.
-    kSlow,        // Everything to and from it takes longer, or is throttled.
+    kIsolate,          // Nobody reaches it, and it reaches nobody.
+    kCutPeers,         // As kIsolate, but clients and it still reach each other.
+    kCutClients,       // Clients do not reach it, nor it them; its peers do.
+    kHalves,           // It and those after it, a minority, from the others.
+    kRing,             // Every node reaches a majority, no two the same one.
+    kOneWay,           // Nothing of its peers reaches it; or nothing of it reaches them.
+    kSlow,             // Everything to and from it takes longer, or is throttled.
+    kDelayConnection,  // The data of one client connection is held back, and delivered later.
+    kClockJump,        // The node's wall clock is set forward or back.
+    kClockSkew,        // As kClockJump, with a random offset for each node.
+    kCommand,          // The user's commands inject and heal it.
 };
 // "kill", "term", "pause", "restart-storm", "wipe", "wiped-first", "recycle", "bit-flip",
 // "disk-full", "power-loss", "eio-on-sync", "slow-disk"; "isolate",
-// "cut-peers", "cut-clients", "partition-halves", "partition-ring", "one-way", "slow-network".
+// "cut-peers", "cut-clients", "partition-halves", "partition-ring", "one-way", "slow-network",
+// "delay-connection"; "clock-jump", "clock-skew", "command".
 std::string_view fault_name(FaultKind kind);
+// Fails with kInvalidArgument for an unknown name.
+Result<FaultKind> parse_fault_kind(std::string_view name);
+inline bool is_clock_fault(FaultKind kind) {
+    return kind == FaultKind::kClockJump || kind == FaultKind::kClockSkew;
+}
+// Returns true if the fault needs a disk that can lose unsynced data.
+bool needs_fault_disk(FaultKind kind);
+// Returns 0 for "n1", and nothing for a name of another form.
+std::optional<std::uint32_t> node_index(std::string_view name);
 // Whether it is of the network, and how many nodes it needs; 0: it is not.
 std::uint32_t least_nodes_to_cut(FaultKind kind);
 // How many nodes the fault needs in all.
@@ -69,6 +85,15 @@ struct FaultPlan {
     // Before each node's fault, wait until the system reports that the node may be stopped.
     bool await_may_stop = false;
     std::uint64_t line = 0;
+    std::vector<std::string> nodes = {};  // The named targets.  They replace `target`.
+    bool has_target = true;               // False for a kCommand that concerns no single node.
+    std::int64_t clock_offset_ns = 0;
+    // kDelayConnection: the bytes with which the delayed data starts.  An empty element is any
+    // byte.
+    std::vector<std::optional<std::uint8_t>> match = {};
+    std::string inject_command = {};
+    std::string heal_command = {};
+    std::uint64_t command_timeout_ns = 0;
 };
 
 // Short-lived clients and topics beside the load.  An interval of 0 turns that kind of churn off.
@@ -132,6 +157,12 @@ inline constexpr std::array<std::string_view, 9> kFlatCurveNames = {
     "memory",       "disk",        "segment-replicas", "segments",   "cpu",
     "restart-time", "restart-cpu", "latency-p50",      "latency-p99"};
 
+// The anomalies that one system adds to the lists of ResilienceCheck.
+struct SystemAnomalies {
+    std::vector<std::string> expect = {};
+    std::vector<std::string> allow = {};
+};
+
 struct ResilienceCheck {
     // Anomalies (their names) that no system can avoid here: must be found, and no others.
     std::vector<std::string> expect = {};
@@ -153,6 +184,17 @@ struct ResilienceCheck {
     // The growth from the third quarter of the run to the fourth that still counts as flat.
     std::uint64_t size_tolerance_percent = 5;
     std::uint64_t time_tolerance_percent = 25;
+    std::map<std::string, SystemAnomalies> by_system = {};
+};
+
+// Returns the check with the anomalies that are expected of and allowed for one system.
+ResilienceCheck check_of(ResilienceCheck check, const std::string& system);
+
+// The keys of a [[system]] that only fault injection scenarios have.
+struct SystemDetails {
+    std::string title = {};
+    std::string source = {};                    // Where the expected result was published.
+    std::optional<Durability> durability = {};  // It replaces that of the load.
 };
 
 struct ResilienceScenario {
@@ -169,7 +211,11 @@ struct ResilienceScenario {
     std::uint64_t disk_bytes = 0;
     std::uint64_t sample_every_ns = 0;  // The interval for sampling the brokers.  0 means never.
     std::string path = {};
+    std::string fault_title = {};  // The scenario's column in the table of losses.
+    std::map<std::string, SystemDetails> system_details = {};  // By the system's name.
 };
+
+Durability durability_of(const ResilienceScenario& scenario, const SystemSpec& system);
 
 // How many nodes the system will have: its setting "nodes", or one.
 std::uint32_t nodes_of(const SystemSpec& system);
@@ -200,9 +246,9 @@ Result<ProofTask> load_resilience(const std::string& path, const std::vector<Ove
 // Problems with drivers, settings and what they can do.
 Status check_against(const ResilienceScenario& scenario, const Registry& registry);
 
-// What a file is, by its key `kind`: "measure" (the default; YAML is one too), "resilience" or
-// "suite".
-enum class DocumentKind { kMeasure, kResilience, kSuite };
+// What a file is, by its key `kind`: "measure" (the default; YAML is one too), "resilience",
+// "suite" or "driver".
+enum class DocumentKind { kMeasure, kResilience, kSuite, kDriver };
 Result<DocumentKind> document_kind(const std::string& path);
 
 // A suite: a list of scenario files, by paths from its own place.

@@ -13,7 +13,9 @@ namespace {
 
 // Returns the masked value if `node`, whose dotted name is `name`, is a setting with a secret.
 std::optional<std::string> masked_setting(const toml::node& node, const std::string& name) {
-    if (!node.is_value() || name.find(".settings.") == std::string::npos) return std::nullopt;
+    const bool is_command = name == ".fault.inject" || name == ".fault.heal";
+    const bool is_setting = name.find(".settings.") != std::string::npos;
+    if (!node.is_value() || !(is_setting || is_command)) return std::nullopt;
     if (is_secret(name)) return std::string(kMaskedSecret);
     const std::string value = node.value_or(std::string());
     const std::string masked = mask_secret_argument(value);

@@ -8,6 +8,8 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/settings.h"
 #include "harness/scenario/ageing_toml.h"
+#include "harness/scenario/driver_file.h"
+#include "harness/scenario/fault_toml.h"
 #include "harness/scenario/names.h"
 #include "harness/scenario/omb_yaml.h"
 #include "harness/scenario/resilience.h"
@@ -19,22 +21,27 @@
 namespace walrus::harness {
 namespace {
 
-constexpr std::array kFaultKinds = {
-    FaultKind::kKill,     FaultKind::kTerm,       FaultKind::kPause,     FaultKind::kRestartStorm,
-    FaultKind::kWipe,     FaultKind::kBitFlip,    FaultKind::kDiskFull,  FaultKind::kIsolate,
-    FaultKind::kCutPeers, FaultKind::kCutClients, FaultKind::kHalves,    FaultKind::kRing,
-    FaultKind::kOneWay,   FaultKind::kSlow,       FaultKind::kPowerLoss, FaultKind::kEioOnSync,
-    FaultKind::kSlowDisk, FaultKind::kWipedFirst, FaultKind::kRecycle};
+constexpr std::array kFaultKinds = {FaultKind::kKill,      FaultKind::kTerm,
+                                    FaultKind::kPause,     FaultKind::kRestartStorm,
+                                    FaultKind::kWipe,      FaultKind::kBitFlip,
+                                    FaultKind::kDiskFull,  FaultKind::kIsolate,
+                                    FaultKind::kCutPeers,  FaultKind::kCutClients,
+                                    FaultKind::kHalves,    FaultKind::kRing,
+                                    FaultKind::kOneWay,    FaultKind::kSlow,
+                                    FaultKind::kPowerLoss, FaultKind::kEioOnSync,
+                                    FaultKind::kSlowDisk,  FaultKind::kWipedFirst,
+                                    FaultKind::kRecycle,   FaultKind::kDelayConnection,
+                                    FaultKind::kClockJump, FaultKind::kClockSkew,
+                                    FaultKind::kCommand};
 constexpr std::array kNetworks = {NetworkKind::kNone, NetworkKind::kNamespaces, NetworkKind::kProxy,
                                   NetworkKind::kAuto};
 constexpr std::array<std::string_view, 2> kDirections = {"in", "out"};
 constexpr std::uint64_t kLeastBytesPerS = 1'000;
-constexpr std::array kTargets = {Role::kLeader, Role::kFollower, Role::kController, Role::kAll};
 constexpr std::array<std::string_view, 13> kAnomalies = {
     "lost-write", "duplicate", "nonmonotonic-poll",    "corrupt", "phantom",
     "G1a",        "poll-skip", "inconsistent-offsets", "unseen",  "replica-divergence",
     "stale-read", "G1b",       "half-transaction"};
-constexpr std::array<std::string_view, 3> kKinds = {"measure", "resilience", "suite"};
+constexpr std::array<std::string_view, 4> kKinds = {"measure", "resilience", "suite", "driver"};
 
 constexpr std::uint64_t kMostTopics = 1'000;
 constexpr std::uint64_t kMostClients = 256;
@@ -147,7 +154,7 @@ void read_network_fault(TomlTable& table, const ResilienceScenario& scenario, Fa
         }
     }
     if (plan.kind == FaultKind::kHalves || plan.kind == FaultKind::kRing) {
-        if (plan.target == Role::kAll) {
+        if (plan.target == Role::kAll || (plan.kind == FaultKind::kRing && plan.nodes.size() > 1)) {
             table.problem("target", "must select one node, which is placed in the minority");
         }
     }
@@ -183,7 +190,7 @@ void read_fault(const toml::table& node, ResilienceScenario& scenario, Problems&
     plan.line = table.line();
     if (!table.has("kind")) table.problem("kind", "is required");
     plan.kind = enumerator(table, "kind", plan.kind, kFaultKinds, fault_name);
-    plan.target = enumerator(table, "target", plan.target, kTargets, role_name);
+    read_fault_target(table, plan);
     plan.at_ns = table.duration_ns("at", plan.at_ns);
     plan.every_ns = table.duration_ns("every", plan.every_ns);
     plan.times = small(table.count("times", plan.times, 1, kMostFaults));
@@ -198,7 +205,8 @@ void read_fault(const toml::table& node, ResilienceScenario& scenario, Problems&
     plan.in_turn = table.flag("in_turn", plan.in_turn);
     plan.lasts = table.flag("lasts", plan.lasts);
     plan.await_may_stop = table.flag("await_may_stop", plan.await_may_stop);
-    const bool may_select_many = plan.target == Role::kAll || plan.target == Role::kFollower;
+    const bool may_select_many =
+        plan.target == Role::kAll || plan.target == Role::kFollower || plan.nodes.size() > 1;
     if (plan.await_may_stop && may_select_many && !plan.in_turn && plan.most != 1) {
         table.problem("await_may_stop", "applies to one node at a time: set in_turn = true");
     }
@@ -212,6 +220,9 @@ void read_fault(const toml::table& node, ResilienceScenario& scenario, Problems&
                       "example disk = \"64MiB\"");
     }
     read_network_fault(table, scenario, plan);
+    read_connection_fault(table, scenario.network, plan);
+    read_clock_fault(table, plan);
+    read_command_fault(table, plan);
     table.finish();
     scenario.faults.push_back(plan);
 }
@@ -244,6 +255,17 @@ void read_check(const toml::table* node, ResilienceCheck& check, Problems& probl
     table.finish();
 }
 
+void read_system_details(TomlTable& table, const std::string& name, ResilienceScenario& scenario) {
+    SystemDetails& details = scenario.system_details[name];
+    details.title = table.text("title", name);
+    details.source = table.text("source", "");
+    const Durability durability = read_durability(table, Durability::kDisk);
+    if (table.has("durability")) details.durability = durability;
+    SystemAnomalies& anomalies = scenario.check.by_system[name];
+    read_anomalies(table, "expect", anomalies.expect);
+    read_anomalies(table, "allow", anomalies.allow);
+}
+
 ResilienceScenario read_resilience(const toml::table& root, const std::string& path,
                                    Problems& problems) {
     ResilienceScenario scenario;
@@ -258,7 +280,11 @@ ResilienceScenario read_resilience(const toml::table& root, const std::string& p
     if (scenario.disk_bytes > 0 && scenario.disk_bytes < kLeastDiskBytes) {
         table.problem("disk", "is too small for any system: at least 16 MiB");
     }
-    read_systems(table, scenario.systems, problems);
+    scenario.fault_title = table.text("fault_title", "");
+    read_systems(table, scenario.systems, problems,
+                 [&](TomlTable& system, const std::string& name) {
+                     read_system_details(system, name, scenario);
+                 });
     read_load(table.table("load"), scenario.load, problems);
     scenario.load.payload_file = find_payload_file(scenario.load.payload_file, path);
     read_churn(table.table("churn"), scenario.load.churn, problems);
@@ -310,8 +336,19 @@ std::string_view fault_name(FaultKind kind) {
         case FaultKind::kPowerLoss: return "power-loss";
         case FaultKind::kEioOnSync: return "eio-on-sync";
         case FaultKind::kSlowDisk: return "slow-disk";
+        case FaultKind::kDelayConnection: return "delay-connection";
+        case FaultKind::kClockJump: return "clock-jump";
+        case FaultKind::kClockSkew: return "clock-skew";
+        case FaultKind::kCommand: return "command";
     }
     return "unknown";
+}
+
+Result<FaultKind> parse_fault_kind(std::string_view name) {
+    if (const FaultKind* kind = find_named(kFaultKinds, fault_name, name)) return *kind;
+    return Error{Errc::kInvalidArgument,
+                 fmt::format("unknown fault \"{}\"{}", name,
+                             did_you_mean(name, names_of(kFaultKinds, fault_name)))};
 }
 
 std::uint32_t least_nodes_to_cut(FaultKind kind) {
@@ -327,7 +364,11 @@ std::uint32_t least_nodes_to_cut(FaultKind kind) {
         case FaultKind::kDiskFull:
         case FaultKind::kPowerLoss:
         case FaultKind::kEioOnSync:
+        case FaultKind::kClockJump:
+        case FaultKind::kClockSkew:
+        case FaultKind::kCommand:
         case FaultKind::kSlowDisk: return 0;
+        case FaultKind::kDelayConnection:
         case FaultKind::kCutClients:
         case FaultKind::kSlow: return 1;
         case FaultKind::kIsolate:
@@ -350,11 +391,31 @@ std::uint32_t nodes_of(const SystemSpec& system) {
     return small(settings.number("nodes", 1));
 }
 
+bool needs_fault_disk(FaultKind kind) {
+    return kind == FaultKind::kPowerLoss || kind == FaultKind::kEioOnSync ||
+           kind == FaultKind::kSlowDisk;
+}
+
 bool needs_fault_disk(const ResilienceScenario& scenario) {
-    return std::ranges::any_of(scenario.faults, [](const FaultPlan& plan) {
-        return plan.kind == FaultKind::kPowerLoss || plan.kind == FaultKind::kEioOnSync ||
-               plan.kind == FaultKind::kSlowDisk;
-    });
+    return std::ranges::any_of(scenario.faults,
+                               [](const FaultPlan& plan) { return needs_fault_disk(plan.kind); });
+}
+
+Durability durability_of(const ResilienceScenario& scenario, const SystemSpec& system) {
+    const auto details = scenario.system_details.find(system.name);
+    if (details == scenario.system_details.end()) return scenario.load.durability;
+    return details->second.durability.value_or(scenario.load.durability);
+}
+
+ResilienceCheck check_of(ResilienceCheck check, const std::string& system) {
+    if (!check.expect_of.empty() && check.expect_of != system) {
+        check.expect.clear();
+        check.allow.clear();
+    }
+    const SystemAnomalies& own = check.by_system[system];
+    check.expect.insert(check.expect.end(), own.expect.begin(), own.expect.end());
+    check.allow.insert(check.allow.end(), own.allow.begin(), own.allow.end());
+    return check;
 }
 
 std::vector<DueFault> due_faults(const ResilienceScenario& scenario) {
@@ -383,6 +444,7 @@ Result<ProofTask> load_resilience(const std::string& path, const std::vector<Ove
     if (!text) return std::move(text).error();
     auto scenario = parse_resilience(*text, path, overrides);
     if (!scenario) return std::move(scenario).error();
+    WALRUS_RETURN_IF_ERROR(merge_driver_files(scenario->systems, path));
     return ProofTask{
         .scenario = std::move(*scenario), .text = std::move(*text), .overrides = overrides};
 }
@@ -392,6 +454,7 @@ namespace {
 // kInvalidArgument: a fault needs more nodes than the system has.
 Status check_nodes(const ResilienceScenario& scenario, const SystemSpec& system) {
     for (const FaultPlan& plan : scenario.faults) {
+        WALRUS_RETURN_IF_ERROR(check_fault_against(plan, system));
         const std::uint32_t least = least_nodes(plan.kind);
         if (nodes_of(system) >= least) continue;
         return Error{
@@ -434,7 +497,9 @@ Status check_against(const ResilienceScenario& scenario, const Registry& registr
         Status status = driver ? Status() : driver.error();
         if (driver) {
             const auto capabilities = (*driver)->capabilities(system.settings);
-            status = capabilities ? check_load(scenario.load, *capabilities) : capabilities.error();
+            ResilienceLoad load = scenario.load;
+            load.durability = durability_of(scenario, system);
+            status = capabilities ? check_load(load, *capabilities) : capabilities.error();
         }
         if (status && !scenario.faults.empty() && (*driver)->describe().level != Level::kServer) {
             status =

@@ -75,7 +75,8 @@ Result<toml::table> parse_toml(std::string_view text, const std::string& path,
     return root;
 }
 
-void read_systems(TomlTable& table, std::vector<SystemSpec>& systems, Problems& problems) {
+void read_systems(TomlTable& table, std::vector<SystemSpec>& systems, Problems& problems,
+                  const std::function<void(TomlTable&, const std::string&)>& read_more) {
     for (const toml::table* node : table.tables("system")) {
         TomlTable inner(*node, "[[system]]", problems);
         SystemSpec system;
@@ -83,6 +84,7 @@ void read_systems(TomlTable& table, std::vector<SystemSpec>& systems, Problems& 
         system.driver = inner.required_text("driver");
         system.settings = inner.settings("settings");
         system.line = inner.line();
+        if (read_more) read_more(inner, system.name);
         inner.finish();
         if (std::ranges::find(systems, system.name, &SystemSpec::name) != systems.end()) {
             inner.problem("name", fmt::format("two systems are called \"{}\"", system.name));

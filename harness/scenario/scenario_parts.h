@@ -3,6 +3,7 @@
 
 #include <toml++/toml.h>
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,7 +18,8 @@ namespace walrus::harness {
 Result<toml::table> parse_toml(std::string_view text, const std::string& path,
                                const std::vector<Override>& overrides);
 
-// The tables [[system]].
-void read_systems(TomlTable& table, std::vector<SystemSpec>& systems, Problems& problems);
+// Reads the tables [[system]].  `read_more` gets each table and its name, to read further keys.
+void read_systems(TomlTable& table, std::vector<SystemSpec>& systems, Problems& problems,
+                  const std::function<void(TomlTable&, const std::string&)>& read_more = {});
 
 }  // namespace walrus::harness

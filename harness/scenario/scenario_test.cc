@@ -9,6 +9,7 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/file_driver.h"
 #include "harness/driver/null_driver.h"
+#include "harness/scenario/driver_file.h"
 #include "harness/scenario/resilience.h"
 #include "harness/scenario/scenario_json.h"
 
@@ -55,6 +56,11 @@ Result<std::string> checked_name(const std::string& path, const Registry& regist
         const auto suite = load_suite(path);
         if (!suite) return suite.error();
         return suite->name;
+    }
+    if (*kind == DocumentKind::kDriver) {
+        const auto system = load_driver_file(path);
+        if (!system) return system.error();
+        return system->name;
     }
     if (*kind == DocumentKind::kResilience) {
         const auto scenario = parse_resilience(read_whole_file(path).value_or(""), path);
@@ -127,7 +133,7 @@ TEST(Scenario, EveryFileOfTheProjectIsValid) {
     registry.add(make_file_driver());
     registry.add_absent("walrus", "its settings are checked by its own tests");
     registry.add_absent("rocksdb", "its settings are checked by its own tests");
-    for (const char* server : {"kafka", "walrusd"}) {
+    for (const char* server : {"kafka", "walrusd", "command"}) {
         registry.add_absent(server, "its settings are checked by its own tests");
     }
     registry.add_absent("upstream", "its settings are checked by its own tests");

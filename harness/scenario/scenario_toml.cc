@@ -7,6 +7,7 @@
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/settings.h"
+#include "harness/scenario/driver_file.h"
 #include "harness/scenario/expectation.h"
 #include "harness/scenario/names.h"
 #include "harness/scenario/omb_yaml.h"
@@ -180,7 +181,11 @@ Result<Scenario> load_scenario(const std::string& path, const std::vector<Overri
     const auto text = read_whole_file(path);
     if (!text) return text.error();
     if (!is_yaml_path(path)) {
-        if (omb == OmbOptions{}) return parse_scenario(*text, path, overrides);
+        if (omb == OmbOptions{}) {
+            auto scenario = parse_scenario(*text, path, overrides);
+            if (scenario) WALRUS_RETURN_IF_ERROR(merge_driver_files(scenario->systems, path));
+            return scenario;
+        }
         return Error{Errc::kInvalidArgument,
                      path +
                          ": --driver-file, --address, --start and -F apply only to OpenMessaging "

@@ -35,6 +35,7 @@ public:
     TomlTable(const toml::table& table, std::string where, Problems& problems);
 
     bool has(std::string_view key) const { return table_.contains(key); }
+    bool is_list(std::string_view key) const { return table_[key].is_array(); }
     std::uint64_t line() const { return line_; }
     // The line of `key`, or of the table when it is absent.
     std::uint64_t line_of(std::string_view key) const;

@@ -1,9 +1,9 @@
 walrus_room(harness_fault
-  HEADERS data_fault.h fault.h process_control.h
+  HEADERS command_fault.h data_fault.h fault.h process_control.h
   SOURCES data_fault.cc disk_fault.cc fault.cc membership_fault.cc network_fault.cc
-          process_control.cc
+          process_control.cc clock_fault.cc command_fault.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_faultfs
-               walrus::harness_network walrus::harness_scenario
+               walrus::harness_clock walrus::harness_network walrus::harness_scenario
   PRIVATE_DEPS fmt::fmt walrus::harness_metrics walrus::harness_workload
   LABEL        system
   TESTS        disk_fault_test.cc fault_test.cc membership_fault_test.cc

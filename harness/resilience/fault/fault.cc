@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "harness/metrics/paced_clock.h"
+#include "harness/resilience/fault/clock_fault.h"
 #include "harness/resilience/fault/disk_fault.h"
 #include "harness/resilience/fault/membership_fault.h"
 #include "harness/resilience/fault/network_fault.h"
@@ -123,10 +124,14 @@ std::unique_ptr<Fault> make_fault(const FaultPlan& plan, const FaultTools& tools
         case FaultKind::kHalves:
         case FaultKind::kRing:
         case FaultKind::kOneWay:
+        case FaultKind::kDelayConnection:
         case FaultKind::kSlow: return make_network_fault(plan, tools, node);
         case FaultKind::kPowerLoss:
         case FaultKind::kEioOnSync:
         case FaultKind::kSlowDisk: return make_disk_fault(plan, tools, node);
+        case FaultKind::kClockJump:
+        case FaultKind::kClockSkew: return make_clock_fault(plan, tools, node);
+        case FaultKind::kCommand: break;
     }
     return nullptr;
 }

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "harness/driver/nodes.h"
+#include "harness/resilience/clock/node_clocks.h"
 #include "harness/resilience/fault/data_fault.h"
 #include "harness/resilience/faultfs/fault_disk.h"
 #include "harness/resilience/network/network.h"
@@ -28,6 +29,7 @@ struct FaultTools {
     // An acknowledged record, for kBitFlip; nothing: there is none yet.
     std::optional<RecordBytes> record = {};
     std::uint64_t start_timeout_ms = kStartTimeoutMs;  // For a node that is restarted.
+    NodeClocks* clocks = nullptr;                      // Null unless the scenario has clock faults.
 };
 
 // Used by the thread that uses the nodes.  heal() and then await_healed() are called once each,
@@ -45,6 +47,7 @@ public:
     virtual Result<std::string> await_healed() = 0;
 };
 
+// `plan.kind` must not be kCommand, which needs no node (command_fault.h).
 std::unique_ptr<Fault> make_fault(const FaultPlan& plan, const FaultTools& tools,
                                   std::uint32_t node);
 

@@ -1,10 +1,24 @@
 #include "harness/resilience/fault/network_fault.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 #include <vector>
 
+#include "harness/metrics/paced_clock.h"
+
 namespace walrus::harness {
 namespace {
+
+constexpr std::uint64_t kTrapTimeoutNs = 20'000'000'000;
+constexpr std::uint64_t kTrapPollNs = 1'000'000;
+
+// Returns the links between the named nodes and the others, or else those of a minority.
+std::vector<Link> halves_of(const FaultPlan& plan, std::uint32_t node, std::uint32_t nodes) {
+    std::vector<Party> side;
+    for (const std::string& name : plan.nodes) side.push_back(node_index(name).value_or(node));
+    return side.empty() ? halving(node, nodes) : separating(side, nodes);
+}
 
 // Which links a fault of this kind means; empty: none of these kinds.
 std::vector<Link> links_of(const FaultPlan& plan, std::uint32_t node, std::uint32_t nodes) {
@@ -12,7 +26,7 @@ std::vector<Link> links_of(const FaultPlan& plan, std::uint32_t node, std::uint3
         case FaultKind::kIsolate: return isolating(node, nodes);
         case FaultKind::kCutPeers: return cutting_peers(node, nodes);
         case FaultKind::kCutClients: return cutting_clients(node, nodes);
-        case FaultKind::kHalves: return halving(node, nodes);
+        case FaultKind::kHalves: return halves_of(plan, node, nodes);
         case FaultKind::kRing: return ringing(node, nodes);
         case FaultKind::kOneWay: return one_way(node, plan.outwards, nodes);
         case FaultKind::kSlow: return isolating(node, nodes);
@@ -27,6 +41,10 @@ std::vector<Link> links_of(const FaultPlan& plan, std::uint32_t node, std::uint3
         case FaultKind::kDiskFull:
         case FaultKind::kPowerLoss:
         case FaultKind::kEioOnSync:
+        case FaultKind::kDelayConnection:
+        case FaultKind::kClockJump:
+        case FaultKind::kClockSkew:
+        case FaultKind::kCommand:
         case FaultKind::kSlowDisk: break;
     }
     return {};
@@ -58,10 +76,42 @@ private:
     const LinkState state_;
 };
 
+class DelayConnectionFault final : public Fault {
+public:
+    DelayConnectionFault(Network& network, std::uint32_t node, BytePattern pattern)
+        : network_(network), node_(node), pattern_(std::move(pattern)) {}
+
+    Result<std::string> inject() override {
+        WALRUS_RETURN_IF_ERROR(network_.trap_connection(node_, pattern_));
+        PacedClock& clock = machine_clock();
+        const std::uint64_t deadline_ns = clock.monotonic_ns() + kTrapTimeoutNs;
+        while (clock.monotonic_ns() < deadline_ns) {
+            if (const std::size_t bytes = network_.trapped_bytes(node_); bytes > 0) {
+                return fmt::format("{} bytes of one client connection are held back", bytes);
+            }
+            clock.wait_until(clock.monotonic_ns() + kTrapPollNs);
+        }
+        return Error{Errc::kTimeout, "no client sent matching data to the node within 20 s"};
+    }
+    Result<std::string> heal() override {
+        network_.release_connection(node_);
+        return std::string("the connection was released");
+    }
+    Result<std::string> await_healed() override { return std::string(); }
+
+private:
+    Network& network_;
+    const std::uint32_t node_;
+    const BytePattern pattern_;
+};
+
 }  // namespace
 
 std::unique_ptr<Fault> make_network_fault(const FaultPlan& plan, const FaultTools& tools,
                                           std::uint32_t node) {
+    if (plan.kind == FaultKind::kDelayConnection && tools.network != nullptr) {
+        return std::make_unique<DelayConnectionFault>(*tools.network, node, plan.match);
+    }
     const bool slow = plan.kind == FaultKind::kSlow;
     return std::make_unique<NetworkFault>(
         tools.network, links_of(plan, node, tools.nodes.count()),

@@ -8,6 +8,7 @@
 #include <filesystem>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/driver/process_tree.h"
 #include "harness/metrics/paced_clock.h"
 
 namespace walrus::harness {
@@ -97,6 +98,8 @@ Result<std::string> terminate_process(pid_t pid, std::uint64_t timeout_ms) {
 
 Result<std::string> pause_process(pid_t pid) {
     WALRUS_RETURN_IF_ERROR(send(pid, SIGSTOP));
+    // A start script may run the server as its child.
+    for (const pid_t each : process_tree(pid)) ::kill(each, SIGSTOP);
     if (await(kWitnessMs, [&] { return all_threads_stopped(pid); })) {
         return fmt::format("every thread of pid {} is in state T", pid);
     }
@@ -106,6 +109,7 @@ Result<std::string> pause_process(pid_t pid) {
 
 Result<std::string> resume_process(pid_t pid) {
     WALRUS_RETURN_IF_ERROR(send(pid, SIGCONT));
+    for (const pid_t each : process_tree(pid)) ::kill(each, SIGCONT);
     const auto runs = [&] { return !has_ended(pid) && process_state(pid) != 'T'; };
     if (await(kWitnessMs, runs)) {
         return fmt::format("pid {} is in state {} again", pid, process_state(pid));

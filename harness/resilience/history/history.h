@@ -182,6 +182,7 @@ struct History {
     std::vector<std::string> notes = {};    // What else went wrong in the harness.
     // Phases in which others had so much of the machine that being late proves nothing, and why.
     std::vector<std::string> busy = {};
+    std::string slow_client = {};  // The evidence that a client program could not keep up, if any.
     // It was written to its end.  Otherwise the harness ended early, and what it had not written
     // yet is not there (history_writer.h says what that can be).
     bool complete = false;

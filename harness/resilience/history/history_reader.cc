@@ -42,6 +42,10 @@ public:
             history_.stalls.push_back(line.at("what"));
             return "";
         }
+        if (op == "slow-client") {
+            history_.slow_client = line.at("what");
+            return "";
+        }
         if (op == "phase") {
             history_.phases.push_back({line.at("name"), line.at("at")});
             return "";

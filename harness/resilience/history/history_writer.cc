@@ -157,6 +157,10 @@ void HistoryWriter::busy(std::string_view why) {
     add(fmt::format(R"({{"op":"busy","what":{}}})", json_text(why)), true);
 }
 
+void HistoryWriter::slow_client(std::string_view evidence) {
+    add(fmt::format(R"({{"op":"slow-client","what":{}}})", json_text(evidence)), true);
+}
+
 void HistoryWriter::note(std::string_view text) {
     add(fmt::format(R"({{"op":"note","what":{}}})", json_text(text)), true);
 }

@@ -52,6 +52,8 @@ public:
     void crash(std::string_view what);
     // Others had too much of the machine.
     void busy(std::string_view why);
+    // Records that a client program, and not the system, limits the appends.
+    void slow_client(std::string_view evidence);
     // Something that went wrong in the harness: the run proves nothing.
     void note(std::string_view text);
     // The last line.

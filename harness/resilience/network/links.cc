@@ -72,14 +72,18 @@ std::vector<Link> cutting_clients(Party node, std::uint32_t) {
 }
 
 std::vector<Link> halving(Party node, std::uint32_t nodes) {
-    const std::uint32_t minority = (nodes - 1) / 2;
-    const auto in_minority = [&](Party party) {
-        return (party + nodes - node) % nodes < std::max(minority, 1U);
-    };
+    std::vector<Party> minority;
+    for (std::uint32_t i = 0; i < std::max((nodes - 1) / 2, 1U); ++i) {
+        minority.push_back((node + i) % nodes);
+    }
+    return separating(minority, nodes);
+}
+
+std::vector<Link> separating(std::span<const Party> side, std::uint32_t nodes) {
     std::vector<Link> links;
-    for (Party a = 0; a < nodes; ++a) {
-        for (Party b = a + 1; b < nodes; ++b) {
-            if (in_minority(a) != in_minority(b)) add_pair(links, a, b);
+    for (const Party inside : side) {
+        for (Party other = 0; other < nodes; ++other) {
+            if (std::ranges::count(side, other) == 0) add_pair(links, inside, other);
         }
     }
     return sorted(std::move(links));

@@ -36,6 +36,8 @@ std::vector<Link> cutting_clients(Party node, std::uint32_t nodes);
 // The node and those after it, as many as are no majority, from the others; clients reach
 // everybody.
 std::vector<Link> halving(Party node, std::uint32_t nodes);
+// Returns the links between the nodes of `side` and all other nodes.
+std::vector<Link> separating(std::span<const Party> side, std::uint32_t nodes);
 // Every node reaches a majority, no two the same one.  Of three nodes: the node and the next one do
 // not reach each other, and both reach the third.
 std::vector<Link> ringing(Party node, std::uint32_t nodes);

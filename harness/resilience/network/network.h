@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -21,6 +22,9 @@ struct LinkState {
     std::uint64_t delay_ns = 0;     // Of every byte; proxy only.
     std::uint64_t bytes_per_s = 0;  // Of each connection; 0: no limit; proxy only.
 };
+
+// The bytes with which some data starts.  An empty element stands for any byte.
+using BytePattern = std::vector<std::optional<std::uint8_t>>;
 
 // What a probe of such a link carries: enough to show that it is throttled.
 std::uint64_t probe_bytes(const LinkState& state);
@@ -41,6 +45,16 @@ public:
     virtual Result<std::vector<bool>> probe(std::span<const Link> links) = 0;
     // Packets that were dropped (proxy: times that bytes were held back) on these links so far.
     virtual Result<std::uint64_t> dropped(std::span<const Link> links) = 0;
+
+    // Holds back the next data of a client to `node` that starts with `pattern`, and everything
+    // that follows it on the same connection.  Other connections are not affected.
+    virtual Status trap_connection(Party /*node*/, const BytePattern& /*pattern*/) {
+        return Error{Errc::kUnsupported, "only a proxy can delay a single connection"};
+    }
+    // Returns the size of the data that the trap has caught, or 0 while it has caught none.
+    virtual std::size_t trapped_bytes(Party /*node*/) { return 0; }
+    // Removes the trap and delivers the data, even if the client has closed the connection.
+    virtual void release_connection(Party /*node*/) {}
 };
 
 // kUnsupported, with the reason: not allowed or not installed here.  Of kAuto: a proxy then, with

@@ -92,6 +92,16 @@ public:
     }
     Result<std::vector<bool>> probe(std::span<const Link> links) override;
     Result<std::uint64_t> dropped(std::span<const Link> links) override;
+    Status trap_connection(Party node, const BytePattern& pattern) override {
+        on_loop([&] { gate_.set_trap(node, pattern); });
+        return {};
+    }
+    std::size_t trapped_bytes(Party node) override {
+        return on_loop([&] { return gate_.trapped_bytes(node); });
+    }
+    void release_connection(Party node) override {
+        on_loop([&] { gate_.release_trap(node); });
+    }
 
 private:
     // A probe that was sent.

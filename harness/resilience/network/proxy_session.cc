@@ -46,6 +46,35 @@ std::uint64_t ProxyGate::held(Link link) const {
     return found == held_.end() ? 0 : found->second;
 }
 
+void ProxyGate::set_trap(Party node, const BytePattern& pattern) {
+    release_trap(node);
+    traps_[node] = {.pattern = pattern};
+}
+
+std::size_t ProxyGate::trapped_bytes(Party node) const {
+    const auto trap = traps_.find(node);
+    return trap == traps_.end() ? 0 : trap->second.bytes;
+}
+
+void ProxyGate::release_trap(Party node) {
+    const auto trap = traps_.extract(node);
+    if (trap && trap.mapped().release) trap.mapped().release();
+}
+
+bool ProxyGate::catches(Link link, std::string_view data,
+                        const std::function<std::function<void()>()>& make_release) {
+    const auto found = traps_.find(link.to);
+    if (link.from != kClients || found == traps_.end() || found->second.bytes > 0) return false;
+    Trap& trap = found->second;
+    const auto fits = [](std::optional<std::uint8_t> wanted, char byte) {
+        return !wanted || *wanted == static_cast<std::uint8_t>(byte);
+    };
+    if (!std::ranges::equal(trap.pattern, data.substr(0, trap.pattern.size()), fits)) return false;
+    trap.bytes = data.size();
+    trap.release = make_release();
+    return true;
+}
+
 void close_on_exec(tcp::socket& socket) {
     ::fcntl(socket.native_handle(), F_SETFD, FD_CLOEXEC);
 }
@@ -84,7 +113,8 @@ void ProxySession::connect(const tcp::endpoint& target) {
 }
 
 void ProxySession::read(Way& way) {
-    if (closed_ || way.is_reading || way.has_ended || way.queued >= kMostQueuedBytes) return;
+    if (closed_ || way.is_reading || way.has_ended || way.is_trapped) return;
+    if (way.queued >= kMostQueuedBytes) return;
     way.is_reading = true;
     way.in.async_wait(tcp::socket::wait_read,
                       [self = shared_from_this(), &way](const asio::error_code& error) {
@@ -104,6 +134,11 @@ void ProxySession::on_readable(Way& way) {
     const std::size_t size = way.in.read_some(asio::buffer(buffer), error);
     way.has_ended = error == asio::error::eof;
     if (error && !way.has_ended && error != asio::error::would_block) return abort();
+    const std::string_view data(buffer.data(), size);
+    if (size > 0 && gate_.catches(way.link, data, [&] { return release_of(way, data); })) {
+        way.is_trapped = true;
+        return;
+    }
     if (size > 0 || way.has_ended) {
         way.queued += size;
         way.chunks.push_back(
@@ -112,6 +147,16 @@ void ProxySession::on_readable(Way& way) {
         write(way);
     }
     read(way);
+}
+
+std::function<void()> ProxySession::release_of(Way& way, std::string_view data) {
+    return [self = shared_from_this(), &way, bytes = std::string(data)] {
+        way.is_trapped = false;
+        way.queued += bytes.size();
+        way.chunks.push_back({.bytes = bytes});
+        self->write(way);
+        self->read(way);
+    };
 }
 
 void ProxySession::write(Way& way) {

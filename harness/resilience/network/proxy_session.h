@@ -28,7 +28,23 @@ public:
     // How often something was held.
     std::uint64_t held(Link link) const;
 
+    // These three implement Network::trap_connection() and its companions.
+    void set_trap(Party node, const BytePattern& pattern);
+    std::size_t trapped_bytes(Party node) const;
+    void release_trap(Party node);
+    // Returns true if a trap catches `data`.  Only then does it call `make_release`, for the
+    // function to call when the trap is removed.
+    bool catches(Link link, std::string_view data,
+                 const std::function<std::function<void()>()>& make_release);
+
 private:
+    struct Trap {
+        BytePattern pattern;
+        std::size_t bytes = 0;
+        std::function<void()> release = {};
+    };
+
+    std::map<Party, Trap> traps_;
     std::map<Link, LinkState> states_;
     std::map<Link, std::vector<std::function<void()>>> waiting_;
     std::map<Link, std::uint64_t> held_;
@@ -67,13 +83,16 @@ private:
         std::uint64_t next_ns = 0;  // Not before, for bytes_per_s.
         bool is_reading = false;    // Waits for the socket, or at the gate.
         bool is_writing = false;
-        bool has_ended = false;  // The end of `in` was read.
-        bool is_done = false;    // And told to `out`.
+        bool is_trapped = false;  // Nothing more is read until the trap is removed.
+        bool has_ended = false;   // The end of `in` was read.
+        bool is_done = false;     // And told to `out`.
     };
 
     void connect(const asio::ip::tcp::endpoint& target);
     void read(Way& way);
     void on_readable(Way& way);
+    // Returns the function that forwards `data` when its trap is removed.
+    std::function<void()> release_of(Way& way, std::string_view data);
     void write(Way& way);
     void advance(Way& way);
     // Whether something was written, so that more can be.

@@ -8,6 +8,7 @@
 #include <system_error>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/driver/process_tree.h"
 
 namespace walrus::harness {
 namespace {
@@ -62,7 +63,9 @@ std::optional<pid_t> owner_of_connection(std::uint16_t port, std::uint16_t remot
     if (inode.empty()) return std::nullopt;
     const std::string socket = fmt::format("socket:[{}]", inode);
     for (const auto& [pid, node] : candidates) {
-        if (holds(pid, socket)) return pid;
+        for (const pid_t each : process_tree(pid)) {
+            if (holds(each, socket)) return pid;
+        }
     }
     return std::nullopt;
 }

@@ -1,4 +1,4 @@
-#include "harness/resilience/prover.h"
+#include "harness/resilience/subcommands/prover.h"
 
 #include <fmt/format.h>
 #include <signal.h>
@@ -10,6 +10,8 @@
 #include <nlohmann/json.hpp>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/resilience/explore/explorer.h"
+#include "harness/resilience/losses/loss_table.h"
 #include "harness/resilience/matrix.h"
 #include "harness/resilience/proof_bundle.h"
 #include "harness/resilience/proof_runner.h"
@@ -98,7 +100,8 @@ public:
         }
         ProofEnd end{.code = exit_code_of(*result),
                      .skipped = result->runs.empty() && !result->skipped.empty(),
-                     .suite_rows = suite_rows(*result, options.bundle_directory)};
+                     .suite_rows = suite_rows(*result, options.bundle_directory),
+                     .losses = loss_cells(task.scenario, *result)};
         if (is_mutant_scenario(task.scenario) && !result->interrupted) {
             end.row = matrix_row(task.scenario, *result, options.bundle_directory);
         }
@@ -142,6 +145,22 @@ public:
         WALRUS_RETURN_IF_ERROR(write_whole_file(page, render_suite_page(suite)));
         if (output == Output::kText) fmt::print("suite report: {}\n", page);
         return {};
+    }
+
+    Status report_losses(const std::vector<LossCell>& cells, const std::string& directory,
+                         Output output) override {
+        const std::string document = loss_table_json(cells).dump(1) + "\n";
+        fmt::print("{}", output == Output::kJson ? document : loss_table_text(cells));
+        if (directory.empty()) return {};
+        WALRUS_RETURN_IF_ERROR(write_whole_file(directory + "/losses.json", document));
+        WALRUS_RETURN_IF_ERROR(write_whole_file(directory + "/losses.svg", loss_table_svg(cells)));
+        if (output == Output::kText) fmt::print("picture: {}/losses.svg\n", directory);
+        return {};
+    }
+
+    ExitCode explore(const ProofTask& task, const ExploreOptions& limits, const Registry& registry,
+                     const RunOptions& options, const Terminal& terminal) override {
+        return explore_faults(task, limits, registry, options, terminal);
     }
 
     ExitCode judge(const std::string& path, const std::string& scenario, Output output) override {

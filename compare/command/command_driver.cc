@@ -1,0 +1,91 @@
+#include "compare/command/command_driver.h"
+
+#include "compare/command/command_system.h"
+#include "compare/command/native/native_clients.h"
+#include "harness/driver/command_template.h"
+#include "harness/driver/supervised_process.h"
+
+namespace walrus::compare {
+namespace {
+
+// Each reader of a topic is a process of the client program.
+constexpr std::uint32_t kMaxCommandTopics = 64;
+constexpr std::uint64_t kVersionTimeoutMs = 30'000;
+
+class CommandDriver final : public harness::Driver {
+public:
+    explicit CommandDriver(std::string path) : path_(std::move(path)) {}
+
+    harness::Description describe() const override {
+        return {.name = "command",
+                .version = "-",
+                .summary = "any system, described by a start command and a client program",
+                .level = harness::Level::kServer};
+    }
+
+    Result<harness::Capabilities> capabilities(const harness::Settings& settings) const override {
+        const auto options = parse_command_options(settings);
+        if (!options) return options.error();
+        harness::Capabilities offered{.async_append = true,
+                                      .live_read = true,
+                                      .max_topics = kMaxCommandTopics,
+                                      .durabilities = {}};
+        // A trial expansion finds wrong placeholders and missing programs before anything runs.
+        for (const auto& [durability, text] : options->durabilities) {
+            auto plan = make_launch_plan(
+                *options, {.directory = "", .durability = durability, .settings = {}},
+                [] { return std::uint16_t{1}; });
+            if (!plan) return std::move(plan).error();
+            WALRUS_RETURN_IF_ERROR(locate_programs(*plan, path_));
+            offered.durabilities.push_back(durability);
+        }
+        if (!options->native_client.empty()) {
+            WALRUS_RETURN_IF_ERROR(check_native_client(options->native_client));
+        }
+        return offered;
+    }
+
+    std::string version(const harness::Settings& settings) const override {
+        const auto options = parse_command_options(settings);
+        if (!options) return "unknown";
+        auto command = harness::expand_command(options->version_command,
+                                               {{"driver_dir", options->driver_directory}});
+        if (!command) return "unknown";
+        LaunchPlan plan;
+        plan.client = std::move(*command);
+        if (!locate_programs(plan, path_)) return "unknown";
+        const auto output = harness::run_to_end({.arguments = plan.client}, kVersionTimeoutMs);
+        return output ? version_in(*output) : "unknown";
+    }
+
+    Result<std::unique_ptr<harness::System>> open(
+        const harness::OpenRequest& request) const override {
+        auto options = parse_command_options(request.settings);
+        if (!options) return std::move(options).error();
+        return open_command_system(std::move(*options), request, path_);
+    }
+
+private:
+    // Returns the first number with a dot in it, such as "2.9.10", or else the first line.
+    static std::string version_in(std::string_view output) {
+        constexpr std::string_view kDigits = "0123456789";
+        for (std::string_view rest = output; rest.find_first_of(kDigits) != rest.npos;) {
+            rest.remove_prefix(rest.find_first_of(kDigits));
+            std::string_view number = rest.substr(0, rest.find_first_not_of("0123456789."));
+            rest.remove_prefix(number.size());
+            number = number.substr(0, number.find_last_of(kDigits) + 1);
+            if (number.find('.') != number.npos) return std::string(number);
+        }
+        return harness::output_excerpt(output.substr(0, output.find('\n')));
+    }
+
+    const std::string path_;
+};
+
+}  // namespace
+
+std::unique_ptr<harness::Driver> make_command_driver(std::string path) {
+    return std::make_unique<CommandDriver>(std::move(path));
+}
+
+}  // namespace walrus::compare

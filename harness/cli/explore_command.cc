@@ -1,0 +1,103 @@
+#include "harness/cli/explore_command.h"
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include <CLI/CLI.hpp>
+#include <filesystem>
+
+#include "harness/driver/settings.h"
+#include "harness/driver/shipped_files.h"
+#include "harness/metrics/paced_clock.h"
+#include "harness/runner/child_process.h"
+#include "harness/scenario/driver_file.h"
+
+namespace walrus::harness {
+namespace {
+
+constexpr const char* kExploreExamples = R"(
+Examples:
+  walrus-harness explore scenarios/resilience/cluster-transactions.toml --for 10m
+  walrus-harness explore mine.toml --faults kill,power-loss --seed 7
+  walrus-harness explore scenarios/drivers/kill.toml --driver-file my-system.toml
+
+The scenario supplies the system and the load. Its own faults and limits are ignored. The first
+run that fails is shrunk to the fewest faults that still fail, and saved as failure.toml.
+
+Exit codes: 0 no violation, 11 half of the runs or more proved nothing, 20 safety violation,
+21 liveness violation, 22 setup failed.)";
+
+}  // namespace
+
+ExploreCommand::ExploreCommand(CLI::App& app, std::string command_line, bool& quiet) {
+    options_.command_line = std::move(command_line);
+    CLI::App* explore = app.add_subcommand(
+        "explore", "Run a scenario under random faults, and shrink the first failure");
+    explore->footer(kExploreExamples);
+    explore->add_option("scenario", scenario_, "Fault injection scenario (TOML)")->required();
+    explore->add_option("--for", duration_,
+                        "Time after which no further run starts (default: 10m)");
+    explore->add_option("--runs", limits_.max_runs, "Maximum number of runs (default: no limit)")
+        ->check(CLI::PositiveNumber);
+    explore->add_option("--shrink-for", shrink_duration_,
+                        "Additional time for shrinking a failure (default: 10m)");
+    explore->add_option("--seed", seed_, "Seed of the fault schedules (default: random)");
+    explore->add_option("--system", limits_.system, "System to test, if the scenario has several");
+    explore
+        ->add_option("--faults", limits_.faults,
+                     "Comma-separated kinds of fault (default: those that the durability class "
+                     "must survive)")
+        ->delimiter(',')
+        ->allow_extra_args(false);
+    explore->add_option("--driver-file", driver_file_,
+                        "Driver file (TOML) whose system replaces those of the scenario");
+    explore->add_option("--set", overrides_, "Override one scenario value, as key=value")
+        ->allow_extra_args(false);
+    explore->add_option("--out", options_.bundle_directory,
+                        "Directory for failure.toml and the bundles of runs that did not pass "
+                        "(default: bundles/<date>-explore-<seed>)");
+    explore->add_option("--data", options_.data_directory,
+                        "Data directory for the system under test (default: inside --out)");
+    explore->add_flag("--quiet", quiet, "Do not print a line for each run");
+}
+
+Result<ProofTask> ExploreCommand::prepare(const Registry& registry) {
+    const auto duration_ns = parse_duration_ns(duration_);
+    if (!duration_ns) return Error{Errc::kInvalidArgument, "--for: " + duration_ns.error().message};
+    const auto shrink_ns = parse_duration_ns(shrink_duration_);
+    if (!shrink_ns)
+        return Error{Errc::kInvalidArgument, "--shrink-for: " + shrink_ns.error().message};
+    limits_.duration_ns = *duration_ns;
+    limits_.shrink_ns = *shrink_ns;
+    limits_.seed = seed_.value_or(SystemRandom().below(1'000'000'000));
+    options_.executable = std::filesystem::read_symlink("/proc/self/exe");
+    if (options_.bundle_directory.empty()) {
+        const auto seconds = static_cast<std::time_t>(machine_clock().wall_ms() / 1000);
+        options_.bundle_directory =
+            fmt::format("bundles/{:%Y%m%d-%H%M%S}-explore-{}", fmt::gmtime(seconds), limits_.seed);
+    }
+    const std::string path = find_shipped_file(scenario_);
+    const auto kind = document_kind(path);
+    if (!kind) return kind.error();
+    if (*kind != DocumentKind::kResilience) {
+        return Error{Errc::kInvalidArgument,
+                     path + ": explore needs a scenario with kind = \"resilience\""};
+    }
+    if (!driver_file_.empty())
+        overrides_.insert(overrides_.begin(), replace_systems_with(driver_file_));
+    auto task = load_resilience(path, overrides_);
+    if (task) WALRUS_RETURN_IF_ERROR(check_against(task->scenario, registry));
+    return task;
+}
+
+ExitCode ExploreCommand::run(const Registry& registry, Prover* prover, const Terminal& terminal) {
+    const auto task = prepare(registry);
+    if (!task || prover == nullptr) {
+        complain(task ? no_prover() : task.error());
+        return task ? ExitCode::kSetupFailed : ExitCode::kUsage;
+    }
+    note_signals_instead_of_dying();
+    return prover->explore(*task, limits_, registry, options_, terminal);
+}
+
+}  // namespace walrus::harness

@@ -1,0 +1,36 @@
+// The subcommand `explore`, which searches for failures under random faults.
+#pragma once
+
+#include <string>
+
+#include "harness/cli/prover.h"
+
+namespace CLI {  // NOLINT(readability-identifier-naming): the library names its namespace.
+class App;
+}
+
+namespace walrus::harness {
+
+// The constructor adds the subcommand to `app`, which then parses into this object.
+class ExploreCommand {
+public:
+    ExploreCommand(CLI::App& app, std::string command_line, bool& quiet);
+
+    // `prover` may be null.
+    ExitCode run(const Registry& registry, Prover* prover, const Terminal& terminal);
+
+private:
+    // Loads and checks the scenario, and completes the options.
+    Result<ProofTask> prepare(const Registry& registry);
+
+    std::string scenario_;
+    std::string driver_file_;
+    std::vector<Override> overrides_;
+    std::string duration_ = "10m";
+    std::string shrink_duration_ = "10m";
+    std::optional<std::uint64_t> seed_;
+    ExploreOptions limits_;
+    RunOptions options_;
+};
+
+}  // namespace walrus::harness

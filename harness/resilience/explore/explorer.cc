@@ -1,0 +1,297 @@
+#include "harness/resilience/explore/explorer.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+
+#include "harness/driver/external_cluster.h"
+#include "harness/driver/file_descriptor.h"
+#include "harness/driver/settings.h"
+#include "harness/metrics/paced_clock.h"
+#include "harness/resilience/clock/node_clocks.h"
+#include "harness/resilience/explore/fault_schedule.h"
+#include "harness/resilience/faultfs/fault_disk.h"
+#include "harness/resilience/proof_runner.h"
+#include "harness/resilience/run_headline.h"
+#include "harness/runner/child_process.h"
+#include "harness/scenario/resilience_secrets.h"
+#include "harness/scenario/without_faults.h"
+
+namespace walrus::harness {
+namespace {
+
+// Real processes do not replay exactly, so a smaller schedule gets more than one chance to fail.
+constexpr int kShrinkAttempts = 2;
+constexpr int kConfirmationRuns = 2;
+
+// What one run showed.
+struct Trial {
+    FaultSchedule schedule;
+    std::uint64_t seed = 0;
+    ProofOutcome outcome = ProofOutcome::kInvalid;
+    std::string sentence = {};
+    std::string bundle = {};  // It is kept only if the run did not pass.
+
+    bool is_violation() const { return outcome >= ProofOutcome::kLiveness; }
+};
+
+// Returns the kinds of fault to draw from.  Fails if the user names one that cannot be drawn.
+Result<std::vector<FaultKind>> kinds_to_draw(const ResilienceScenario& scenario,
+                                             const SystemSpec& system,
+                                             const std::vector<std::string>& names) {
+    std::vector<FaultKind> kinds;
+    if (names.empty()) {
+        kinds = survivable_faults(durability_of(scenario, system), nodes_of(system));
+        if (scenario.network == NetworkKind::kProxy) kinds.push_back(FaultKind::kSlow);
+        const bool has_fault_disk = FaultDisk::check_present().has_value();
+        // The clock library cannot reach every program, so a user's own system gets no clock
+        // faults.
+        const bool has_clocks = system.driver != "command" && NodeClocks::check_present();
+        std::erase_if(kinds, [&](FaultKind kind) {
+            return (needs_fault_disk(kind) && !has_fault_disk) ||
+                   (is_clock_fault(kind) && !has_clocks);
+        });
+    }
+    for (const std::string& name : names) {
+        const auto kind = parse_fault_kind(name);
+        if (!kind) return Error{Errc::kInvalidArgument, "--faults: " + kind.error().message};
+        if (*kind == FaultKind::kCommand || least_nodes(*kind) > nodes_of(system)) {
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("--faults: {} cannot be drawn for a system of {} node(s)",
+                                     name, nodes_of(system))};
+        }
+        kinds.push_back(*kind);
+    }
+    return kinds;
+}
+
+class Explorer {
+public:
+    Explorer(const ResilienceScenario& scenario, std::string base_text,
+             const ExploreOptions& limits, const Registry& registry, const RunOptions& options,
+             const Terminal& terminal)
+        : scenario_(scenario),
+          base_text_(std::move(base_text)),
+          limits_(limits),
+          registry_(registry),
+          options_(options),
+          terminal_(terminal) {}
+
+    // Fails if a run could not be set up.
+    Status search(ScheduleDrawer& drawer) {
+        const std::uint64_t end_ns = clock_.monotonic_ns() + limits_.duration_ns;
+        while (!failure_ && runs_ < limits_.max_runs && noted_signal() == 0 &&
+               (runs_ == 0 || clock_.monotonic_ns() < end_ns)) {
+            auto trial = run(drawer.next(), (limits_.seed + runs_) & INT64_MAX,
+                             fmt::format("run-{}", runs_ + 1));
+            if (noted_signal() != 0) break;
+            if (!trial) return std::move(trial).error();
+            ++runs_;
+            if (trial->outcome == ProofOutcome::kPassed) ++passed_;
+            if (trial->is_violation()) failure_ = std::move(*trial);
+        }
+        return {};
+    }
+
+    // Shrinks the failure, if there is one.  The file is rewritten after each step.
+    Status shrink() {
+        if (!failure_) return {};
+        original_faults_ = failure_->schedule.size();
+        WALRUS_RETURN_IF_ERROR(save_failure());
+        const std::uint64_t end_ns = clock_.monotonic_ns() + limits_.shrink_ns;
+        const auto has_time = [&] { return noted_signal() == 0 && clock_.monotonic_ns() < end_ns; };
+        Status saved;
+        shrink_schedule(failure_->schedule, [&](const FaultSchedule& candidate) {
+            for (int attempt = 0; attempt < kShrinkAttempts && has_time(); ++attempt) {
+                auto trial = fails_again(candidate);
+                if (!trial) continue;
+                failure_ = std::move(trial);
+                saved = save_failure();
+                return true;
+            }
+            return false;
+        });
+        for (; replays_ < kConfirmationRuns && has_time(); ++replays_) {
+            if (fails_again(failure_->schedule)) ++reproduced_;
+        }
+        return saved;
+    }
+
+    void print_result() const {
+        if (terminal_.output == Output::kJson) return fmt::print("{}\n", result_json().dump(1));
+        fmt::print("{} of {} runs passed, with --seed {}.\n", passed_, runs_, limits_.seed);
+        const std::uint64_t unproven = runs_ - passed_ - (failure_ ? 1 : 0);
+        if (unproven > 0) {
+            fmt::print("{} runs proved nothing. Their bundles are in {}.\n", unproven,
+                       options_.bundle_directory);
+        }
+        if (!failure_) return;
+        fmt::print(
+            "{}: {}.\nThe schedule was shrunk from {} to {} faults ({}). It failed again in {} of "
+            "{} "
+            "further runs.\nreport: {}/report.html\nTo reproduce it: walrus-harness run {}\n",
+            outcome_text(failure_->outcome), failure_->sentence, original_faults_,
+            failure_->schedule.size(), schedule_summary(failure_->schedule), reproduced_, replays_,
+            failure_->bundle, failure_path());
+    }
+
+    ExitCode exit_code() const {
+        if (failure_) {
+            return failure_->outcome == ProofOutcome::kSafety ? ExitCode::kSafetyViolation
+                                                              : ExitCode::kLivenessViolation;
+        }
+        if (noted_signal() != 0) return exit_code_of_signal();
+        return 2 * passed_ > runs_ ? ExitCode::kOk : ExitCode::kInconclusive;
+    }
+
+private:
+    std::string failure_path() const { return options_.bundle_directory + "/failure.toml"; }
+
+    std::string scenario_text(const FaultSchedule& schedule, std::uint64_t seed) const {
+        const auto has = [&](const auto& predicate) {
+            return std::ranges::any_of(schedule, predicate, &DrawnFault::kind);
+        };
+        const bool needs_proxy = has([](FaultKind kind) {
+            return kind == FaultKind::kSlow || kind == FaultKind::kDelayConnection;
+        });
+        const bool adds_network = scenario_.network == NetworkKind::kNone &&
+                                  has([](FaultKind kind) { return least_nodes_to_cut(kind) > 0; });
+        return fmt::format("seed = {}\n{}{}{}", seed,
+                           !adds_network ? ""
+                           : needs_proxy ? "network = \"proxy\"\n"
+                                         : "network = \"auto\"\n",
+                           base_text_, schedule_toml(schedule));
+    }
+
+    // Runs one schedule.  Fails if the run could not be set up.
+    Result<Trial> run(FaultSchedule schedule, std::uint64_t seed, const std::string& name) {
+        Trial trial{.schedule = std::move(schedule), .seed = seed};
+        const std::string text = scenario_text(trial.schedule, seed);
+        auto scenario = parse_resilience(text, scenario_.path);
+        if (!scenario) return std::move(scenario).error();
+        RunOptions options = options_;
+        trial.bundle = options.bundle_directory += "/" + name;
+        const auto result =
+            run_resilience({.scenario = std::move(*scenario), .text = text, .overrides = {}},
+                           registry_, options, random_, {});
+        if (!result) return result.error();
+        if (result->runs.empty() || !is_judged(result->runs.front())) {
+            return Error{Errc::kIo, result_text(*result) + "The logs are in " + trial.bundle};
+        }
+        const ProofJudgement& judgement = result->runs.front().judgement;
+        trial.outcome = judgement.outcome;
+        trial.sentence = headline_of(result->runs.front()).sentence;
+        const bool explains = !trial.is_violation() && !judgement.reasons.empty();
+        if (!terminal_.is_quiet) {
+            fmt::print(stderr, "{} ({}): {}{}\n", name, schedule_summary(trial.schedule),
+                       trial.sentence, explains ? ": " + judgement.reasons.front() : "");
+        }
+        std::error_code ignored;
+        if (trial.outcome == ProofOutcome::kPassed)
+            std::filesystem::remove_all(trial.bundle, ignored);
+        return trial;
+    }
+
+    // Runs `schedule`, and returns the run if it has the outcome of the failure.
+    std::optional<Trial> fails_again(const FaultSchedule& schedule) {
+        auto trial = run(schedule, failure_->seed, fmt::format("shrink-{}", ++shrink_runs_));
+        if (!trial || noted_signal() != 0 || trial->outcome != failure_->outcome)
+            return std::nullopt;
+        return std::move(*trial);
+    }
+
+    Status save_failure() const {
+        return write_whole_file(
+            failure_path(),
+            fmt::format("# walrus-harness explore found this {} with --seed {}.\n{}",
+                        outcome_text(failure_->outcome), limits_.seed,
+                        mask_scenario_text(scenario_text(failure_->schedule, failure_->seed))));
+    }
+
+    nlohmann::json result_json() const {
+        nlohmann::json document = {{"schema", "walrus.explore/v1"},
+                                   {"seed", limits_.seed},
+                                   {"runs", runs_},
+                                   {"passed", passed_},
+                                   {"failure", nullptr}};
+        if (!failure_) return document;
+        std::vector<std::string_view> faults;
+        faults.reserve(failure_->schedule.size());
+        for (const DrawnFault& fault : failure_->schedule) faults.push_back(fault_name(fault.kind));
+        document["failure"] = {{"outcome", outcome_text(failure_->outcome)},
+                               {"summary", failure_->sentence},
+                               {"original_faults", original_faults_},
+                               {"faults", faults},
+                               {"replays", replays_},
+                               {"reproduced", reproduced_},
+                               {"scenario", failure_path()},
+                               {"bundle", failure_->bundle}};
+        return document;
+    }
+
+    const ResilienceScenario& scenario_;
+    const std::string base_text_;
+    const ExploreOptions& limits_;
+    const Registry& registry_;
+    const RunOptions& options_;
+    const Terminal& terminal_;
+    PacedClock& clock_ = machine_clock();
+    SystemRandom random_;  // It draws only the ids of the runs.
+    std::uint64_t runs_ = 0;
+    std::uint64_t passed_ = 0;
+    std::optional<Trial> failure_;  // The smallest run that failed.
+    std::size_t original_faults_ = 0;
+    int shrink_runs_ = 0;
+    int replays_ = 0;
+    int reproduced_ = 0;
+};
+
+Result<SystemSpec> system_to_explore(const ResilienceScenario& scenario, const std::string& name) {
+    std::vector<std::string_view> names;
+    for (const SystemSpec& system : scenario.systems) {
+        names.emplace_back(system.name);
+        if (system.name != name && !(name.empty() && scenario.systems.size() == 1)) continue;
+        if (external_address(system.settings).empty()) return system;
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("cannot explore system {}: it is a running cluster, but random "
+                                 "faults need nodes that the harness starts",
+                                 system.name)};
+    }
+    return Error{Errc::kInvalidArgument,
+                 fmt::format("choose one of the scenario's systems with --system: {}",
+                             fmt::join(names, ", "))};
+}
+
+}  // namespace
+
+ExitCode explore_faults(const ProofTask& task, const ExploreOptions& limits,
+                        const Registry& registry, const RunOptions& options,
+                        const Terminal& terminal) {
+    const auto fail = [](const Error& error, ExitCode code) {
+        complain(error);
+        return code;
+    };
+    const auto system = system_to_explore(task.scenario, limits.system);
+    if (!system) return fail(system.error(), ExitCode::kUsage);
+    auto kinds = kinds_to_draw(task.scenario, *system, limits.faults);
+    if (!kinds) return fail(kinds.error(), ExitCode::kUsage);
+    auto base_text = scenario_without_faults(task, *system);
+    if (!base_text) return fail(base_text.error(), ExitCode::kUsage);
+    if (!terminal.is_quiet) {
+        std::vector<std::string_view> names(kinds->size());
+        std::ranges::transform(*kinds, names.begin(), fault_name);
+        fmt::print(stderr, "Exploring {} with --seed {} and the faults {}.\n", system->name,
+                   limits.seed, fmt::join(names, ", "));
+    }
+    ScheduleDrawer drawer(std::move(*kinds), nodes_of(*system), limits.seed);
+    Explorer explorer(task.scenario, std::move(*base_text), limits, registry, options, terminal);
+    Status done = explorer.search(drawer);
+    if (done) done = explorer.shrink();
+    if (!done) return fail(done.error(), ExitCode::kSetupFailed);
+    explorer.print_result();
+    return explorer.exit_code();
+}
+
+}  // namespace walrus::harness

@@ -1,0 +1,59 @@
+// Draws random fault schedules, and shrinks those that fail.  This code is pure.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "harness/scenario/resilience.h"
+#include "walrus/base/random.h"
+
+namespace walrus::harness {
+
+struct DrawnFault {
+    FaultKind kind = FaultKind::kKill;
+    Role target = Role::kLeader;
+    std::uint64_t pause_ms = 0;  // The time since the previous fault was due to be healed.
+    std::uint64_t duration_ms = 0;
+    bool lasts = false;
+    std::string extra_keys = {};  // TOML lines that only this kind of fault has.
+
+    bool operator==(const DrawnFault&) const = default;
+};
+using FaultSchedule = std::vector<DrawnFault>;
+
+// Returns the faults after which a system of this size and durability class must still have every
+// acknowledged record.
+std::vector<FaultKind> survivable_faults(Durability durability, std::uint32_t nodes);
+
+// Each schedule uses only two kinds of fault, so that a kind can strike several times in one run.
+// Every kind is used once before any is used again.
+class ScheduleDrawer {
+public:
+    // `kinds` must not be empty.
+    ScheduleDrawer(std::vector<FaultKind> kinds, std::uint32_t nodes, std::uint64_t seed)
+        : kinds_(std::move(kinds)), nodes_(nodes), random_(seed) {}
+
+    FaultSchedule next();
+
+private:
+    FaultKind next_kind();
+    DrawnFault draw(FaultKind kind);
+
+    const std::vector<FaultKind> kinds_;
+    const std::uint32_t nodes_;
+    SeededRandom random_;
+    std::vector<FaultKind> unused_;
+};
+
+// Returns the [[fault]] tables of the schedule.
+std::string schedule_toml(const FaultSchedule& schedule);
+// Returns a short list such as "kill x3, pause".
+std::string schedule_summary(const FaultSchedule& schedule);
+
+// Removes faults for as long as `still_fails` returns true for what remains.
+FaultSchedule shrink_schedule(FaultSchedule schedule,
+                              const std::function<bool(const FaultSchedule&)>& still_fails);
+
+}  // namespace walrus::harness

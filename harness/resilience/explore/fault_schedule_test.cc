@@ -1,0 +1,66 @@
+#include "harness/resilience/explore/fault_schedule.h"
+
+#include <gmock/gmock.h>
+
+#include <algorithm>
+#include <set>
+
+#include "walrus/testing/seed.h"
+
+namespace walrus::harness {
+namespace {
+
+using ::testing::Contains;
+using ::testing::Not;
+
+TEST(FaultSchedule, NoFaultIsDrawnThatTheDurabilityClassDoesNotCover) {
+    EXPECT_THAT(survivable_faults(Durability::kNone, 3), Not(Contains(FaultKind::kKill)));
+    EXPECT_THAT(survivable_faults(Durability::kOsInterval, 3),
+                Not(Contains(FaultKind::kPowerLoss)));
+    EXPECT_THAT(survivable_faults(Durability::kDisk, 1), Contains(FaultKind::kPowerLoss));
+    EXPECT_THAT(survivable_faults(Durability::kDisk, 1), Not(Contains(FaultKind::kIsolate)));
+}
+
+TEST(FaultSchedule, ASeedAlwaysGivesTheSameValidSchedulesAndTheyCoverEveryKindEarly) {
+    const std::uint64_t seed = testing::test_seed();
+    const auto kinds = survivable_faults(Durability::kQuorumDisk, 3);
+    ScheduleDrawer drawer(kinds, 3, seed);
+    ScheduleDrawer again(kinds, 3, seed);
+    std::set<FaultKind> seen;
+    for (std::size_t run = 1; run <= 100; ++run) {
+        const FaultSchedule schedule = drawer.next();
+        ASSERT_EQ(schedule, again.next());
+        const auto scenario = parse_resilience(
+            "name = 'x'\nnetwork = 'auto'\n[[system]]\nname = 's'\ndriver = 'd'\n" +
+                schedule_toml(schedule),
+            "x.toml");
+        ASSERT_TRUE(scenario) << scenario.error().message;
+        for (const FaultPlan& plan : scenario->faults) seen.insert(plan.kind);
+        if (2 * run >= kinds.size()) {
+            ASSERT_EQ(seen.size(), kinds.size());
+        }
+    }
+}
+
+TEST(FaultSchedule, ShrinkingKeepsExactlyTheFaultsThatTheFailureNeeds) {
+    const std::uint64_t seed = testing::test_seed();
+    SeededRandom random(seed);
+    ScheduleDrawer drawer(survivable_faults(Durability::kQuorumDisk, 3), 3, seed);
+    for (int round = 0; round < 200; ++round) {
+        FaultSchedule schedule = drawer.next();
+        FaultSchedule needed;
+        for (std::size_t i = 0; i < schedule.size(); ++i) {
+            schedule[i].pause_ms = i;  // This makes every fault distinct.
+            if (random.chance(1, 3)) needed.push_back(schedule[i]);
+        }
+        const auto fails = [&](const FaultSchedule& candidate) {
+            return std::ranges::all_of(needed, [&](const DrawnFault& fault) {
+                return std::ranges::count(candidate, fault) > 0;
+            });
+        };
+        ASSERT_EQ(shrink_schedule(schedule, fails), needed);
+    }
+}
+
+}  // namespace
+}  // namespace walrus::harness

@@ -1,0 +1,78 @@
+// Injects and heals the faults of a scenario on its schedule, and records each step in the history.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "harness/resilience/fault/fault.h"
+#include "harness/resilience/history/history_writer.h"
+#include "harness/resilience/prove.h"
+#include "harness/resilience/resource_sampler.h"
+
+namespace walrus::harness {
+
+// Used by the thread that opened the system.  Everything in `Parts` must outlive it.
+class FaultRunner {
+public:
+    struct Parts {
+        System& system;
+        const ProveRequest& request;
+        PacedClock& clock;
+        HistoryWriter& history;
+        ResourceSampler* sampler;                     // Null if the run is not sampled.
+        std::function<std::uint64_t()> acknowledged;  // Returns the number of records so far.
+        std::function<std::optional<RecordBytes>()> some_record;  // Returns an acknowledged one.
+    };
+
+    explicit FaultRunner(Parts parts)
+        : parts_(std::move(parts)), random_(parts_.request.scenario.seed) {}
+
+    // Runs the fault phase that began at `begin_ns`, and returns when every fault is healed.
+    void run(std::uint64_t begin_ns);
+    // Returns the names of the nodes that could not be brought back.
+    const std::set<std::string>& unhealed_nodes() const { return unhealed_; }
+
+private:
+    struct Target {
+        std::string name;
+        std::optional<std::uint32_t> node = {};  // Absent unless the harness started the node.
+    };
+    struct ActiveFault {
+        std::uint32_t id;
+        Target target;
+        std::unique_ptr<Fault> fault;
+        std::uint64_t healing_ns = 0;
+        std::string injection_error = {};
+    };
+
+    void wait_for_acks(std::uint64_t count);
+    // Returns the nodes that the plan names, or those that have its role now.
+    Result<std::vector<Target>> find_targets(const FaultPlan& plan);
+    void run_plan(const FaultPlan& plan);
+    // Returns true once the nodes may be stopped.  After a timeout, it records a stall and always
+    // returns false, because an operator would not continue either.
+    bool await_may_stop(std::span<const Target> targets);
+    std::unique_ptr<Fault> make(const FaultPlan& plan, const Target& target, std::uint32_t id);
+    // Injects the fault into all targets, and heals them together unless the fault lasts.
+    void inject(const FaultPlan& plan, std::span<const Target> targets);
+    void heal(const FaultPlan& plan, std::vector<ActiveFault>& active);
+    void record(const FaultPlan& plan, const ActiveFault& fault, std::string_view state,
+                const Result<std::string>& seen);
+    std::uint64_t start_timeout_ms() const;
+
+    const Parts parts_;
+    SeededRandom random_;
+    bool has_stalled_ = false;
+    std::uint32_t next_id_ = 0;
+    std::vector<std::pair<const FaultPlan*, std::vector<ActiveFault>>> lasting_;
+    std::set<std::string> unhealed_;
+};
+
+}  // namespace walrus::harness

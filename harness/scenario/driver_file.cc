@@ -1,0 +1,73 @@
+#include "harness/scenario/driver_file.h"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+
+#include "harness/driver/file_descriptor.h"
+#include "harness/driver/shipped_files.h"
+#include "harness/scenario/scenario_parts.h"
+#include "harness/scenario/toml_text.h"
+
+namespace walrus::harness {
+namespace {
+
+std::string directory_of(const std::string& path) {
+    const std::string parent = std::filesystem::path(path).parent_path().lexically_normal();
+    return parent.empty() ? "." : parent;
+}
+
+}  // namespace
+
+Result<SystemSpec> load_driver_file(const std::string& path) {
+    const auto text = read_whole_file(path);
+    if (!text) return text.error();
+    auto root = parse_toml(*text, path, {});
+    if (!root) return std::move(root).error();
+    if ((*root)["kind"] != "driver") {
+        return Error{Errc::kInvalidArgument,
+                     path + ": a driver file must start with kind = \"driver\""};
+    }
+    root->erase("kind");
+    const toml::table wrapped{{"setting", std::move(*root)}};
+    Problems problems(path);
+    SystemSpec system{.name = std::filesystem::path(path).stem(),
+                      .driver = std::string(kCommandDriver),
+                      .settings = TomlTable(wrapped, "driver file", problems).settings("setting")};
+    if (!problems.empty()) return problems.error();
+    system.settings.try_emplace("driver_dir", directory_of(path));
+    return system;
+}
+
+Status merge_driver_files(std::vector<SystemSpec>& systems, const std::string& scenario_path) {
+    for (SystemSpec& system : systems) {
+        if (system.driver != kCommandDriver) continue;
+        if (const auto file = system.settings.find("file"); file != system.settings.end()) {
+            const std::string beside =
+                std::filesystem::path(scenario_path).parent_path() / file->second;
+            std::error_code error;
+            auto shared = load_driver_file(
+                std::filesystem::exists(beside, error) ? beside : find_shipped_file(file->second));
+            if (!shared) {
+                return Error{shared.error().code,
+                             fmt::format("{}:{}: system {}: {}", scenario_path, system.line,
+                                         system.name, shared.error().message)};
+            }
+            system.settings.erase(file);
+            system.settings.merge(shared->settings);
+        }
+        system.settings.try_emplace("driver_dir", directory_of(scenario_path));
+    }
+    return {};
+}
+
+Override replace_systems_with(const std::string& driver_path) {
+    // The path is absolute, so that a file of the same name beside the scenario cannot shadow it.
+    std::error_code error;
+    const std::filesystem::path path =
+        std::filesystem::absolute(find_shipped_file(driver_path), error);
+    return fmt::format("system=[{{ name = {}, driver = \"command\", settings = {{ file = {} }} }}]",
+                       toml_string(path.stem().string()), toml_string(path.string()));
+}
+
+}  // namespace walrus::harness

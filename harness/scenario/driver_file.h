@@ -1,0 +1,23 @@
+// Driver files, which hold the settings of the driver "command" so that scenarios can share them.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "harness/scenario/scenario.h"
+
+namespace walrus::harness {
+
+inline constexpr std::string_view kCommandDriver = "command";
+
+// Returns the system that a driver file describes.  It is named after the file.
+Result<SystemSpec> load_driver_file(const std::string& path);
+
+// Completes the settings of each system with the driver "command": it adds those of the driver file
+// that the setting `file` names, and the setting driver_dir.  The system's own settings win.
+Status merge_driver_files(std::vector<SystemSpec>& systems, const std::string& scenario_path);
+
+// Returns the override that replaces all systems of a scenario with the driver file's system.
+Override replace_systems_with(const std::string& driver_path);
+
+}  // namespace walrus::harness

@@ -1,0 +1,129 @@
+#include "harness/scenario/fault_toml.h"
+
+#include <fmt/format.h>
+
+#include <charconv>
+#include <set>
+
+#include "harness/driver/command_template.h"
+#include "harness/driver/external_cluster.h"
+#include "harness/driver/settings.h"
+#include "harness/scenario/names.h"
+#include "harness/scenario/workload_toml.h"
+#include "walrus/base/text.h"
+
+namespace walrus::harness {
+namespace {
+
+constexpr std::array kTargetRoles = {Role::kLeader, Role::kFollower, Role::kController, Role::kAll};
+constexpr std::uint64_t kMaxClockOffsetNs = 87'600ULL * 3600 * 1'000'000'000;  // Ten years.
+
+// Returns an error for a command that cannot be expanded with the placeholders that it will get.
+Status check_fault_command(const FaultPlan& plan, const char* key, const std::string& command,
+                           bool is_external) {
+    Settings values;
+    if (plan.has_target) values = {{"node", ""}};
+    if (plan.has_target && !is_external)
+        values.insert({{"address", ""}, {"data", ""}, {"pid", ""}});
+    const auto words = expand_command(command, values);
+    if (words) return {};
+    return Error{Errc::kInvalidArgument, fmt::format("{} of the fault on line {}: {}", key,
+                                                     plan.line, words.error().message)};
+}
+
+}  // namespace
+
+std::optional<std::uint32_t> node_index(std::string_view name) {
+    const auto number = name.starts_with('n') ? parse_number<std::uint32_t>(name.substr(1)) : 0;
+    if (!number || *number == 0) return std::nullopt;
+    return *number - 1;
+}
+
+void read_fault_target(TomlTable& table, FaultPlan& plan) {
+    const bool is_command = plan.kind == FaultKind::kCommand;
+    plan.has_target = table.has("target") || !is_command;
+    if (table.is_list("target")) {
+        plan.nodes = table.texts("target");
+        if (plan.nodes.empty()) table.problem("target", "must name at least one node");
+        if (std::set(plan.nodes.begin(), plan.nodes.end()).size() < plan.nodes.size()) {
+            table.problem("target", "names a node twice");
+        }
+        return;
+    }
+    const std::string name = table.text("target", "leader");
+    if (node_index(name) || (is_command && find_named(kTargetRoles, role_name, name) == nullptr)) {
+        plan.nodes = {name};
+    } else {
+        plan.target = enumerator(table, "target", plan.target, kTargetRoles, role_name);
+    }
+}
+
+void read_clock_fault(TomlTable& table, FaultPlan& plan) {
+    if (!is_clock_fault(plan.kind)) return;
+    const std::string text = table.text("offset", "");
+    const bool is_negative = text.starts_with('-');
+    const auto size_ns =
+        parse_duration_ns(text.substr(is_negative || text.starts_with('+') ? 1 : 0));
+    if (!size_ns || *size_ns < 1'000'000 || *size_ns > kMaxClockOffsetNs) {
+        return table.problem("offset",
+                             "must be a duration from 1 ms to 87600h, such as \"30s\" or \"-2h\"");
+    }
+    plan.clock_offset_ns = static_cast<std::int64_t>(*size_ns) * (is_negative ? -1 : 1);
+}
+
+void read_connection_fault(TomlTable& table, NetworkKind network, FaultPlan& plan) {
+    if (plan.kind != FaultKind::kDelayConnection) return;
+    if (network != NetworkKind::kProxy) {
+        table.problem("kind", "delay-connection needs network = \"proxy\" at the top level");
+    }
+    for (const std::string& word : split_words(table.text("match", ""))) {
+        std::uint8_t byte = 0;
+        const char* end = word.data() + word.size();
+        if (word == "??") {
+            plan.match.emplace_back();
+        } else if (word.size() == 2 && std::from_chars(word.data(), end, byte, 16).ptr == end) {
+            plan.match.emplace_back(byte);
+        } else {
+            return table.problem("match",
+                                 "must be hexadecimal bytes with spaces between them, and "
+                                 "?? for any byte, such as \"?? ?? 00 1a\"");
+        }
+    }
+}
+
+void read_command_fault(TomlTable& table, FaultPlan& plan) {
+    if (plan.kind != FaultKind::kCommand) return;
+    plan.inject_command = table.required_text("inject");
+    plan.heal_command = table.required_text("heal");
+    plan.command_timeout_ns = table.duration_ns("timeout", 60'000'000'000);
+}
+
+Status check_fault_against(const FaultPlan& plan, const SystemSpec& system) {
+    const bool is_external = !external_address(system.settings).empty();
+    if (plan.kind == FaultKind::kCommand) {
+        WALRUS_RETURN_IF_ERROR(
+            check_fault_command(plan, "inject", plan.inject_command, is_external));
+        WALRUS_RETURN_IF_ERROR(check_fault_command(plan, "heal", plan.heal_command, is_external));
+        if (is_external && plan.has_target && plan.nodes.empty()) {
+            return Error{
+                Errc::kInvalidArgument,
+                fmt::format("the fault on line {} targets a role, but the harness does not "
+                            "know the nodes of a running cluster; list their names",
+                            plan.line)};
+        }
+    }
+    if (is_external) return {};
+    for (const std::string& name : plan.nodes) {
+        if (node_index(name).value_or(UINT32_MAX) < nodes_of(system)) continue;
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("the fault on line {} targets \"{}\", but the nodes are n1 to n{}",
+                                 plan.line, name, nodes_of(system))};
+    }
+    if (plan.kind == FaultKind::kHalves && plan.nodes.size() >= nodes_of(system)) {
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("the fault on line {} puts all nodes on one side", plan.line)};
+    }
+    return {};
+}
+
+}  // namespace walrus::harness

@@ -1,0 +1,18 @@
+// Reads the targets of a fault, and the keys of clock, connection and command faults.
+#pragma once
+
+#include "harness/scenario/resilience.h"
+#include "harness/scenario/toml_reader.h"
+
+namespace walrus::harness {
+
+// Reads `target`, which is a role, a node's name or a list of names.
+void read_fault_target(TomlTable& table, FaultPlan& plan);
+void read_clock_fault(TomlTable& table, FaultPlan& plan);
+void read_connection_fault(TomlTable& table, NetworkKind network, FaultPlan& plan);
+void read_command_fault(TomlTable& table, FaultPlan& plan);
+
+// Fails with kInvalidArgument if the fault's targets or commands do not fit the system.
+Status check_fault_against(const FaultPlan& plan, const SystemSpec& system);
+
+}  // namespace walrus::harness

@@ -1,0 +1,47 @@
+#include "harness/scenario/without_faults.h"
+
+#include <filesystem>
+#include <sstream>
+
+#include "harness/scenario/driver_file.h"
+#include "harness/scenario/scenario_parts.h"
+#include "harness/scenario/toml_text.h"
+
+namespace walrus::harness {
+
+Result<std::string> scenario_without_faults(const ProofTask& task, const SystemSpec& system) {
+    const ResilienceScenario& scenario = task.scenario;
+    std::vector<Override> overrides = task.overrides;
+    overrides.emplace_back("phases.fault=1s");
+    overrides.push_back("load.durability=" +
+                        std::string(durability_name(durability_of(scenario, system))));
+    std::error_code error;
+    if (!scenario.load.payload_file.empty()) {
+        overrides.push_back(
+            "load.payload_file=" +
+            toml_string(std::filesystem::absolute(scenario.load.payload_file, error).string()));
+    }
+    auto root = parse_toml(task.text, scenario.path, overrides);
+    if (!root) return std::move(root).error();
+    for (const char* key : {"fault", "fault_title", "sample_every", "seed", "system", "title"}) {
+        root->erase(key);
+    }
+    // Anomalies that accompany an expected one are allowed only because of the original faults.
+    const ResilienceCheck check = check_of(scenario.check, system.name);
+    toml::array allowed;
+    if (check.expect.empty()) allowed.insert(allowed.end(), check.allow.begin(), check.allow.end());
+    root->insert_or_assign(
+        "check",
+        toml::table{{"allow", std::move(allowed)},
+                    {"timeout_multiplier", static_cast<std::int64_t>(check.timeout_multiplier)}});
+    SystemSpec located = system;
+    if (system.driver == kCommandDriver) {
+        std::string& directory = located.settings["driver_dir"];
+        directory = std::filesystem::absolute(directory, error).lexically_normal();
+    }
+    std::ostringstream text;
+    text << toml::toml_formatter(*root, toml::format_flags::none) << "\n" << system_toml(located);
+    return text.str();
+}
+
+}  // namespace walrus::harness
