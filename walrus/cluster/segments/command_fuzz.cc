@@ -12,6 +12,11 @@
 namespace walrus::cluster {
 namespace {
 
+// A producer table is written in the oldest version that can hold it.
+std::string encode(const ProducerTable& table) {
+    return table.encode();
+}
+
 template <class T>
 void check_round_trip(Bytes input, Result<T> (*decode)(Bytes)) {
     const Result<T> decoded = decode(input);
@@ -33,7 +38,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     check_round_trip(input, decode_command_result);
     check_round_trip(input, decode_snapshot);
     check_round_trip(input, decode_message);
-    const auto producers = ProducerTable::decode(input);
-    if (producers && producers->encode() != as_text(input)) std::abort();
+    check_round_trip(input, ProducerTable::decode);
     return 0;
 }
