@@ -91,6 +91,9 @@ if $with_checks; then
         kcat
         python3-confluent-kafka
         python3-kafka
+        # The example drivers in scenarios/drivers; fetch_other_servers adds the servers.
+        python3-redis
+        redis-tools
     )
 fi
 
@@ -211,7 +214,26 @@ fetch_promtool() {
     )
 }
 
+# Puts nats-server and redis-server into build/tools.  Installing their packages would start both as
+# services.  redis-server is another name for a program of redis-tools.
+fetch_other_servers() {
+    mkdir -p build/tools && ln -sf /usr/bin/redis-check-rdb build/tools/redis-server || return
+    [[ -x build/tools/nats-server ]] && return
+    echo "setup.sh: fetching nats-server"
+    apt update || return
+    (
+        cd build/tools && apt-get -qq download nats-server &&
+            dpkg-deb --fsys-tarfile nats-server_*.deb |
+            tar -x --strip-components=3 ./usr/sbin/nats-server &&
+            rm nats-server_*.deb
+    )
+}
+
 install_packages
+if $with_checks && ! fetch_other_servers; then
+    echo "setup.sh: WARNING: nats-server is missing, so the tests of its driver are skipped.
+Everything else is complete." >&2
+fi
 if $with_checks && ! fetch_promtool; then
     echo "setup.sh: WARNING: promtool is missing, so the tests of the alerting rules are skipped.
 Everything else is complete." >&2

@@ -13,11 +13,11 @@ namespace walrus::harness {
 namespace {
 
 Result<FileDescriptor> open_clock_library() {
-    const std::string path = find_shipped_program("walrus-clock.so", WALRUS_CLOCK_LIBRARY_PATH, "");
+    const std::string path = find_shipped_program("walrus-clock", WALRUS_CLOCK_LIBRARY_PATH, "");
     auto library = open_file(path, O_RDONLY);
     if (library) return library;
     return Error{Errc::kUnsupported,
-                 "clock faults need the library walrus-clock.so, which is built and installed with "
+                 "clock faults need the library walrus-clock, which is built and installed with "
                  "walrus-harness: " +
                      library.error().message};
 }
