@@ -201,9 +201,13 @@ bool SegmentLoad::recovered() {
     for (const auto& [id, topic] : node->state().data().topics) {
         if (!topic_works(topic)) return false;
     }
+    // The caller asks after every event, so a failed read of all replicas is not repeated at once.
+    constexpr std::uint64_t kFullReadPauseNs = 250'000'000;
+    if (now_ns() < next_full_read_ns_) return false;
     // Bits may have turned over that nobody has looked at since.
     bool are_whole = true;
     for (const auto& [id, topic] : node->state().data().topics) are_whole &= read_all_copies(topic);
+    if (!are_whole) next_full_read_ns_ = now_ns() + kFullReadPauseNs;
     return are_whole;
 }
 

@@ -151,6 +151,7 @@ private:
     std::uint64_t remove_asked_ns_ = 0;
     std::uint64_t last_request_ns_ = 0;
     std::optional<std::uint64_t> healed_ns_;
+    std::uint64_t next_full_read_ns_ = 0;
     std::string missing_;
     SegmentLoadResult result_;
 };
