@@ -269,7 +269,7 @@ TEST_F(CliTest, JsonOutputIsTheResult) {
     ASSERT_EQ(outcome.exit_code, 0) << outcome.output;
     EXPECT_EQ(nlohmann::json::parse(outcome.output).at("schema"), "walrus.bench/v1");
     EXPECT_EQ(nlohmann::json::parse(run("-o json list").output).at("drivers").at(0).at("name"),
-              "file");
+              "command");
 }
 
 }  // namespace

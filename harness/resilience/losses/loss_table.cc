@@ -65,7 +65,7 @@ std::string svg_label(int x, int y, std::string_view attributes, std::string_vie
 }
 
 constexpr int kLossMargin = 16;
-constexpr int kLossColumnWidth = 150;
+constexpr int kLossColumnWidth = 168;
 constexpr int kLossRowHeight = 44;
 constexpr int kLossLineHeight = 16;
 
@@ -136,7 +136,7 @@ std::string loss_table_svg(const std::vector<LossCell>& cells) {
     constexpr int kCharacterWidth = 8;
     constexpr std::size_t kHeaderColumns = 19;
     const LossGrid grid = arrange(cells);
-    std::size_t label_columns = 40;
+    std::size_t label_columns = 46;
     for (const LossRow& row : grid.rows) label_columns = std::max(label_columns, row.system.size());
     const int left = kLossMargin + static_cast<int>(label_columns) * kCharacterWidth;
     std::string body = svg_label(kLossMargin, 28, R"(font-size="17" font-weight="bold")",
