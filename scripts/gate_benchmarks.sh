@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Gates the project's Google Benchmark programs: is a benchmark of HEAD slower than in BASE?
 #   gate_benchmarks.sh BASE HEAD [OPTION...]
-# BASE and HEAD are commits, or source directories that have a build of the preset gate.  The options
-# and the exit codes are those of `walrus-harness gate`.  Build walrus-harness first:
+# BASE and HEAD are commits, or source directories that have a build of the preset gate.  The
+# options and the exit codes are those of `walrus-harness gate`.  Build walrus-harness first:
 #   cmake --preset gate && cmake --build --preset gate --target walrus-harness
 # The programs that measure the disk are left out, because scenarios/gate.toml covers the engine.
 set -euo pipefail
