@@ -30,6 +30,15 @@ private:
         std::make_unique_for_overwrite<std::array<std::byte, kPiece>>();
 };
 
+// Returns this thread's unused decompression context, which may be null.  Creating a context costs
+// more than decompressing a small batch.  Only a context that has completed its frame is kept, so
+// a corrupt batch cannot affect the next one.
+template <class Context>
+Context& spare_context() {
+    thread_local Context spare;
+    return spare;
+}
+
 Error corrupt(const char* codec) {
     return {Errc::kCorruption,
             std::string("decompress: ") + codec + ": the data is corrupt or truncated"};
@@ -131,10 +140,15 @@ private:
 
 class Unlz4 final : public Decompressor {
 public:
-    Unlz4(Bytes input, std::size_t max_bytes) : Decompressor(max_bytes), input_(input) {
+    Unlz4(Bytes input, std::size_t max_bytes)
+        : Decompressor(max_bytes), context_(std::move(spare_context<Context>())), input_(input) {
         LZ4F_dctx* made = nullptr;
-        if (!LZ4F_isError(LZ4F_createDecompressionContext(&made, LZ4F_VERSION)))
+        if (context_ == nullptr &&
+            !LZ4F_isError(LZ4F_createDecompressionContext(&made, LZ4F_VERSION)))
             context_.reset(made);
+    }
+    ~Unlz4() override {
+        if (hint_ == 0) spare_context<Context>() = std::move(context_);
     }
 
 private:
@@ -157,7 +171,8 @@ private:
     struct Free {
         void operator()(LZ4F_dctx* context) const { LZ4F_freeDecompressionContext(context); }
     };
-    std::unique_ptr<LZ4F_dctx, Free> context_;
+    using Context = std::unique_ptr<LZ4F_dctx, Free>;
+    Context context_;
     Bytes input_;
     std::size_t hint_ = 1;
     PieceBuffer piece_;
@@ -167,8 +182,15 @@ class Unzstd final : public Decompressor {
 public:
     Unzstd(Bytes input, std::size_t max_bytes)
         : Decompressor(max_bytes),
-          context_(ZSTD_createDCtx()),
-          in_{input.data(), input.size(), 0} {}
+          context_(std::move(spare_context<Context>())),
+          in_{input.data(), input.size(), 0} {
+        if (context_ == nullptr) context_.reset(ZSTD_createDCtx());
+    }
+    ~Unzstd() override {
+        constexpr std::size_t kKeptContextBytes = std::size_t{9} << 20;
+        if (hint_ == 0 && ZSTD_sizeof_DCtx(context_.get()) <= kKeptContextBytes)
+            spare_context<Context>() = std::move(context_);
+    }
 
 private:
     Result<Bytes> make_piece() override {
@@ -188,7 +210,8 @@ private:
     struct Free {
         void operator()(ZSTD_DCtx* context) const { ZSTD_freeDCtx(context); }
     };
-    std::unique_ptr<ZSTD_DCtx, Free> context_;
+    using Context = std::unique_ptr<ZSTD_DCtx, Free>;
+    Context context_;
     ZSTD_inBuffer in_;
     std::size_t hint_ = 1;
     PieceBuffer piece_;
