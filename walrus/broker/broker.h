@@ -76,6 +76,8 @@ public:
     // Calls once when the high watermark has passed `offset`, or the topic is gone; the partition
     // is there until then.
     virtual WatchId watch(Offset offset, std::function<void()> readable) = 0;
+    // Like watch(), but also calls when the leader epoch or the log start offset may have changed.
+    virtual WatchId watch_changes(Offset offset, std::function<void()> changed) = 0;
     virtual void unwatch(WatchId watch) = 0;
 
     // The first record at or after `timestamp_ms`.  What is before its offset, or before the high

@@ -381,6 +381,7 @@ void ClusterPartition::note_committed(const cluster::Topic* found, const cluster
     if (found == nullptr || offset < found->last().base || view->is_transactional()) return;
     if (view->has_gaps()) return;  // The tail cache does not report gaps to the fetch handler.
     const auto epoch = static_cast<std::int32_t>(found->last().leader_epoch);
+    if (!watches_.empty()) core_.tails.follow(tail_);
     core_.tails.add(tail_, {offset, epoch, bytes}, batch.records);
 }
 
@@ -555,7 +556,7 @@ void ClusterPartition::changed() {
         recall();
     }
     release();
-    notify();
+    notify(true);
 }
 
 void ClusterPartition::close() {

@@ -47,6 +47,7 @@ public:
     void fetch_for(std::weak_ptr<const void> reader, Offset from, std::uint64_t max_bytes,
                    FetchCallback done) override;
     WatchId watch(Offset offset, std::function<void()> readable) override;
+    WatchId watch_changes(Offset offset, std::function<void()> changed) override;
     void unwatch(WatchId watch) override;
     void offset_at(std::int64_t timestamp_ms, TimeCallback done) override;
     void delete_records(Offset offset, StatusCallback done) override;
@@ -99,6 +100,7 @@ private:
         WatchId id = 0;
         Offset offset;
         std::function<void()> readable;
+        bool ends_at_change = false;
     };
 
     const cluster::Topic* topic() const { return core_.topic(place_.topic); }
@@ -149,7 +151,8 @@ private:
     bool answer_from_tail(Offset from, Offset end, std::uint64_t max_bytes,
                           const FetchCallback& done);
     void finish_fetch(FetchedBatches&& fetched, Offset first, const FetchCallback& done);
-    void notify();
+    // Calls the watches that are due.  `has_changed` says that the metadata has changed.
+    void notify(bool has_changed = false);
     void notify_later();
 
     // Null: this node does not lead, or not yet.

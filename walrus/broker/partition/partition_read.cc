@@ -169,6 +169,12 @@ WatchId ClusterPartition::watch(Offset offset, std::function<void()> readable) {
     return last_watch_;
 }
 
+WatchId ClusterPartition::watch_changes(Offset offset, std::function<void()> changed) {
+    const WatchId id = watch(offset, std::move(changed));
+    if (id != 0) watches_.back().ends_at_change = true;
+    return id;
+}
+
 void ClusterPartition::unwatch(WatchId watch) {
     if (watch == 0) return;
     const auto same = [&](const Watch& each) { return each.id == watch; };
@@ -187,11 +193,13 @@ void ClusterPartition::notify_later() {
 }
 
 // A callback may watch, unwatch and append.
-void ClusterPartition::notify() {
+void ClusterPartition::notify(bool has_changed) {
     if (watches_.empty() && due_.empty()) return;
     const bool is_usable = usable().has_value();
     const Offset end = is_usable ? high_watermark(*topic()) : Offset{};
-    const auto still_waits = [&](const Watch& each) { return is_usable && each.offset >= end; };
+    const auto still_waits = [&](const Watch& each) {
+        return is_usable && each.offset >= end && !(has_changed && each.ends_at_change);
+    };
     const auto first = std::partition(watches_.begin(), watches_.end(), still_waits);
     due_.insert(due_.end(), std::make_move_iterator(first),
                 std::make_move_iterator(watches_.end()));

@@ -75,6 +75,9 @@ public:
         watches_.emplace(++last_watch_, std::pair(offset, std::move(readable)));
         return last_watch_;
     }
+    WatchId watch_changes(Offset offset, std::function<void()> changed) override {
+        return watch(offset, std::move(changed));
+    }
     void unwatch(WatchId watch) override { watches_.erase(watch); }
 
     void offset_at(std::int64_t timestamp_ms, TimeCallback done) override {

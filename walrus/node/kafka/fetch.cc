@@ -62,7 +62,6 @@ Offset visible_end(const FetchRequest& request, const Offsets& offsets) {
 }  // namespace
 
 struct Fetches::Part {
-    Pending* pending = nullptr;
     std::uint32_t topic = 0;
     std::uint32_t partition = 0;
     broker::Partition* source = nullptr;  // As long as this turn, or its watch, lasts.
@@ -84,16 +83,23 @@ struct Fetches::Pending {
         kReady,
     };
     explicit Pending(Fetches& owner)
-        : memory(owner.memory_, [this, &owner] {
-              owner.turns_.add([this, &owner, used = std::weak_ptr<int>(alive)] {
-                  if (!used.expired()) owner.resume_reading(*this);
-              });
-          }) {}
+        : fetches(owner),
+          memory(
+              owner.memory_,
+              [this, &owner] {
+                  owner.turns_.add([this, &owner, used = std::weak_ptr<int>(alive)] {
+                      if (!used.expired()) owner.resume_reading(*this);
+                  });
+              },
+              owner.read_cache_) {}
 
+    Fetches& fetches;
     FetchMemory memory;
     Stage stage = Stage::kFree;
     Call call;
     Source source = nullptr;
+    std::uint64_t request_number = 0;  // On its connection.
+    bool has_idle_partitions = false;  // Its session has partitions that are not among `parts`.
     FetchRequest request;
     std::int16_t request_version = 0;
     ErrorCode session_error = ErrorCode::kNone;
@@ -124,14 +130,20 @@ struct Fetches::Pending {
     net::TimerId memory_timer = 0;
     std::shared_ptr<int> alive = {};  // Replaced with each use: callbacks of earlier ones end.
 
+    // Only the newest fetch of a connection deals with the idle partitions of the session.
+    bool is_newest() const { return request_number == source->request_count(); }
     const FetchPartition& asked(const Part& part) const {
         return request.topics[part.topic].partitions[part.partition];
     }
 };
 
 Fetches::Fetches(const Context& context, KafkaCounters& counters,
-                 std::shared_ptr<net::MemoryBudget> memory)
-    : context_(context), counters_(counters), memory_(std::move(memory)), turns_(context.loop) {}
+                 std::shared_ptr<net::MemoryBudget> memory, Bytes read_cache)
+    : context_(context),
+      counters_(counters),
+      memory_(std::move(memory)),
+      read_cache_(read_cache),
+      turns_(context.loop) {}
 
 Fetches::~Fetches() {
     for (const auto& pending : all_) stop_waiting(*pending);
@@ -158,13 +170,44 @@ Status Fetches::handle(const RequestFrame& frame, Call& call, Source source) {
         release(pending);
         return decoded;
     }
-    pending.session_error =
-        source->complete(pending.request, context_.options.max_request_elements);
+    pending.session_error = source->complete(pending.request, context_.options.max_request_elements,
+                                             [&pending, source] {
+                                                 if (pending.source == source)
+                                                     pending.fetches.wake(pending);
+                                             });
+    pending.request_number = source->request_count();
+    pending.has_idle_partitions = source->has_idle_partitions();
     name_topics(context_.broker, frame.version, pending.request.topics);
     pending.call = std::move(call);
     pending.source = source;
     start(pending);
     return {};
+}
+
+std::uint64_t Fetches::add_parts(Pending& pending, std::size_t first_topic) {
+    const std::vector<FetchTopic>& topics = pending.request.topics;
+    std::uint64_t limit_bytes = 0;
+    for (auto t = static_cast<std::uint32_t>(first_topic); t < topics.size(); ++t)
+        for (std::uint32_t p = 0; p < topics[t].partitions.size(); ++p) {
+            const FetchPartition& asked = topics[t].partitions[p];
+            pending.round.push_back(static_cast<std::uint32_t>(pending.parts.size()));
+            Part& part = pending.parts.emplace_back();
+            part.topic = t;
+            part.partition = p;
+            part.next = Offset{not_negative(asked.fetch_offset)};
+            part.found.index = asked.index;
+            limit_bytes += not_negative(asked.max_bytes);
+        }
+    return limit_bytes;
+}
+
+void Fetches::add_woken_parts(Pending& pending) const {
+    if (!pending.has_idle_partitions || !pending.is_newest()) return;
+    std::vector<FetchTopic> woken = pending.source->take_woken();
+    name_topics(context_.broker, pending.request_version, woken);
+    const std::size_t first_topic = pending.request.topics.size();
+    std::ranges::move(woken, std::back_inserter(pending.request.topics));
+    add_parts(pending, first_topic);
 }
 
 void Fetches::start(Pending& pending) {
@@ -175,19 +218,8 @@ void Fetches::start(Pending& pending) {
     const std::uint64_t max_bytes =
         std::min({not_negative(request.max_bytes), context_.options.max_fetch_bytes, allowance});
     pending.deadline_ms = context_.loop.now_ms() + wait_ms;
-    std::uint64_t most = 0;  // That the partitions may give.
-    for (std::uint32_t t = 0; t < request.topics.size(); ++t)
-        for (std::uint32_t p = 0; p < request.topics[t].partitions.size(); ++p) {
-            const FetchPartition& asked = request.topics[t].partitions[p];
-            pending.round.push_back(static_cast<std::uint32_t>(pending.parts.size()));
-            Part& part = pending.parts.emplace_back();
-            part.pending = &pending;
-            part.topic = t;
-            part.partition = p;
-            part.next = Offset{not_negative(asked.fetch_offset)};
-            part.found.index = asked.index;
-            most += not_negative(asked.max_bytes);
-        }
+    const std::uint64_t most =
+        add_parts(pending, 0) + (pending.has_idle_partitions ? max_bytes : 0);
     // A client that wants nothing waits all the same when there is nothing.
     pending.bytes_wanted = std::min(not_negative(request.min_bytes),
                                     std::max<std::uint64_t>(1, std::min(max_bytes, most)));
@@ -435,7 +467,8 @@ void Fetches::take(Pending& pending, broker::FetchedBatches batches) {
 bool Fetches::is_worth_an_answer(const Pending& pending) const {
     return pending.bytes_ready >= pending.bytes_wanted || pending.has_error || pending.hurry ||
            pending.is_out_of_memory || pending.memory.blocks_others() ||
-           pending.is_gap_limit_reached || pending.parts.empty() ||
+           pending.is_gap_limit_reached ||
+           (pending.parts.empty() && !pending.has_idle_partitions) ||
            context_.loop.now_ms() >= pending.deadline_ms;
 }
 
@@ -459,11 +492,16 @@ void Fetches::keep_news(Pending& pending) {
     stop_waiting(pending);
     std::vector<FetchTopic> topics;
     std::vector<Part> parts;
-    std::optional<std::uint32_t> last_topic;
     for (Part& part : pending.parts) {
         const FetchTopic& topic = pending.request.topics[part.topic];
-        if (!pending.source->is_news(topic, part.found)) continue;
-        if (std::exchange(last_topic, part.topic) != part.topic)
+        const FetchPart& found = part.found;
+        const bool is_at_end = pending.is_newest() && found.error == ErrorCode::kNone &&
+                               pending.asked(part).fetch_offset == found.high_watermark &&
+                               found.last_stable_offset == found.high_watermark;
+        broker::Partition* const at_end =
+            is_at_end ? context_.broker.find(topic.name, found.index) : nullptr;
+        if (!pending.source->record_result(topic, found, at_end)) continue;
+        if (topics.empty() || topics.back().name != topic.name || topics.back().id != topic.id)
             topics.push_back({.name = topic.name, .id = topic.id});
         topics.back().partitions.push_back(pending.asked(part));
         parts.push_back({.topic = static_cast<std::uint32_t>(topics.size() - 1),
@@ -477,13 +515,14 @@ void Fetches::keep_news(Pending& pending) {
 
 // What is watched already stays so: a wake-up costs what is new, not what is waited for.
 void Fetches::watch_one(Pending& pending) {
-    Part& part = pending.parts[pending.round[pending.next++]];
+    const std::uint32_t index = pending.round[pending.next++];
+    Part& part = pending.parts[index];
     if (part.is_full) return;
     // Read in this turn or an earlier one.
     part.source = context_.broker.find(pending.request.topics[part.topic].name, part.found.index);
-    if (part.source == nullptr) return on_readable(part);
-    const broker::WatchId watch =
-        part.source->watch(part.seen, [this, &part] { on_readable(part); });
+    if (part.source == nullptr) return on_readable(pending, index);
+    const broker::WatchId watch = part.source->watch_changes(
+        part.seen, [&pending, index] { pending.fetches.on_readable(pending, index); });
     part.watch = watch;
 }
 
@@ -492,6 +531,7 @@ bool Fetches::end_watching(Pending& pending) {
     pending.next = 0;
     pending.round.clear();
     pending.round.swap(pending.woken);
+    add_woken_parts(pending);
     if (!pending.round.empty()) {
         pending.stage = Pending::Stage::kReading;
         return true;
@@ -507,10 +547,13 @@ bool Fetches::end_watching(Pending& pending) {
     return false;
 }
 
-void Fetches::on_readable(Part& part) {
-    Pending& pending = *part.pending;
-    part.watch = 0;
-    pending.woken.push_back(static_cast<std::uint32_t>(&part - pending.parts.data()));
+void Fetches::on_readable(Pending& pending, std::uint32_t part) {
+    pending.parts[part].watch = 0;
+    pending.woken.push_back(part);
+    wake(pending);
+}
+
+void Fetches::wake(Pending& pending) {
     if (pending.stage != Pending::Stage::kWaiting) return;
     pending.stage = Pending::Stage::kWatching;  // At its end, which takes those that woke.
     go_on(pending);

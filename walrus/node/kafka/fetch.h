@@ -36,7 +36,7 @@ namespace walrus::node::kafka {
 class Fetches {
 public:
     Fetches(const Context& context, KafkaCounters& counters,
-            std::shared_ptr<net::MemoryBudget> memory);
+            std::shared_ptr<net::MemoryBudget> memory, Bytes read_cache);
     ~Fetches();
 
     // Names the connection whose requests wait.
@@ -54,6 +54,13 @@ private:
     struct Part;
 
     void start(Pending& pending);
+    // Adds the partitions of the request's topics from `first_topic` on to the current round.
+    // Returns the sum of their size limits.
+    static std::uint64_t add_parts(Pending& pending, std::size_t first_topic);
+    // Adds the idle partitions of the session that have changed to the current round.
+    void add_woken_parts(Pending& pending) const;
+    // Continues the fetch if it is waiting for records.
+    void wake(Pending& pending);
     // Works on it for a turn of the loop at most, as far as it goes without waiting.
     void go_on(Pending& pending);
     // One step, which is added to `work`.  False: it waits for something, or is ready.
@@ -78,7 +85,7 @@ private:
     static void skip_gap(Pending& pending, Offset end, std::uint64_t read_bytes);
     // Adds an empty batch for each partition in which only a gap was found.
     static void report_gaps(Pending& pending);
-    void on_readable(Part& part);
+    void on_readable(Pending& pending, std::uint32_t part);
     void answer_soon(Pending& pending);
     void stop_waiting(Pending& pending);
     void send(Pending& pending);
@@ -88,6 +95,7 @@ private:
     const Context context_;
     KafkaCounters& counters_;
     const std::shared_ptr<net::MemoryBudget> memory_;
+    const Bytes read_cache_;
     // What a read reserves.  It follows the largest recent result, because a batch can be larger.
     std::uint64_t read_bytes_ = FetchMemory::kReadBytes;
     broker::Turns turns_;

@@ -1,55 +1,93 @@
-// FetchSession: the partitions that a connection reads, so that its requests name only those that
-// have moved, and answers only those that have news.
+// FetchSession: the incremental fetch session (KIP-227) of one connection.
 //
-// It ends with its connection, as it does for clients; so nobody has to be thrown out to make room.
-// Without memory for a session, the client is told to send full requests, as with Kafka.
+// A request names only the partitions whose fetch offset has moved, and a response only those that
+// have news.  A partition that the consumer has read to its end is idle.  The session watches it,
+// and fetches skip it until it changes.  So a fetch costs the same beside any number of idle
+// partitions.
+//
+// The session ends with its connection, so no session is ever evicted.  If there is no memory for a
+// session, the client is told to send full requests, as with Kafka.
 #pragma once
 
+#include <array>
+#include <functional>
 #include <map>
 #include <tuple>
+#include <vector>
 
+#include "walrus/broker/broker.h"
 #include "walrus/node/kafka/fetch_reply.h"
 #include "walrus/node/kafka/memory/fetch_memory.h"
 
 namespace walrus::node::kafka {
 
+// Used on the event loop.
 class FetchSession {
 public:
+    using Topics = std::vector<protocol::kafka::FetchTopic>;
+
     explicit FetchSession(const std::shared_ptr<net::MemoryBudget>& budget)
         : budget_(*budget), memory_(budget, net::MemoryKind::kFetchSessions) {}
+    ~FetchSession() { close(); }
+    FetchSession(const FetchSession&) = delete;
+    FetchSession& operator=(const FetchSession&) = delete;
 
-    // Makes `request` name all partitions of the session, those that were served longest ago first;
-    // with an error none.  Before topics get their names by their ids.
+    // Makes `request` name all partitions that are not idle, the least recently served one first.
+    // After an error it names none.  Call this before topic ids are resolved to names.  Until the
+    // next request, `on_woken` is called whenever take_woken() has something new.
     protocol::kafka::ErrorCode complete(protocol::kafka::FetchRequest& request,
-                                        std::size_t most_partitions);
-    // Has the client to be told this?  It knows afterwards.
-    bool is_news(const protocol::kafka::FetchTopic& topic, const FetchPart& part);
+                                        std::size_t max_partitions, std::function<void()> on_woken);
+    // Counts the calls of complete(), so that a pipelined fetch can tell if it is the newest.
+    std::uint64_t request_count() const { return request_count_; }
+    bool has_idle_partitions() const { return active_.size() + woken_.size() < known_.size(); }
+    // Returns the idle partitions that have changed since complete() or the previous call.
+    Topics take_woken();
 
-    std::int32_t id() const { return next_epoch_ == 0 ? 0 : last_id_; }  // 0: there is none.
+    // Notes what a fetch has found, and returns true if the response must include it.  If `at_end`
+    // is not null, the consumer has read that partition to its end, and the partition becomes idle.
+    bool record_result(const protocol::kafka::FetchTopic& topic, const FetchPart& part,
+                       broker::Partition* at_end);
+
+    // Returns 0 if there is no session.
+    std::int32_t id() const { return next_epoch_ == 0 ? 0 : last_id_; }
     // The history belongs to the connection, with or without a session.
     FetchHistory& history() { return history_; }
 
 private:
-    using Key = std::tuple<protocol::kafka::Uuid, std::string, std::int32_t>;
+    using Key = std::tuple<std::int32_t, protocol::kafka::Uuid, std::string>;
     struct Known {
         protocol::kafka::FetchPartition asked;
-        std::uint64_t turn = 0;
-        std::array<std::int64_t, 3> told = {-1, -1, -1};  // Start, last stable offset, end.
+        std::uint64_t rank = 0;  // Partitions with a lower rank are read first.
+        // The log start offset, last stable offset and high watermark that the client knows.
+        std::array<std::int64_t, 3> reported = {-1, -1, -1};
+        broker::WatchId watch = 0;  // Not 0 while the partition is idle.
+        std::weak_ptr<broker::Partition> watched = {};
     };
+    using Entry = std::pair<const Key, Known>;
+    using EntriesByRank = std::map<std::uint64_t, Entry*>;
 
     static Key key_of(const auto& topic, std::int32_t index) {
-        return {topic.id, topic.id == protocol::kafka::Uuid{} ? topic.name : "", index};
+        return {index, topic.id, topic.id == protocol::kafka::Uuid{} ? topic.name : ""};
     }
-    bool update(const protocol::kafka::FetchRequest& request, std::size_t most_partitions);
+    static Topics to_topics(const EntriesByRank& entries);
+    static void stop_watching(Known& known);
+    // Applies the request's changes.  Returns false if the session would be too large.
+    bool update(const protocol::kafka::FetchRequest& request, std::size_t max_partitions);
+    // Moves an idle partition that has changed to woken_.
+    void wake(Entry& entry);
     void close();
 
     const net::MemoryBudget& budget_;  // `memory_` keeps it alive.
     net::MemoryLease memory_;
     FetchHistory history_;
-    std::map<Key, Known> known_;
+    std::map<Key, Known> known_;  // Each entry is either idle, in active_ or in woken_.
+    EntriesByRank active_;
+    EntriesByRank woken_;
+    std::function<void()> on_woken_;
     std::int32_t last_id_ = 0;
     std::int32_t next_epoch_ = 0;
-    std::uint64_t turns_ = 0;
+    std::uint64_t last_rank_ = 0;
+    std::uint64_t request_count_ = 0;
 };
 
 }  // namespace walrus::node::kafka

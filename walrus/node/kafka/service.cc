@@ -161,7 +161,7 @@ KafkaService::KafkaService(Parts parts, KafkaOptions options)
       memory_(parts_.memory ? parts_.memory : std::make_shared<net::MemoryBudget>(parts_.loop)),
       request_memory_(std::make_unique<RequestMemory>()),
       produces_(std::make_unique<Produces>(context())),
-      fetches_(std::make_unique<Fetches>(context(), counters_, memory_)) {}
+      fetches_(std::make_unique<Fetches>(context(), counters_, memory_, parts_.read_cache)) {}
 
 KafkaService::~KafkaService() = default;
 

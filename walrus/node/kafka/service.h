@@ -67,6 +67,7 @@ public:
         Random& random;
         Guard* guard = nullptr;                          // Null: everybody may do everything.
         std::shared_ptr<net::MemoryBudget> memory = {};  // Null: there is no limit.
+        Bytes read_cache = {};                           // The addresses of the read cache.
     };
     KafkaService(Parts parts, KafkaOptions options);
     ~KafkaService();

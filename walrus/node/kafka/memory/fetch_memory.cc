@@ -19,7 +19,8 @@ constexpr std::uint8_t kTailResponses = 8;
 // Estimates the memory that the owner of `batches` keeps alive.  Large pieces lie in the WAL's read
 // buffers, and pieces that are close together share one.  Small pieces are copies, or lie in one
 // page of the tail cache.
-std::uint64_t estimate_pinned_bytes(const broker::FetchedBatches& batches) {
+std::uint64_t estimate_pinned_bytes(const broker::FetchedBatches& batches, Bytes read_cache) {
+    const auto cache_begin = reinterpret_cast<std::uintptr_t>(read_cache.data());
     constexpr std::uint64_t kReadBufferBytes = 1 << 20;
     constexpr std::uint64_t kTailPageBytes = 256 << 10;
     constexpr std::uint64_t kLargePieceBytes = 4 << 10;
@@ -28,7 +29,7 @@ std::uint64_t estimate_pinned_bytes(const broker::FetchedBatches& batches) {
     std::uintptr_t buffer = 0;
     for (const Bytes piece : batches.pieces) {
         const auto begin = reinterpret_cast<std::uintptr_t>(piece.data());
-        if (piece.size() < kLargePieceBytes) {
+        if (piece.size() < kLargePieceBytes || begin - cache_begin < read_cache.size()) {
             copied_bytes += piece.size();
         } else if (begin < buffer || begin + piece.size() > buffer + kReadBufferBytes) {
             buffer = begin;
@@ -49,9 +50,10 @@ void copy_out_of_buffers(broker::FetchedBatches& batches) {
 }  // namespace
 
 FetchMemory::FetchMemory(const std::shared_ptr<net::MemoryBudget>& budget,
-                         std::function<void()> on_granted)
+                         std::function<void()> on_granted, Bytes read_cache)
     : shared_budget_(budget),
       budget_(*budget),
+      read_cache_(read_cache),
       claim_(budget, std::move(on_granted)),
       reading_(budget, MemoryKind::kCatchUpFetches),
       held_(budget, MemoryKind::kCatchUpFetches) {}
@@ -104,7 +106,7 @@ bool FetchMemory::admit(std::uint64_t size_bytes, bool reaches_end) {
 
 bool FetchMemory::hold(broker::FetchedBatches& batches, bool must_copy) {
     const std::uint64_t size_bytes = batches.size_bytes;
-    const std::uint64_t pinned_bytes = must_copy ? 0 : estimate_pinned_bytes(batches);
+    const std::uint64_t pinned_bytes = must_copy ? 0 : estimate_pinned_bytes(batches, read_cache_);
     const bool is_scarce =
         budget_.used_bytes(held_.kind()) + pinned_bytes > budget_.limit_bytes(held_.kind()) / 4;
     const bool copies = must_copy || (is_scarce && pinned_bytes > size_bytes + size_bytes / 4);

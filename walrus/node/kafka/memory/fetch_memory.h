@@ -32,7 +32,9 @@ public:
     static constexpr std::uint64_t kReadBytes = 1 << 20;
 
     // `on_granted` is called as by a MemoryClaim when wait_for_read() is worth another try.
-    FetchMemory(const std::shared_ptr<net::MemoryBudget>& budget, std::function<void()> on_granted);
+    // Records within the addresses `read_cache` keep alive only memory that is already counted.
+    FetchMemory(const std::shared_ptr<net::MemoryBudget>& budget, std::function<void()> on_granted,
+                Bytes read_cache = {});
 
     // Starts a response.  `history` must stay valid until finish() or cancel().
     void begin(FetchHistory& history);
@@ -69,6 +71,7 @@ private:
 
     const std::shared_ptr<net::MemoryBudget> shared_budget_;
     const net::MemoryBudget& budget_;
+    const Bytes read_cache_;
     net::MemoryClaim claim_;
     net::MemoryLease reading_;
     net::MemoryLease held_;  // Its kind is that of the response.
