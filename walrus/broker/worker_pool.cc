@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "walrus/base/thread_name.h"
+
 namespace walrus::broker {
 
 WorkerPool::WorkerPool(std::uint32_t threads) {
@@ -45,6 +47,7 @@ void WorkerPool::join() {
 }
 
 void WorkerPool::work() {
+    set_thread_name("worker");
     MutexLock lock(mutex_);
     for (;;) {
         while (jobs_.empty() && !stopping_) wake_.wait(lock);

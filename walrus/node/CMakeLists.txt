@@ -12,7 +12,7 @@ walrus_room(node
           server.cc service_manager.cc admin/status_page.cc storage.cc config/security_warnings.cc
           admin/survey.cc config/environment.cc config/settings.cc
           admin/allowed_hosts.cc admin/http_connection.cc admin/http_framer.cc
-          admin/http_listener.cc admin/limit_usage.cc
+          admin/http_listener.cc admin/limit_usage.cc admin/thread_metrics.cc
           cluster/upgrade/adoption.cc cluster/cluster_facts.cc cluster/cluster_storage.cc
           cluster/upgrade/lone_catalogue.cc cluster/upgrade/lone_node.cc
           cluster/upgrade/lone_producers.cc cluster/member_metrics.cc cluster/member_pages.cc

@@ -26,6 +26,7 @@
 
 #include "walrus/base/clock.h"
 #include "walrus/base/log.h"
+#include "walrus/base/thread_name.h"
 #include "walrus/base/version.h"
 #include "walrus/client/missing_value.h"
 #include "walrus/net/asio_loop.h"
@@ -347,7 +348,10 @@ class SignalThread {
 public:
     explicit SignalThread(const std::function<void(int)>& on_signal) {
         loop_.watch_signals({SIGTERM, SIGINT, SIGHUP}, on_signal);
-        thread_ = std::thread([this] { loop_.run(); });
+        thread_ = std::thread([this] {
+            set_thread_name("signals");
+            loop_.run();
+        });
     }
     ~SignalThread() {
         loop_.stop();

@@ -154,7 +154,7 @@ private:
     net::AsioLoop& loop_;
     const ServerEvents events_;
     MemoryManager memory_{loop_, config_.memory_budget, config_.ring_size_bytes,
-                          read_memory_limits()};
+                          read_memory_limits(), config_.read_cache_bytes};
     Guard guard_{loop_};
     SystemRandom random_;
     std::vector<kafka::Listener> listeners_;  // Their doors are the last.
@@ -401,6 +401,7 @@ Status NodeServer::open_admin() {
 StorageParts NodeServer::storage_parts() {
     StorageParts parts{.config = config_, .loop = loop_, .disk = *disk_, .random = random_};
     parts.memory = memory_.fixed();
+    parts.read_cache = memory_.read_cache();
     if (ports_.client.port != 0) {
         // What listens on every address of this machine is found where the other nodes find it.
         const bool is_any = ports_.client.host == "0.0.0.0" || ports_.client.host == "::";
@@ -434,7 +435,7 @@ void NodeServer::serve() {
     text_ = std::make_unique<TextService>(storage_->broker(), storage_->broker(), &guard_);
     kafka_ = std::make_unique<kafka::KafkaService>(
         kafka::KafkaService::Parts{storage_->broker(), storage_->broker().offsets(), loop_, random_,
-                                   &guard_, memory_.budget()},
+                                   &guard_, memory_.budget(), memory_.read_cache_addresses()},
         kafka_options(config_, storage_parts().kafka_address));
     admit(admission_);
     admin_source_.loop = &loop_;

@@ -8,6 +8,8 @@
 #include <cstddef>
 #include <utility>
 
+#include "walrus/base/thread_name.h"
+
 namespace walrus::node {
 namespace {
 
@@ -33,7 +35,11 @@ bool notify_service_manager(const std::string& path, std::string_view state) {
 
 StartNotice::StartNotice(std::string path, std::uint64_t interval_ms)
     : path_(std::move(path)), interval_ms_(interval_ms) {
-    if (!path_.empty()) thread_ = std::thread([this] { run(); });
+    if (!path_.empty())
+        thread_ = std::thread([this] {
+            set_thread_name("service-notify");
+            run();
+        });
 }
 
 std::string status_line(std::string text) {

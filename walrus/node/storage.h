@@ -12,6 +12,7 @@
 #include "walrus/net/asio_loop.h"
 #include "walrus/node/config/config.h"
 #include "walrus/node/memory/memory_plan.h"
+#include "walrus/wal/options.h"
 
 namespace walrus::node {
 
@@ -22,6 +23,7 @@ struct StorageParts {
     env::Env& disk;
     Random& random;
     FixedMemory memory = {};
+    wal::ReadCache* read_cache = nullptr;
     // Where clients find this node, "host:port"; "": nowhere.
     std::string text_address = {};
     std::string kafka_address = {};

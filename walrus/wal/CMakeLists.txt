@@ -1,5 +1,5 @@
 walrus_room(wal
-  HEADERS format.h journal_file.h many_topics.h options.h record.h verify.h wal.h
+  HEADERS format.h journal_file.h many_topics.h options.h read_cache.h record.h verify.h wal.h
   SOURCES format.cc frame.cc write/group_gate.cc log_directory.cc read/log_fetcher.cc log_files.cc
           read/log_index.cc read/log_reader.cc recovery/log_walk.cc write/log_writer.cc
           write/log_writer_commit.cc options.cc recovery/recovery.cc recovery/repair.cc shard.cc
@@ -7,7 +7,7 @@ walrus_room(wal
           shard_retention.cc shard_sort.cc rewrite/sort_plan.cc rewrite/sorted_writer.cc
           rewrite/sorter.cc write/staging.cc read/topic_reader.cc topic_table.cc verify.cc wal.cc
           catalog/shard_catalog.cc catalog/topic_catalog.cc catalog/volume_finder.cc journal_file.cc
-          rewrite/volume_uses.cc
+          rewrite/volume_uses.cc read/cache_loader.cc read/chunk_arena.cc read/read_cache.cc
   DEPS    walrus::base walrus::env
   TESTS   file_zeros_test.cc format_test.cc frame_test.cc write/group_gate_test.cc log_files_test.cc
           read/log_index_test.cc read/log_reader_test.cc read/mixed_read_test.cc options_test.cc
@@ -43,6 +43,7 @@ if(WALRUS_BUILD_TESTS)
   target_compile_definitions(walrus_wal_mutants_test PRIVATE WALRUS_DEFECTS)
   walrus_test(walrus_wal_stress_test LABEL stress
               SOURCES concurrency_test.cc driver_test.cc first_file_test.cc wal_model_test.cc
+                      read/read_cache_test.cc
               DEPS walrus::wal walrus::testing)
 
   add_executable(walrus_wal_kill_child testing/kill_child.cc)

@@ -1,6 +1,7 @@
 #include "walrus/wal/keeper.h"
 
 #include "walrus/base/log.h"
+#include "walrus/base/thread_name.h"
 
 namespace walrus::wal {
 namespace {
@@ -30,6 +31,7 @@ void Keeper::join() {
 }
 
 void Keeper::run() {
+    set_thread_name("wal-maintenance");
     MutexLock lock(writer_.mutex());
     writer_.set_keeper(&wake_);
     bool refused = false;  // No further file could be had; asked again when somebody needs one.

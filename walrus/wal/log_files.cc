@@ -194,10 +194,10 @@ Result<std::shared_ptr<LogFile>> LogFiles::open_file(std::uint64_t number) {
         handles_.splice(handles_.begin(), handles_, it);
         return handles_.front();
     }
-    if (std::shared_ptr<LogFile> held = opened_[number].lock()) return held;
     const std::string name = name_of(number);
     if (!live_.contains(number) && !sorted_.contains(number))
         return Error{Errc::kNotFound, path(name) + ": not a live log file"};
+    if (std::shared_ptr<LogFile> held = opened_[number].lock()) return held;
 
     Result<std::unique_ptr<env::File>> file = open_env_file(name, false);
     if (!file) return std::move(file).error();

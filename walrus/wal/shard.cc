@@ -179,6 +179,9 @@ Status Shard::recover_and_start() {
     const std::uint32_t epoch = recovered.epoch != 0 ? recovered.epoch : file_epoch_;
     WALRUS_RETURN_IF_ERROR(writer_->start(recovered.end, epoch, unfilled, recovered.unwritten));
     MutexLock lock(writer_->mutex());
+    if (options_.read_cache != nullptr)
+        cache_ = std::make_unique<CacheLoader>(*options_.read_cache, *files_, *writer_,
+                                               writer_->written(), options_.threading);
     reign_pending_ = true;
     snapshot_pending_ = recovered.needs_snapshot;
     // Before the reign, which may have to wait for the next file.
@@ -405,6 +408,7 @@ void Shard::progressed() {
         pending_.pop_front();
     }
     deliveries_.release(acknowledged);
+    if (cache_ != nullptr) cache_->note_written(writer_->written());
     if (followers_ > 0) follow_.notify_all();
 }
 

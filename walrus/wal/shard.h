@@ -228,7 +228,8 @@ private:
     std::unique_ptr<LogFiles> files_;
     std::unique_ptr<env::MappedRing> ring_;
     std::unique_ptr<LogWriter> writer_;
-    std::optional<Keeper> keeper_;  // As soon as there is a writer.
+    std::unique_ptr<CacheLoader> cache_;  // Null without Options::read_cache.
+    std::optional<Keeper> keeper_;        // As soon as there is a writer.
     std::shared_ptr<BufferPool> buffers_;
     IndexCache index_cache_;
     TopicCatalog catalog_;

@@ -163,6 +163,7 @@ std::unique_ptr<TopicReader> Shard::take_reader(std::uint32_t topic_id, Offset f
     }
     FetchConfig fetch;
     fetch.env = options_.env;
+    fetch.cache = cache_.get();
     fetch.queue = config_.uring ? env::QueueKind::kUring : env::QueueKind::kInline;
     fetch.read_ahead_bytes = config_.uring ? options_.read_ahead_bytes : 0;
     return std::make_unique<TopicReader>(fetch, *files_, *writer_, buffers_, topic_id);

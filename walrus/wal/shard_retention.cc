@@ -179,6 +179,7 @@ Result<std::uint64_t> Shard::retention_pass() {
         const std::uint64_t number = files_->volumes()->front().number;
         WALRUS_RETURN_IF_ERROR(files_->recycle_first());
         index_cache_.erase(number);
+        if (cache_ != nullptr) cache_->evict_file(number);
         ++recycled;
         const MutexLock lock(writer_->mutex());
         ++stats_.files_recycled;

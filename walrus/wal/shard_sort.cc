@@ -43,6 +43,7 @@ Result<bool> Shard::sort_some(bool space_only) {
     const Status placed = whole ? put_in_place(*done) : Status(whole.error());
     if (placed) return true;
     files_->abandon_sorted();
+    if (cache_ != nullptr) cache_->evict_file(done->number());
     if (placed.error().code == Errc::kNotFound) return true;  // Retention was faster.
     if (!is_lasting(placed.error().code)) return placed.error();
     log(LogLevel::kWarn, "cannot rewrite old WAL files: " + placed.error().to_string() +
@@ -144,6 +145,8 @@ Result<SortJob> Shard::make_job(const Volumes& sources, std::vector<std::uint64_
     job.to_read = std::move(to_read);
     job.left_wall_ms = (*last)->left_wall_ms();
     job.memory_bytes = kSortMemory;
+    if (cache_ != nullptr && cache_->has_file(sources.back().number))
+        job.on_write = std::bind_front(&CacheLoader::add_rewritten, cache_.get());
     if ((*last)->is_sparse()) {
         WALRUS_RETURN_IF_ERROR(link_topics(job));
         return job;
@@ -188,6 +191,7 @@ Status Shard::put_in_place(const Sorter& sorter) {
     std::uint64_t log_files = 0;
     for (const Volume& source : sources) {
         index_cache_.erase(source.number);
+        if (cache_ != nullptr) cache_->evict_file(source.number);
         log_files += source.is_sorted() ? 0 : 1;
     }
     const MutexLock lock(writer_->mutex());

@@ -49,6 +49,7 @@ struct MemberOptions {
     std::uint64_t ring_size_bytes = 32 << 20;              // Of the records' log.
     std::uint64_t log_file_bytes = 64 << 20;
     std::uint64_t max_segment_replicas = replica_store::kDefaultMaxSegmentReplicas;
+    wal::ReadCache* read_cache = nullptr;      // As in wal::Options.
     std::uint64_t read_ahead_bytes = 4 << 20;  // As in wal::Options.
     // Acknowledged batches that all leaders together keep for slow followers.  0: no limit.
     std::uint64_t max_follower_lag_bytes = 0;

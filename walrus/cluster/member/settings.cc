@@ -73,6 +73,7 @@ replica_store::Options replica_store_options(const MemberOptions& options, std::
     store.file_size_bytes = options.log_file_bytes;
     store.ring_size_bytes = options.ring_size_bytes;
     store.max_replicas = options.max_segment_replicas;
+    store.read_cache = options.read_cache;
     store.read_ahead_bytes = options.read_ahead_bytes;
     store.sort_percent = options.sort_percent;
     store.sync_interval_ms = options.sync_interval_ms;

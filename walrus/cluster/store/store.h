@@ -45,6 +45,7 @@ struct Options {
     cluster::NodeId node = cluster::kNobody;
     std::uint64_t file_size_bytes = 256 << 20;
     std::uint64_t ring_size_bytes = 64 << 20;  // A batch takes at most a quarter of it.
+    wal::ReadCache* read_cache = nullptr;      // As in wal::Options.
     std::uint64_t read_ahead_bytes = 4 << 20;  // As in wal::Options.
     std::uint32_t sort_percent = 10;           // As in wal::Options.
     std::uint64_t sync_interval_ms = 200;      // For the durability class os-interval.

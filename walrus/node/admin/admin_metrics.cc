@@ -16,6 +16,7 @@
 #include "walrus/node/admin/limit_usage.h"
 #include "walrus/node/admin/log_metrics.h"
 #include "walrus/node/admin/survey.h"
+#include "walrus/node/admin/thread_metrics.h"
 #include "walrus/node/memory/memory_report.h"
 
 namespace walrus::node {
@@ -243,6 +244,7 @@ void add_clients(const AdminSource& source, Exposition& out) {
 }
 
 void add_process(Exposition& out) {
+    add_thread_metrics(out);
     const ProcessFacts process = process_facts();
     out.one("process_cpu_seconds_total", kCounter,
             "User and system CPU time of the process, in seconds.", process.cpu_seconds);

@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "walrus/base/clock.h"
+#include "walrus/base/thread_name.h"
 #include "walrus/net/frame_server.h"
 
 namespace walrus::node {
@@ -132,12 +133,18 @@ Result<std::uint16_t> HttpListener::open(const std::string& host, std::uint16_t 
 
 void HttpListener::start() {
     const auto add_worker = [this](HttpQueue queue) {
-        workers_.emplace_back([this, queue] { run_worker(queue_of(queue)); });
+        workers_.emplace_back([this, queue] {
+            set_thread_name("admin-worker");
+            run_worker(queue_of(queue));
+        });
     };
     add_worker(HttpQueue::kLiveness);
     add_worker(HttpQueue::kReadiness);
     for (int i = 0; i < kGeneralWorkers; ++i) add_worker(HttpQueue::kGeneral);
-    io_thread_ = std::thread([this] { run_io(); });
+    io_thread_ = std::thread([this] {
+        set_thread_name("admin-io");
+        run_io();
+    });
 }
 
 void HttpListener::shut_down() {

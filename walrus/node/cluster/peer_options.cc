@@ -46,6 +46,7 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
     options.ring_size_bytes = config.ring_size_bytes;
     options.log_file_bytes = config.log_file_bytes;
     options.max_segment_replicas = config.max_segment_replicas;
+    options.read_cache = parts.read_cache;
     options.read_ahead_bytes = parts.memory.read_ahead_bytes;
     options.max_follower_lag_bytes = parts.memory.follower_lag_bytes;
     options.sort_percent = config.sort_percent;

@@ -76,6 +76,7 @@ struct Config {
     std::uint64_t idle_timeout_ms = 600'000;
     std::uint64_t retention_check_interval_ms = 300'000;
     std::uint64_t shutdown_timeout_ms = 10'000;
+    std::uint64_t read_cache_bytes = UINT64_MAX;  // The memory budget limits it further.
     std::uint64_t memory_budget = 0;  // In bytes.  0: derived from the limits of the process.
 
     wal::DurabilityClass durability = wal::DurabilityClass::kDisk;

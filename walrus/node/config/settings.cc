@@ -147,6 +147,19 @@ std::string show_memory_budget(const Config& config) {
     return config.memory_budget == 0 ? in_quotes("auto") : std::to_string(config.memory_budget);
 }
 
+Status set_read_cache_bytes(Config& config, std::span<const std::string> values) {
+    const std::string& text = values.back();
+    const auto bytes = parse_amount(text, AmountKind::kBytes);
+    if (!bytes && lower_case(text) != "auto") return expected("auto, or a size such as 2GiB", text);
+    config.read_cache_bytes = bytes ? *bytes : UINT64_MAX;
+    return {};
+}
+
+std::string show_read_cache_bytes(const Config& config) {
+    if (config.read_cache_bytes == UINT64_MAX) return in_quotes("auto");
+    return std::to_string(config.read_cache_bytes);
+}
+
 // Gives a released setting its standard name.  Both names are accepted everywhere.
 Setting also_named(std::string_view standard_name, Setting setting) {
     setting.standard_name = standard_name;
@@ -181,6 +194,14 @@ std::vector<Setting> broker_settings() {
                  "whichever is lowest. Cluster metadata is not part of the budget.",
          .set = set_memory_budget,
          .show = show_memory_budget},
+        {.name = "read_cache_bytes",
+         .value_name = "BYTES",
+         .help =
+             "Maximum size of the cache of recently written and recently read records, in bytes "
+             "or with a unit such as 2GiB. The cache is part of memory_budget. \"auto\" uses "
+             "all that the budget can spare, and 0 turns the cache off.",
+         .set = set_read_cache_bytes,
+         .show = show_read_cache_bytes},
     };
 }
 

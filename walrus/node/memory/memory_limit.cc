@@ -65,26 +65,46 @@ std::string unescape_mount_path(std::string_view text) {
     return path;
 }
 
-// Returns the lowest limit from the cgroup `path` below `mount_point` up to the mount point.
-OptionalLimit lowest_limit_upwards(const std::string& mount_point, std::string path, bool is_v2) {
+// Returns the number after `key` in a file such as /proc/meminfo.
+std::optional<std::uint64_t> read_statistic(const std::string& path, std::string_view key) {
+    std::ifstream file(path);
+    std::uint64_t value = 0;
+    for (std::string word; file >> word;)
+        if (word == key && file >> value) return value;
+    return std::nullopt;
+}
+
+OptionalLimit cgroup_limit(const std::string& directory, bool is_v2) {
+    if (!is_v2) return read_limit_file(directory + "/memory.limit_in_bytes");
+    return lower_limit(read_limit_file(directory + "/memory.max"),
+                       read_limit_file(directory + "/memory.high"));
+}
+
+OptionalLimit cgroup_available(const std::string& directory, bool is_v2) {
+    const OptionalLimit limit = cgroup_limit(directory, is_v2);
+    if (!limit) return limit;
+    const auto used = [&](std::string_view key) {
+        return read_statistic(directory + "/memory.stat", key).value_or(0);
+    };
+    return *limit - std::min(*limit, is_v2 ? used("anon") + used("shmem") + used("sock")
+                                           : used("total_rss") + used("total_shmem"));
+}
+
+using CgroupValue = OptionalLimit (*)(const std::string& directory, bool is_v2);
+
+// Returns the lowest value from the cgroup `path` below `mount_point` up to the mount point.
+OptionalLimit lowest_limit_upwards(const std::string& mount_point, std::string path, bool is_v2,
+                                   CgroupValue value) {
     OptionalLimit lowest;
     for (;;) {
-        const std::string directory = mount_point + path;
-        if (is_v2) {
-            lowest = lower_limit(lowest, read_limit_file(directory + "/memory.max"));
-            lowest = lower_limit(lowest, read_limit_file(directory + "/memory.high"));
-        } else {
-            lowest = lower_limit(lowest, read_limit_file(directory + "/memory.limit_in_bytes"));
-        }
+        lowest = lower_limit(lowest, value(mount_point + path, is_v2));
         const std::size_t slash = path.rfind('/');
         if (slash == std::string::npos) return lowest;
         path.resize(slash);
     }
 }
 
-}  // namespace
-
-std::optional<std::uint64_t> read_cgroup_memory_limit(const std::string& root) {
+OptionalLimit lowest_of_cgroups(const std::string& root, CgroupValue value) {
     OptionalLimit lowest;
     std::ifstream mounts(root + "/proc/self/mountinfo");
     // A line is: ID PARENT DEVICE ROOT MOUNT_POINT OPTIONS [TAGS...] - TYPE SOURCE OPTIONS
@@ -103,9 +123,21 @@ std::optional<std::uint64_t> read_cgroup_memory_limit(const std::string& root) {
         const bool is_below = (*cgroup + "/").starts_with(top + "/");
         lowest = lower_limit(
             lowest, lowest_limit_upwards(root + unescape_mount_path(fields[4]),
-                                         is_below ? cgroup->substr(top.size()) : "", is_v2));
+                                         is_below ? cgroup->substr(top.size()) : "", is_v2, value));
     }
     return lowest;
+}
+
+}  // namespace
+
+std::optional<std::uint64_t> read_cgroup_memory_limit(const std::string& root) {
+    return lowest_of_cgroups(root, cgroup_limit);
+}
+
+std::optional<std::uint64_t> read_available_memory(const std::string& root) {
+    OptionalLimit of_host = read_statistic(root + "/proc/meminfo", "MemAvailable:");
+    if (of_host) *of_host *= 1024;
+    return lower_limit(of_host, lowest_of_cgroups(root, cgroup_available));
 }
 
 MemoryLimits read_memory_limits() {

@@ -29,6 +29,10 @@ MemoryLimits read_memory_limits();
 // or v2.  In v2, memory.high counts as a limit.  `root` is prepended to all paths.
 std::optional<std::uint64_t> read_cgroup_memory_limit(const std::string& root = "");
 
+// Returns the memory that can still be used without swapping: the least that the host and the
+// process's cgroups have left.  The page cache counts as available.
+std::optional<std::uint64_t> read_available_memory(const std::string& root = "");
+
 // Returns half of the lowest limit.  The rest is for metadata, socket buffers and the page cache.
 // Of RLIMIT_AS it returns a quarter, because stacks and heaps reserve addresses that stay unused.
 BudgetSize default_memory_budget(const MemoryLimits& limits);

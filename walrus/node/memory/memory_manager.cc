@@ -12,6 +12,7 @@
 namespace walrus::node {
 namespace {
 
+constexpr std::uint64_t kUsefulReadCacheBytes = 32 << 20;
 constexpr std::uint64_t kMinTrimBytes = 2 << 20;
 // The second trim returns the read buffers, which the WAL frees a few seconds after its last read.
 constexpr std::uint32_t kFirstTrimSeconds = 2;
@@ -61,13 +62,18 @@ bool TrimSchedule::is_due(std::uint64_t peak_bytes) {
 }
 
 MemoryManager::MemoryManager(const net::Loop& loop, std::uint64_t configured_bytes,
-                             std::uint64_t ring_size_bytes, const MemoryLimits& limits)
+                             std::uint64_t ring_size_bytes, const MemoryLimits& limits,
+                             std::uint64_t read_cache_bytes)
     : limits_(limits),
       size_(configured_bytes == 0 ? default_memory_budget(limits)
                                   : BudgetSize{configured_bytes, "set by memory_budget"}),
       budget_(std::make_shared<net::MemoryBudget>(loop)),
-      demand_{.budget_bytes = size_.bytes, .ring_size_bytes = ring_size_bytes} {
+      demand_{.budget_bytes = size_.bytes,
+              .ring_size_bytes = ring_size_bytes,
+              .read_cache_bytes = read_cache_bytes} {
     apply_plan();
+    if (plan_.read_cache_bytes >= kUsefulReadCacheBytes)
+        read_cache_ = std::make_unique<wal::ReadCache>(plan_.read_cache_bytes);
 }
 
 void MemoryManager::start() {
@@ -85,8 +91,19 @@ void MemoryManager::tick(std::uint64_t wals) {
     demand_.connection_bytes = budget_->used_bytes(net::MemoryKind::kConnections);
     apply_plan();
     if (trimmer_ == nullptr) return;
+    if (read_cache_ != nullptr)
+        trimmer_->run([this, bytes = plan_.read_cache_bytes] { limit_read_cache(bytes); });
     if (trims_.is_due(budget_->take_peak_bytes())) return trimmer_->run(trim_heap);
     trimmer_->run([step_bytes = size_.bytes / 8] { trim_grown_heap(step_bytes); });
+}
+
+void MemoryManager::limit_read_cache(std::uint64_t planned_bytes) const {
+    const std::uint64_t total_bytes =
+        std::min(limits_.physical_bytes, limits_.cgroup_bytes.value_or(UINT64_MAX));
+    read_cache_->set_limit_bytes(std::min(
+        planned_bytes,
+        affordable_cache_bytes(read_cache_->stats().resident_bytes,
+                               read_available_memory().value_or(total_bytes), total_bytes)));
 }
 
 void MemoryManager::apply_plan() {

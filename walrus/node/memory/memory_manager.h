@@ -10,6 +10,7 @@
 #include "walrus/net/memory_budget.h"
 #include "walrus/node/memory/memory_limit.h"
 #include "walrus/node/memory/memory_plan.h"
+#include "walrus/wal/read_cache.h"
 
 namespace walrus::node {
 
@@ -30,7 +31,8 @@ class MemoryManager {
 public:
     // A `configured_bytes` of 0 selects the default budget for `limits`.
     MemoryManager(const net::Loop& loop, std::uint64_t configured_bytes,
-                  std::uint64_t ring_size_bytes, const MemoryLimits& limits);
+                  std::uint64_t ring_size_bytes, const MemoryLimits& limits,
+                  std::uint64_t read_cache_bytes = UINT64_MAX);
 
     // Logs the budget, and prepares the allocator.  Call this before the broker starts its threads.
     void start();
@@ -42,11 +44,17 @@ public:
     const MemoryPlan& plan() const { return plan_; }
     FixedMemory fixed() const { return size_fixed_memory(size_.bytes); }
     const std::shared_ptr<net::MemoryBudget>& budget() const { return budget_; }
+    // Returns null if the broker has no read cache.
+    wal::ReadCache* read_cache() const { return read_cache_.get(); }
+    Bytes read_cache_addresses() const { return read_cache_ ? read_cache_->addresses() : Bytes(); }
     // Returns why the budget does not protect the process, or "" if it does.
     std::string warning() const;
 
 private:
     void apply_plan();
+    // Limits the read cache to `planned_bytes`, or to less if the host is short of memory.  It runs
+    // on the trimmer's thread.
+    void limit_read_cache(std::uint64_t planned_bytes) const;
 
     const MemoryLimits limits_;
     const BudgetSize size_;
@@ -54,6 +62,7 @@ private:
     MemoryDemand demand_;
     MemoryPlan plan_;
     TrimSchedule trims_;
+    std::unique_ptr<wal::ReadCache> read_cache_;
     std::unique_ptr<broker::WorkerPool> trimmer_;  // Null until start().
 };
 

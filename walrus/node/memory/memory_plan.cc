@@ -30,6 +30,8 @@ constexpr std::array<KindShare, net::kMemoryKinds> kKindShares = {{
     {"responses", 8, mebibytes(256)},
 }};
 
+// Clients get this much before the read cache gets anything.
+constexpr std::uint64_t kClientsOnlyBytes = mebibytes(256);
 constexpr std::uint64_t kRaftRingBytes = mebibytes(9);
 constexpr std::uint64_t kTailCacheBytes = mebibytes(2);
 
@@ -69,14 +71,30 @@ MemoryPlan plan_memory(const MemoryDemand& demand) {
         budget_bytes - std::min(budget_bytes, plan.reserved_bytes + demand.connection_bytes);
     const std::uint64_t min_bytes = std::max(budget_bytes / 8, mebibytes(16));
     plan.is_overcommitted = left_bytes < min_bytes;
-    const std::uint64_t percent_bytes = std::max(left_bytes, min_bytes) / 100;
+    const std::uint64_t spare_bytes =
+        left_bytes - std::min(left_bytes, std::max(min_bytes, kClientsOnlyBytes));
+    plan.read_cache_bytes = std::min(spare_bytes / 2, demand.read_cache_bytes);
+    const std::uint64_t percent_bytes =
+        (std::max(left_bytes, min_bytes) - plan.read_cache_bytes) / 100;
     for (std::size_t kind = 0; kind < net::kMemoryKinds; ++kind) {
         const KindShare& share = kKindShares[kind];
         plan.limit_bytes[kind] = share.percent == 0
                                      ? budget_bytes
                                      : std::min(percent_bytes * share.percent, share.max_bytes);
+        if (share.percent != 0)
+            plan.read_cache_bytes += percent_bytes * share.percent - plan.limit_bytes[kind];
     }
+    plan.read_cache_bytes = std::min({plan.read_cache_bytes, spare_bytes, demand.read_cache_bytes});
     return plan;
+}
+
+std::uint64_t affordable_cache_bytes(std::uint64_t resident_bytes, std::uint64_t available_bytes,
+                                     std::uint64_t total_bytes) {
+    const std::uint64_t headroom_bytes = total_bytes / 8;
+    if (available_bytes < headroom_bytes)
+        return resident_bytes - std::min(resident_bytes, headroom_bytes - available_bytes);
+    // Other brokers on the host see the same free memory, so each takes only a part at a time.
+    return resident_bytes + (available_bytes - headroom_bytes) / 4;
 }
 
 std::string_view memory_kind_name(net::MemoryKind kind) {

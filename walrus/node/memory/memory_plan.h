@@ -24,7 +24,8 @@ FixedMemory size_fixed_memory(std::uint64_t budget_bytes);
 struct MemoryDemand {
     std::uint64_t budget_bytes = 0;
     std::uint64_t ring_size_bytes = 0;
-    std::uint64_t wals = 1;  // One for each durability class in use.
+    std::uint64_t read_cache_bytes = UINT64_MAX;  // The operator's maximum.
+    std::uint64_t wals = 1;                       // One for each durability class in use.
     std::uint64_t connection_bytes = 0;
 };
 
@@ -37,11 +38,17 @@ struct MemoryPlan {
     std::vector<MemoryReservation> reservations;
     std::uint64_t reserved_bytes = 0;                               // The sum of the reservations.
     std::array<std::uint64_t, net::kMemoryKinds> limit_bytes = {};  // By net::MemoryKind.
+    std::uint64_t read_cache_bytes = 0;
     // The reservations and connections leave too little, so clients get a minimum beyond the
     // budget.
     bool is_overcommitted = false;
 };
 MemoryPlan plan_memory(const MemoryDemand& demand);
+
+// Returns the size to which a read cache of `resident_bytes` may grow or must shrink, so that an
+// eighth of the host's or the cgroup's `total_bytes` stays available to other programs.
+std::uint64_t affordable_cache_bytes(std::uint64_t resident_bytes, std::uint64_t available_bytes,
+                                     std::uint64_t total_bytes);
 
 // Returns the name of a kind in metrics and in the admin API.
 std::string_view memory_kind_name(net::MemoryKind kind);

@@ -26,7 +26,9 @@ TEST(MemoryPlanTest, ReservationsConnectionsAndLimitsFitIntoTheBudget) {
                                              .ring_size_bytes = kDefaultRingBytes,
                                              .connection_bytes = 50 << 20});
         EXPECT_FALSE(plan.is_overcommitted) << budget_bytes;
-        EXPECT_LE(plan.reserved_bytes + (50 << 20) + client_limit_bytes(plan), budget_bytes);
+        EXPECT_LE(
+            plan.reserved_bytes + (50 << 20) + client_limit_bytes(plan) + plan.read_cache_bytes,
+            budget_bytes);
     }
 }
 
@@ -34,6 +36,26 @@ TEST(MemoryPlanTest, ABudgetThatIsTooSmallStillServesEveryKind) {
     const MemoryPlan plan = plan_memory({.budget_bytes = 64 << 20, .ring_size_bytes = 1 << 30});
     EXPECT_TRUE(plan.is_overcommitted);
     EXPECT_GT(std::ranges::min(plan.limit_bytes), 0U);
+}
+
+TEST(MemoryPlanTest, TheReadCacheGetsWhatALargeBudgetCanSpare) {
+    const auto cache_bytes = [](std::uint64_t budget_bytes, std::uint64_t setting) {
+        return plan_memory({budget_bytes, kDefaultRingBytes, setting}).read_cache_bytes;
+    };
+    EXPECT_EQ(cache_bytes(256 << 20, UINT64_MAX), 0U);
+    EXPECT_GT(cache_bytes(12ULL << 30, UINT64_MAX), 6ULL << 30);
+    EXPECT_EQ(cache_bytes(12ULL << 30, 1 << 30), 1U << 30);
+    EXPECT_EQ(cache_bytes(12ULL << 30, 0), 0U);
+}
+
+TEST(MemoryPlanTest, ThreeReadCachesOnOneHostLeaveHeadroomAndYieldToOtherPrograms) {
+    std::uint64_t each = 0;
+    for (int second = 0; second < 20; ++second) {
+        each = affordable_cache_bytes(each, 8000 - 3 * each, 8000);
+        EXPECT_LE(3 * each, 7000U);
+    }
+    EXPECT_GT(3 * each, 6900U);
+    EXPECT_EQ(affordable_cache_bytes(each, 400, 8000), each - 600);
 }
 
 TEST(MemoryManagerTest, ConnectionsAndFurtherWalsLowerTheLimits) {

@@ -19,6 +19,19 @@ void for_each_memory_kind(const MemoryManager& memory, const Visit& visit) {
     }
 }
 
+void add_read_cache_metrics(const wal::ReadCacheStats& cache, Exposition& out) {
+    out.one("walrus_read_cache_bytes", kGauge, "Memory that the read cache occupies, in bytes.",
+            cache.resident_bytes);
+    out.one("walrus_read_cache_limit_bytes", kGauge,
+            "Size to which the read cache can grow at present, in bytes. It follows the memory "
+            "budget and the host's available memory.",
+            cache.limit_bytes);
+    out.one("walrus_read_cache_miss_bytes_total", kCounter,
+            "Bytes that were read from WAL files because the read cache lacked them, including "
+            "read-ahead.",
+            cache.disk_read_bytes);
+}
+
 }  // namespace
 
 void add_memory_metrics(const AdminSource& source, Exposition& out) {
@@ -30,6 +43,7 @@ void add_memory_metrics(const AdminSource& source, Exposition& out) {
                "Bytes of the memory budget that are reserved for each fixed part of the broker.");
     for (const MemoryReservation& each : memory.plan().reservations)
         out.sample({{"part", std::string(each.part)}}, each.bytes);
+    if (memory.read_cache() != nullptr) add_read_cache_metrics(memory.read_cache()->stats(), out);
 
     const auto by_kind = [&](std::string_view name, std::string_view type, std::string_view help,
                              auto value_of) {

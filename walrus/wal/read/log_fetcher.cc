@@ -32,7 +32,8 @@ bool LogFetcher::loading() const {
 
 std::uint64_t LogFetcher::buffered_bytes() const {
     std::uint64_t bytes = 0;
-    for (const std::unique_ptr<Window>& window : windows_) bytes += window->bytes->size();
+    for (const std::unique_ptr<Window>& window : windows_)
+        bytes += window->memory.is_cached ? 0 : window->memory.bytes.size();
     return bytes;
 }
 
@@ -61,7 +62,7 @@ void LogFetcher::grow() {
     next_length_ = std::min<std::uint64_t>(next_length_ * 4, pool_->buffer_size());
 }
 
-Result<bool> LogFetcher::fetch_from_ring(Lsn lsn, std::uint64_t least) {
+bool LogFetcher::fetch_from_ring(Lsn lsn, std::uint64_t least) {
     std::uint64_t length = 0;
     const std::byte* from = nullptr;
     {
@@ -75,8 +76,9 @@ Result<bool> LogFetcher::fetch_from_ring(Lsn lsn, std::uint64_t least) {
     auto window = std::make_unique<Window>();
     window->begin = lsn;
     window->length = length;
-    window->bytes = pool_->take(length);
-    std::memcpy(window->bytes->data(), from, length);
+    const std::shared_ptr<AlignedBuffer> buffer = pool_->take(length);
+    window->memory = {buffer->span(), buffer};
+    std::memcpy(buffer->data(), from, length);
     windows_.push_back(std::move(window));
     const MutexLock lock(writer_.mutex());
     writer_.unpin(lsn);
@@ -102,18 +104,20 @@ Result<std::unique_ptr<LogFetcher::Window>> LogFetcher::plan(Lsn begin, std::uin
     window = std::make_unique<Window>();
     window->begin = block;
     window->length = std::min(align_up(begin - block + length, env::kBlockSize), end - block);
-    window->bytes = pool_->take(window->length);
+    const std::shared_ptr<AlignedBuffer> buffer = pool_->take(window->length);
+    window->memory = {buffer->span(), buffer};
     window->file = std::move(*file);
     env::IoRequest& request = window->request;
     request.kind = env::IoRequest::Kind::kRead;
     request.file = window->file->file.get();
     // Direct reads are whole blocks; what lies behind length is not looked at.
-    request.bytes = window->bytes->span().first(align_up(window->length, env::kBlockSize));
+    request.bytes = buffer->span().first(align_up(window->length, env::kBlockSize));
     request.position = block.value % files_.config().file_size;
     return window;
 }
 
 Status LogFetcher::load(Window& window) {
+    if (config_.cache != nullptr) config_.cache->count_disk_read(window.length);
     const Result<std::size_t> got =
         window.file->file->read_at(window.request.bytes, window.request.position);
     if (!got) return got.error();
@@ -163,6 +167,8 @@ bool LogFetcher::start_reading(const Piece& piece) {
         const MutexLock lock(writer_.mutex());
         if (writer_.staging().holds(piece.begin)) return false;
     }
+    if (config_.cache != nullptr && config_.cache->will_serve(piece.begin, piece.length))
+        return false;
     if (queue_ == nullptr) {
         Result<std::unique_ptr<env::IoQueue>> queue =
             config_.env->open_queue(config_.queue, kMostWindows);
@@ -175,6 +181,7 @@ bool LogFetcher::start_reading(const Piece& piece) {
     Window& window = **next;
     window.loading = true;
     windows_.push_back(std::move(*next));
+    if (config_.cache != nullptr) config_.cache->count_disk_read(window.length);
     queue_->submit(window.request);
     return true;
 }
@@ -182,6 +189,7 @@ bool LogFetcher::start_reading(const Piece& piece) {
 void LogFetcher::read_ahead() {
     const std::uint64_t most = config_.read_ahead_bytes;
     if (settled_ || memory_only_ || most < pool_->buffer_size()) return;
+    if (windows_.back()->memory.is_cached) return;
     std::uint64_t held = 0;
     for (const std::unique_ptr<Window>& window : windows_) held += window->length;
     while (windows_.size() < kMostWindows && held <= most) {
@@ -197,6 +205,40 @@ void LogFetcher::drop_behind(std::size_t window) {
         static_cast<void>(finish_loading(*windows_.back()));
         windows_.pop_back();
     }
+}
+
+void LogFetcher::evict_cached(Lsn lsn) const {
+    if (config_.cache != nullptr) config_.cache->evict_file(files_.number_of(lsn));
+}
+
+bool LogFetcher::add_cached(Lsn lsn, std::uint64_t least, FetchedBytes cached) {
+    if (cached.bytes.empty()) return false;
+    auto window = std::make_unique<Window>();
+    window->begin = lsn;
+    // The window ends with its stretch, so that the cache sees the demand for each stretch.
+    window->length = std::min<std::uint64_t>(cached.bytes.size(), useful(lsn, least, UINT64_MAX));
+    window->memory = std::move(cached);
+    windows_.push_back(std::move(window));
+    return true;
+}
+
+Result<bool> LogFetcher::add_window(Lsn lsn, std::uint64_t least) {
+    CacheLoader* const cache = config_.cache;
+    const std::uint64_t length = useful(lsn, least, next_length_);
+    if (cache != nullptr && add_cached(lsn, least, cache->find(lsn, length))) {
+        grow();
+        return true;
+    }
+    if (fetch_from_ring(lsn, least)) return true;
+    if (memory_only_) return not_in_memory();
+    grow();
+    if (cache != nullptr && add_cached(lsn, least, cache->load_if_hot(lsn, length))) return true;
+    Result<std::unique_ptr<Window>> window = plan(lsn, length);
+    if (!window) return std::move(window).error();
+    if (*window == nullptr) return false;
+    WALRUS_RETURN_IF_ERROR(load(**window));
+    windows_.push_back(std::move(*window));
+    return true;
 }
 
 // Makes the first window one that contains `lsn`, unless the log ends there.
@@ -215,21 +257,9 @@ Status LogFetcher::cover(Lsn lsn) {
     std::uint64_t length = sequential ? next_length_ : kFirstWindow;
     if (aim_end()) length = std::clamp(aim_wanted_, length, pool_->buffer_size());
     jump();
-    Result<bool> in_ring = fetch_from_ring(lsn, 0);
-    if (!in_ring) return in_ring.error();
-    if (*in_ring) {
-        next_length_ = length;
-        return {};
-    }
-    if (memory_only_) return not_in_memory();
-    Result<std::unique_ptr<Window>> window = plan(lsn, useful(lsn, 0, length));
-    if (!window) return std::move(window).error();
-    if (*window == nullptr) return {};
     next_length_ = length;
-    grow();
-    WALRUS_RETURN_IF_ERROR(load(**window));
-    windows_.push_back(std::move(*window));
-    return {};
+    const Result<bool> added = add_window(lsn, 0);
+    return added ? Status() : added.error();
 }
 
 FetchedBytes LogFetcher::assemble(Lsn lsn, std::uint64_t least) const {
@@ -239,7 +269,7 @@ FetchedBytes LogFetcher::assemble(Lsn lsn, std::uint64_t least) const {
         if (done == least || window->end() <= lsn + done) continue;
         const std::uint64_t skip = lsn + done - window->begin;
         const std::uint64_t n = std::min(least - done, window->length - skip);
-        std::memcpy(whole->data() + done, window->bytes->data() + skip, n);
+        std::memcpy(whole->data() + done, window->memory.bytes.data() + skip, n);
         done += n;
     }
     return {{whole->data(), done}, whole};
@@ -259,26 +289,16 @@ Result<FetchedBytes> LogFetcher::fetch(Lsn lsn, std::uint64_t least) {
             continue;
         }
         const Lsn next = windows_.back()->end();
-        const std::size_t before = windows_.size();
-        const Result<bool> in_ring = fetch_from_ring(next, wanted - next);
-        if (!in_ring) return in_ring.error();
-        if (!*in_ring && memory_only_) return not_in_memory();
-        if (!*in_ring) {
-            Result<std::unique_ptr<Window>> more =
-                plan(next, useful(next, wanted - next, next_length_));
-            if (!more) return std::move(more).error();
-            if (*more == nullptr) break;
-            grow();
-            WALRUS_RETURN_IF_ERROR(load(**more));
-            windows_.push_back(std::move(*more));
-        }
-        if (windows_.size() == before) break;
+        const Result<bool> added = add_window(next, wanted - next);
+        if (!added) return added.error();
+        if (!*added) break;
     }
     const Window& first = *windows_.front();
     expected_ = windows_.back()->end();
     if (first.end() >= wanted) {
         const std::uint64_t skip = lsn - first.begin;
-        return FetchedBytes{{first.bytes->data() + skip, first.length - skip}, first.bytes};
+        return FetchedBytes{first.memory.bytes.subspan(skip, first.length - skip),
+                            first.memory.owner, first.memory.is_cached};
     }
     return assemble(lsn, wanted - lsn);
 }

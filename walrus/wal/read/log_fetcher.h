@@ -1,5 +1,5 @@
-// LogFetcher: the bytes of a live log at any lsn, from the staging ring while it holds them and
-// from the log files otherwise, reading ahead where the demand will go on.
+// LogFetcher: the bytes of a live log at any lsn, from the read cache or the staging ring while
+// they hold them and from the log files otherwise, reading ahead where the demand will go on.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +12,7 @@
 #include "walrus/env/env.h"
 #include "walrus/wal/log_files.h"
 #include "walrus/wal/read/buffer_pool.h"
+#include "walrus/wal/read/cache_loader.h"
 #include "walrus/wal/read/log_index.h"
 #include "walrus/wal/write/log_writer.h"
 
@@ -21,12 +22,7 @@ struct FetchConfig {
     env::Env* env = nullptr;
     env::QueueKind queue = env::QueueKind::kInline;
     std::uint64_t read_ahead_bytes = 0;
-};
-
-// Bytes and who keeps them alive.
-struct FetchedBytes {
-    Bytes bytes;
-    std::shared_ptr<const void> owner;
+    CacheLoader* cache = nullptr;  // Null if the log has no read cache.
 };
 
 // Used by one thread at a time; `files`, `writer` and `pool` must outlive it.
@@ -43,6 +39,9 @@ public:
     // between them (none: nobody knows).  They stay where they are until the next aim().
     void aim(std::span<const Stretch> stretches, std::uint64_t wanted);
 
+    // Evicts the file that holds `lsn` from the read cache, so that a retry reads the disk again.
+    void evict_cached(Lsn lsn) const;
+
     // Returns the size of the buffers that this fetcher holds.
     std::uint64_t buffered_bytes() const;
 
@@ -51,7 +50,7 @@ private:
         Lsn begin;
         std::uint64_t length = 0;
         bool loading = false;
-        std::shared_ptr<AlignedBuffer> bytes;
+        FetchedBytes memory;  // At least `length` bytes.
         std::shared_ptr<LogFile> file;
         env::IoRequest request;
         Lsn end() const { return begin + length; }
@@ -64,7 +63,11 @@ private:
     std::optional<Lsn> aim_end() const { return aim_.empty() ? std::nullopt : aim_.front().end; }
     // What is worth reading of `length` bytes from `begin` on; `least` of them are needed.
     std::uint64_t useful(Lsn begin, std::uint64_t least, std::uint64_t length) const;
-    Result<bool> fetch_from_ring(Lsn lsn, std::uint64_t least);
+    bool fetch_from_ring(Lsn lsn, std::uint64_t least);
+    // Appends a window over bytes of the read cache.  Returns false if `cached` is empty.
+    bool add_cached(Lsn lsn, std::uint64_t least, FetchedBytes cached);
+    // Appends a window at `lsn` from the cheapest source.  Returns false if the log ends there.
+    Result<bool> add_window(Lsn lsn, std::uint64_t least);
     Result<std::unique_ptr<Window>> plan(Lsn begin, std::uint64_t length);
     Status load(Window& window);
     Status finish_loading(Window& window);

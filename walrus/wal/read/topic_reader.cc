@@ -10,6 +10,7 @@ TopicReader::TopicReader(FetchConfig config, LogFiles& files, LogWriter& writer,
 
 Error TopicReader::damaged() const {
     const Lsn lsn = cursor_.lsn();
+    fetcher_.evict_cached(lsn);
     return {Errc::kCorruption, files_.path_of(files_.number_of(lsn)) + " at " +
                                    std::to_string(lsn.value % files_.config().file_size) +
                                    " (lsn " + std::to_string(lsn.value) + "): corrupt frame"};
@@ -55,6 +56,7 @@ Result<bool> TopicReader::next_frame(Frame& frame) {
             continue;
         }
         owner_ = fetched->owner;
+        is_cached_ = fetched->is_cached;
         return true;
     }
 }
@@ -67,11 +69,13 @@ Bytes TopicReader::hold_part(const Frame& frame, Bytes part, RecordBatch& out) {
     constexpr std::uint64_t kBytesPerBuffer = 128 << 10;
     constexpr std::uint64_t kMaxUnusedBytes = 1 << 20;
     if (owner_.get() == held_) return part;
-    if (frame.body.size() - part.size() <= kMaxUnusedBytes &&
-        held_buffers_ < kFreeBuffers + (out.data_bytes() + part.size()) / kBytesPerBuffer) {
+    const bool is_worth_holding =
+        frame.body.size() - part.size() <= kMaxUnusedBytes &&
+        held_buffers_ < kFreeBuffers + (out.data_bytes() + part.size()) / kBytesPerBuffer;
+    if (is_cached_ || is_worth_holding) {
         out.hold(owner_);
         held_ = owner_.get();
-        ++held_buffers_;
+        held_buffers_ += is_cached_ ? 0 : 1;
         return part;
     }
     const auto copy = std::make_shared_for_overwrite<std::byte[]>(part.size());

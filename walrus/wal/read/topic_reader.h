@@ -66,6 +66,7 @@ private:
     // Up to here the frames are worth walking through; none: nobody knows.
     std::optional<Lsn> stretch_end_;
     std::shared_ptr<const void> owner_;  // Of the last frame's bytes.
+    bool is_cached_ = false;             // That owner belongs to the read cache.
     const void* held_ = nullptr;         // Already held by the batch being filled.
     std::uint64_t held_buffers_ = 0;     // By that batch.
     std::optional<Lsn> checked_;         // A frame whose body was found right already.

@@ -7,8 +7,9 @@
 namespace walrus::wal {
 namespace {
 
-// Runs of this length are read as fast as any.
-constexpr std::uint64_t kLongRun = 256 << 10;
+// Runs of this length stay where they are.  A reader fetches many of them in parallel, which costs
+// the disk less than reading and writing the whole file once more.
+constexpr std::uint64_t kLongRun = 16 << 10;
 constexpr std::size_t kMostSources = 64;
 
 // A topic's part of a volume.

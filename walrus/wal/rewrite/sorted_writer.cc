@@ -16,13 +16,14 @@ constexpr std::uint64_t kWritePiece = 1 << 20;
 
 }  // namespace
 
-SortedWriter::SortedWriter(LogFiles::NewSorted file, const LogFilesConfig& config)
+SortedWriter::SortedWriter(LogFiles::NewSorted file, const LogFilesConfig& config, OnWrite on_write)
     : number_(file.number),
       file_size_(config.file_size),
       base_(Lsn{file.number * config.file_size}),
       shard_(config.shard),
       epoch_(static_cast<std::uint32_t>(config.random->next())),
       file_(std::move(file.file)),
+      on_write_(std::move(on_write)),
       buffer_(kWritePiece),
       index_(file.number) {
     encode_file_header({number_, file_size_, shard_, epoch_}, buffer_.data());
@@ -30,6 +31,8 @@ SortedWriter::SortedWriter(LogFiles::NewSorted file, const LogFilesConfig& confi
 }
 
 Status SortedWriter::flush() {
+    if (on_write_)
+        on_write_(base_ + written_, buffer_.span().first(buffered_), buffered_ < kWritePiece);
     if (buffered_ == 0) return {};
     WALRUS_RETURN_IF_ERROR(file_->write_at(buffer_.span().first(buffered_), position_ - buffered_,
                                            env::Durability::kNone));

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <unordered_map>
@@ -32,8 +33,11 @@ struct SortedFrame {
 // Used by one thread.
 class SortedWriter {
 public:
+    // Receives the file in order, in parts of 1 MiB and a last part that is shorter or empty.
+    using OnWrite = std::function<void(Lsn lsn, Bytes bytes, bool is_last)>;
+
     // Of a file without contents.
-    SortedWriter(LogFiles::NewSorted file, const LogFilesConfig& config);
+    SortedWriter(LogFiles::NewSorted file, const LogFilesConfig& config, OnWrite on_write = {});
 
     std::uint64_t number() const { return number_; }
     std::uint64_t written_bytes() const { return written_; }  // Handed to the disk.
@@ -58,6 +62,7 @@ private:
     const std::uint32_t shard_;
     const std::uint32_t epoch_;
     std::unique_ptr<env::File> file_;
+    const OnWrite on_write_;
     AlignedBuffer buffer_;
     std::uint64_t buffered_ = 0;
     std::uint64_t position_ = 0;

@@ -21,7 +21,7 @@ Result<std::unique_ptr<Sorter>> Sorter::begin(LogFiles& files, SortJob job) {
 Sorter::Sorter(LogFiles& files, LogFiles::NewSorted file, SortJob job)
     : files_(files),
       job_(std::move(job)),
-      writer_(std::move(file), files.config()),
+      writer_(std::move(file), files.config(), job_.on_write),
       reader_(files, nullptr, kStep) {}
 
 Result<bool> Sorter::step() {

@@ -33,6 +33,7 @@ struct SortJob {
     std::uint64_t left_wall_ms = 0;  // When the last source was left.
     std::uint64_t memory_bytes = 0;
     std::uint64_t source_bytes = 0;  // What the sources take on the disk.
+    SortedWriter::OnWrite on_write;
 };
 
 // Used by one thread at a time; `files` must outlive it.

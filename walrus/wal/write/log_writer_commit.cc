@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "walrus/base/defect.h"
+#include "walrus/base/thread_name.h"
 #include "walrus/wal/write/log_writer.h"
 
 namespace walrus::wal {
@@ -470,6 +471,7 @@ void LogWriter::kick_committer() {
 }
 
 void LogWriter::run_committer() {
+    set_thread_name("wal-commit");
     MutexLock lock(mutex_);
     while (!stopping_) {
         if (held_) {

@@ -17,6 +17,7 @@
 #include "walrus/base/strong.h"
 #include "walrus/broker/partition/time_index.h"
 #include "walrus/broker/types.h"
+#include "walrus/cluster/metadata/types.h"
 #include "walrus/env/env.h"
 #include "walrus/wal/options.h"
 

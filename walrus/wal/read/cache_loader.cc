@@ -1,0 +1,217 @@
+#include "walrus/wal/read/cache_loader.h"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+#include "walrus/base/thread_name.h"
+#include "walrus/wal/read/chunk_arena.h"
+
+namespace walrus::wal {
+namespace {
+
+constexpr std::uint64_t kCacheChunkBytes = ChunkArena::kSlotBytes;
+// A request costs a disk about as much as transferring this many bytes.
+constexpr std::uint64_t kRequestCostBytes = 32 << 10;
+constexpr std::uint64_t kHotCostBytes = kCacheChunkBytes / 4;
+constexpr std::uint64_t kReadAheadChunks = 16;
+constexpr std::size_t kQueuedChunks = 64;
+constexpr std::size_t kRememberedChunks = 4096;
+
+}  // namespace
+
+CacheLoader::CacheLoader(ReadCache& cache, LogFiles& files, LogWriter& writer, Lsn end,
+                         Threading threading)
+    : cache_(cache),
+      files_(files),
+      writer_(writer),
+      log_(++cache.last_log_),
+      complete_end_(chunk_begin(end)),
+      next_copy_(complete_end_) {
+    if (threading == Threading::kBackground) thread_ = std::thread([this] { run(); });
+}
+
+CacheLoader::~CacheLoader() {
+    {
+        const MutexLock lock(mutex_);
+        is_stopping_ = true;
+        has_work_.notify_all();
+    }
+    if (thread_.joinable()) thread_.join();
+    cache_.erase(log_, Lsn{}, Lsn{UINT64_MAX});
+}
+
+Lsn CacheLoader::chunk_begin(Lsn lsn) const {
+    const Lsn base = files_.base(files_.number_of(lsn));
+    return base + align_down(lsn - base, kCacheChunkBytes);
+}
+
+Lsn CacheLoader::chunk_end(Lsn begin) const {
+    return std::min(begin + kCacheChunkBytes, files_.base(files_.number_of(begin) + 1));
+}
+
+FetchedBytes CacheLoader::look_up(Lsn lsn) {
+    const Lsn begin = chunk_begin(lsn);
+    ReadCache::Chunk chunk = cache_.find({log_, begin});
+    if (chunk == nullptr || lsn - begin >= chunk->size()) return {};
+    const Bytes bytes = chunk->subspan(lsn - begin);
+    return {bytes, std::move(chunk), true};
+}
+
+FetchedBytes CacheLoader::find(Lsn lsn, std::uint64_t length) {
+    FetchedBytes found = look_up(lsn);
+    if (found.is_cached) add_demand(lsn, length, true);
+    return found;
+}
+
+FetchedBytes CacheLoader::load_if_hot(Lsn lsn, std::uint64_t length) {
+    if (!add_demand(lsn, length, false)) return {};
+    load(chunk_begin(lsn));
+    return find(lsn, 0);
+}
+
+bool CacheLoader::will_serve(Lsn lsn, std::uint64_t length) {
+    return cache_.contains({log_, chunk_begin(lsn)}) || add_demand(lsn, length, false);
+}
+
+bool CacheLoader::add_demand(Lsn lsn, std::uint64_t length, bool is_cached) {
+    const Lsn begin = chunk_begin(lsn);
+    const MutexLock lock(mutex_);
+    if (begin >= complete_end_ && !files_.is_sorted(files_.number_of(begin))) return false;
+    if (demand_order_.size() > kRememberedChunks) {
+        demands_.erase(demand_order_.front());
+        demand_order_.pop_front();
+    }
+    const auto [entry, is_new] = demands_.try_emplace(begin);
+    if (is_new) demand_order_.push_back(begin);
+    Demand& demand = entry->second;
+    // An evicted chunk must become hot again, or each small read of it would load it whole.
+    if (std::exchange(demand.was_served, is_cached) && !is_cached) demand.cost_bytes = 0;
+    if (demand.cost_bytes >= kHotCostBytes) return true;
+    demand.cost_bytes += kRequestCostBytes + length;
+    if (demand.cost_bytes >= kHotCostBytes) queue_reads(begin);
+    return demand.cost_bytes >= kHotCostBytes || loading_.contains(begin) ||
+           std::ranges::find(queued_, begin) != queued_.end();
+}
+
+void CacheLoader::queue_reads(Lsn begin) {
+    if (!thread_.joinable()) return;
+    const std::uint64_t limit =
+        std::min(kReadAheadChunks, cache_.arena_->limit_bytes() / kCacheChunkBytes / 4);
+    std::uint64_t ahead = 0;
+    for (Lsn earlier = begin; ahead + 2 <= limit && earlier > Lsn{}; ahead += 2) {
+        earlier = chunk_begin(Lsn{earlier.value - 1});
+        const auto demand = demands_.find(earlier);
+        if (demand == demands_.end() || demand->second.cost_bytes < kHotCostBytes) break;
+    }
+    // The loader's thread will copy the newest chunks from the ring.
+    const Lsn end = files_.is_sorted(files_.number_of(begin)) ? Lsn{UINT64_MAX} : next_copy_;
+    for (std::uint64_t i = 0; i <= ahead && begin < end; ++i, begin = chunk_end(begin)) {
+        if (queued_.size() >= kQueuedChunks || cache_.contains({log_, begin}) ||
+            std::ranges::find(queued_, begin) != queued_.end())
+            continue;
+        queued_.push_back(begin);
+        has_work_.notify_one();
+    }
+}
+
+void CacheLoader::load(Lsn begin) {
+    MutexLock lock(mutex_);
+    std::erase(queued_, begin);
+    while (loading_.contains(begin)) loaded_.wait(lock);
+    if (cache_.contains({log_, begin})) return;
+    loading_.insert(begin);
+    lock.unlock();
+    ReadCache::Chunk chunk = read_chunk(begin);
+    lock.lock();
+    if (chunk != nullptr) cache_.insert({log_, begin}, std::move(chunk), ReadCache::kRead);
+    // The next pass over this part of the log must trigger its read-ahead again.
+    if (const auto old = demands_.find(begin); old != demands_.end() && old->second.was_served)
+        old->second = {};
+    loading_.erase(begin);
+    loaded_.notify_all();
+}
+
+ReadCache::Chunk CacheLoader::read_chunk(Lsn begin) {
+    const std::uint64_t number = files_.number_of(begin);
+    const std::uint64_t position = begin - files_.base(number);
+    const Result<std::shared_ptr<LogFile>> file = files_.open_file(number);
+    if (!file || position >= (*file)->size) return nullptr;
+    ReadCache::Chunk chunk = cache_.allocate();
+    if (chunk == nullptr) return nullptr;
+    *chunk = chunk->first(std::min(kCacheChunkBytes, (*file)->size - position));
+    const Result<std::size_t> read = (*file)->file->read_at(*chunk, position);
+    count_disk_read(chunk->size());
+    return read && *read == chunk->size() ? chunk : nullptr;
+}
+
+void CacheLoader::note_written(Lsn end) {
+    if (end < open_chunk_end_) return;
+    const MutexLock lock(mutex_);
+    complete_end_ = chunk_begin(end);
+    open_chunk_end_ = chunk_end(complete_end_);
+    has_work_.notify_one();
+}
+
+void CacheLoader::copy_from_ring(Lsn begin) {
+    MutexLock lock(writer_.mutex());
+    if (!writer_.staging().holds(begin)) return;
+    lock.unlock();
+    ReadCache::Chunk chunk = cache_.allocate();
+    if (chunk == nullptr) return;
+    *chunk = chunk->first(chunk_end(begin) - begin);
+    lock.lock();
+    if (!writer_.pin(begin)) return;
+    const std::byte* const from = writer_.staging().at(begin);
+    lock.unlock();
+    std::memcpy(chunk->data(), from, chunk->size());
+    cache_.insert({log_, begin}, std::move(chunk), ReadCache::kWritten);
+    lock.lock();
+    writer_.unpin(begin);
+}
+
+void CacheLoader::add_rewritten(Lsn lsn, Bytes bytes, bool is_last) {
+    const Lsn begin = chunk_begin(lsn);
+    if (lsn == begin) rewritten_ = bytes.empty() ? nullptr : cache_.allocate();
+    if (rewritten_ == nullptr) return;
+    const std::uint64_t size_bytes = lsn - begin + bytes.size();
+    WALRUS_ASSERT(size_bytes <= kCacheChunkBytes);
+    std::memcpy(rewritten_->data() + (lsn - begin), bytes.data(), bytes.size());
+    if (size_bytes < kCacheChunkBytes && !is_last) return;
+    *rewritten_ = rewritten_->first(size_bytes);
+    cache_.insert({log_, begin}, std::exchange(rewritten_, nullptr), ReadCache::kWritten);
+}
+
+bool CacheLoader::has_file(std::uint64_t number) const {
+    return cache_.contains({log_, files_.base(number)});
+}
+
+void CacheLoader::evict_file(std::uint64_t number) {
+    cache_.erase(log_, files_.base(number), files_.base(number + 1));
+}
+
+void CacheLoader::run() {
+    set_thread_name("wal-cache");
+    MutexLock lock(mutex_);
+    const Lsn first = next_copy_;  // The ring lacks what was written before the log was opened.
+    while (!is_stopping_) {
+        if (next_copy_ < complete_end_) {
+            const Lsn begin = next_copy_;
+            lock.unlock();
+            begin == first ? load(begin) : copy_from_ring(begin);
+            lock.lock();
+            next_copy_ = chunk_end(begin);
+        } else if (!queued_.empty()) {
+            const Lsn begin = queued_.front();
+            queued_.pop_front();
+            if (loading_.contains(begin)) continue;
+            lock.unlock();
+            load(begin);
+            lock.lock();
+        } else {
+            has_work_.wait(lock);
+        }
+    }
+}
+
+}  // namespace walrus::wal

@@ -1,0 +1,104 @@
+// CacheLoader: decides which parts of one log enter the ReadCache, and puts them there.
+//
+// A file is cached in chunks of 2 MiB.  A chunk enters the cache in one of three ways:
+// - When it has been written, the loader's thread copies it from the staging ring.
+// - When a cached file is rewritten, the new file replaces it in the cache.
+// - When small reads of a chunk have together cost a good part of one large read, the chunk is
+//   "hot" and is read whole.  After several hot chunks in a row, the following ones are read ahead.
+// So readers of many interleaved topics share large sequential reads, and a reader of one topic
+// among many still reads only its own frames.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+#include <thread>
+
+#include "walrus/base/mutex.h"
+#include "walrus/wal/log_files.h"
+#include "walrus/wal/read_cache.h"
+#include "walrus/wal/write/log_writer.h"
+
+namespace walrus::wal {
+
+// Bytes of a log, and the owner that keeps them alive.
+struct FetchedBytes {
+    Bytes bytes;
+    std::shared_ptr<const void> owner;
+    bool is_cached = false;  // The owner's memory belongs to the read cache.
+};
+
+// Thread-safe.  `cache`, `files` and `writer` must outlive it.  It reports no errors: if a chunk
+// cannot be loaded, the reader reads the file itself and meets the error there.
+class CacheLoader {
+public:
+    // The files hold everything before `end`.  Without threads, only hot chunks are loaded.
+    CacheLoader(ReadCache& cache, LogFiles& files, LogWriter& writer, Lsn end, Threading threading);
+    ~CacheLoader();
+    CacheLoader(const CacheLoader&) = delete;
+    CacheLoader& operator=(const CacheLoader&) = delete;
+
+    // Returns the bytes from `lsn` to the end of their chunk, or no bytes if it is not cached.  The
+    // caller will use about `length` of them.  It never waits for the disk.
+    FetchedBytes find(Lsn lsn, std::uint64_t length);
+    // Like find(), but first loads the chunk if this read makes it hot.
+    FetchedBytes load_if_hot(Lsn lsn, std::uint64_t length);
+    // Announces a read.  Returns true if the cache will serve it, so that the caller need not read
+    // ahead by itself.
+    bool will_serve(Lsn lsn, std::uint64_t length);
+    void count_disk_read(std::uint64_t bytes) { cache_.disk_read_bytes_ += bytes; }
+
+    // Notes that the files hold everything before `end`.  The caller holds the writer's lock.
+    void note_written(Lsn end);
+    // Adds the next bytes of a rewritten file, which must not cross the end of a chunk.  Only one
+    // thread at a time may call this.
+    void add_rewritten(Lsn lsn, Bytes bytes, bool is_last);
+    // Returns true if the beginning of the file is cached.
+    bool has_file(std::uint64_t number) const;
+    void evict_file(std::uint64_t number);
+
+private:
+    struct Demand {
+        std::uint64_t cost_bytes = 0;
+        bool was_served = false;  // A reader has found the chunk in the cache.
+    };
+
+    Lsn chunk_begin(Lsn lsn) const;
+    Lsn chunk_end(Lsn begin) const;
+    // Returns the cached bytes at `lsn`, without counting a read.
+    FetchedBytes look_up(Lsn lsn);
+    // Counts a read, and returns true if its chunk is hot.
+    bool add_demand(Lsn lsn, std::uint64_t length, bool is_cached);
+    // Queues a chunk that has just become hot, and its read-ahead.  Called under the lock.
+    void queue_reads(Lsn begin);
+    // Reads a chunk into the cache, or waits for the thread that is reading it.
+    void load(Lsn begin);
+    // Returns a new chunk with the contents of the file, or null.
+    ReadCache::Chunk read_chunk(Lsn begin);
+    // Caches a written chunk, unless the ring has been overwritten there.
+    void copy_from_ring(Lsn begin);
+    void run();
+
+    ReadCache& cache_;
+    LogFiles& files_;
+    LogWriter& writer_;
+    const std::uint64_t log_;     // The log's number in the cache.
+    Lsn open_chunk_end_;          // Guarded by the writer's lock.
+    ReadCache::Chunk rewritten_;  // The chunk that add_rewritten() is filling.
+
+    Mutex mutex_;       // It may be taken while holding the writer's lock, but not the reverse.
+    Lsn complete_end_;  // The chunks before this position have been written completely.
+    Lsn next_copy_;
+    std::map<Lsn, Demand> demands_;
+    std::deque<Lsn> demand_order_;  // The keys of demands_, oldest first.
+    std::deque<Lsn> queued_;
+    std::set<Lsn> loading_;
+    bool is_stopping_ = false;
+    CondVar has_work_;
+    CondVar loaded_;
+    std::thread thread_;
+};
+
+}  // namespace walrus::wal

@@ -1,0 +1,98 @@
+#include "walrus/wal/read_cache.h"
+
+#include <utility>
+
+#include "walrus/wal/read/chunk_arena.h"
+
+namespace walrus::wal {
+namespace {
+
+// Without this protection, too many readers would evict each other's read-ahead before its use.
+constexpr std::uint64_t kReadAheadProtectionNs = 2'000'000'000;
+// Evicting a chunk frees no memory while a reader uses it, so a few are tried.
+constexpr int kEvictionAttempts = 4;
+
+}  // namespace
+
+ReadCache::ReadCache(std::uint64_t max_bytes, Clock& clock)
+    : clock_(clock), arena_(std::make_shared<ChunkArena>(max_bytes, clock)) {}
+
+void ReadCache::set_limit_bytes(std::uint64_t bytes) {
+    arena_->set_limit_bytes(bytes);
+    arena_->trim();
+    while (arena_->resident_bytes() > bytes && evict_one(UINT64_MAX)) arena_->trim();
+}
+
+ReadCacheStats ReadCache::stats() const {
+    const std::lock_guard lock(mutex_);
+    return {.limit_bytes = arena_->limit_bytes(),
+            .resident_bytes = arena_->resident_bytes(),
+            .cached_bytes = entries_.size() * ChunkArena::kSlotBytes,
+            .disk_read_bytes = disk_read_bytes_};
+}
+
+Bytes ReadCache::addresses() const {
+    return arena_->addresses();
+}
+
+ReadCache::Chunk ReadCache::find(const Key& key) {
+    const std::lock_guard lock(mutex_);
+    const auto found = entries_.find(key);
+    if (found == entries_.end()) return nullptr;
+    Entry& entry = found->second;
+    std::list<Key>& recent = recent_[entry.origin];
+    recent.splice(recent.end(), recent, entry.place);
+    entry.protected_until_ns = 0;
+    return entry.chunk;
+}
+
+bool ReadCache::contains(const Key& key) const {
+    const std::lock_guard lock(mutex_);
+    return entries_.contains(key);
+}
+
+ReadCache::Chunk ReadCache::allocate() {
+    std::byte* slot = arena_->reuse();
+    if (slot == nullptr) slot = arena_->grow();
+    for (int i = 0; slot == nullptr && i < kEvictionAttempts && evict_one(clock_.monotonic_ns());
+         ++i)
+        slot = arena_->reuse();
+    if (slot == nullptr) return nullptr;
+    return {new MutableBytes(slot, ChunkArena::kSlotBytes), [arena = arena_](MutableBytes* chunk) {
+                arena->release(chunk->data());
+                delete chunk;
+            }};
+}
+
+void ReadCache::insert(const Key& key, Chunk chunk, Origin origin) {
+    const std::lock_guard lock(mutex_);
+    const auto [entry, is_new] = entries_.try_emplace(key);
+    if (!is_new) return;
+    entry->second = {std::move(chunk), origin, recent_[origin].insert(recent_[origin].end(), key),
+                     origin == kRead ? clock_.monotonic_ns() + kReadAheadProtectionNs : 0};
+}
+
+void ReadCache::erase(std::uint64_t log, Lsn begin, Lsn end) {
+    const std::lock_guard lock(mutex_);
+    const auto last = entries_.lower_bound({log, end});
+    for (auto entry = entries_.lower_bound({log, begin}); entry != last;) entry = remove(entry);
+}
+
+bool ReadCache::evict_one(std::uint64_t now_ns) {
+    const std::lock_guard lock(mutex_);
+    const Origin larger = recent_[kRead].size() > recent_[kWritten].size() ? kRead : kWritten;
+    for (const Key& key : recent_[larger]) {
+        const auto entry = entries_.find(key);
+        if (entry->second.protected_until_ns > now_ns) continue;
+        remove(entry);
+        return true;
+    }
+    return false;
+}
+
+ReadCache::Entries::iterator ReadCache::remove(Entries::iterator entry) {
+    recent_[entry->second.origin].erase(entry->second.place);
+    return entries_.erase(entry);
+}
+
+}  // namespace walrus::wal

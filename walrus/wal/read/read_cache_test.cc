@@ -1,0 +1,174 @@
+#include "walrus/wal/read_cache.h"
+
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <fstream>
+#include <thread>
+
+#include "walrus/base/random.h"
+#include "walrus/testing/seed.h"
+#include "walrus/wal/format.h"
+#include "walrus/wal/wal.h"
+
+namespace walrus::wal {
+namespace {
+
+constexpr std::uint64_t kMebibyte = 1 << 20;
+
+class ReadCacheTest : public ::testing::Test {
+protected:
+    static constexpr std::uint64_t kTopics = 16;
+
+    ReadCacheTest() {
+        options_.data_dir = std::string("read_cache_test_data/") +
+                            ::testing::UnitTest::GetInstance()->current_test_info()->name();
+        std::filesystem::remove_all(options_.data_dir);
+        options_.durability = DurabilityClass::kProcess;
+        options_.file_size = 9 * kMebibyte;  // The last chunk of each file is short.
+        options_.ring_size = 8 * kMebibyte;
+        options_.limits.max_batch_bytes = options_.limits.max_record_bytes = kMebibyte;
+        options_.read_cache = &cache_;
+        reopen();
+    }
+    ~ReadCacheTest() override {
+        wal_.reset();
+        std::filesystem::remove_all(options_.data_dir);
+    }
+
+    // Empties the ring and the cache.
+    void reopen() {
+        ASSERT_TRUE(wal_ == nullptr || wal_->close());
+        wal_.reset();
+        Result<std::unique_ptr<Wal>> wal = Wal::open(options_);
+        ASSERT_TRUE(wal) << wal.error().to_string();
+        wal_ = std::move(*wal);
+    }
+    std::string record(std::uint64_t topic, std::uint64_t offset) const {
+        return std::to_string(offset) + std::string(record_bytes_, static_cast<char>('a' + topic));
+    }
+    // Appends to all topics in turn.
+    void append(std::uint64_t size_bytes) {
+        for (std::uint64_t i = 0; i < size_bytes / record_bytes_ / kTopics; ++i, ++end_)
+            for (std::uint64_t topic = 0; topic < kTopics; ++topic)
+                ASSERT_TRUE(wal_->append(std::to_string(topic), as_bytes(record(topic, end_))));
+        ASSERT_TRUE(wal_->sync());
+    }
+    Status read(std::uint64_t topic, std::uint64_t from, std::uint64_t end) const {
+        while (from < end) {
+            const auto batch = wal_->read_at(std::to_string(topic), Offset{from}, 300'000);
+            if (!batch) return batch.error();
+            for (const Record& found : *batch)
+                EXPECT_TRUE(as_text(found.data) == record(topic, from++));
+        }
+        return {};
+    }
+    // Returns how many bytes came from the disk.
+    std::uint64_t read_topics(std::uint64_t count) const {
+        const std::uint64_t before = cache_.stats().disk_read_bytes;
+        for (std::uint64_t topic = 0; topic < count; ++topic) EXPECT_TRUE(read(topic, 0, end_));
+        return cache_.stats().disk_read_bytes - before;
+    }
+    ReadCache& cache() { return cache_; }
+    Wal& log() { return *wal_; }
+    Options& options() { return options_; }
+    std::uint64_t end() const { return end_; }
+    void use_small_records() { record_bytes_ = 1000; }
+
+private:
+    ReadCache cache_{100 * kMebibyte};
+    Options options_;
+    std::unique_ptr<Wal> wal_;
+    std::uint64_t record_bytes_ = 65'000;
+    std::atomic<std::uint64_t> end_ = 0;
+};
+
+TEST_F(ReadCacheTest, WrittenRecordsAreReadFromMemoryAfterTheyLeftTheRing) {
+    options().file_size = 64 * kMebibyte;
+    options().key = "large-files";
+    reopen();
+    for (std::uint64_t written = 1; written <= 30; ++written) {
+        append(kMebibyte);
+        while (cache().stats().cached_bytes + 3 * kMebibyte < written * kMebibyte)
+            std::this_thread::yield();
+    }
+    EXPECT_EQ(read_topics(kTopics), 0U);
+}
+
+TEST_F(ReadCacheTest, OneTopicReadsOnlyItsFramesAndAllTopicsShareWholeChunks) {
+    append(40 * kMebibyte);
+    reopen();
+    EXPECT_LT(read_topics(1), 4 * kMebibyte);
+    EXPECT_LT(read_topics(kTopics), 50 * kMebibyte);
+    EXPECT_LT(read_topics(kTopics), 3 * kMebibyte);  // The last chunk is incomplete.
+}
+
+TEST_F(ReadCacheTest, LargeBatchesOfManyTopicsAreWrittenOnce) {
+    append(40 * kMebibyte);
+    reopen();
+    ASSERT_TRUE(log().run_retention());
+    EXPECT_EQ(log().stats().sorted_bytes, 0U);
+}
+
+TEST_F(ReadCacheTest, ARewrittenFileReplacesItsSourceInTheCache) {
+    use_small_records();
+    options().threading = Threading::kInline;
+    reopen();
+    append(30 * kMebibyte);
+    read_topics(kTopics);
+    ASSERT_TRUE(log().run_retention());
+    EXPECT_GT(log().stats().sorted_bytes, 16 * kMebibyte);
+    EXPECT_EQ(read_topics(kTopics), 0U);
+}
+
+TEST_F(ReadCacheTest, RecordsStayValidWhenTheCacheShrinksToNothing) {
+    append(20 * kMebibyte);
+    options().threading = Threading::kInline;
+    reopen();
+    read_topics(kTopics);
+    const Result<RecordBatch> held = log().read_at("3", Offset{0}, 1);
+    reopen();
+    cache().set_limit_bytes(0);
+    EXPECT_EQ(cache().stats().resident_bytes, 2 * kMebibyte);
+    EXPECT_GT(read_topics(kTopics), 19 * kMebibyte);
+    EXPECT_TRUE(as_text(held->front().data) == record(3, 0));
+}
+
+TEST_F(ReadCacheTest, CorruptionIsReportedAndDoesNotStayInTheCache) {
+    append(30 * kMebibyte);
+    options().threading = Threading::kInline;
+    reopen();
+    const auto overwrite_first_record = [&](char byte) {
+        for (const auto& file : std::filesystem::recursive_directory_iterator(options().data_dir))
+            if (file.path().filename() == log_file_name(0))
+                std::fstream(file.path()).seekp(30'000).put(byte);
+    };
+    overwrite_first_record('!');
+    for (std::uint64_t topic = 1; topic < kTopics; ++topic) ASSERT_TRUE(read(topic, 0, end()));
+    const Status corrupt = read(0, 0, end());
+    ASSERT_FALSE(corrupt);
+    EXPECT_EQ(corrupt.error().code, Errc::kCorruption);
+    overwrite_first_record('a');
+    EXPECT_TRUE(read(0, 0, end()));
+}
+
+TEST_F(ReadCacheTest, ReadersAndAWriterShareACacheWhoseLimitChanges) {
+    cache().set_limit_bytes(0);
+    append(10 * kMebibyte);
+    const auto read_randomly = [&](std::uint64_t seed) {
+        SeededRandom random(seed);
+        for (int i = 0; i < 100; ++i) {
+            const std::uint64_t known = end();
+            EXPECT_TRUE(read(random.below(kTopics), random.below(known), known));
+            if (i % 10 == 0) cache().set_limit_bytes(random.below(24) * kMebibyte);
+            EXPECT_LE(cache().stats().resident_bytes, 24 * kMebibyte);
+        }
+    };
+    const std::uint64_t seed = testing::test_seed();
+    const std::jthread first(read_randomly, seed);
+    const std::jthread second(read_randomly, seed + 1);
+    append(50 * kMebibyte);
+}
+
+}  // namespace
+}  // namespace walrus::wal
