@@ -110,7 +110,7 @@ Result<std::string> ask_what_is_missing(const std::string& host, std::uint16_t a
     const auto voters = voters_in(*cluster);
     if (!voters) return voters.error();
     std::string missing;
-    if (std::ranges::find(*voters, id) == voters->end()) {
+    if (voters->size() < kWalrusVoters && std::ranges::find(*voters, id) == voters->end()) {
         missing = fmt::format("node {} is not a voter yet; ", id);
     }
     for (const char* what : {"under_replicated_segments", "segments_without_leader"}) {

@@ -11,6 +11,9 @@
 
 namespace walrus::compare {
 
+// In a larger cluster, the other brokers stay learners.
+inline constexpr std::size_t kWalrusVoters = 5;
+
 // As one server sees it, by ids.
 struct ClusterView {
     std::vector<std::uint32_t> servers = {};

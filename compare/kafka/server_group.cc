@@ -156,7 +156,7 @@ bool ServerGroup::is_formed() {
         if (!view || view->servers.size() != count()) return false;
         if (kind_.brand == Brand::kKafka) return true;
         const auto voters = ask_voters(spec.place.host, spec.ports.admin);
-        return voters && voters->size() == count();
+        return voters && voters->size() >= std::min<std::size_t>(count(), kWalrusVoters);
     });
 }
 

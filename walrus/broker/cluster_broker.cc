@@ -8,6 +8,7 @@
 #include "walrus/broker/groups/offsets_feed.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/topics/topic_names.h"
+#include "walrus/cluster/metadata/racks.h"
 #include "walrus/records/batch_check.h"
 #include "walrus/records/record_batch.h"
 
@@ -225,8 +226,11 @@ ClusterDescription ClusterBroker::cluster() const {
     for (const auto& [id, node] : core_.state().data().nodes) {
         if (node.state == cluster::NodeState::kRemoved) continue;
         log.addresses.emplace_back(static_cast<BrokerId>(id), node.peer_address);
-        if (node.serves() || went_lately(id))
+        if (node.serves() || went_lately(id)) {
             cluster.brokers.push_back(address_of(id, node.kafka_address));
+            const std::string_view rack = rack_of(core_.state().data(), id);
+            if (!rack.empty()) cluster.brokers.back().rack = rack;
+        }
         if (node.serves()) down_since_ms_.erase(id);
     }
     cluster.metadata = std::move(log);

@@ -96,6 +96,7 @@ struct BrokerAddress {
     BrokerId id = -1;
     std::string kafka_host = {};
     std::uint16_t kafka_port = 0;
+    std::optional<std::string> rack = {};
 };
 
 // The log on which the nodes of a cluster agree about everything but records.

@@ -7,6 +7,7 @@
 #include <iostream>
 #include <memory>
 #include <optional>
+#include <set>
 
 #include "walrus/base/clock.h"
 #include "walrus/base/printable.h"
@@ -180,6 +181,7 @@ private:
             {{"address", address->to_string()}, {"status", ready->status}});
         if (is_ready) check_details(ready->body);
         check_node(*address);
+        check_racks();
         check_cluster_version();
         check_version(*address);
         check_clock(ready->date, before_ms, after_ms);
@@ -237,6 +239,37 @@ private:
         if (fullest != nullptr && field_text(*fullest, "state") == "ok")
             add("limits", Verdict::kOk, "none is near; " + field_text(*fullest, "message"),
                 *fullest);
+    }
+
+    // Reports whether the cluster survives the loss of a rack, if any broker has a rack.
+    void check_racks() {
+        const auto answer = context_.get("/v1/nodes");
+        Json document = Json::parse(answer ? answer->body : "", nullptr, false);
+        if (!document.contains("rack_risks")) return;
+        std::set<std::string> racks;
+        std::vector<std::string> without_rack;
+        for (Json& node : document["nodes"]) {
+            if (node["state"] == "removed") continue;
+            if (node["rack"].is_string())
+                racks.insert(field_text(node, "rack"));
+            else
+                without_rack.push_back(node["node_id"].dump());
+        }
+        if (racks.empty()) return;
+        const Json& risks = document["rack_risks"];
+        for (const Json& risk : risks)
+            add("racks", Verdict::kWarning,
+                fmt::format("{}; use three racks and a replication factor of 3, and wait until "
+                            "`walrus-cli cluster load` stops changing",
+                            risk.get<std::string>()));
+        if (!without_rack.empty())
+            add("racks", Verdict::kWarning,
+                fmt::format("these brokers have no rack: {}; start them with --rack",
+                            fmt::join(without_rack, ", ")));
+        else if (risks.empty())
+            add("racks", Verdict::kOk,
+                fmt::format("every partition survives the loss of any one of the {} racks",
+                            racks.size()));
     }
 
     // Reports an upgrade that is not finished.  Brokers that predate cluster versions have none.

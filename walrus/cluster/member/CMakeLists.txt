@@ -3,7 +3,7 @@ walrus_room(cluster_member
   SOURCES admission.cc calls.cc claims.cc departure.cc first_member.cc join_message.cc joining.cc
           member.cc member_file.cc member_impl.cc operation_codec.cc operators.cc proposals.cc
           raft_host.cc raft_reads.cc segment_host.cc segment_reads.cc settings.cc
-          trace.cc version_upgrade.cc
+          trace.cc version_upgrade.cc voter_selection.cc
           snapshots/snapshot_taker.cc snapshots/snapshot_transfer.cc
   DEPS    walrus::base walrus::cluster_segments walrus::env walrus::net walrus::net_peers
           walrus::raft walrus::raft_storage
@@ -14,7 +14,7 @@ if(WALRUS_BUILD_TESTS)
   walrus_test(walrus_cluster_member_test LABEL unit
               SOURCES claims_test.cc departure_test.cc join_test.cc member_test.cc operators_test.cc
                       replica_limit_test.cc test_members.cc trace_test.cc version_upgrade_test.cc
-                      snapshots/metadata_log_test.cc
+                      snapshots/metadata_log_test.cc voter_selection_test.cc
               DEPS walrus::cluster_member walrus::testing)
   walrus_test(walrus_cluster_threads_test LABEL unit SOURCES test_members.cc threads_test.cc
               DEPS walrus::cluster_member walrus::testing)

@@ -54,7 +54,15 @@ void Admission::tick(std::uint64_t now_ms) {
     for (const auto& joining : open) step(joining, now_ms);
     std::erase_if(joining_, [](const auto& joining) { return joining->over; });
     if (leads()) drop_removed_members();
+    if (leads()) adjust_voters(now_ms);
     tick_leaving(now_ms);
+}
+
+void Admission::adjust_voters(std::uint64_t now_ms) {
+    raft::Raft& raft = parts_.raft;
+    if (raft.conf().joint()) return;
+    if (const auto step = voters_.next_step(raft.conf().voters, raft.promotable_learners(), now_ms))
+        static_cast<void>(raft.propose_conf_change({.steps = {*step}}));
 }
 
 // --- in ---

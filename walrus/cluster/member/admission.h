@@ -1,8 +1,8 @@
 // Admission: takes nodes into the cluster and out of it, on the node that leads the metadata log.
 //
 // Who comes in is first registered under its disk id, so that no other process can come under the
-// same id, and then made a learner; Raft promotes it when it has caught up.  Who goes is first
-// marked as removed, which is refused while it holds copies, and then taken out of the
+// same id, and then made a learner; VoterSelection may promote it when it has caught up.  Who goes
+// is first marked as removed, which is refused while it holds copies, and then taken out of the
 // configuration; a leader that finds a removed node in its configuration finishes what another
 // began.
 #pragma once
@@ -16,6 +16,7 @@
 
 #include "walrus/cluster/member/join_message.h"
 #include "walrus/cluster/member/member.h"
+#include "walrus/cluster/member/voter_selection.h"
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/raft/raft.h"
 
@@ -62,11 +63,14 @@ private:
     JoinAnswer redirect() const;
     bool may_join(Joining& joining);
     void drop_removed_members();
+    // Proposes the next promotion or demotion.  One that Raft rejects is retried at the next tick.
+    void adjust_voters(std::uint64_t now_ms);
     Status may_remove(cluster::NodeId node) const;
     bool is_out(cluster::NodeId node) const;
     void tick_leaving(std::uint64_t now_ms);
 
     const Parts parts_;
+    VoterSelection voters_{parts_.state, parts_.self.node};
     std::vector<std::shared_ptr<Joining>> joining_;
     std::map<cluster::NodeId, Leaving> leaving_;
 };

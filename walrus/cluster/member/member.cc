@@ -126,6 +126,21 @@ const cluster::ProducerTable* ClusterMember::producers(cluster::TopicId topic) c
     return leader == nullptr ? nullptr : &leader->producers();
 }
 
+const records::TransactionLedger* ClusterMember::replica_transactions(
+    cluster::TopicId topic) const {
+    const cluster::Replica* const replica = impl_->segments_->last_replica(topic);
+    const bool is_known = replica != nullptr && replica->knows_producers() &&
+                          replica->trusted().length > 0 &&
+                          replica->trusted().length >= replica->readable_length();
+    return is_known ? &replica->producers().transactions() : nullptr;
+}
+
+std::optional<Offset> ClusterMember::replica_end(cluster::TopicId topic) const {
+    const cluster::Replica* const replica = impl_->segments_->last_replica(topic);
+    if (replica == nullptr) return std::nullopt;
+    return state().topic(topic)->last().base + replica->end().length;
+}
+
 Offset ClusterMember::readable_end(cluster::TopicId topic) const {
     return impl_->segments_->readable_end(topic);
 }

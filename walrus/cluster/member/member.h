@@ -38,6 +38,7 @@ struct MemberOptions {
     std::string peer_address;  // "host:port", of the transport.
     std::string text_address;
     std::string kafka_address;
+    std::string rack = {};
 
     std::uint64_t tick_ms = 50;  // Of Raft and of the segments.
     std::uint32_t election_ticks = 10;
@@ -213,6 +214,12 @@ public:
     // Behind the last batch that was appended, committed or not.  Null: this node does not lead the
     // topic, or not yet.  Valid until the next call.
     const cluster::ProducerTable* producers(cluster::TopicId topic) const;
+    // Returns the transactions as of readable_end(), from this broker's replica of the last
+    // segment. Returns null if that replica has no records yet.  Valid until the next call.
+    const records::TransactionLedger* replica_transactions(cluster::TopicId topic) const;
+    // Returns the end of this broker's replica of the last segment, committed or not.  Returns
+    // nothing if the broker has no sound replica of it.
+    std::optional<Offset> replica_end(cluster::TopicId topic) const;
     // One past the last record that this node's own copies can serve.
     Offset readable_end(cluster::TopicId topic) const;
     // Whole batches of this node's own copies, from the one that holds `from`: at least one, at

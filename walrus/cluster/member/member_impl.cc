@@ -5,6 +5,7 @@
 #include "walrus/base/log.h"
 #include "walrus/cluster/member/channels.h"
 #include "walrus/cluster/member/settings.h"
+#include "walrus/cluster/metadata/racks.h"
 #include "walrus/env/shortage_env.h"
 
 namespace walrus::member {
@@ -230,7 +231,10 @@ void ClusterMember::Impl::tick() {
     drop_departed();
     constexpr std::size_t kOffsetsReclaimedPerTick = 4096;
     state_.reclaim_deleted_offsets(kOffsetsReclaimedPerTick);
-    if (ticks_ % kRegisterTicks == 1) register_self();
+    if (ticks_ % kRegisterTicks == 1) {
+        announce_rack();
+        register_self();
+    }
     turn();
     const bool had_space = std::exchange(has_space_, !segments_->out_of_space());
     if (had_space && !has_space_) watcher_.space_is_gone();
@@ -416,6 +420,12 @@ void ClusterMember::Impl::announce_partitions() {
     if (at == topics.end()) return next_to_announce_.reset();
     next_to_announce_ = at->first;
     (*wake_)();
+}
+
+void ClusterMember::Impl::announce_rack() {
+    if (cluster::rack_of(state_.data(), options_.id) == options_.rack) return;
+    proposals_->add(cluster::announce_rack(options_.id, options_.rack),
+                    loop_.now_ms() + options_.propose_timeout_ms, [](const auto&) {});
 }
 
 // Registers this run until the state says so.

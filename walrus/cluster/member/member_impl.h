@@ -68,6 +68,8 @@ private:
     void lost(net::PeerId peer);
     void claimed(const net::PeerClaim& claim);
     void register_self();
+    // Stores this broker's rack if the metadata has another one.
+    void announce_rack();
     // Gives a new cluster the version that its first broker was created with, then registers.
     void set_first_version();
     // Makes the member file require `version`.  Returns true once that is durable.

@@ -400,9 +400,10 @@ Operators::Step Operators::transfer_controller(const RunningPtr& running) {
     }
     if (auto wrong = need_node(to)) return wrong;
     if (!raft.conf().is_voter(to)) {
-        return Error{Errc::kInvalidArgument,
-                     name_of(to) +
-                         " is not a voter yet, because it has not caught up with the metadata log"};
+        return Error{
+            Errc::kInvalidArgument,
+            name_of(to) +
+                " is not a voter; choose one of the voters that `walrus-cli cluster status` lists"};
     }
     if (parts_.state.node(to)->state == NodeState::kDown) {
         return Error{Errc::kInvalidArgument, name_of(to) + " is down"};

@@ -74,6 +74,8 @@ public:
     void append(cluster::TopicId topic, cluster::Batch batch, AppendCallback done);
     std::optional<Offset> append_now(cluster::TopicId topic, const cluster::Batch& batch);
     void confirm_read(cluster::TopicId topic, ConfirmCallback done);
+    // Returns this broker's replica of the partition's last segment, or null unless it is sound.
+    const cluster::Replica* last_replica(cluster::TopicId id) const;
     Offset readable_end(cluster::TopicId topic) const;
     void read(cluster::TopicId topic, Offset from, std::uint64_t max_bytes, ReadCallback done);
     std::vector<TimedStretch> times(cluster::TopicId topic) const;

@@ -38,6 +38,15 @@ std::uint64_t SegmentHost::readable_length(const cluster::SegmentKey& key) const
     return std::max(copy->readable_length(), committed);
 }
 
+const cluster::Replica* SegmentHost::last_replica(cluster::TopicId id) const {
+    const cluster::Topic* const topic = state_.topic(id);
+    const cluster::Replica* const replica =
+        topic == nullptr ? nullptr : node_->replica({id, topic->last().number});
+    const bool is_sound =
+        replica != nullptr && !replica->failed() && !replica->damaged() && !replica->corrupt();
+    return is_sound ? replica : nullptr;
+}
+
 Offset SegmentHost::readable_end(cluster::TopicId id) const {
     const cluster::Topic* topic = state_.topic(id);
     if (topic == nullptr) return {};

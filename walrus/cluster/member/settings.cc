@@ -92,7 +92,6 @@ raft::Options raft_options(const MemberOptions& options) {
     raft::Options raft;
     raft.id = options.id;
     raft.election_ticks = options.election_ticks;
-    raft.auto_promote = true;
     return raft;
 }
 

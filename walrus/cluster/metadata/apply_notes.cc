@@ -3,6 +3,7 @@
 
 #include "walrus/cluster/metadata/apply.h"
 #include "walrus/cluster/metadata/note_budget.h"
+#include "walrus/cluster/metadata/racks.h"
 
 namespace walrus::cluster {
 namespace {
@@ -34,6 +35,7 @@ CommandResult apply_body(ClusterData& data, Index index, const SetNotes& command
     if (!notes_fit(data, command.notes)) return rejected(Outcome::kLimit);
     for (const Note& note : command.notes) {
         forget(data, note.name);
+        index_rack(data, note.name, note.text);
         if (note.text.empty()) continue;
         data.notes.emplace(note.name, KeptNote{note.text, index});
         count_note(data, note.name, note.text);

@@ -55,7 +55,8 @@ struct ClusterData {
     // Two parts of `notes_bytes`.  count_note() in note_budget.h maintains all three.
     std::uint64_t transaction_notes_bytes = 0;
     std::uint64_t cluster_notes_bytes = 0;
-    GroupIndex group_index;  // Follows from `topics`.
+    std::map<NodeId, std::string> racks;  // Follows from `notes`; see racks.h.
+    GroupIndex group_index;               // Follows from `topics`.
 
     bool operator==(const ClusterData&) const = default;
 };

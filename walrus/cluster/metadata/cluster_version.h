@@ -31,8 +31,9 @@ using ClusterVersion = std::uint32_t;
 inline constexpr ClusterVersion kClusterVersion1 = 1;
 inline constexpr ClusterVersion kClusterVersion2 = 2;
 inline constexpr ClusterVersion kClusterVersion3 = 3;
+inline constexpr ClusterVersion kClusterVersion4 = 4;
 // The highest version that this build supports.
-inline constexpr ClusterVersion kMaxClusterVersion = kClusterVersion3;
+inline constexpr ClusterVersion kMaxClusterVersion = kClusterVersion4;
 
 // The content of the metadata entry "cluster/version".
 struct VersionState {

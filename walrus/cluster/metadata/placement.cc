@@ -20,9 +20,9 @@ std::size_t count_live_nodes(const ClusterData& data) {
         data.nodes, [](const auto& entry) { return entry.second.state == NodeState::kLive; }));
 }
 
-std::uint64_t copies_on(const NodeLoads& loads, NodeId node) {
+NodeLoad load_of(const NodeLoads& loads, NodeId node) {
     const auto found = loads.find(node);
-    return found == loads.end() ? 0 : found->second.copies;
+    return found == loads.end() ? NodeLoad() : found->second;
 }
 
 // Assigned nodes in their order, then all others.
@@ -42,6 +42,7 @@ void add_loads(const Topic& topic, NodeLoads& loads) {
         for (const ReplicaId& replica : segment.replicas) ++loads[replica.node].copies;
         if (segment.state == SegmentState::kOpen) ++loads[segment.leader.node].leads;
     }
+    for (const ReplicaId& replica : topic.last().replicas) ++loads[replica.node].open_replicas;
 }
 
 // Adds the replicas of the previous segment that are not live, if the new one may keep them.
@@ -138,16 +139,20 @@ std::optional<NextSegment> place_segment(const ClusterData& data, const Placemen
 
     KnownLoads estimate;
     const NodeLoads& loads = request.loads == nullptr ? estimate.at(0, data) : *request.loads;
-    std::ranges::sort(live, {}, [&](const Node* node) {
-        const bool had_it = request.previous != nullptr && request.previous->has_replica(node->id);
-        return std::tuple(node != leader, rank_of(request.config, node->id), !had_it,
-                          copies_on(loads, node->id), node->id);
-    });
     NextSegment next{
         .leader = {leader->id, leader->boot}, .wall_ms = request.wall_ms, .counts_leaders = true};
-    for (const Node* node : live) {
-        if (next.replicas.size() == request.config.replication_factor) break;
-        next.replicas.push_back({node->id, node->disk});
+    while (!live.empty() && next.replicas.size() < request.config.replication_factor) {
+        const auto best = std::ranges::min_element(live, {}, [&](const Node* node) {
+            const NodeId id = node->id;
+            const bool had_it = request.previous != nullptr && request.previous->has_replica(id);
+            const bool is_preferred = id == request.move.to || (had_it && id != request.move.from);
+            const NodeLoad load = load_of(loads, id);
+            return std::tuple(node != leader, rank_of(request.config, id),
+                              replicas_in_rack_of(data, next.replicas, id), !is_preferred,
+                              load.open_replicas, load.copies, id);
+        });
+        next.replicas.push_back({(*best)->id, (*best)->disk});
+        live.erase(best);
     }
     if (request.keeps_absent && request.previous != nullptr) add_absent(data, request, next);
     return next;
@@ -155,12 +160,22 @@ std::optional<NextSegment> place_segment(const ClusterData& data, const Placemen
 
 std::optional<ReplicaId> place_copy(const ClusterData& data, const Segment& segment,
                                     const NodeLoads& loads, const std::vector<NodeId>& asked) {
+    std::vector<ReplicaId> staying = segment.replicas;
+    std::erase_if(staying, [&](const ReplicaId& replica) {
+        return !is_live_copy(data, replica) ||
+               data.nodes.at(replica.node).state != NodeState::kLive;
+    });
+    for (const NodeId id : asked) staying.push_back({.node = id});
+    const auto cost = [&](const Node* node) {
+        return std::pair(replicas_in_rack_of(data, staying, node->id),
+                         load_of(loads, node->id).copies);
+    };
     const Node* best = nullptr;
     for (const Node* node : live_nodes(data)) {
         const ReplicaId* held = segment.replica(node->id);
         if (held != nullptr && held->disk == node->disk) continue;
         if (std::ranges::find(asked, node->id) != asked.end()) continue;
-        if (best == nullptr || copies_on(loads, node->id) < copies_on(loads, best->id)) best = node;
+        if (best == nullptr || cost(node) < cost(best)) best = node;
     }
     if (best == nullptr) return {};
     return ReplicaId{best->id, best->disk};
@@ -190,7 +205,10 @@ const NodeLoads& KnownLoads::at(std::uint64_t tick, const ClusterData& data) {
 
 std::optional<NextSegment> KnownLoads::count(std::optional<NextSegment> placed) {
     if (!placed) return placed;
-    for (const ReplicaId& copy : placed->replicas) ++loads_[copy.node].copies;
+    for (const ReplicaId& copy : placed->replicas) {
+        ++loads_[copy.node].copies;
+        ++loads_[copy.node].open_replicas;
+    }
     ++loads_[placed->leader.node].leads;
     return placed;
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "walrus/cluster/metadata/cluster_state.h"
+#include "walrus/cluster/metadata/racks.h"
 
 namespace walrus::cluster {
 
@@ -17,14 +18,16 @@ namespace walrus::cluster {
 struct NodeLoad {
     std::uint64_t leads = 0;
     std::uint64_t copies = 0;
+    std::uint64_t open_replicas = 0;  // The part of `copies` that takes writes.
 };
 using NodeLoads = std::map<NodeId, NodeLoad>;
 NodeLoads node_loads(const ClusterData& data);
 
 // The next leader is the next live node after `previous_leader` in the order of ids (round robin);
-// the other replicas are preferably those of `previous` that are live (they have the producers'
-// state and warm caches), then the nodes with the fewest copies.  Nothing: fewer live nodes than
-// the configuration's min_ack.
+// the other replicas go to as many racks as possible.  Within that rule, they are preferably those
+// of `previous` that are live (they have the producers' state and warm caches), and then the
+// brokers with the fewest open replicas.  Nothing: fewer live nodes than the configuration's
+// min_ack.
 struct PlacementRequest {
     const TopicConfig& config;
     const Segment* previous = nullptr;  // Null for a new topic.
@@ -37,6 +40,8 @@ struct PlacementRequest {
     const NodeLoads* loads = nullptr;
     // Keeps the replicas of `previous` that are down or draining, if may_keep_absent() allows it.
     bool keeps_absent = false;
+    // The controller wants this change to the replicas of `previous`.
+    ReplicaMove move = {};
 };
 // Enough nodes are live for a new segment.
 bool can_place(const ClusterData& data, const TopicConfig& config);
@@ -58,8 +63,8 @@ bool is_thin(const ClusterData& data, const Topic& topic);
 // The open segment acknowledges nothing without a draining node, and its successor would.
 bool leans_on_draining(const ClusterData& data, const Topic& topic);
 
-// A live node without a copy of the segment, and not in `asked`, with the fewest copies; nothing if
-// there is none.
+// A live node without a copy of the segment, and not in `asked`, in the rack with the fewest of its
+// live replicas, and then with the fewest copies; nothing if there is none.
 std::optional<ReplicaId> place_copy(const ClusterData& data, const Segment& segment,
                                     const NodeLoads& loads, const std::vector<NodeId>& asked = {});
 

@@ -3,6 +3,7 @@
 #include "walrus/cluster/metadata/apply.h"
 #include "walrus/cluster/metadata/metadata_fields.h"
 #include "walrus/cluster/metadata/note_budget.h"
+#include "walrus/cluster/metadata/racks.h"
 #include "walrus/cluster/metadata/sliced_encoder.h"
 #include "walrus/cluster/metadata/stream_decoder.h"
 
@@ -89,7 +90,10 @@ Result<ClusterData> decode_snapshot(const SnapshotSource& source) {
     for (const auto& [id, topic] : data->topics) data->topic_ids.emplace(topic.name, id);
     for (const auto& [id, topic] : data->topics)
         data->group_index.add_partition(topic, data->applied_index);
-    for (const auto& [name, note] : data->notes) count_note(*data, name, note.text);
+    for (const auto& [name, note] : data->notes) {
+        count_note(*data, name, note.text);
+        index_rack(*data, name, note.text);
+    }
     if (const auto fault = fault_of(*data)) {
         return Error{Errc::kCorruption, "cluster snapshot: " + *fault};
     }

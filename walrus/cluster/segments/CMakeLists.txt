@@ -1,6 +1,7 @@
 set(cluster_segments_sources
   balance.cc controller.cc copy_proof.cc read_rounds.cc lost_ends.cc message_codec.cc node_damage.cc
   node_metadata.cc node_tick.cc replica.cc retention.cc rollover.cc seal_coordinator.cc
+  balancing/disk_balancer.cc balancing/follower_balancer.cc
   node_repair.cc repair_planner.cc repair/copy_schedule.cc repair/missing_replicas.cc
   repair/rate_meter.cc repair/receiver.cc repair/retention_planner.cc repair/sender.cc
   repair/throttle.cc
@@ -24,7 +25,7 @@ walrus_room(cluster_segments
           balance_test.cc read_rounds_test.cc lost_ends_test.cc message_codec_test.cc
           direct_append_test.cc rollover_test.cc segment_node_test.cc segment_protocol_test.cc
           tail_copier_test.cc testing/producer_scenario.cc testing/test_nodes.cc
-          lag_limit_test.cc
+          lag_limit_test.cc balancing/balancing_test.cc
           repair/repair_test.cc repair/planner_test.cc
   TEST_DEPS walrus::testing
   FUZZERS command_fuzz.cc replica_fuzz.cc

@@ -16,6 +16,7 @@ void Controller::set_active(bool active, Output& out) {
     if (active == this->active()) return;
     failovers_.reset();
     balance_.reset();
+    follower_balance_.reset();
     repairs_.reset();
     seen_.clear();
     if (!active) return;
@@ -83,6 +84,7 @@ void Controller::notice_nodes(Output& out) {
     if (std::exchange(seen_, now) == now) return;
     seen_tick_ = ticks_;
     balance_.reset();
+    follower_balance_.reset();
     watch_nodes(out);
     failovers_->brokers_changed(std::move(silent_nodes), out);
 }
@@ -102,14 +104,32 @@ void Controller::tick(std::uint64_t wall_ms, Output& out) {
 void Controller::balance(Output& out) {
     constexpr std::size_t kPartitionsPerTick = 5'000;
     constexpr std::size_t kRounds = 50;
-    if (!balance_ && due(options_.monitor_ticks) && ticks_ - seen_tick_ >= options_.balance_ticks)
-        balance_.emplace();
+    constexpr std::uint32_t kNextRoundTicks = 40;
+    if (follower_balance_) return balance_followers(out);
+    const bool is_due =
+        due(options_.monitor_ticks) || (is_balancing_unfinished_ && due(kNextRoundTicks));
+    if (!balance_ && is_due && ticks_ - seen_tick_ >= options_.balance_ticks) balance_.emplace();
     if (!balance_ || !balance_->collect(state_.data(), kPartitionsPerTick)) return;
-    const std::size_t moves =
+    const std::size_t limit =
         std::max<std::size_t>(options_.balance_moves, state_.data().topics.size() / kRounds);
-    for (const LeaderMove& move : balance_->plan(state_.data(), moves))
+    const std::vector<LeaderMove> moves = balance_->plan(state_.data(), limit);
+    for (const LeaderMove& move : moves)
         out.messages.push_back({self_, move.from, HandOver{move.key, move.to}});
     balance_.reset();
+    is_balancing_unfinished_ = moves.size() == limit;
+    if (options_.repair.balances_replicas && state_.cluster_version() >= kClusterVersion4 &&
+        state_.data().nodes.size() > 2)
+        follower_balance_.emplace(state_.data(), limit - moves.size());
+}
+
+void Controller::balance_followers(Output& out) {
+    if (!follower_balance_->advance(state_.data())) return;
+    for (const MoveFollower& move : follower_balance_->moves()) {
+        if (const Segment* segment = state_.segment(move.key))
+            out.messages.push_back({self_, segment->leader.node, move});
+        is_balancing_unfinished_ = true;
+    }
+    follower_balance_.reset();
 }
 
 void Controller::watch_nodes(Output& out) {

@@ -11,6 +11,7 @@
 
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/segments/balance.h"
+#include "walrus/cluster/segments/balancing/follower_balancer.h"
 #include "walrus/cluster/segments/failovers.h"
 #include "walrus/cluster/segments/output.h"
 #include "walrus/cluster/segments/repair_planner.h"
@@ -74,6 +75,8 @@ private:
     void notice_nodes(Output& out);
     void watch_nodes(Output& out);
     void balance(Output& out);
+    // Continues to plan the moves of followers, and sends them when the plan is complete.
+    void balance_followers(Output& out);
 
     ControllerOptions options_;
     NodeId self_;
@@ -95,8 +98,10 @@ private:
         bool operator==(const Seen&) const = default;
     };
     std::map<NodeId, Seen> seen_;
-    std::uint64_t seen_tick_ = 0;            // Since when.
-    std::optional<Failovers> failovers_;     // Only while this broker is the controller.
+    std::uint64_t seen_tick_ = 0;                       // Since when.
+    std::optional<Failovers> failovers_;                // Only while this broker is the controller.
+    std::optional<FollowerBalancer> follower_balance_;  // The second half of a round.
+    bool is_balancing_unfinished_ = false;   // The last round may have left moves to make.
     std::optional<BalancePlanner> balance_;  // Only while it collects.
     RepairPlanner repairs_;
 };

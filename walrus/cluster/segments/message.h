@@ -184,10 +184,20 @@ struct LaggingFollowers {
     bool operator==(const LaggingFollowers&) const = default;
 };
 
+// The controller asks a leader to start a new segment, in which broker `to` replaces the follower
+// `from`.  It is sent from cluster version 4 on.
+struct MoveFollower {
+    SegmentKey key = {};
+    NodeId from = kNobody;
+    NodeId to = kNobody;
+
+    bool operator==(const MoveFollower&) const = default;
+};
+
 using MessageBody =
     std::variant<AppendRequest, AppendReply, FenceRequest, FenceReply, ReadRequest, ReadReply,
                  ConfirmRequest, ConfirmReply, ProducersRequest, ProducersReply, NodeHeartbeat,
-                 CopyRequest, HandOver, LaggingFollowers>;
+                 CopyRequest, HandOver, LaggingFollowers, MoveFollower>;
 
 struct Message {
     NodeId from = kNobody;

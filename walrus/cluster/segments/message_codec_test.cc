@@ -25,6 +25,7 @@ std::vector<MessageBody> one_of_each_message() {
         CopyRequest{key},
         HandOver{key, 3},
         LaggingFollowers{{2, 3}},
+        MoveFollower{{1, 2}, 3, 4},
     };
 }
 

@@ -62,6 +62,10 @@ void fields(Io& io, Like<Io, HandOver>& v) {
     io(v.key, v.to);
 }
 template <class Io>
+void fields(Io& io, Like<Io, MoveFollower>& v) {
+    io(v.key, v.from, v.to);
+}
+template <class Io>
 void fields(Io& io, Like<Io, LaggingFollowers>& v) {
     io(v.followers);
 }

@@ -208,6 +208,14 @@ void SegmentNode::handle(NodeId, const HandOver& body) {
     if (reign.stopped_at == 0) begin_rollover(reign, *topic);
 }
 
+void SegmentNode::handle(NodeId from, const MoveFollower& body) {
+    if (find_leader(body.key) == nullptr) return;
+    Reign& reign = reigns_.at(body.key.topic);
+    if (reign.stopped_at != 0 || reign.is_handed_over) return;
+    reign.move = {body.from, body.to};
+    handle(from, HandOver{body.key, options_.id});
+}
+
 std::optional<NextSegment> SegmentNode::place_next(const Reign& reign, const Topic& topic) {
     // A hand-over is how an operator gets a broker out of a partition, and draining is how a broker
     // stops getting new replicas, unless it merely restarts.
@@ -223,7 +231,8 @@ std::optional<NextSegment> SegmentNode::place_next(const Reign& reign, const Top
                                                       .leader = reign.successor,
                                                       .wall_ms = wall_ms_,
                                                       .loads = &loads_.at(ticks_, state_.data()),
-                                                      .keeps_absent = keeps_absent}));
+                                                      .keeps_absent = keeps_absent,
+                                                      .move = reign.move}));
 }
 
 void SegmentNode::propose_rollover(const Reign& reign, const Topic& topic) {

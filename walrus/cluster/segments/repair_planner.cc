@@ -37,6 +37,7 @@ RepairPlanner::RepairPlanner(const Options& options, NodeId self, const ClusterS
 void RepairPlanner::reset() {
     schedule_ = empty_schedule(options_);
     retention_.reset();
+    balancer_.reset();
     removals_.clear();
     proposed_.clear();
     decommissioning_.clear();
@@ -102,6 +103,7 @@ void RepairPlanner::tick(std::uint64_t tick, std::uint64_t wall_ms, Output& out)
     const bool is_fast = needs_fast_scan_ || !decommissioning_.empty();
     if ((is_due || is_scan_requested_) && (!scan_ || (is_fast && !is_scan_fast_))) {
         scan_.emplace();
+        if (options_.repair.balances_replicas) balancer_.begin_scan();
         counted_.clear();
         is_scan_fast_ = is_fast;
         is_scan_requested_ = needs_fast_scan_ = false;
@@ -124,6 +126,7 @@ void RepairPlanner::watch_nodes() {
         const auto [known, is_new] = node_states_.try_emplace(id, node.state);
         if (!is_new && std::exchange(known->second, node.state) == node.state) continue;
         needs_fast_scan_ = true;
+        balancer_.reset();
         // A broker that has gone down may be restarting, so its replicas wait for the next
         // interval.
         if (node.state == NodeState::kLive) is_scan_requested_ = true;
@@ -152,6 +155,7 @@ void RepairPlanner::continue_scan(std::size_t budget) {
     };
     if (!scan_ || scan_->advance(state_.data(), budget, visit)) return;
     scan_.reset();
+    balancer_.end_scan();
     loads_ = std::exchange(counted_, {});
 }
 
@@ -164,7 +168,7 @@ std::size_t RepairPlanner::scan_segment(const Topic& topic, const Segment& segme
                      !decommissioning_.contains(replica.node) &&
                      (assigned.empty() || std::ranges::count(assigned, replica.node) > 0);
     }
-    if (is_healthy && !is_removable(topic, segment)) return 1;
+    if (!balancer_.visit(topic, segment) && is_healthy && !is_removable(topic, segment)) return 1;
     for (const NodeId target : review(topic, segment)) ++counted_[target].copies;
     return kReviewCost;
 }
@@ -211,7 +215,10 @@ std::vector<NodeId> RepairPlanner::choose_targets(const Topic& topic, const Segm
     std::size_t missing = factor - std::min(factor, live_replicas(data, segment));
     if (!leaving_replicas(segment).empty())
         missing = std::max(missing, missing_without_leaving(topic, segment));
-    if (missing == 0) return {};
+    if (missing == 0) {
+        const NodeId target = balancer_.target(topic, segment);
+        return target == kNobody ? std::vector<NodeId>() : std::vector{target};
+    }
     std::vector<NodeId> targets = schedule_.targets({topic.id, segment.number});
     std::erase_if(targets, [&](NodeId id) {
         const Node* node = state_.node(id);
@@ -263,6 +270,7 @@ std::vector<ReplicaId> RepairPlanner::surplus_replicas(const Topic& topic,
         !awaited_nodes(data, topic.config, segment).empty())
         return {};
     if (auto dead = dead_copies(data, segment); !dead.empty()) return dead;
+    if (const auto moved = balancer_.surplus(topic, segment)) return {*moved};
     const auto stays = [&](NodeId id) {
         return segment.has_replica(id) && state_.node(id)->state == NodeState::kLive;
     };

@@ -16,6 +16,7 @@
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/segment_cursor.h"
+#include "walrus/cluster/segments/balancing/disk_balancer.h"
 #include "walrus/cluster/segments/output.h"
 #include "walrus/cluster/segments/repair/copy_schedule.h"
 #include "walrus/cluster/segments/repair/retention_planner.h"
@@ -83,6 +84,7 @@ private:
     std::uint64_t ticks_ = 0;
     CopySchedule schedule_;
     RetentionPlanner retention_;
+    DiskBalancer balancer_{state_};
     std::set<SegmentKey> removals_;  // Segments with surplus replicas.
     std::map<SegmentKey, Proposed> proposed_;
     bool has_dropped_removals_ = false;

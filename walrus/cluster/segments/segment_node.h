@@ -133,6 +133,7 @@ private:
         std::size_t asked = 0;                // Holders of the predecessor that were asked.
         std::uint64_t stopped_at = 0;         // Tick; 0: it admits.
         NodeId successor = kNobody;           // Who shall lead the next segment, if it can.
+        ReplicaMove move = {};                // How the followers of the next segment shall differ.
         bool is_handed_over = false;          // The controller or an operator wants it to end.
         bool proposed = false;                // The rollover, since everybody has everything.
         std::uint32_t thin_ticks = 0;         // So long the next segment would have more copies.
@@ -159,6 +160,7 @@ private:
     void handle(NodeId from, const NodeHeartbeat& body);
     void handle(NodeId from, const CopyRequest& body);
     void handle(NodeId from, const HandOver& body);
+    void handle(NodeId from, const MoveFollower& body);
     void handle(NodeId from, const LaggingFollowers& body) { absent_.on(from, body); }
 
     // Acts if a broker has registered or changed its state since the last call.

@@ -16,6 +16,12 @@ void count(const cluster::ClusterState& state, const cluster::Topic& topic,
     std::uint32_t serving = 0;
     for (const cluster::ReplicaId& replica : segment.replicas) {
         ++facts.copies[replica.node];
+        BrokerShare& share = facts.shares[replica.node];
+        share.sealed_bytes += segment.bytes;
+        if (segment.state == cluster::SegmentState::kOpen && !topic.is_companion()) {
+            ++share.open_replicas;
+            share.leaders += replica.node == segment.leader.node ? 1 : 0;
+        }
         const cluster::Node* const node = state.node(replica.node);
         if (node == nullptr || !node->serves()) continue;
         ++serving;
@@ -49,6 +55,7 @@ bool ClusterCount::go_on() {
     const cluster::ClusterState& state = member_.state();
     const auto visit = [&](const cluster::Topic& topic, const cluster::Segment& segment) {
         count(state, topic, segment, facts_);
+        racks_.visit(topic, segment);
         if (&segment != &topic.last()) return 1U;
         ++facts_.topics;
         const bool is_open = segment.state == cluster::SegmentState::kOpen;
@@ -58,6 +65,7 @@ bool ClusterCount::go_on() {
     };
     if (cursor_.advance(state.data(), kSegmentsPerTurn, visit)) return true;
     count_nodes();
+    facts_.rack_risks = racks_.risks();
     return false;
 }
 

@@ -8,6 +8,7 @@
 #include "walrus/cluster/member/member.h"
 #include "walrus/cluster/metadata/metadata.h"
 #include "walrus/cluster/metadata/segment_cursor.h"
+#include "walrus/node/cluster/rack_check.h"
 
 namespace walrus::node {
 
@@ -15,6 +16,13 @@ namespace walrus::node {
 struct ReplicaTotal {
     std::uint64_t replicas = 0;
     std::uint64_t bytes = 0;
+};
+
+// What the controller balances between brokers.
+struct BrokerShare {
+    std::uint64_t leaders = 0;
+    std::uint64_t open_replicas = 0;
+    std::uint64_t sealed_bytes = 0;
 };
 
 struct ClusterFacts {
@@ -26,6 +34,8 @@ struct ClusterFacts {
     std::uint64_t under_replicated = 0;  // Fewer copies on serving nodes than the topic asks for.
     std::uint64_t without_leader = 0;    // Topics that nobody can append to now.
     std::map<cluster::NodeId, std::uint64_t> copies = {};
+    std::map<cluster::NodeId, BrokerShare> shares = {};
+    std::vector<std::string> rack_risks = {};
     ReplicaTotal to_repair = {};  // Missing replicas that can be created now.
     ReplicaTotal draining = {};   // Replicas of sealed segments on draining brokers.
 };
@@ -44,6 +54,7 @@ private:
 
     const member::ClusterMember& member_;
     cluster::SegmentCursor cursor_;
+    RackCheck racks_{member_.state(), member_.metadata_facts().voters};
     ClusterFacts facts_;
 };
 

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "walrus/cluster/metadata/racks.h"
 #include "walrus/node/admin/admin_json.h"
 #include "walrus/node/cluster/cluster_facts.h"
 #include "walrus/node/cluster/member_admin.h"
@@ -208,6 +209,8 @@ std::string MemberAdmin::nodes_json(const ClusterFacts& facts) const {
         for (const net::PeerStatus& link : links)
             if (link.peer == id) found = &link;
         const auto copies = facts.copies.find(id);
+        const BrokerShare share = facts.shares.contains(id) ? facts.shares.at(id) : BrokerShare();
+        const std::string_view rack = rack_of(member_.state().data(), id);
         nodes.push_back({{"node_id", id},
                          {"state", node_state_name(node.state)},
                          {"is_controller", id == member_.controller()},
@@ -216,9 +219,13 @@ std::string MemberAdmin::nodes_json(const ClusterFacts& facts) const {
                          {"text_address", node.text_address},
                          {"kafka_address", node.kafka_address},
                          {"copies", copies == facts.copies.end() ? 0 : copies->second},
+                         {"rack", rack.empty() ? Json() : Json(rack)},
+                         {"leaders", share.leaders},
+                         {"open_replicas", share.open_replicas},
+                         {"sealed_bytes", share.sealed_bytes},
                          {"link", link_json(found)}});
     }
-    return json_document({{"nodes", std::move(nodes)}});
+    return json_document({{"nodes", std::move(nodes)}, {"rack_risks", facts.rack_risks}});
 }
 
 void MemberAdmin::operate(const OperationRequest& request, JsonCallback done) {

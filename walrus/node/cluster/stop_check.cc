@@ -11,20 +11,19 @@ namespace {
 // Two that are left of three are most of them.
 constexpr std::size_t kLeastOthers = 2;
 
-// With so many copies, and nodes for new ones.
-bool goes_on(const cluster::TopicConfig& config, const cluster::Segment& segment,
-             std::size_t copies, std::size_t nodes) {
+}  // namespace
+
+bool stays_available(const cluster::TopicConfig& config, const cluster::Segment& segment,
+                     std::size_t copies, std::size_t nodes) {
     if (segment.state == cluster::SegmentState::kSealed) return copies > 0;
     if (copies >= segment.ack_quorum) return true;
     // It ends here, and the next one begins elsewhere.
     return copies >= segment.fence_quorum() && nodes >= config.min_ack;
 }
 
-}  // namespace
-
 StopCheck::StopCheck(const cluster::ClusterState& state, const std::vector<cluster::NodeId>& voters,
                      cluster::NodeId node)
-    : state_(state), node_(node) {
+    : state_(state), node_(node), racks_(state, voters, node) {
     count_nodes(voters);
 }
 
@@ -52,10 +51,10 @@ StopCheck::Without StopCheck::without_node(const cluster::Topic& topic,
         std::ranges::count_if(segment.replicas, [this](const cluster::ReplicaId& copy) {
             return copy.node != node_ && serves(copy.node);
         }));
-    if (goes_on(topic.config, segment, copies, others_serving_)) return Without::kGoesOn;
+    if (stays_available(topic.config, segment, copies, others_serving_)) return Without::kGoesOn;
     const std::size_t at_best = std::min<std::size_t>(topic.config.replication_factor - 1, others_);
-    return goes_on(topic.config, segment, at_best, others_) ? Without::kWaits
-                                                            : Without::kWaitsAlways;
+    return stays_available(topic.config, segment, at_best, others_) ? Without::kWaits
+                                                                    : Without::kWaitsAlways;
 }
 
 void StopCheck::Topics::add(const std::string& name) {
@@ -68,6 +67,7 @@ bool StopCheck::go_on() {
     constexpr std::size_t kSegmentsPerTurn = 1'000;
     const auto visit = [this](const cluster::Topic& topic, const cluster::Segment& segment) {
         if (std::exchange(current_, topic.id) != topic.id) worst_ = Without::kGoesOn;
+        racks_.visit(topic, segment);
         worst_ = std::max(worst_, without_node(topic, segment));
         if (&segment != &topic.last()) return 1U;
         if (worst_ == Without::kWaits) waiting_.add(topic.name);
@@ -104,6 +104,9 @@ std::vector<std::string> StopCheck::notes() const {
             fmt::format("{} partitions have too few replicas to tolerate the loss of this broker, "
                         "and are unavailable until it is back: {}",
                         always_waiting_.count, always_waiting_.names));
+    for (const std::string& risk : racks_.risks())
+        notes.push_back(
+            fmt::format("until this broker is back or its replicas are replaced, {}", risk));
     return notes;
 }
 

@@ -11,8 +11,13 @@
 
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/metadata/segment_cursor.h"
+#include "walrus/node/cluster/rack_check.h"
 
 namespace walrus::node {
+
+// Returns true if a segment stays available with `copies` of its replicas and `nodes` brokers.
+bool stays_available(const cluster::TopicConfig& config, const cluster::Segment& segment,
+                     std::size_t copies, std::size_t nodes);
 
 class StopCheck {
 public:
@@ -43,6 +48,7 @@ private:
 
     const cluster::ClusterState& state_;
     const cluster::NodeId node_;
+    RackCheck racks_;
     std::size_t others_ = 0;  // Nodes, whatever they do now.
     std::size_t others_serving_ = 0;
     std::size_t voters_ = 0;  // Of the metadata log.

@@ -111,6 +111,8 @@ struct Config {
     std::uint64_t repair_rate_bytes = 64 << 20;  // Per second.
     std::uint32_t repair_concurrency = 4;
     std::uint64_t max_segment_entries = 1'000'000;
+    std::string rack;
+    bool balance_replicas = true;
     bool hold_cluster_version = false;
 
     // <data_dir>/node_<id>

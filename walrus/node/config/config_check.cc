@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "walrus/base/amount.h"
+#include "walrus/base/printable.h"
 #include "walrus/net/tls_hello.h"
 #include "walrus/node/kafka/listener.h"
 
@@ -149,6 +150,11 @@ std::vector<std::string> problems_of(const Config& config) {
     check_peer_tls(config, problems);
     check_client_tls(config, problems);
     check_client_login(config, problems);
+    if (config.rack.size() > 255 || printable(config.rack) != config.rack ||
+        config.rack.starts_with(' ') || config.rack.ends_with(' '))
+        problems.emplace_back(
+            "rack: must be at most 255 bytes of text, without control characters or surrounding "
+            "spaces");
     if (config.io_backend == wal::Backend::kUring && config.disable_io_uring)
         problems.emplace_back(
             "io_backend, disable_io_uring: the uring backend requires io_uring; change one of the "

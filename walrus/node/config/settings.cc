@@ -179,6 +179,11 @@ std::vector<Setting> broker_settings() {
         number<&C::node_id, 1, kMaxInt32>(
             "node_id",
             "ID of this broker. Each broker in a cluster needs its own ID (Kafka: node.id)."),
+        text<&C::rack>(
+            "rack", "NAME",
+            "Rack or availability zone of this broker. Replicas and Raft voters are spread "
+            "over the racks, and a consumer with the same client.rack reads from this rack (Kafka: "
+            "broker.rack)."),
         text<&C::data_dir>("data_dir", "DIR",
                            "Data directory. The broker stores its data in the subdirectory "
                            "node_<id> (Kafka: log.dirs)."),
@@ -474,6 +479,11 @@ std::vector<Setting> cluster_settings() {
             "repair_concurrency",
             "Number of segments that this broker copies from other brokers at a time. Segments "
             "smaller than 256 KiB count in proportion to their size."),
+        on_off<&C::balance_replicas>("balance_replicas",
+                                     "Move replicas in the background, so that they are spread "
+                                     "over the racks and all brokers store about the same amount. "
+                                     "The controller's value applies. Turn it off on all brokers "
+                                     "if their disks differ much in size."),
         on_off<&C::hold_cluster_version>(
             "hold_cluster_version",
             "Keep the cluster at its current cluster version while this broker runs, so that "

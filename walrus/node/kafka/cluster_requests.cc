@@ -59,7 +59,8 @@ void describe_cluster(const Context& context, MetadataResponse& response) {
     for (broker::BrokerAddress& address : cluster.brokers)
         response.brokers.push_back({.node_id = address.id,
                                     .host = std::move(address.kafka_host),
-                                    .port = address.kafka_port});
+                                    .port = address.kafka_port,
+                                    .rack = std::move(address.rack)});
 }
 
 // A client that has lost a leader asks others within a millisecond, when they have not heard of it
@@ -282,8 +283,10 @@ void handle(const Context& context, DescribeClusterRequest request, Call call) {
     if (request.include_authorized_operations)
         response.authorized_operations = call.asker.operations_on(Resource::kCluster);
     for (MetadataBroker& broker : known.brokers)
-        response.brokers.push_back(
-            {.id = broker.node_id, .host = std::move(broker.host), .port = broker.port});
+        response.brokers.push_back({.id = broker.node_id,
+                                    .host = std::move(broker.host),
+                                    .port = broker.port,
+                                    .rack = std::move(broker.rack)});
     call.answer(response);
 }
 

@@ -126,6 +126,18 @@ ExitCode nodes(const Context& context) {
                        {"KAFKA", "kafka_address"}});
 }
 
+ExitCode show_load(const Context& context) {
+    auto answer = ask_admin(context, "/v1/nodes");
+    if (!answer) return context.fail(answer.error());
+    return print_list(context, (*answer)["nodes"],
+                      {{"BROKER>", "node_id"},
+                       {"STATE", "state"},
+                       {"RACK", "rack"},
+                       {"LEADERS>", "leaders"},
+                       {"OPEN REPLICAS>", "open_replicas"},
+                       {"SEALED BYTES>", "sealed_bytes"}});
+}
+
 ExitCode segments(const Context& context) {
     auto answer = ask_admin(context, "/v1/segments");
     if (!answer) return context.fail(answer.error());
@@ -214,6 +226,10 @@ void add_cluster(CLI::App& app, Context& context) {
         "BASE is the segment's first offset. LOST counts the offsets that `unclean-seal` "
         "discarded.",
         segments);
+    add("load", "Show the rack and the load of each broker",
+        "OPEN REPLICAS counts the partitions whose new records the broker stores. The controller\n"
+        "evens out all three numbers by itself.",
+        show_load);
     add("repair-status", "Show the progress of repair, reassignments and decommissions",
         "\"left to copy\" counts the missing replicas of sealed segments for which a live broker "
         "is\n"

@@ -20,6 +20,7 @@ struct RepairOptions {
     std::uint32_t timeout_ticks = 40;
     // Work that does not fit into a queue is found again by a later scan or request.
     std::size_t max_queued_segments = 32'768;
+    bool balances_replicas = true;  // The controller moves replicas to even out racks and brokers.
     std::uint64_t tick_ms = 50;
 };
 

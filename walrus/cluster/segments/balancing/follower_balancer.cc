@@ -1,0 +1,37 @@
+#include "walrus/cluster/segments/balancing/follower_balancer.h"
+
+#include <utility>
+
+namespace walrus::cluster {
+
+bool FollowerBalancer::advance(const ClusterData& data) {
+    constexpr std::size_t kComparisonsPerStep = 30'000;
+    std::size_t left = kComparisonsPerStep / (loads_.size() + 3);
+    auto at = data.topics.lower_bound(next_);
+    for (; at != data.topics.end() && moves_.size() < max_moves_; ++at) {
+        next_ = at->first;
+        if (left-- == 0) return false;
+        const Topic& partition = at->second;
+        if (partition.last().state != SegmentState::kOpen || partition.is_companion()) continue;
+        has_counted_ ? examine(data, partition) : count(partition);
+    }
+    next_ = 0;
+    return std::exchange(has_counted_, true);
+}
+
+void FollowerBalancer::count(const Topic& partition) {
+    for (const ReplicaId& replica : partition.last().replicas)
+        if (const auto load = loads_.find(replica.node); load != loads_.end()) ++load->second;
+}
+
+void FollowerBalancer::examine(const ClusterData& data, const Topic& partition) {
+    const Segment& open = partition.last();
+    if (!partition.config.assigned.empty() || open.replicas.size() >= loads_.size()) return;
+    const auto move = best_replica_move(data, open.replicas, loads_, 2, open.leader.node);
+    if (!move || loads_[move->from] == 0) return;
+    --loads_[move->from];
+    ++loads_[move->to];
+    moves_.push_back({{partition.id, open.number}, move->from, move->to});
+}
+
+}  // namespace walrus::cluster
