@@ -35,6 +35,7 @@ walrus_room(broker
           transactions/transaction_coordinator.cc transactions/transaction_views.cc types.cc
           partition/waiting_room.cc worker_pool.cc groups/offsets_feed.cc partition/tail_cache.cc
           partition/fetch_gaps.cc partition/record_validation.cc partition/replica_status.cc
+          partition/partition_follower.cc partition/replica_selector.cc
           groups/consumer_group_host.cc groups/group_world.cc groups/offset_expiry.cc
           groups/offset_writer.cc groups/topic_lists.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net

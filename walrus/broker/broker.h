@@ -73,10 +73,19 @@ public:
     virtual void fetch_committed(std::weak_ptr<const void> reader, Offset from,
                                  std::uint64_t max_bytes, FetchCallback done) = 0;
 
+    // Decides where a consumer in `rack` should read `from` (KIP-392).
+    virtual ReadRoute route_read(Offset from, std::string_view rack) = 0;
+    // Like fetch_for() or fetch_committed(), on a broker that is not the leader.  It returns only
+    // records that the ack quorum has.  kNotLeader: only the leader can serve this fetch.
+    virtual void fetch_as_follower(std::weak_ptr<const void> reader, Offset from,
+                                   std::uint64_t max_bytes, bool is_read_committed,
+                                   FetchCallback done) = 0;
+
     // Calls once when the high watermark has passed `offset`, or the topic is gone; the partition
     // is there until then.
     virtual WatchId watch(Offset offset, std::function<void()> readable) = 0;
     // Like watch(), but also calls when the leader epoch or the log start offset may have changed.
+    // It also works on a follower.
     virtual WatchId watch_changes(Offset offset, std::function<void()> changed) = 0;
     virtual void unwatch(WatchId watch) = 0;
 

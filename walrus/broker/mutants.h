@@ -23,6 +23,7 @@ enum class Mutant : std::uint8_t {
     kIdsExpireEarly,           // Transactional ids expire after half of their retention.
     kIdsNeverExpire,           // Idle transactional ids are kept for ever.
     kNewFormatTooEarly,        // A transaction records its groups at cluster version 1.
+    kFollowerIgnoresOpenTransactions,  // A follower reads past its last stable offset.
     kCount,
 };
 

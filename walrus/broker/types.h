@@ -151,6 +151,12 @@ struct AppendCallback {
     void* context = nullptr;
 };
 
+// Where a consumer should read.  Without a preferred replica, it stays with this broker.
+struct ReadRoute {
+    BrokerId preferred_replica = -1;
+    BrokerId leader = -1;  // -1 if this broker is the leader, or if there is none.
+};
+
 // A run of whole batches, placed (base offset and leader epoch are right), ready to be sent.
 struct FetchedBatches {
     Status status = {};  // kOutOfRange, kNotFound, kNotLeader, kCorruption, kIo.

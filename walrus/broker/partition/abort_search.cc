@@ -13,6 +13,7 @@ struct AbortSearch::Question {
     Aborted known;
     Scan scan;
     Done done;
+    bool needs_markers = false;
 };
 
 bool AbortSearch::is_needed(const Batches& batches) {
@@ -31,8 +32,8 @@ void AbortSearch::Scan::add(const Batches& batches, Offset limit) {
     }
 }
 
-void AbortSearch::find(const records::TransactionLedger& ledger, const Batches& batches,
-                       Done done) {
+void AbortSearch::search(const records::TransactionLedger& ledger, const Batches& batches,
+                         bool needs_markers, Done done) {
     const Offset from = batches.front().offset;
     const Offset to = batches.back().offset + batches.back().records;
     if (from >= ledger.known_from) return done(ledger.aborted_in(from, to));
@@ -49,17 +50,21 @@ void AbortSearch::find(const records::TransactionLedger& ledger, const Batches& 
     scan.add(batches, ledger.known_from);
     read_ahead(std::make_shared<Question>(Question{from, to, ledger.known_from,
                                                    ledger.aborted_in(from, to), std::move(scan),
-                                                   std::move(done)}));
+                                                   std::move(done), needs_markers}));
 }
 
 void AbortSearch::read_ahead(const std::shared_ptr<Question>& question) {
     constexpr std::uint64_t kAheadBytes = 1 << 20;
     Scan& scan = question->scan;
-    if (scan.end >= question->known_from || scan.seen.stable_end(question->to) == question->to) {
+    const bool has_markers = scan.seen.stable_end(question->to) == question->to;
+    if (scan.end >= question->known_from || has_markers) {
         Aborted all = scan.seen.aborted_in(question->from, question->to);
         all.insert(all.end(), question->known.begin(), question->known.end());
         if (scans_.size() == kKeptScans) scans_.erase(scans_.begin());
         scans_.push_back(std::move(scan));
+        if (question->needs_markers && !has_markers)
+            return question->done(
+                Error{Errc::kBusy, "a transaction of these records may still be open"});
         return question->done(std::move(all));
     }
     auto on_read = [self = shared_from_this(), question](const Result<Batches>& batches) {

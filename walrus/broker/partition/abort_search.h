@@ -24,7 +24,14 @@ public:
     static bool is_needed(const Batches& batches);
     // For batches in a row, at least one, below the last stable offset of `ledger`.  kBusy: the log
     // cannot be read at the moment.
-    void find(const records::TransactionLedger& ledger, const Batches& batches, Done done);
+    void find(const records::TransactionLedger& ledger, const Batches& batches, Done done) {
+        search(ledger, batches, false, std::move(done));
+    }
+    // Like find(), for a broker without a ledger.  kBusy also if a transaction of the batches has
+    // no marker before `end`.
+    void find_in_log(const Batches& batches, Offset end, Done done) {
+        search({.known_from = end}, batches, true, std::move(done));
+    }
 
 private:
     static constexpr std::size_t kKeptScans = 16;
@@ -38,6 +45,8 @@ private:
     };
     struct Question;
 
+    void search(const records::TransactionLedger& ledger, const Batches& batches,
+                bool needs_markers, Done done);
     void read_ahead(const std::shared_ptr<Question>& question);
 
     Core& core_;

@@ -1,9 +1,10 @@
 // ClusterPartition: one partition on one broker.  The metadata calls a partition cluster::Topic.
 //
-// Only the leader appends and fetches.  Other brokers fail these calls with kNotLeader, with one
-// exception: for 330 seconds after losing the leadership, a broker forwards clients' appends to the
-// new leader.  An append that arrives between two segments waits for the next segment.  An append
-// that cannot reach min.insync.replicas is rejected before anything is stored.
+// Only the leader appends and fetches, apart from fetch_as_follower().  Other brokers fail these
+// calls with kNotLeader, with one exception: for 330 seconds after losing the leadership, a broker
+// forwards clients' appends to the new leader.  An append that arrives between two segments waits
+// for the next segment.  An append that cannot reach min.insync.replicas is rejected before
+// anything is stored.
 #pragma once
 
 #include <cstdint>
@@ -53,6 +54,11 @@ public:
     void delete_records(Offset offset, StatusCallback done) override;
     void end_offset(OffsetCallback done) override;
     Assignment assignment() const override;
+
+    // --- partition_follower.cc ---
+    ReadRoute route_read(Offset from, std::string_view rack) override;
+    void fetch_as_follower(std::weak_ptr<const void> reader, Offset from, std::uint64_t max_bytes,
+                           bool is_read_committed, FetchCallback done) override;
 
     // --- partition_transactions.cc ---
     void fetch_committed(std::weak_ptr<const void> reader, Offset from, std::uint64_t max_bytes,
@@ -159,6 +165,8 @@ private:
     const records::TransactionLedger* ledger() const;
     Result<Offset> stable_end(Offset end);
     void add_aborted(Batches batches, FetchCallback done);
+    // Responds with the batches and their aborted transactions, if this broker can find them out.
+    void add_aborted_as_follower(const Batches& batches, FetchCallback done);
     // kAppended: the metadata, as far as it is known here, lets this batch of a transaction in.
     AppendOutcome check_transaction(const cluster::ProducerStamp& stamp) const;
     // False: it was answered or held back.

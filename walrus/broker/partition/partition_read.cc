@@ -73,7 +73,9 @@ void ClusterPartition::finish_fetch(FetchedBatches&& fetched, Offset first,
     if (const cluster::Topic* found = topic()) {
         fetched.log_start_offset = found->log_start_offset();
         fetched.high_watermark = high_watermark(*found);
-        if (const auto* known = ledger())
+        const auto* known =
+            core_.leads(*found) ? ledger() : core_.member->replica_transactions(found->id);
+        if (known != nullptr)
             fetched.last_stable_offset =
                 std::max(fetched.log_start_offset, known->stable_end(fetched.high_watermark));
     }
@@ -170,9 +172,13 @@ WatchId ClusterPartition::watch(Offset offset, std::function<void()> readable) {
 }
 
 WatchId ClusterPartition::watch_changes(Offset offset, std::function<void()> changed) {
-    const WatchId id = watch(offset, std::move(changed));
-    if (id != 0) watches_.back().ends_at_change = true;
-    return id;
+    const cluster::Topic* const found = topic();
+    if (found == nullptr || high_watermark(*found) > offset) {
+        changed();
+        return 0;
+    }
+    watches_.push_back({++last_watch_, offset, std::move(changed), true});
+    return last_watch_;
 }
 
 void ClusterPartition::unwatch(WatchId watch) {
@@ -195,10 +201,12 @@ void ClusterPartition::notify_later() {
 // A callback may watch, unwatch and append.
 void ClusterPartition::notify(bool has_changed) {
     if (watches_.empty() && due_.empty()) return;
-    const bool is_usable = usable().has_value();
-    const Offset end = is_usable ? high_watermark(*topic()) : Offset{};
+    const cluster::Topic* const found = topic();
+    const bool leads = found != nullptr && core_.leads(*found);
+    const Offset end = found != nullptr ? high_watermark(*found) : Offset{};
     const auto still_waits = [&](const Watch& each) {
-        return is_usable && each.offset >= end && !(has_changed && each.ends_at_change);
+        return each.offset >= end &&
+               (each.ends_at_change ? found != nullptr && !has_changed : leads);
     };
     const auto first = std::partition(watches_.begin(), watches_.end(), still_waits);
     due_.insert(due_.end(), std::make_move_iterator(first),

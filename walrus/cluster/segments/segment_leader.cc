@@ -134,6 +134,16 @@ void SegmentLeader::send_appended(Output& out) {
     for (Peer& peer : peers_) send_batches(peer, out);
 }
 
+void SegmentLeader::announce_high_watermark(Output& out) {
+    if (fenced_ || committed_.length < end_.length) return;
+    for (Peer& peer : peers_) {
+        const bool has_all =
+            !peer.lost && peer.presence == Presence::kPresent && peer.next == end_.length;
+        if (has_all && peer.told < committed_.length && peer.id.node != segment_.leader.node)
+            tell(peer, out);
+    }
+}
+
 std::size_t SegmentLeader::window_index(std::uint64_t length) const {
     const std::ranges::iota_view all(std::size_t{0}, window_.size());
     const auto at = std::ranges::lower_bound(

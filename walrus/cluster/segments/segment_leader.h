@@ -58,6 +58,9 @@ public:
     // send_appended(): those that come together cost one message, one write and one answer.
     void append(std::uint64_t request, Batch batch, Output& out);
     void send_appended(Output& out);
+    // Sends the high watermark to the followers now, unless further batches are in flight.
+    // Otherwise their consumers would wait for the next tick.
+    void announce_high_watermark(Output& out);
     // Nothing: append() has to take it.  Changes nothing; appended() does, once it is stored.
     std::optional<DirectAppend> plan_direct(const Batch& batch) const;
     void appended(const DirectAppend& direct, const Batch& batch);

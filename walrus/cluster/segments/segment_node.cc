@@ -166,6 +166,7 @@ void SegmentNode::handle(NodeId from, const AppendReply& body) {
     if (SegmentLeader* leader = find_leader(body.key)) {
         const bool was_catching_up = leader->has_catch_up();
         leader->on(from, body, out_);
+        if (!state_.data().racks.empty()) leader->announce_high_watermark(out_);
         if (was_catching_up && !leader->has_catch_up()) {
             absent_.end_catch_up(body.key.topic);
             admit_waiting();

@@ -66,10 +66,11 @@ struct Fetches::Part {
     std::uint32_t partition = 0;
     broker::Partition* source = nullptr;  // As long as this turn, or its watch, lasts.
     broker::WatchId watch = 0;
-    Offset next = {};             // Where to read on.
-    Offset seen = {};             // The high watermark has to pass that for more.
-    bool is_full = false;         // More lies ready, but goes into no answer to this.
-    std::uint64_t gap_bytes = 0;  // The cost of the reads that found no record.
+    Offset next = {};              // Where to read on.
+    Offset seen = {};              // The high watermark has to pass that for more.
+    bool is_full = false;          // More lies ready, but goes into no answer to this.
+    std::uint64_t gap_bytes = 0;   // The cost of the reads that found no record.
+    broker::BrokerId leader = -1;  // Where a follower sends the consumer if it cannot serve it.
     FetchPart found = {};
 };
 
@@ -132,6 +133,9 @@ struct Fetches::Pending {
 
     // Only the newest fetch of a connection deals with the idle partitions of the session.
     bool is_newest() const { return request_number == source->request_count(); }
+    bool may_read_from(const broker::Partition& partition) const {
+        return !request.rack_id.empty() || partition.is_led_here();
+    }
     const FetchPartition& asked(const Part& part) const {
         return request.topics[part.topic].partitions[part.partition];
     }
@@ -170,6 +174,7 @@ Status Fetches::handle(const RequestFrame& frame, Call& call, Source source) {
         release(pending);
         return decoded;
     }
+    if (!pending.request.rack_id.empty()) source->recheck_idle_partitions(context_.loop.now_ms());
     pending.session_error = source->complete(pending.request, context_.options.max_request_elements,
                                              [&pending, source] {
                                                  if (pending.source == source)
@@ -300,7 +305,10 @@ bool Fetches::read_one(Pending& pending, std::size_t& work) {
             epoch_error(asked.current_leader_epoch, part.source->client_epoch());
         if (epoch != ErrorCode::kNone) return refuse(pending, part, epoch);
     }
+    if (!pending.request.rack_id.empty() && redirect(pending, part)) return true;
     if (room && !reserve_read(pending, part, room)) return false;
+    if (!pending.may_read_from(*part.source))
+        return refuse(pending, part, ErrorCode::kNotLeaderOrFollower);
     if (!room) {
         const broker::PartitionInfo info = part.source->info();
         if (part.next >= info.log_start_offset && part.next <= info.high_watermark) {
@@ -316,17 +324,49 @@ bool Fetches::read_one(Pending& pending, std::size_t& work) {
     }
     pending.read_ended = pending.stays = false;
     const std::uint64_t found_before = pending.bytes_found;
-    const auto fetch = pending.request.isolation_level == 0 ? &broker::Partition::fetch_for
-                                                            : &broker::Partition::fetch_committed;
     const bool is_in_gap = part.gap_bytes > 0 && part.found.size_bytes == 0;
     if (is_in_gap) work += kWorkOfRead;
-    (part.source->*fetch)(
-        pending.alive, part.next,
-        is_in_gap ? kGapReadBytes : std::min(room_for(pending, part), kMostAtOnce),
-        [this, &pending](broker::FetchedBatches batches) { on_read(pending, std::move(batches)); });
+    start_read(pending, part,
+               is_in_gap ? kGapReadBytes : std::min(room_for(pending, part), kMostAtOnce));
     if (pending.bytes_found > found_before)
         work += kWorkOfRead + (pending.bytes_found - found_before) / kBytesOfWork;
     return pending.read_ended;
+}
+
+bool Fetches::redirect(Pending& pending, Part& part) {
+    const broker::ReadRoute route = part.source->route_read(part.next, pending.request.rack_id);
+    part.leader = route.leader;
+    if (route.preferred_replica < 0) return false;
+    if (part.source->is_led_here()) {
+        const std::int64_t offset = pending.asked(part).fetch_offset;
+        if (wire_offset(part.next) != offset ||
+            !pending.source->redirections().admit(pending.request.topics[part.topic].name,
+                                                  part.found.index, offset, context_.loop.now_ms()))
+            return false;
+    }
+    send_away(pending, part, route.preferred_replica);
+    return true;
+}
+
+void Fetches::send_away(Pending& pending, Part& part, broker::BrokerId replica) {
+    if (part.found.size_bytes == 0 && part.gap_bytes == 0)
+        part.found = {.index = part.found.index, .preferred_replica = replica};
+    pending.has_error = true;
+    ++pending.next;
+}
+
+void Fetches::start_read(Pending& pending, const Part& part, std::uint64_t max_bytes) {
+    const auto done = [this, &pending](broker::FetchedBatches batches) {
+        on_read(pending, std::move(batches));
+    };
+    const bool is_read_committed = pending.request.isolation_level != 0;
+    if (!part.source->is_led_here())
+        part.source->fetch_as_follower(pending.alive, part.next, max_bytes, is_read_committed,
+                                       done);
+    else if (is_read_committed)
+        part.source->fetch_committed(pending.alive, part.next, max_bytes, done);
+    else
+        part.source->fetch_for(pending.alive, part.next, max_bytes, done);
 }
 
 bool Fetches::reserve_read(Pending& pending, const Part& part, bool& may_read) {
@@ -334,7 +374,7 @@ bool Fetches::reserve_read(Pending& pending, const Part& part, bool& may_read) {
     if (memory.try_reserve_read(read_bytes_)) return true;
     if (memory.is_empty()) {
         // A read that fails or finds nothing needs no memory.
-        if (!part.source->is_led_here()) return true;
+        if (!pending.may_read_from(*part.source)) return true;
         const broker::PartitionInfo info = part.source->info();
         if (part.next < info.log_start_offset || part.next >= visible_end(pending.request, info))
             return true;
@@ -394,6 +434,9 @@ void Fetches::on_read(Pending& pending, broker::FetchedBatches batches) {
         }
         if (!pending.stays && part.next < end) pending.memory.note_lag();
         if (!pending.stays) ++pending.next;
+    } else if (batches.status.error().code == Errc::kNotLeader && part.leader >= 0) {
+        // Some clients stay with their preferred replica after an error.
+        send_away(pending, part, part.leader);
     } else {
         // Java's consumer throws when a fetch has timed out; with this code all come again.
         const ErrorCode error = read_error(batches.status);
@@ -498,8 +541,9 @@ void Fetches::keep_news(Pending& pending) {
         const bool is_at_end = pending.is_newest() && found.error == ErrorCode::kNone &&
                                pending.asked(part).fetch_offset == found.high_watermark &&
                                found.last_stable_offset == found.high_watermark;
-        broker::Partition* const at_end =
+        broker::Partition* at_end =
             is_at_end ? context_.broker.find(topic.name, found.index) : nullptr;
+        if (at_end != nullptr && !pending.may_read_from(*at_end)) at_end = nullptr;
         if (!pending.source->record_result(topic, found, at_end)) continue;
         if (topics.empty() || topics.back().name != topic.name || topics.back().id != topic.id)
             topics.push_back({.name = topic.name, .id = topic.id});
@@ -520,7 +564,8 @@ void Fetches::watch_one(Pending& pending) {
     if (part.is_full) return;
     // Read in this turn or an earlier one.
     part.source = context_.broker.find(pending.request.topics[part.topic].name, part.found.index);
-    if (part.source == nullptr) return on_readable(pending, index);
+    const bool has_moved = part.source != nullptr && !pending.may_read_from(*part.source);
+    if (part.source == nullptr || has_moved) return on_readable(pending, index);
     const broker::WatchId watch = part.source->watch_changes(
         part.seen, [&pending, index] { pending.fetches.on_readable(pending, index); });
     part.watch = watch;

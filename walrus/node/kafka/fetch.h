@@ -78,6 +78,12 @@ private:
     bool end_watching(Pending& pending);
     bool is_worth_an_answer(const Pending& pending) const;
     bool refuse(Pending& pending, Part& part, protocol::kafka::ErrorCode error);
+    // Sends a consumer with a client.rack to a better replica.  Returns false if it stays here.
+    bool redirect(Pending& pending, Part& part);
+    // Ends the current partition with a preferred replica.  Records that were found are sent first.
+    static void send_away(Pending& pending, Part& part, broker::BrokerId replica);
+    // Starts to read the current partition, as its leader or as a follower.
+    void start_read(Pending& pending, const Part& part, std::uint64_t max_bytes);
     static std::uint64_t room_for(const Pending& pending, const Part& part);
     void on_read(Pending& pending, broker::FetchedBatches batches);
     static void take(Pending& pending, broker::FetchedBatches batches);

@@ -44,7 +44,8 @@ void FetchReply::add(FetchPart& part) {
         .error = part.error,
         .high_watermark = part.high_watermark,
         .last_stable_offset = part.last_stable_offset.value_or(part.high_watermark),
-        .log_start_offset = part.log_start_offset};
+        .log_start_offset = part.log_start_offset,
+        .preferred_read_replica = part.preferred_replica};
     if (!part.aborted.empty()) {
         // One that reaches over several reads was told by each, the soonest beginning first.
         std::ranges::stable_sort(part.aborted, {}, &records::AbortedRange::marker);
@@ -52,10 +53,11 @@ void FetchReply::add(FetchPart& part) {
             std::ranges::unique(part.aborted, {}, &records::AbortedRange::marker).begin(),
             part.aborted.end());
         std::ranges::sort(part.aborted, {}, &records::AbortedRange::first);
-        head.aborted_transactions.emplace();
+        std::vector<AbortedTransaction> aborted;
         for (const records::AbortedRange& range : part.aborted)
-            head.aborted_transactions->push_back({static_cast<std::int64_t>(range.producer),
-                                                  static_cast<std::int64_t>(range.first.value)});
+            aborted.push_back({static_cast<std::int64_t>(range.producer),
+                               static_cast<std::int64_t>(range.first.value)});
+        head.aborted_transactions = std::move(aborted);
     }
     FetchPartitionResponse::fields_before_records(out, head);
     out.length(part.size_bytes);

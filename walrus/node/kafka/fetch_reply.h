@@ -24,6 +24,7 @@ struct FetchPart {
     std::uint64_t size_bytes = 0;
     std::optional<std::int64_t> last_stable_offset = {};  // Nothing: the high watermark.
     std::vector<records::AbortedRange> aborted = {};
+    std::int32_t preferred_replica = -1;  // The broker from which the consumer should read instead.
 };
 
 // Makes the same bytes as encode_response() of a whole FetchResponse.  Records are not copied,

@@ -94,6 +94,16 @@ FetchSession::Topics FetchSession::take_woken() {
     return topics;
 }
 
+void FetchSession::recheck_idle_partitions(std::uint64_t now_ms) {
+    constexpr std::uint64_t kRecheckMs = 2'000;
+    if (now_ms < next_recheck_ms_) return;
+    next_recheck_ms_ = now_ms + kRecheckMs;
+    for (Entry& entry : known_) {
+        if (entry.second.watch != 0) active_.emplace(entry.second.rank, &entry);
+        stop_watching(entry.second);
+    }
+}
+
 void FetchSession::wake(Entry& entry) {
     entry.second.watch = 0;
     woken_.emplace(entry.second.rank, &entry);
@@ -121,7 +131,8 @@ bool FetchSession::record_result(const FetchTopic& topic, const FetchPart& part,
         known.watch = at_end->watch_changes(Offset{static_cast<std::uint64_t>(part.high_watermark)},
                                             [this, &entry = *found] { wake(entry); });
     }
-    return has_moved || part.size_bytes > 0 || part.error != ErrorCode::kNone;
+    return has_moved || part.size_bytes > 0 || part.error != ErrorCode::kNone ||
+           part.preferred_replica >= 0;
 }
 
 }  // namespace walrus::node::kafka

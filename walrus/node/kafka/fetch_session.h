@@ -17,6 +17,7 @@
 
 #include "walrus/broker/broker.h"
 #include "walrus/node/kafka/fetch_reply.h"
+#include "walrus/node/kafka/fetching/redirections.h"
 #include "walrus/node/kafka/memory/fetch_memory.h"
 
 namespace walrus::node::kafka {
@@ -47,6 +48,11 @@ public:
     // is not null, the consumer has read that partition to its end, and the partition becomes idle.
     bool record_result(const protocol::kafka::FetchTopic& topic, const FetchPart& part,
                        broker::Partition* at_end);
+
+    // Makes all partitions active again every few seconds.  Whether a follower can serve a
+    // partition depends on heartbeats, which no watch reports.  Call this before complete().
+    void recheck_idle_partitions(std::uint64_t now_ms);
+    Redirections& redirections() { return redirections_; }
 
     // Returns 0 if there is no session.
     std::int32_t id() const { return next_epoch_ == 0 ? 0 : last_id_; }
@@ -80,6 +86,8 @@ private:
     const net::MemoryBudget& budget_;  // `memory_` keeps it alive.
     net::MemoryLease memory_;
     FetchHistory history_;
+    Redirections redirections_;
+    std::uint64_t next_recheck_ms_ = 0;
     std::map<Key, Known> known_;  // Each entry is either idle, in active_ or in woken_.
     EntriesByRank active_;
     EntriesByRank woken_;

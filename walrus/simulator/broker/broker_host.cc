@@ -20,6 +20,7 @@ BrokerHost::BrokerHost(SimContext& context, PeerNetwork& network, NodeId id,
     member::MemberOptions& options = settings_.member;
     options.directory = "data";
     options.id = id;
+    if (!options.rack.empty()) options.rack += std::to_string(id % 3);
     options.peer_address = PeerNetwork::address_of(id);
     options.text_address = options.peer_address + ":8080";
     options.kafka_address = options.peer_address + ":9092";

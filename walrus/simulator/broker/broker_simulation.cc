@@ -24,6 +24,8 @@ BrokerSettings settings_for(const SimulationOptions& options, SimContext& contex
     settings.member.ring_size_bytes = settings.member.log_file_bytes = 256 << 10;
     settings.member.snapshot_entries = context.one_in(2) ? 40 : 400;
     settings.member.monitor_ticks = 40;
+    if (options.seed / 4 % 2 == 1)
+        settings.member.rack = "rack-";  // Each broker appends 0, 1 or 2.
     if (options.first_cluster_version != 0)
         settings.member.max_cluster_version = options.first_cluster_version;
     settings.broker.compaction_interval_ms = 700;

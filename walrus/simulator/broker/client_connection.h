@@ -52,6 +52,8 @@ public:
 
     // Makes the next request look for its broker again.
     void disconnect() { broker_ = cluster::kNobody; }
+    // Sends the next requests to this broker.
+    void connect(NodeId broker) { broker_ = broker; }
     // Returns true, and disconnects, if the request should be sent again after this error.
     bool should_retry(ErrorCode error);
 

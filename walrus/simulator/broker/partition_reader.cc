@@ -51,7 +51,7 @@ PartitionReader::PartitionReader(BrokerCluster& cluster, const broker::TopicPart
 }
 
 void PartitionReader::rewind() {
-    position_ = 0;
+    position_ = next_rack_change_ = 0;
     is_at_end_ = false;
     ++rewinds_;
 }
@@ -76,17 +76,38 @@ PartitionReader::Response PartitionReader::decode(broker::FetchedBatches fetched
     return response;
 }
 
+void PartitionReader::serve(BrokerHost& host, std::uint64_t from, std::uint64_t max_bytes,
+                            const std::string& rack, const Respond<Response>& respond) const {
+    broker::Partition* partition = host.broker().find(partition_.topic, partition_.partition);
+    if (partition == nullptr) return respond({broker::no_topic(partition_.topic)});
+    const broker::ReadRoute route =
+        rack.empty() ? broker::ReadRoute() : partition->route_read(Offset{from}, rack);
+    if (route.preferred_replica >= 0)
+        return respond({.preferred_replica = route.preferred_replica});
+    const bool is_follower = !rack.empty() && !partition->is_led_here();
+    const auto done = [respond, from, is_follower](broker::FetchedBatches fetched) {
+        Response response = decode(std::move(fetched), from);
+        response.is_from_follower = is_follower;
+        respond(std::move(response));
+    };
+    if (is_follower)
+        partition->fetch_as_follower(partition->weak_from_this(), Offset{from}, max_bytes, true,
+                                     done);
+    else
+        partition->fetch_committed(partition->weak_from_this(), Offset{from}, max_bytes, done);
+}
+
 void PartitionReader::fetch() {
+    if (position_ >= next_rack_change_) {
+        next_rack_change_ = position_ + 10;
+        rack_ = fmt::format("rack-{}", context_.between(0, 2));
+    }
+    if (context_.one_in(10)) rack_.clear();
     const std::uint64_t max_bytes = context_.one_in(4) ? 300 : 1 << 16;
     connection_.request<Response>(
-        [this, from = position_, max_bytes](BrokerHost& host, const Respond<Response>& respond) {
-            broker::Partition* partition =
-                host.broker().find(partition_.topic, partition_.partition);
-            if (partition == nullptr) return respond({broker::no_topic(partition_.topic)});
-            partition->fetch_committed(partition->weak_from_this(), Offset{from}, max_bytes,
-                                       [respond, from](broker::FetchedBatches fetched) {
-                                           respond(decode(std::move(fetched), from));
-                                       });
+        [this, from = position_, max_bytes, rack = rack_](BrokerHost& host,
+                                                          const Respond<Response>& respond) {
+            serve(host, from, max_bytes, rack, respond);
         },
         [this, rewinds = rewinds_](const std::optional<Response>& response) {
             context_.after_ms(rewinds == rewinds_ ? on_response(response) : 0, [this] { fetch(); });
@@ -106,9 +127,15 @@ std::uint64_t PartitionReader::on_response(const std::optional<Response>& respon
         connection_.disconnect();
         return kRetryMs;
     }
+    if (response->preferred_replica >= 0) {
+        connection_.connect(static_cast<NodeId>(response->preferred_replica));
+        return 2;
+    }
     const FetchedRange& range = response->range;
+    if (response->is_from_follower && !range.records.empty())
+        context_.count("reads from followers");
     position_ = range.end;
-    is_at_end_ = position_ >= response->high_watermark;
+    is_at_end_ = !response->is_from_follower && position_ >= response->high_watermark;
     consumer_(range);
     const bool has_more = range.end > range.from && !is_at_end_;
     return has_more ? 2 : context_.between(idle_ms_ / 2, idle_ms_ * 3 / 2);

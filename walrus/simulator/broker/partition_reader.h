@@ -32,7 +32,7 @@ public:
 
     // Starts again at offset 0, and ignores the fetch that is in flight.
     void rewind();
-    // Returns true if the latest fetch since the last rewind reached the high watermark.
+    // Returns true if the latest fetch since the last rewind reached the leader's high watermark.
     bool is_at_end() const { return is_at_end_; }
     std::uint64_t position() const { return position_; }
 
@@ -41,10 +41,15 @@ private:
         Status status = {};
         FetchedRange range = {};
         std::uint64_t high_watermark = 0;
+        broker::BrokerId preferred_replica = -1;
+        bool is_from_follower = false;
     };
 
     static Response decode(broker::FetchedBatches fetched, std::uint64_t from);
     void fetch();
+    // Serves a fetch on `host`, as the Fetch handler does for a consumer in `rack`.
+    void serve(BrokerHost& host, std::uint64_t from, std::uint64_t max_bytes,
+               const std::string& rack, const Respond<Response>& respond) const;
     // Passes the response to the consumer.  Returns the delay before the next fetch.
     std::uint64_t on_response(const std::optional<Response>& response);
 
@@ -53,7 +58,10 @@ private:
     const std::uint64_t idle_ms_;
     const Consumer consumer_;
     ClientConnection connection_;
+    std::string
+        rack_;  // It changes now and then.  Without one, the consumer reads from the leader.
     std::uint64_t position_ = 0;
+    std::uint64_t next_rack_change_ = 0;  // An offset.
     std::uint64_t rewinds_ = 0;
     bool is_at_end_ = false;
 };

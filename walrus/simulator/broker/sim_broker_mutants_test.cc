@@ -23,7 +23,7 @@ struct KnownBug {
     std::uint32_t first_cluster_version = 0;
 };
 
-constexpr std::array<KnownBug, 12> kKnownBugs = {{
+constexpr std::array<KnownBug, 13> kKnownBugs = {{
     {Mutant::kOldEpochAccepted, "OldEpochAccepted", kTransactions, "zombie-not-fenced"},
     {Mutant::kAbortCommitsOffsets, "AbortCommitsOffsets", kTransactions, "atomicity"},
     {Mutant::kAbortWritesCommitMarker, "AbortWritesCommitMarker", kTransactions, "dirty-read"},
@@ -37,6 +37,8 @@ constexpr std::array<KnownBug, 12> kKnownBugs = {{
     {Mutant::kIdsExpireEarly, "IdsExpireEarly", kExpiry, "expired-early"},
     {Mutant::kIdsNeverExpire, "IdsNeverExpire", kExpiry, "no-progress"},
     {Mutant::kNewFormatTooEarly, "NewFormatTooEarly", kTransactions, "format-too-new", 1},
+    {Mutant::kFollowerIgnoresOpenTransactions, "FollowerIgnoresOpenTransactions", kTransactions,
+     "dirty-read"},
 }};
 
 class BrokerMutant : public ::testing::TestWithParam<KnownBug> {

@@ -22,21 +22,23 @@ constexpr char kRaftCodec = 1;
 constexpr std::size_t kRaftMessages = 12;
 constexpr char kSegmentCodec = 2;
 constexpr std::size_t kSegmentMessages = 13;
+constexpr std::size_t kSegmentMessagesOfVersion3 = 14;
 constexpr std::size_t kCallHeaderBytes = 9;  // The kind, which is 0 for a request, and the id.
 constexpr char kCallCodec = 1;
 constexpr char kCalls = 4;
 constexpr char kCommandCodec = 4;
 constexpr std::size_t kCommands = 21;
 constexpr char kSnapshotCodec = 4;
-constexpr std::array<std::string_view, 6> kEntryPrefixes = {
-    "cluster/version", "cluster/transactions", "cluster/id", "group/", "transaction/", "producer/"};
+constexpr std::array<std::string_view, 7> kEntryPrefixes = {
+    "cluster/version", "cluster/transactions", "cluster/id", "group/", "transaction/",
+    "producer/",       "cluster/rack/"};
 }  // namespace released
 
-std::string too_new_in_segment_frame(std::string_view frame) {
+std::string too_new_in_segment_frame(std::string_view frame, std::size_t known_types) {
     if (frame.front() > released::kSegmentCodec)
         return fmt::format("a segment message of version {}", int{frame.front()});
     const auto message = cluster::decode_message(as_bytes(frame));
-    if (message && message->body.index() < released::kSegmentMessages) return "";
+    if (message && message->body.index() < known_types) return "";
     return "a segment message of a new type";
 }
 
@@ -68,12 +70,17 @@ bool VersionChecker::check_state(BrokerHost& host) {
 
 void VersionChecker::check_frame(BrokerHost& sender, std::uint8_t channel, std::string_view frame) {
     cluster_version_ = std::max(cluster_version_, sender.member().state().cluster_version());
-    if (cluster_version_ >= cluster::kClusterVersion3 || frame.empty()) return;
+    if (cluster_version_ >= cluster::kClusterVersion4 || frame.empty()) return;
+    const bool is_version_3 = cluster_version_ == cluster::kClusterVersion3;
     context_.count("frames checked for an older release");
     if (channel >= released::kChannels)
         reject(sender, fmt::format("a frame on channel {}", channel));
-    if (channel == released::kRaftChannel) reject(sender, too_new_in_raft_frame(frame));
-    if (channel == released::kSegmentsChannel) reject(sender, too_new_in_segment_frame(frame));
+    if (channel == released::kRaftChannel && !is_version_3)
+        reject(sender, too_new_in_raft_frame(frame));
+    if (channel == released::kSegmentsChannel)
+        reject(sender,
+               too_new_in_segment_frame(frame, is_version_3 ? released::kSegmentMessagesOfVersion3
+                                                            : released::kSegmentMessages));
     if (channel == released::kCallsChannel) reject(sender, too_new_in_call_frame(frame));
 }
 
