@@ -52,12 +52,12 @@ public:
     // Validates one complete batch and appends it after the batches of earlier calls.  `keep` can
     // extend the lifetime of the bytes; otherwise they are copied before this returns.  The append
     // waits under backpressure; see Broker::room().
-    virtual void append_kept(Bytes batch, const KeepBytes& keep, Acks acks,
+    virtual void append_kept(Bytes batch, const KeepBytes& keep, AppendOptions options,
                              AppendCallback done) = 0;
     // Like append_kept(), but always copies the bytes.
     void append(Bytes batch, Acks acks, AppendCallback done) {
         const KeepBytes copy = [](Bytes) { return nullptr; };
-        append_kept(batch, copy, acks, done);
+        append_kept(batch, copy, {acks}, done);
     }
 
     // Reads whole batches, starting with the batch that contains `from`, up to about `max_bytes`.

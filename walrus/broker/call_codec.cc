@@ -48,6 +48,10 @@ void fields(Io& io, Like<Io, MarkCall>& call) {
     io(call.topic, call.producer, call.decided);
 }
 template <class Io>
+void fields(Io& io, Like<Io, AddPartitionsCall>& call) {
+    io(call.producer, call.epoch, call.partitions);
+}
+template <class Io>
 void fields(Io& io, Like<Io, AppendAnswer>& answer) {
     io(answer.outcome, answer.error, answer.base_offset);
 }

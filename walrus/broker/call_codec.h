@@ -49,8 +49,17 @@ struct MarkCall {
 
     bool operator==(const MarkCall&) const = default;
 };
+// Add these partitions to the producer's transaction, if you are the coordinator.  It is sent from
+// cluster version 4 on, and gets the response of an append.
+struct AddPartitionsCall {
+    cluster::ProducerId producer = 0;
+    std::uint16_t epoch = 0;
+    std::vector<cluster::TopicId> partitions = {};
 
-using Call = std::variant<AppendCall, GetCall, ReadCall, MarkCall>;
+    bool operator==(const AddPartitionsCall&) const = default;
+};
+
+using Call = std::variant<AppendCall, GetCall, ReadCall, MarkCall, AddPartitionsCall>;
 
 struct AppendAnswer {
     AppendOutcome outcome = AppendOutcome::kFailed;

@@ -81,6 +81,7 @@ ClusterBroker::ClusterBroker(ClusterBrokerOptions options, net::Loop& loop, Clus
           return found == partitions_.end() ? nullptr : found->second.get();
       }) {
     core_.trims = &trims_;
+    core_.implicit_adds = &implicit_adds_;
 }
 
 ClusterBroker::~ClusterBroker() {

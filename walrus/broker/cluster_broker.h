@@ -31,6 +31,7 @@
 #include "walrus/broker/proposer.h"
 #include "walrus/broker/text/records.h"
 #include "walrus/broker/topics/topic_uuids.h"
+#include "walrus/broker/transactions/implicit_adds.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/cluster/metadata/placement.h"
 
@@ -133,6 +134,7 @@ private:
     Proposer proposer_;
     TransactionCoordinator transactions_{core_};
     ClusterOffsets offsets_;
+    ImplicitAdds implicit_adds_{core_, transactions_};
     TrimQueue trims_;
     Compactor compactor_{core_};
     ClusterNotebook notebook_{core_, proposer_};

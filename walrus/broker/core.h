@@ -21,6 +21,7 @@
 
 namespace walrus::broker {
 
+class ImplicitAdds;
 class TrimQueue;
 
 inline constexpr std::uint64_t kClientsAskMs = 330'000;
@@ -35,6 +36,7 @@ struct Core {
     const ClusterConfigs configs;
     member::ClusterMember* member = nullptr;  // Null: not started yet, or closed.
     TrimQueue* trims = nullptr;               // Of this broker.
+    ImplicitAdds* implicit_adds = nullptr;
     // Appends that partitions hold back or pass on to their leaders, and PUTs.
     WaitingRoom room{options.max_waiting_bytes};
     LocalReads reads = {};
@@ -62,6 +64,9 @@ struct Core {
         return now - joined_ms.try_emplace(node, now).first->second < kClientsAskMs;
     }
 
+    bool has_transaction_version_2() const {
+        return member != nullptr && state().cluster_version() >= cluster::kClusterVersion4;
+    }
     bool is_draining() const {
         const cluster::Node* const node = state().node(self());
         return node != nullptr && node->state == cluster::NodeState::kDraining;

@@ -30,6 +30,12 @@ enum class Acks : std::uint8_t {
     kAll,     // When the topic's durability policy is satisfied.
 };
 
+struct AppendOptions {
+    Acks acks = Acks::kAll;
+    // A transactional batch adds its partition to the producer's transaction (KIP-890).
+    bool adds_partition = false;
+};
+
 // Key and value as Kafka names them ("flush.messages", "retention.ms"); validated by the broker.
 struct ConfigEntry {
     std::string name;

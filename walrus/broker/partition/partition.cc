@@ -151,7 +151,7 @@ PartitionInfo ClusterPartition::describe() const {
 
 // --- appending ---
 
-void ClusterPartition::append_kept(Bytes batch, const KeepBytes& keep, Acks /*acks*/,
+void ClusterPartition::append_kept(Bytes batch, const KeepBytes& keep, AppendOptions options,
                                    AppendCallback done) {
     const auto tell = telling(done);
     const auto fail = [&](const Error& error) {
@@ -184,7 +184,10 @@ void ClusterPartition::append_kept(Bytes batch, const KeepBytes& keep, Acks /*ac
         });
     }
     // Whoever wants the leader alone gets the quorum: the leader knows of no weaker answer.
-    take(found, {.batch = std::move(stored), .done = tell, .may_forward = true});
+    take(found, {.batch = std::move(stored),
+                 .done = tell,
+                 .may_forward = true,
+                 .adds_partition = options.adds_partition});
 }
 
 // From where the request lies, and answered before it returns.
@@ -222,10 +225,12 @@ void ClusterPartition::take(const cluster::Topic* found, Append&& append) {
     append.began_ns = core_.now_ns();
     append.number = ++last_number_;
     if (held_.empty()) return pass_on(found, std::move(append));
+    request_addition(append);
     hold_back(std::move(append));
 }
 
 void ClusterPartition::pass_on(const cluster::Topic* found, Append&& append) {
+    if (append.adds_partition && found != nullptr && !await_addition(append)) return;
     const Status status = usable(found);
     if (status) return submit(*found, std::move(append));
     const bool elsewhere = status.error().code == Errc::kNotLeader;

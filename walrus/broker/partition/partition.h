@@ -44,7 +44,8 @@ public:
     PartitionInfo info() const override;
     std::int32_t client_epoch() const override;
     bool is_led_here() const override { return led_; }
-    void append_kept(Bytes batch, const KeepBytes& keep, Acks acks, AppendCallback done) override;
+    void append_kept(Bytes batch, const KeepBytes& keep, AppendOptions options,
+                     AppendCallback done) override;
     void fetch_for(std::weak_ptr<const void> reader, Offset from, std::uint64_t max_bytes,
                    FetchCallback done) override;
     WatchId watch(Offset offset, std::function<void()> readable) override;
@@ -101,6 +102,9 @@ private:
         bool may_forward = false;  // A client's, and not another node's that looks for the leader.
         std::int64_t append_time_ms = -1;  // What its records were given; -1: they keep their own.
         cluster::NodeId sent_to = cluster::kNobody;  // Who was asked to take it.
+        bool adds_partition = false;
+        // Set once the coordinator was asked to add the partition.  It then receives the result.
+        std::shared_ptr<std::optional<AppendResult>> addition = {};
     };
     struct Watch {
         WatchId id = 0;
@@ -169,6 +173,10 @@ private:
     void add_aborted_as_follower(const Batches& batches, FetchCallback done);
     // kAppended: the metadata, as far as it is known here, lets this batch of a transaction in.
     AppendOutcome check_transaction(const cluster::ProducerStamp& stamp) const;
+    // Asks the coordinator to add this partition to the batch's transaction, if that is needed.
+    void request_addition(Append& append);
+    // Returns false if the append was held back for the coordinator's response, or has failed.
+    bool await_addition(Append& append);
     // False: it was answered or held back.
     bool admit_transactional(Append& append);
     std::optional<cluster::ProducerStamp> due_marker(cluster::ProducerId producer) const;

@@ -10,6 +10,7 @@
 #include "walrus/base/log.h"
 #include "walrus/broker/mutants.h"
 #include "walrus/broker/partition/partition.h"
+#include "walrus/broker/transactions/implicit_adds.h"
 #include "walrus/broker/transactions/transaction.h"
 #include "walrus/records/record_batch_builder.h"
 
@@ -67,6 +68,38 @@ AppendOutcome ClusterPartition::check_transaction(const ProducerStamp& stamp) co
     if (stamp.bare_epoch() < transaction.epoch) return AppendOutcome::kProducerFenced;
     const bool is_in = transaction.accepts_batch(place_.topic, stamp.bare_epoch());
     return is_in ? AppendOutcome::kAppended : AppendOutcome::kNotInTransaction;
+}
+
+void ClusterPartition::request_addition(Append& append) {
+    const ProducerStamp& stamp = append.batch.producer;
+    if (!append.adds_partition || append.addition != nullptr || !stamp.is_transactional() ||
+        !core_.has_transaction_version_2() ||
+        check_transaction(stamp) != AppendOutcome::kNotInTransaction)
+        return;
+    append.addition = std::make_shared<std::optional<AppendResult>>();
+    core_.implicit_adds->request(
+        stamp, place_.topic,
+        [self = kept(), addition = append.addition](const AppendResult& result) {
+            *addition = result;
+            self->release();
+        });
+}
+
+bool ClusterPartition::await_addition(Append& append) {
+    request_addition(append);
+    if (append.addition == nullptr ||
+        check_transaction(append.batch.producer) == AppendOutcome::kAppended)
+        return true;
+    const std::optional<AppendResult> result = *append.addition;
+    if (result && result->outcome == AppendOutcome::kAppended) return true;
+    if (!result) {
+        hold_back(std::move(append));
+        return false;
+    }
+    answer(append, *result);
+    // The producer will send the batch again, and its later batches must not overtake it.
+    if (!result->status) refuse_held(result->status.error());
+    return false;
 }
 
 // The coordinator may have answered the client before this node has heard of it.

@@ -38,10 +38,10 @@ public:
     std::int32_t client_epoch() const override { return epoch; }
     bool is_led_here() const override { return true; }
 
-    void append_kept(Bytes batch, const KeepBytes& /*keep*/, Acks acks,
+    void append_kept(Bytes batch, const KeepBytes& /*keep*/, AppendOptions options,
                      AppendCallback done) override {
         AppendResult result = check(batch);
-        last_acks = acks;
+        last_acks = options.acks;
         if (!hold_appends) return finish(result, done);
         held_.emplace_back([this, result, done] { finish(result, done); });
     }

@@ -5,6 +5,7 @@
 
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/topics/topic_names.h"
+#include "walrus/broker/transactions/implicit_adds.h"
 #include "walrus/records/batch_check.h"
 
 namespace walrus::broker {
@@ -211,6 +212,11 @@ void ClusterRecords::answer(const MarkCall& call, const std::function<void(std::
     ClusterPartition* partition = find_partition_(call.topic);
     if (partition == nullptr) return answered_by(done)({.status = no_topic("of a transaction")});
     partition->end_transaction(call.producer, call.decided, answered_by(done));
+}
+
+void ClusterRecords::answer(const AddPartitionsCall& call,
+                            const std::function<void(std::string)>& done) {
+    core_.implicit_adds->serve(call, answered_by(done));
 }
 
 void ClusterRecords::answer(const GetCall& call, const std::function<void(std::string)>& done) {

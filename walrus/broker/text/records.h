@@ -55,6 +55,7 @@ private:
     void answer(const AppendCall& call, const std::function<void(std::string)>& done);
     void answer(const GetCall& call, const std::function<void(std::string)>& done);
     void answer(const ReadCall& call, const std::function<void(std::string)>& done);
+    void answer(const AddPartitionsCall& call, const std::function<void(std::string)>& done);
     void answer(const MarkCall& call, const std::function<void(std::string)>& done);
 
     Core& core_;

@@ -121,6 +121,41 @@ ErrorCode Transaction::end(const Transactor& who, bool commits) {
     return is_so ? ErrorCode::kNone : ErrorCode::kInvalidTxnState;
 }
 
+ErrorCode Transaction::end_epoch(const Transactor& who, bool commits) {
+    using enum TransactionState;
+    const TransactionState decided = commits ? kCommitting : kAborting;
+    if (speaks_as(who, asked_as, asked_with) && state != kEmpty) {
+        const bool is_retry = state == decided || state == (commits ? kCommitted : kAborted);
+        if (is_retry) return ErrorCode::kNone;
+        return commits ? ErrorCode::kProducerFenced : ErrorCode::kInvalidTxnState;
+    }
+    if (const ErrorCode error = check(who); error != ErrorCode::kNone) return error;
+    if (is_decided()) return ErrorCode::kConcurrentTransactions;
+    if (commits && state != kOngoing) return ErrorCode::kInvalidTxnState;
+    state = decided;
+    bump_epoch();
+    return ErrorCode::kNone;
+}
+
+ErrorCode Transaction::renew(const Transactor& who, cluster::ProducerId fresh) {
+    if (!speaks_as(who, asked_as, asked_with)) return ErrorCode::kProducerFenced;
+    if (epoch > kLastEpoch) {
+        producer = fresh;
+        epoch = 0;
+    }
+    return ErrorCode::kNone;
+}
+
+void Transaction::bump_epoch() {
+    asked_as = producer;
+    asked_with = epoch++;
+}
+
+void Transaction::time_out() {
+    state = TransactionState::kAborting;
+    bump_epoch();
+}
+
 void Transaction::fence() {
     state = TransactionState::kAborting;
     ++epoch;

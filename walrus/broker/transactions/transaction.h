@@ -72,6 +72,13 @@ struct Transaction {
     ErrorCode add(const Transactor& who, const Participants& more, std::uint64_t wall_ms);
     ErrorCode add_offsets(const Transactor& who, const std::vector<cluster::CursorCommit>& more);
     ErrorCode end(const Transactor& who, bool commits);
+    // Like end(), but also bumps the epoch, so that no delayed request reaches the next
+    // transaction. An abort succeeds even if no transaction is open.
+    ErrorCode end_epoch(const Transactor& who, bool commits);
+    // Replaces a producer id whose last epoch `who` has ended with end_epoch().
+    ErrorCode renew(const Transactor& who, cluster::ProducerId fresh);
+    // Like fence(), but the producer can continue after it has aborted with end_epoch().
+    void time_out();
     // Aborts what is ongoing, and its producer cannot go on.
     void fence();
     // Every partition has its marker.  Returns the offsets that count from now on.
@@ -81,6 +88,8 @@ struct Transaction {
 
 private:
     ErrorCode check(const Transactor& who) const;
+    // Moves to the next epoch, which the producer of the current epoch may claim.
+    void bump_epoch();
 };
 
 std::string encode(const Transaction& transaction);

@@ -93,7 +93,8 @@ void TransactionCoordinator::add_participants(const Transactor& who, Participant
 }
 
 void TransactionCoordinator::add_offsets(const Transactor& who, const std::string& group,
-                                         const std::vector<OffsetCommit>& offsets, Done done) {
+                                         const std::vector<OffsetCommit>& offsets, Done done,
+                                         bool adds_group) {
     if (group.empty() || group.size() > cluster::kMaxNameBytes)
         return done(ErrorCode::kInvalidGroupId, {});
     std::vector<cluster::CursorCommit> commits;
@@ -109,10 +110,17 @@ void TransactionCoordinator::add_offsets(const Transactor& who, const std::strin
                            .note = note_of(committed)});
         keys.emplace_back(group, topic->id);
     }
-    auto rule = [this, who, commits = std::move(commits)](Transaction& transaction,
-                                                          cluster::ProducerId) mutable {
+    auto rule = [this, who, group, adds_group, commits = std::move(commits)](
+                    Transaction& transaction, cluster::ProducerId) mutable {
         for (cluster::CursorCommit& commit : commits)
             commit.generation = core_.state().applied_index();
+        if (adds_group) {
+            const Participants more{
+                .groups = {group},
+                .records_groups = core_.state().cluster_version() >= cluster::kClusterVersion2};
+            const ErrorCode error = transaction.add(who, more, core_.loop.wall_ms());
+            if (error != ErrorCode::kNone) return error;
+        }
         return transaction.add_offsets(who, commits);
     };
     submit(who.name,
@@ -124,6 +132,41 @@ void TransactionCoordinator::end(const Transactor& who, bool commits, Done done)
         return transaction.end(who, commits);
     };
     submit(who.name, {.rule = rule, .done = std::move(done), .commits = commits});
+}
+
+bool TransactionCoordinator::has_transaction_version_2() const {
+    return core_.has_transaction_version_2();
+}
+
+void TransactionCoordinator::end_epoch(const Transactor& who, bool commits, Done done) {
+    const auto rule = [who, commits](Transaction& transaction, cluster::ProducerId) {
+        return transaction.end_epoch(who, commits);
+    };
+    auto on_ended = [this, who, done = std::move(done)](ErrorCode error, const Transactor& next) {
+        // The coordinator changed after the decision.  The retry gets the new epoch.
+        if (error == ErrorCode::kNone && next.producer < 0)
+            return done(ErrorCode::kNotCoordinator, {});
+        if (next.epoch <= Transaction::kLastEpoch) return done(error, next);
+        const auto renew = [who](Transaction& transaction, cluster::ProducerId fresh) {
+            return transaction.renew(who, fresh);
+        };
+        submit(who.name, {.rule = renew, .done = done, .takes_producer = true});
+    };
+    submit(who.name, {.rule = rule, .done = std::move(on_ended), .commits = commits});
+}
+
+void TransactionCoordinator::add_for_producer(cluster::ProducerId producer, std::uint16_t epoch,
+                                              std::vector<cluster::TopicId> partitions, Done done) {
+    if (!is_coordinator() || stage_ == Stage::kLoading) return done(ErrorCode::kNotCoordinator, {});
+    const auto id = static_cast<std::int64_t>(producer);
+    const Transactor who{std::string(name_of(id)), id, static_cast<std::int16_t>(epoch)};
+    if (!who.name.empty())
+        return add_participants(who, {.partitions = std::move(partitions)}, std::move(done));
+    // A coordinator that has been replaced does not know the newer producers.
+    core_.member->read_barrier([this, id, done = std::move(done)](const Status& status) {
+        const bool is_unknown = status && is_coordinator() && name_of(id).empty();
+        done(is_unknown ? ErrorCode::kInvalidProducerIdMapping : ErrorCode::kNotCoordinator, {});
+    });
 }
 
 void TransactionCoordinator::hold_commits(std::optional<std::uint64_t> hold_ms, Stamped done) {
@@ -574,7 +617,7 @@ void TransactionCoordinator::check_timeouts(const std::string& name) {
                 fmt::format("aborting the transaction of transactional id '{}' (producer id {}): "
                             "it has been open for longer than its transaction.timeout.ms of {}",
                             name, transaction.producer, transaction.timeout_ms));
-        transaction.fence();
+        has_transaction_version_2() ? transaction.time_out() : transaction.fence();
         return ErrorCode::kNone;
     };
     submit(name, {.rule = rule});

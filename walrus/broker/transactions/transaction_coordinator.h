@@ -46,11 +46,21 @@ public:
     // Begins a transaction unless one is open, and allows it to commit offsets of this group.
     void add_group(const Transactor& who, const std::string& group, Done done);
     // Adds offsets that take effect when the open transaction commits.  kInvalidTxnState: no
-    // transaction is open, or the group was not added to it.
+    // transaction is open, or the group was not added to it.  `adds_group` does add_group() first.
     void add_offsets(const Transactor& who, const std::string& group,
-                     const std::vector<OffsetCommit>& offsets, Done done);
+                     const std::vector<OffsetCommit>& offsets, Done done, bool adds_group = false);
     // Commits or aborts the open transaction.
     void end(const Transactor& who, bool commits, Done done);
+
+    // --- transaction.version 2 (KIP-890) ---
+
+    // Returns true if every broker adds partitions to transactions on behalf of producers.
+    bool has_transaction_version_2() const;
+    // Like end(), but `done` receives a new producer epoch for the next transaction.
+    void end_epoch(const Transactor& who, bool commits, Done done);
+    // Like add(), for a broker that has received a producer's first batches for these partitions.
+    void add_for_producer(cluster::ProducerId producer, std::uint16_t epoch,
+                          std::vector<cluster::TopicId> partitions, Done done);
 
     // --- the offset store ---
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/node/kafka/caught_up.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/waiting_answer.h"
@@ -229,9 +230,15 @@ Coordinator find_coordinator(const broker::ClusterDescription& cluster, const As
 
 }  // namespace
 
-void handle(const Context&, ApiVersionsRequest, Call call) {
-    call.answer(ApiVersionsResponse{.api_keys = all_versions(),
-                                    .features = {{"metadata.version", kMetadataVersionLevel}}});
+void handle(const Context& context, ApiVersionsRequest, Call call) {
+    ApiVersionsResponse response{.api_keys = all_versions(),
+                                 .features = {{"metadata.version", kMetadataVersionLevel}}};
+    const broker::TransactionCoordinator* const transactions = context.broker.transactions();
+    if (transactions != nullptr && transactions->has_transaction_version_2()) {
+        response.features.push_back({"transaction.version", 2});
+        response.features_epoch = 1;
+    }
+    call.answer(response);
 }
 
 void answer_unsupported_api_versions(Call call) {

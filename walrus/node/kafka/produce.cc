@@ -18,7 +18,8 @@ constexpr std::uint64_t kClockMs = 500;
 // A request with more partitions than the first number is appended in steps of the second.
 constexpr std::size_t kAppendsInOneStep = 1000;
 constexpr std::size_t kAppendsPerStep = 250;
-constexpr std::int16_t kFirstProduceVersion = 3;  // Of record batches as we store them.
+constexpr std::int16_t kFirstProduceVersion = 3;              // Of record batches as we store them.
+constexpr std::int16_t kFirstVersionThatAddsPartitions = 12;  // KIP-890
 
 enum : std::int16_t { kAcksAll = -1, kAcksNone = 0, kAcksLeader = 1 };
 
@@ -243,7 +244,9 @@ void Produces::append(Append& append, const ProducePartition& asked,
         return append.batch_owner != nullptr ? append.batch_owner
                                              : append.pending->call.slot.keep(batch);
     };
-    partition->append_kept(*asked.records, keep, acks, {&Produces::on_append, &append});
+    partition->append_kept(*asked.records, keep,
+                           {acks, pending.call.version >= kFirstVersionThatAddsPartitions},
+                           {&Produces::on_append, &append});
 }
 
 void Produces::note_error(const Append& append, ErrorCode error) {

@@ -15,6 +15,9 @@ using namespace protocol::kafka;
 
 namespace {
 
+// From this version on, EndTxn and TxnOffsetCommit follow transaction.version 2 (KIP-890).
+constexpr std::int16_t kFirstVersionOfKip890 = 5;
+
 broker::Transactor transactor(const auto& request) {
     return {request.transactional_id, request.producer_id, request.producer_epoch};
 }
@@ -343,6 +346,7 @@ void handle(const Context& context, TxnOffsetCommitRequest request, Call call) {
     ErrorCode refusal = check_group_transactor(context, call.asker, request);
     const broker::MemberIdentity member = identity(request);
     if (refusal == ErrorCode::kNone) refusal = context.groups.check_transactional_commit(member);
+    const bool adds_group = call.version >= kFirstVersionOfKip890;
     const auto answer = make_waiting_answer<TxnOffsetCommitResponse>(std::move(call));
     const auto offsets =
         check_offsets(context, answer->asker(), refusal, request.topics, answer->response.topics);
@@ -353,12 +357,20 @@ void handle(const Context& context, TxnOffsetCommitRequest request, Call call) {
             if (error == ErrorCode::kConcurrentTransactions)
                 error = ErrorCode::kCoordinatorLoadInProgress;
             set_errors(answer->response.topics, in_words_of(false, error));
-        });
+        },
+        adds_group);
 }
 
 void handle(const Context& context, EndTxnRequest request, Call call) {
     const ErrorCode refusal = check_transactor(context, call.asker, request.transactional_id);
     if (refusal != ErrorCode::kNone) return call.answer(EndTxnResponse{.error = refusal});
+    if (call.version >= kFirstVersionOfKip890)
+        return context.broker.transactions()->end_epoch(
+            transactor(request), request.commits,
+            [call = share(std::move(call))](ErrorCode error, const broker::Transactor& next) {
+                call->answer(EndTxnResponse{
+                    .error = error, .producer_id = next.producer, .producer_epoch = next.epoch});
+            });
     context.broker.transactions()->end(transactor(request), request.commits,
                                        answer_with_error<EndTxnResponse>(std::move(call)));
 }

@@ -41,6 +41,7 @@ struct ApiVersionsResponse {
     std::vector<ApiVersionRange> api_keys = {};
     std::int32_t throttle_time_ms = 0;
     std::vector<FeatureLevel> features = {};  // Written from version 3 on, and never read.
+    std::int64_t features_epoch = 0;  // Clients use the features of the broker with the highest.
 
     static void fields(auto& io, auto& m) {
         io(m.error, m.api_keys);
@@ -49,9 +50,9 @@ struct ApiVersionsResponse {
     void write_tags(Writer& out) const {
         if (features.empty()) return out.tags();
         out.uvarint(3);
-        out.tagged(0, features);         // SupportedFeatures
-        out.tagged(1, std::int64_t{0});  // FinalizedFeaturesEpoch
-        out.tagged(2, features);         // FinalizedFeatures
+        out.tagged(0, features);        // SupportedFeatures
+        out.tagged(1, features_epoch);  // FinalizedFeaturesEpoch
+        out.tagged(2, features);        // FinalizedFeatures
     }
 };
 

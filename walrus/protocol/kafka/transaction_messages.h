@@ -87,8 +87,13 @@ struct EndTxnResponse {
     static constexpr ApiKey kKey = ApiKey::kEndTxn;
     std::int32_t throttle_time_ms = 0;
     ErrorCode error = ErrorCode::kNone;
+    std::int64_t producer_id = -1;  // For the next transaction.
+    std::int16_t producer_epoch = -1;
 
-    static void fields(auto& io, auto& m) { io(m.throttle_time_ms, m.error); }
+    static void fields(auto& io, auto& m) {
+        io(m.throttle_time_ms, m.error);
+        if (io.version() >= 5) io(m.producer_id, m.producer_epoch);
+    }
 };
 
 struct TxnMarker {

@@ -11,7 +11,7 @@ namespace {
 using broker::AppendResult;
 
 void serve_produce(BrokerHost& host, const broker::TopicPartition& place, const std::string& batch,
-                   const Respond<AppendResult>& respond) {
+                   bool adds_partition, const Respond<AppendResult>& respond) {
     broker::Partition* const partition = host.broker().find(place.topic, place.partition);
     if (partition == nullptr) return respond({.status = broker::no_topic(place.topic)});
     // The broker calls back exactly once, at the latest when it is closed.
@@ -20,8 +20,9 @@ void serve_produce(BrokerHost& host, const broker::TopicPartition& place, const 
             static_cast<Respond<AppendResult>*>(context));
         (*owned)(result);
     };
-    partition->append(as_bytes(batch), broker::Acks::kAll,
-                      {on_result, std::make_unique<Respond<AppendResult>>(respond).release()});
+    partition->append_kept(as_bytes(batch), [](Bytes) { return nullptr; },
+                           {.adds_partition = adds_partition},
+                           {on_result, std::make_unique<Respond<AppendResult>>(respond).release()});
 }
 
 }  // namespace
@@ -58,8 +59,9 @@ void PartitionWriter::send_window() {
     in_flight_ = std::min(queue_.size(), is_known_ ? kMaxInFlight : 1);
     for (std::size_t i = 0; i < in_flight_; ++i) {
         connection_.request<AppendResult>(
-            [this, bytes = queue_[i].bytes](BrokerHost& host, const auto& respond) {
-                serve_produce(host, partition_, bytes, respond);
+            [this, bytes = queue_[i].bytes, adds = adds_partition_](BrokerHost& host,
+                                                                    const auto& respond) {
+                serve_produce(host, partition_, bytes, adds, respond);
             },
             [this, i](std::optional<AppendResult> result) {
                 queue_[i].result = std::move(result);

@@ -31,6 +31,8 @@ public:
 
     // Continues as this producer from sequence number 0.  Requires is_idle().
     void set_producer(std::int64_t id, std::int16_t epoch, bool is_transactional);
+    // Makes batches add the partition to their transaction, as with transaction.version 2.
+    void add_partition_implicitly() { adds_partition_ = true; }
     void write(const std::vector<SimRecord>& records, Done done);
     bool is_idle() const { return queue_.empty(); }
     std::size_t queued() const { return queue_.size(); }
@@ -53,6 +55,7 @@ private:
     records::BatchProducer producer_;
     std::deque<QueuedBatch> queue_;
     std::size_t in_flight_ = 0;
+    bool adds_partition_ = false;
     bool is_sending_ = false;  // A window is in flight, or a retry is scheduled.
     bool is_known_ = false;    // The partition has acknowledged a batch of this producer.
 };

@@ -17,12 +17,19 @@ TransactionalProducer::TransactionalProducer(BrokerCluster& cluster, Transaction
         coordinator.init(who, kTransactionTimeoutMs, done);
     };
     send({"InitProducerId", init, [this](const Response& response) {
-              who_ = response.who;
-              checker_.on_initialized(who_);
-              for (PartitionWriter& writer : writers_)
-                  writer.set_producer(who_.producer, who_.epoch, true);
+              uses_version_2_ = response.has_version_2 && context_.one_in(2);
+              adopt(response.who);
               think(&TransactionalProducer::begin);
           }});
+}
+
+void TransactionalProducer::adopt(const broker::Transactor& who) {
+    who_ = who;
+    checker_.on_initialized(who_);
+    for (PartitionWriter& writer : writers_) {
+        writer.set_producer(who_.producer, who_.epoch, true);
+        if (uses_version_2_) writer.add_partition_implicitly();
+    }
 }
 
 bool TransactionalProducer::is_idle() const {
@@ -39,8 +46,10 @@ void TransactionalProducer::send(const Request& request) {
             if (const ErrorCode error = host.groups().refusal(); error != ErrorCode::kNone)
                 return respond({error});
             operation(*host.broker().transactions(),
-                      [respond](ErrorCode error, const broker::Transactor& who) {
-                          respond({error, who});
+                      [respond,
+                       has_version_2 = host.broker().transactions()->has_transaction_version_2()](
+                          ErrorCode error, const broker::Transactor& who) {
+                          respond({error, who, has_version_2});
                       });
         },
         [this, request, was_fenced](const std::optional<Response>& response) {
@@ -92,6 +101,7 @@ void TransactionalProducer::begin() {
         added_.push_back(i);
         places.push_back(partitions_[i].partition());
     }
+    if (uses_version_2_) return produce();
     const auto add = [who = who_, places](Coordinator& coordinator, const Coordinator::Done& done) {
         coordinator.add(who, places, done);
     };
@@ -143,25 +153,30 @@ void TransactionalProducer::add_offsets() {
     const auto add_group = [who = who_](Coordinator& coordinator, const Coordinator::Done& done) {
         coordinator.add_group(who, who.name, done);
     };
-    const auto commit = [who = who_, offsets](Coordinator& coordinator,
-                                              const Coordinator::Done& done) {
-        coordinator.add_offsets(who, who.name, offsets, done);
+    const auto commit = [who = who_, offsets, adds_group = uses_version_2_](
+                            Coordinator& coordinator, const Coordinator::Done& done) {
+        coordinator.add_offsets(who, who.name, offsets, done, adds_group);
     };
     const auto on_added = [this](const Response&) {
         checker_.on_offsets_added(transaction_);
         think(&TransactionalProducer::end);
     };
+    if (uses_version_2_) return send({"TxnOffsetCommit", commit, on_added});
     send({"AddOffsetsToTxn", add_group, [this, commit, on_added](const Response&) {
               send({"TxnOffsetCommit", commit, on_added});
           }});
 }
 
 void TransactionalProducer::end() {
-    const auto end_transaction = [who = who_, commits = will_commit_](
+    const auto end_transaction = [who = who_, commits = will_commit_, bumps = uses_version_2_](
                                      Coordinator& coordinator, const Coordinator::Done& done) {
-        coordinator.end(who, commits, done);
+        bumps ? coordinator.end_epoch(who, commits, done) : coordinator.end(who, commits, done);
     };
-    const auto on_ended = [this](const Response&) {
+    const auto on_ended = [this](const Response& response) {
+        if (uses_version_2_) {
+            context_.count("epochs bumped by EndTxn");
+            adopt(response.who);
+        }
         if (will_commit_) transaction_->is_committed = true;
         context_.count(will_commit_ ? "transactions committed" : "transactions aborted");
         checker_.check_offsets();

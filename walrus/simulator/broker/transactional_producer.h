@@ -33,6 +33,7 @@ private:
     struct Response {
         ErrorCode error = ErrorCode::kNone;
         broker::Transactor who = {};
+        bool has_version_2 = false;
     };
     struct Request {
         std::string_view name;
@@ -47,6 +48,9 @@ private:
     void on_response(const Request& request, const Response& response, bool was_fenced);
     // Runs `step` after a short pause, or sometimes after one that exceeds the transaction timeout.
     void think(void (TransactionalProducer::*step)());
+
+    // Continues under a new producer id or epoch.
+    void adopt(const broker::Transactor& who);
 
     // The steps of a transaction, in order.
     void begin();
@@ -63,6 +67,7 @@ private:
     broker::Transactor who_;
     std::shared_ptr<TransactionOutcome> transaction_;
     std::vector<std::size_t> added_;  // The partitions of the transaction.
+    bool uses_version_2_ = false;     // Of the transaction protocol (KIP-890).
     bool will_commit_ = false;
     std::size_t unacknowledged_ = 0;  // Batches.
     bool is_waiting_ = false;         // For the coordinator.
