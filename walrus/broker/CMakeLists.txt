@@ -36,7 +36,8 @@ walrus_room(broker
           partition/waiting_room.cc worker_pool.cc groups/offsets_feed.cc partition/tail_cache.cc
           partition/fetch_gaps.cc partition/record_validation.cc partition/replica_status.cc
           partition/partition_follower.cc partition/replica_selector.cc
-          transactions/implicit_adds.cc
+          transactions/implicit_adds.cc groups/migration/classic_members.cc
+          groups/migration/consumer_protocol.cc groups/migration/protocol_change.cc
           groups/consumer_group_host.cc groups/group_world.cc groups/offset_expiry.cc
           groups/offset_writer.cc groups/topic_lists.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net

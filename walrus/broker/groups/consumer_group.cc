@@ -45,9 +45,8 @@ ConsumerAnswer ConsumerGroup::heartbeat(const ConsumerHeartbeat& beat, const Top
         refresh_topics(member, has_other_topics || beat.topics || beat.pattern, view, now_ms);
     if (has_other_assignor || has_other_topics || have_topics_changed || member.epoch == 0) {
         rebalance();
-    } else if (assignment_.advance()) {
-        ++epoch_;
-        changes_.group = true;
+    } else {
+        advance_assignment();
     }
     const bool has_other_partitions = reconcile(beat, now_ms);
     next_expiry_ms_ = std::min(next_expiry_ms_, deadline_ms(*entry) + 1);
@@ -70,7 +69,9 @@ const std::string* ConsumerGroup::static_member(
 ErrorCode ConsumerGroup::admit(const MemberIdentity& who) {
     const std::string* const holder = static_member(who.instance_id);
     if (holder != nullptr && *holder != who.member_id) {
-        if (!members_.at(*holder).is_away || members_.contains(who.member_id))
+        // A static member of the classic protocol stops without leaving.
+        const bool is_replaceable = members_.at(*holder).is_away || members_.at(*holder).classic;
+        if (!is_replaceable || members_.contains(who.member_id))
             return ErrorCode::kUnreleasedInstanceId;
         times_.erase(*holder);
         changes_.members.insert(*holder);
@@ -83,6 +84,8 @@ ErrorCode ConsumerGroup::admit(const MemberIdentity& who) {
     member.instance_id = who.instance_id;
     if (who.instance_id) static_members_[*who.instance_id] = who.member_id;
     member.is_away = false;
+    member.classic.reset();
+    times_[who.member_id].sync_due_ms.reset();
     release_partitions(member);
     if (member.subscription != nullptr)
         assignment_.subscribe(who.member_id, member, member.subscription);
@@ -220,6 +223,12 @@ void ConsumerGroup::rebalance() {
     changes_.group = true;
 }
 
+void ConsumerGroup::advance_assignment() {
+    if (!assignment_.advance()) return;
+    ++epoch_;
+    changes_.group = true;
+}
+
 void ConsumerGroup::restart_assignment() {
     const auto votes = [&](std::string_view name) {
         return std::ranges::count_if(
@@ -245,7 +254,10 @@ void ConsumerGroup::remove_member(Consumers::iterator member) {
 
 std::uint64_t ConsumerGroup::deadline_ms(const Consumers::value_type& member) const {
     const Times& times = times_.at(member.first);
-    const std::uint64_t session_end_ms = times.heard_ms + session_ms_;
+    const auto& classic = member.second.classic;
+    const std::uint64_t session_end_ms =
+        std::min(times.heard_ms + (classic ? classic->session_timeout_ms : session_ms_),
+                 times.sync_due_ms.value_or(UINT64_MAX));
     if (member.second.revoking.empty()) return session_end_ms;
     return std::min(session_end_ms, times.revoking_since_ms + member.second.rebalance_timeout_ms);
 }
@@ -276,7 +288,8 @@ ErrorCode ConsumerGroup::check_commit(const MemberIdentity& who) const {
     if (found == members_.end()) return ErrorCode::kUnknownMemberId;
     const bool is_present =
         !found->second.is_away && std::cmp_equal(who.generation, found->second.epoch);
-    return is_present ? ErrorCode::kNone : ErrorCode::kStaleMemberEpoch;
+    if (is_present) return ErrorCode::kNone;
+    return found->second.classic ? ErrorCode::kIllegalGeneration : ErrorCode::kStaleMemberEpoch;
 }
 
 GroupState ConsumerGroup::state() const {

@@ -92,11 +92,13 @@ public:
     static std::optional<ConsumerGroup> restore(std::string_view image, std::uint64_t now_ms);
 
 private:
+    friend class ClassicMembers;
     friend struct StoredConsumerGroup;
 
     struct Times {
         std::uint64_t heard_ms = 0;
         std::uint64_t revoking_since_ms = 0;
+        std::optional<std::uint64_t> sync_due_ms = {};  // Set while a classic member rejoins.
     };
     // A pattern's last match, as the subscription of a member that has used the result.
     struct Match {
@@ -128,6 +130,8 @@ private:
     // Begins a new epoch, and does the first slice of its assignment.
     void rebalance();
     void restart_assignment();
+    // Does the next slice of the assignment, and begins a new epoch if that changes a target.
+    void advance_assignment();
     // Frees the member's assigned and revoking partitions for other members.
     void release_partitions(Consumer& member);
     void remove_member(Consumers::iterator member);

@@ -12,6 +12,7 @@
 
 #include "walrus/broker/groups/consumer_group.h"
 #include "walrus/broker/groups/group_world.h"
+#include "walrus/broker/groups/migration/classic_members.h"
 
 namespace walrus::broker {
 
@@ -34,10 +35,12 @@ public:
     // Removes the members that have timed out.  Also records the current time in an empty group
     // that does not know when it became empty.
     void expire_members();
-
-private:
+    // What a member learns through this view must not be sent before persist() has succeeded.
+    ClassicMembers classic_members() { return {group_, world_.loop.now_ms()}; }
     // Writes what has changed, and calls `done` when all changes so far are durable.
     void persist(StatusCallback done);
+
+private:
     void on_persisted(const Status& status);
     // Updates the timer and whether the group is idle.
     void update_schedule();

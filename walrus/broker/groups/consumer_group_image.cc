@@ -68,6 +68,16 @@ void fields(Io& io, wire::Like<Io, Subscription>& v) {
     io(v.topics, v.pattern, v.matched);
 }
 
+template <class Io>
+void fields(Io& io, wire::Like<Io, GroupProtocol>& v) {
+    io(v.name, v.metadata);
+}
+
+template <class Io>
+void fields(Io& io, wire::Like<Io, ClassicMembership>& v) {
+    io(v.session_timeout_ms, v.protocols);
+}
+
 // The decoded content of an image of either format.
 struct StoredConsumerGroup {
     struct Member {
@@ -97,6 +107,7 @@ struct StoredConsumerGroup {
         common_fields(body, member);
         body(member.subscription->number, member.assignor,
              member.is_away ? member.target : kNoTarget, member.assigned, member.revoking);
+        if (member.classic) body(*member.classic);
         writer(ConsumerRecord::kMember, id, bytes);
     }
 
@@ -144,6 +155,7 @@ struct StoredConsumerGroup {
         common_fields(body, consumer);
         body(member.subscription, consumer.assignor, consumer.target, consumer.assigned,
              consumer.revoking);
+        if (body.ok() && !body.done()) body(consumer.classic.emplace(ClassicMembership{}));
         return body.done();
     }
 

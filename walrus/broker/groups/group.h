@@ -41,6 +41,9 @@ public:
     ErrorCode leave(const std::string& member_id, const std::optional<std::string>& instance_id);
     // May it commit offsets?  That it speaks counts as a heartbeat.
     ErrorCode check_commit(const MemberIdentity& who);
+    // Asks all members to rejoin.
+    void prepare_rebalance();
+    GroupImage image() const;
     GroupDescription describe() const;
     // Adds the topics that the members subscribe to.  Returns false if that is not known for all
     // members, because they are not consumers or their metadata is malformed.
@@ -89,7 +92,6 @@ private:
     JoinAnswer joined(const std::string& id) const;
 
     // --- rebalancing ---
-    void prepare_rebalance();
     void on_initial_delay();
     void complete_join_if_all_are_here();
     void complete_join();
@@ -102,7 +104,6 @@ private:
     // Returns the member's entry for the group's protocol, or an empty one.
     const GroupProtocol& protocol_of(const Member& member) const;
     void become_stable();
-    GroupImage image() const;
     void keep(std::function<void()> then);
     void keep_generation();
     // Persists the image, or deletes the persisted metadata if there is no image.

@@ -171,11 +171,14 @@ ErrorCode GroupCoordinator::check(const JoinRequest& request) {
     return ErrorCode::kNone;
 }
 
-void GroupCoordinator::join(JoinRequest request, JoinCallback done) {
+void GroupCoordinator::join(JoinRequest request, JoinCallback done, const TopicView& view) {
     ErrorCode error = refusal();
     if (error == ErrorCode::kNone) error = check(request);
-    if (error == ErrorCode::kNone && !close_consumer_group(request.group))
+    if (error == ErrorCode::kNone && !close_consumer_group(request.group)) {
+        if (offsets_.features().has_mixed_groups && view.shape)
+            return join_mixed_group(request, view, std::move(done));
         error = ErrorCode::kInconsistentGroupProtocol;
+    }
     if (error != ErrorCode::kNone) return done({.error = error, .member_id = request.member_id});
     // find() would load the consumer group again that has just been closed.
     const auto loaded = groups_.find(request.group);
@@ -196,6 +199,8 @@ void GroupCoordinator::join(JoinRequest request, JoinCallback done) {
 
 void GroupCoordinator::sync(SyncRequest request, SyncCallback done) {
     if (const ErrorCode error = refusal(); error != ErrorCode::kNone) return done({.error = error});
+    if (consumer_group(request.member.group) != nullptr)
+        return sync_mixed_group(request.member, std::move(done));
     Group* group = find(request.member.group);
     if (group == nullptr) return done({.error = ErrorCode::kUnknownMemberId});
     for (const auto& [member, assignment] : request.assignments)
@@ -206,6 +211,7 @@ void GroupCoordinator::sync(SyncRequest request, SyncCallback done) {
 
 ErrorCode GroupCoordinator::heartbeat(const MemberIdentity& who) {
     if (const ErrorCode error = refusal(); error != ErrorCode::kNone) return error;
+    if (consumer_group(who.group) != nullptr) return heartbeat_in_mixed_group(who);
     Group* group = find(who.group);
     return group == nullptr ? ErrorCode::kUnknownMemberId : group->heartbeat(who);
 }

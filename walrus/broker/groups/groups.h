@@ -45,10 +45,12 @@ public:
     // Forgets what is not kept, as a restart would: this node begins or ends to coordinate.
     void forget_members();
 
-    void join(JoinRequest request, JoinCallback done);
+    // `view` is needed only to join a group that has members of the consumer protocol.
+    void join(JoinRequest request, JoinCallback done, const TopicView& view = {});
     void sync(SyncRequest request, SyncCallback done);
     ErrorCode heartbeat(const MemberIdentity& who);
-    // All that members of a ConsumerGroup say.  kGroupIdNotFound: it has members of the other kind.
+    // All that members of a ConsumerGroup say.  kGroupIdNotFound: the group has classic members
+    // that cannot be mixed with them.
     void heartbeat(ConsumerHeartbeat beat, const TopicView& view,
                    std::function<void(const ConsumerAnswer&)> done);
     // Null: there is none of that kind.  Valid until the next call.
@@ -105,7 +107,14 @@ private:
     void limit_idle_groups();
     // Frees one slice of retired groups, and schedules the next.
     void free_retired();
-    ErrorCode open_consumer_group(const MemberIdentity& who);
+    ErrorCode open_consumer_group(const MemberIdentity& who, const TopicView& view);
+    // Turns a classic group with members into a ConsumerGroup.
+    ErrorCode upgrade_group(const std::string& name, const TopicView& view);
+    // These serve a classic member of a loaded ConsumerGroup.  The heartbeat turns the group into a
+    // classic group again after the last member of the consumer protocol has left.
+    void join_mixed_group(const JoinRequest& request, const TopicView& view, JoinCallback done);
+    void sync_mixed_group(const MemberIdentity& who, SyncCallback done);
+    ErrorCode heartbeat_in_mixed_group(const MemberIdentity& who);
     // False: a ConsumerGroup with members has the name.
     bool close_consumer_group(std::string_view name);
     ErrorCode check_commit(const MemberIdentity& who);

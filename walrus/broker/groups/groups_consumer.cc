@@ -1,5 +1,5 @@
 // What a GroupCoordinator does for ConsumerGroups.  A name is of one kind of group at a time, and
-// changes that when it has no members.
+// changes that when it has no members, or through migration/protocol_change.cc.
 #include <algorithm>
 
 #include "walrus/broker/groups/consumer_group_host.h"
@@ -35,7 +35,7 @@ const ConsumerGroup* GroupCoordinator::consumer_group(std::string_view name) {
     return &found->second->group();
 }
 
-ErrorCode GroupCoordinator::open_consumer_group(const MemberIdentity& who) {
+ErrorCode GroupCoordinator::open_consumer_group(const MemberIdentity& who, const TopicView& view) {
     const bool joins = who.generation == ConsumerHeartbeat::kJoins;
     const ConsumerGroup* const group = consumer_group(who.group);
     if (!joins) return group == nullptr ? ErrorCode::kUnknownMemberId : ErrorCode::kNone;
@@ -49,7 +49,7 @@ ErrorCode GroupCoordinator::open_consumer_group(const MemberIdentity& who) {
         return ErrorCode::kGroupMaxSizeReached;
     }
     if (const Group* classic = find(who.group); classic != nullptr && !classic->unused())
-        return ErrorCode::kGroupIdNotFound;
+        return upgrade_group(who.group, view);
     if (!admit_group(who.group)) return ErrorCode::kCoordinatorNotAvailable;
     if (group != nullptr) return ErrorCode::kNone;
     unload(who.group);
@@ -71,13 +71,14 @@ void GroupCoordinator::heartbeat(ConsumerHeartbeat beat, const TopicView& view,
                                  std::function<void(const ConsumerAnswer&)> done) {
     ErrorCode error = refusal();
     if (error == ErrorCode::kNone) error = check(beat);
-    if (error == ErrorCode::kNone) error = open_consumer_group(beat.who);
+    if (error == ErrorCode::kNone) error = open_consumer_group(beat.who, view);
     if (error != ErrorCode::kNone) return done({error});
     if (beat.who.member_id.empty())
         beat.who.member_id = "member-" + std::to_string(world_->random.next());
     // The response may lead to a request that unloads the group.
     const std::shared_ptr<ConsumerGroupHost> host = consumer_groups_.at(beat.who.group);
     host->heartbeat(beat, view, std::move(done));
+    world_->give_answers();  // To the requests that waited in a classic group before its upgrade.
 }
 
 }  // namespace walrus::broker

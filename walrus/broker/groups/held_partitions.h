@@ -22,6 +22,13 @@ public:
         return true;
     }
 
+    bool contains(const PartitionId& partition) const {
+        const auto topic = topics_.find(partition.first);
+        const auto index = static_cast<std::size_t>(partition.second);
+        return topic != topics_.end() && index < topic->second.is_held.size() &&
+               topic->second.is_held[index];
+    }
+
     // Removes the partitions, which must be held, and clears `partitions`.
     void release(PartitionIds& partitions) {
         for (const auto& [id, index] : partitions) {

@@ -446,6 +446,7 @@ OffsetStoreFeatures ClusterOffsets::features() const {
     if (core_.member == nullptr || core_.state().cluster_version() < cluster::kClusterVersion3)
         return {};
     return {.has_large_groups = true,
+            .has_mixed_groups = core_.state().cluster_version() >= cluster::kClusterVersion4,
             .can_expire = true,
             .expires_by_default =
                 cluster::cluster_origin(core_.state().data()) >= cluster::kClusterVersion3};

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "walrus/broker/groups/group_types.h"
 #include "walrus/broker/types.h"
 
 namespace walrus::broker {
@@ -38,6 +39,12 @@ struct Subscription {
 };
 using SharedSubscription = std::shared_ptr<const Subscription>;
 
+// What the group knows in addition about a member that speaks the classic protocol.
+struct ClassicMembership {
+    std::uint64_t session_timeout_ms = 0;
+    std::vector<GroupProtocol> protocols = {};  // None has a metadata_prefix.
+};
+
 struct Consumer {
     std::optional<std::string> instance_id = {};
     std::optional<std::string> rack = {};
@@ -52,6 +59,7 @@ struct Consumer {
     PartitionIds target = {};
     PartitionIds assigned = {};
     PartitionIds revoking = {};
+    std::optional<ClassicMembership> classic = {};
 };
 using Consumers = std::map<std::string, Consumer>;
 

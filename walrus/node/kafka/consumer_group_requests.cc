@@ -23,36 +23,13 @@ std::vector<Topic> by_topic(const broker::PartitionIds& parts) {
     return topics;
 }
 
-broker::TopicView view_of(const Context& context, const Asker& asker, const Client& client) {
-    const broker::Broker& broker = context.broker;
-    const auto shape = [&broker](const std::string& name) {
-        // Doubles the step up to the first missing partition, and then halves it.
-        std::int32_t count = 0;
-        std::int32_t step = 1;
-        for (; broker.find(name, count + step - 1) != nullptr; step *= 2) count += step;
-        for (step /= 2; step > 0; step /= 2)
-            if (broker.find(name, count + step - 1) != nullptr) count += step;
-        return broker::TopicShape{broker.topic_uuid(name), static_cast<std::uint32_t>(count)};
-    };
-    const auto matching = [&broker, asker](const std::string& text) {
-        const NamePattern pattern(text);
-        std::vector<std::string> names = broker.topic_names();
-        std::erase_if(names, [&](const std::string& name) {
-            return !pattern.matches(name) || !asker.sees(Resource::kTopic, name);
-        });
-        return names;
-    };
-    // ACLs can depend on both the principal and the host.
-    const bool has_acls = context.guard != nullptr && context.guard->rules() != nullptr;
-    return {shape, matching, has_acls ? client.host + " " + asker.principal() : ""};
-}
-
 ConsumerGroupHeartbeatResponse response_to(const broker::ConsumerAnswer& answer, GroupTimes times) {
     ConsumerGroupHeartbeatResponse response{.error = answer.error};
     if (answer.error == ErrorCode::kGroupIdNotFound)
         response.error_message =
             "cannot join with group.protocol=consumer: the group has members with "
-            "group.protocol=classic; stop them first";
+            "group.protocol=classic that are not plain consumers, or the cluster version is below "
+            "4; stop those members first";
     if (answer.error == ErrorCode::kUnsupportedAssignor)
         response.error_message =
             "unsupported assignor: group.remote.assignor must be 'uniform' or 'range'";
@@ -84,15 +61,17 @@ void write_consumers(const broker::ConsumerGroup& group, ReplyBuilder& out) {
     for (const auto& [id, member] : group.members()) {
         const std::int32_t epoch = member.is_away ? broker::ConsumerHeartbeat::kWillBeBack
                                                   : static_cast<std::int32_t>(member.epoch);
-        const DescribedConsumer described{.member_id = id,
-                                          .instance_id = member.instance_id,
-                                          .rack_id = member.rack,
-                                          .member_epoch = epoch,
-                                          .client_id = member.client_id,
-                                          .client_host = member.client_host,
-                                          .pattern = member.subscription->pattern,
-                                          .assignment = named(member.assigned),
-                                          .target = named(member.target)};
+        const DescribedConsumer described{
+            .member_id = id,
+            .instance_id = member.instance_id,
+            .rack_id = member.rack,
+            .member_epoch = epoch,
+            .client_id = member.client_id,
+            .client_host = member.client_host,
+            .pattern = member.subscription->pattern,
+            .assignment = named(member.assigned),
+            .target = named(member.target),
+            .member_type = static_cast<std::int8_t>(member.classic ? 0 : 1)};
         broker::SharedBytes& topics = topic_lists[member.subscription->number];
         if (topics == nullptr) topics = out.encode(member.subscription->topics);
         out.write_replacing(described, described.topics, [&] { out.write_shared(topics); });
@@ -129,6 +108,30 @@ void describe_consumers(const std::string& name, bool includes_operations,
 }
 
 }  // namespace
+
+broker::TopicView view_of(const Context& context, const Asker& asker, const Client& client) {
+    const broker::Broker& broker = context.broker;
+    const auto shape = [&broker](const std::string& name) {
+        // Doubles the step up to the first missing partition, and then halves it.
+        std::int32_t count = 0;
+        std::int32_t step = 1;
+        for (; broker.find(name, count + step - 1) != nullptr; step *= 2) count += step;
+        for (step /= 2; step > 0; step /= 2)
+            if (broker.find(name, count + step - 1) != nullptr) count += step;
+        return broker::TopicShape{broker.topic_uuid(name), static_cast<std::uint32_t>(count)};
+    };
+    const auto matching = [&broker, asker](const std::string& text) {
+        const NamePattern pattern(text);
+        std::vector<std::string> names = broker.topic_names();
+        std::erase_if(names, [&](const std::string& name) {
+            return !pattern.matches(name) || !asker.sees(Resource::kTopic, name);
+        });
+        return names;
+    };
+    // ACLs can depend on both the principal and the host.
+    const bool has_acls = context.guard != nullptr && context.guard->rules() != nullptr;
+    return {shape, matching, has_acls ? client.host + " " + asker.principal() : ""};
+}
 
 void handle(const Context& context, const Client& client, ConsumerGroupHeartbeatRequest request,
             Call call) {

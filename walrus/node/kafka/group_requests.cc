@@ -73,17 +73,21 @@ void handle(const Context& context, const Client& client, JoinGroupRequest reque
     join.needs_member_id = call->version >= kMemberIdFirst;
     join.may_skip_assignment = call->version >= kSkipsAssignment;
     std::string type = join.protocol_type;
-    context.groups.join(std::move(join), [call, type = std::move(type)](broker::JoinAnswer joined) {
-        if (!call->slot) return;
-        JoinGroupResponse response{.error = joined.error,
-                                   .generation_id = joined.generation,
-                                   .protocol_type = joined.error == ErrorCode::kNone ? type : "",
-                                   .protocol_name = std::move(joined.protocol),
-                                   .leader = std::move(joined.leader),
-                                   .skip_assignment = joined.skip_assignment,
-                                   .member_id = std::move(joined.member_id)};
-        send_join_response(std::move(response), joined.members, *call);
-    });
+    context.groups.join(
+        std::move(join),
+        [call, type = std::move(type)](broker::JoinAnswer joined) {
+            if (!call->slot) return;
+            JoinGroupResponse response{
+                .error = joined.error,
+                .generation_id = joined.generation,
+                .protocol_type = joined.error == ErrorCode::kNone ? type : "",
+                .protocol_name = std::move(joined.protocol),
+                .leader = std::move(joined.leader),
+                .skip_assignment = joined.skip_assignment,
+                .member_id = std::move(joined.member_id)};
+            send_join_response(std::move(response), joined.members, *call);
+        },
+        view_of(context, call->asker, client));
 }
 
 void handle(const Context& context, SyncGroupRequest request, const SharedCall& call) {

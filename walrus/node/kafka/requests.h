@@ -69,6 +69,8 @@ void handle(const Context& context, wire::DescribeClientQuotasRequest request, C
 void handle(const Context& context, wire::AlterClientQuotasRequest request, Call call);
 
 // consumer_group_requests.cc
+// Returns the topics as this client may see them.
+broker::TopicView view_of(const Context& context, const Asker& asker, const Client& client);
 void handle(const Context& context, const Client& client,
             wire::ConsumerGroupHeartbeatRequest request, Call call);
 void handle(const Context& context, wire::ConsumerGroupDescribeRequest request, Call call);
