@@ -38,6 +38,7 @@ walrus_room(broker
           partition/partition_follower.cc partition/replica_selector.cc
           transactions/implicit_adds.cc groups/migration/classic_members.cc
           groups/migration/consumer_protocol.cc groups/migration/protocol_change.cc
+          topics/start_offsets.cc
           groups/consumer_group_host.cc groups/group_world.cc groups/offset_expiry.cc
           groups/offset_writer.cc groups/topic_lists.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net

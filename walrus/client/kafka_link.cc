@@ -103,13 +103,18 @@ Status KafkaLink::log_in(const std::string& mechanism, const std::string& user,
         return std::string(as_text(answer->auth_bytes));
     };
     const auto hash = protocol::parse_mechanism(mechanism);
-    if (!hash) return hash.error();
+    const bool is_plain = mechanism == "PLAIN";
+    if (!hash && !is_plain) return hash.error();
     const auto chosen = ask<SaslHandshakeResponse>(SaslHandshakeRequest{mechanism}, 1);
     if (!chosen) return chosen.error();
     if (chosen->error != ErrorCode::kNone)
         return refused(
             "the listener does not offer this SASL mechanism; check the broker's "
             "client_authentication (client_login) setting");
+    if (is_plain) {
+        const Result<std::string> accepted = say('\0' + user + '\0' + password);
+        return accepted ? Status() : accepted.error();
+    }
 
     SystemRandom random;
     protocol::ScramClient client(*hash, user,

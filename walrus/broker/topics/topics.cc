@@ -7,6 +7,7 @@
 
 #include "walrus/broker/cluster_broker.h"
 #include "walrus/broker/outcomes.h"
+#include "walrus/broker/topics/start_offsets.h"
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/cluster/metadata/placement.h"
@@ -34,6 +35,7 @@ Status check_partition_limit(const cluster::ClusterState& state, std::string_vie
 
 // A creation, deletion or configuration, shared by the callbacks of its parts.
 struct ClusterBroker::Change {
+    std::vector<std::uint64_t> start_offsets;
     TopicSpec spec;
     cluster::TopicConfig config = {};
     StatusCallback done;
@@ -73,7 +75,10 @@ Result<cluster::TopicConfig> ClusterBroker::check_new(const TopicSpec& spec) con
                                  "delete a topic or raise max_topics",
                                  spec.name, topics_.size())};
     WALRUS_RETURN_IF_ERROR(check_partition_limit(core_.state(), spec.name, spec.partitions));
-    auto config = core_.configs.of_new_topic(spec.replication_factor, node_count(), spec.configs);
+    TopicSpec stored = spec;
+    if (const auto starts = take_start_offsets(stored, core_.state()); !starts)
+        return starts.error();
+    auto config = core_.configs.of_new_topic(spec.replication_factor, node_count(), stored.configs);
     if (config) enable_default_timestamp_limit(*config);
     return config;
 }
@@ -94,6 +99,7 @@ void ClusterBroker::create_topic(TopicSpec spec, bool validate_only, StatusCallb
     if (!config) return done(config.error());
     if (validate_only) return done({});
     const auto change = std::make_shared<Change>();
+    change->start_offsets = *take_start_offsets(spec, core_.state());
     change->spec = std::move(spec);
     change->config = *config;
     change->done = std::move(done);
@@ -149,6 +155,9 @@ void ClusterBroker::make_partition(const std::shared_ptr<Change>& change, std::i
         if (!config) return std::move(config).error();
         auto next = place(*change, *config);
         if (!next) return std::move(next).error();
+        if (std::cmp_less(index, change->start_offsets.size()))
+            config->settings[cluster::kStartOffsetSetting] =
+                std::to_string(change->start_offsets[static_cast<std::size_t>(index)]);
         return cluster::CommandBody(cluster::CreateTopic{
             cluster_topic_name(change->spec.name, index), *config, *std::move(next)});
     };

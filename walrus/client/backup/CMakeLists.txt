@@ -2,7 +2,9 @@ walrus_room(client_backup COLD
   HEADERS copy_records.h manifest.h observer.h partitions.h records_file.h restore.h store.h take.h
   SOURCES between_commits.cc committed_batches.cc copy_records.cc manifest.cc new_topics.cc
           partitions.cc record_sender.cc records_file.cc restore.cc send_records.cc store.cc
-          survey.cc take.cc
+          survey.cc take.cc migration/acl_mirror.cc migration/batch_fetcher.cc
+          migration/migration.cc migration/record_comparison.cc migration/record_mirror.cc
+          migration/topic_mirror.cc
   DEPS    walrus::base walrus::env walrus::protocol walrus::client
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json
   TESTS   manifest_test.cc store_test.cc

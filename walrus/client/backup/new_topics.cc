@@ -121,7 +121,8 @@ Status NewTopics::find_existing(const std::vector<Topic>& topics) {
         else
             std::ranges::find(topics_, names[i], &NewTopic::name)->is_begun = true;
     }
-    if (foreign.size() < names.size()) WALRUS_RETURN_IF_ERROR(find_finished(topics, foreign));
+    if (accepts_finished_ && foreign.size() < names.size())
+        WALRUS_RETURN_IF_ERROR(find_finished(topics, foreign));
     if (foreign.empty()) return {};
     return Error{Errc::kAlreadyExists,
                  fmt::format("cannot restore topics that already exist, and nothing was changed: "

@@ -45,10 +45,12 @@ public:
     Status make();
     // Gives them what the backup says.
     Status finish();
+    // Makes plan() fail for every existing topic without the mark, even if it looks finished.
+    void reject_finished_topics() { accepts_finished_ = false; }
+    bool has_mark(const Configs& configs) const;
 
 private:
     bool is_known(const std::string& name) const;
-    bool has_mark(const Configs& configs) const;
     Status find_existing(const std::vector<Topic>& topics);
     Status find_finished(const std::vector<Topic>& topics, std::vector<std::string>& foreign);
     Status check(NewTopic& topic);
@@ -61,6 +63,7 @@ private:
     const Configs while_filled_;  // Win over the topic's own.
     std::vector<NewTopic> topics_;
     std::set<std::string> finished_;
+    bool accepts_finished_ = true;
 };
 
 }  // namespace walrus::client::backup

@@ -70,7 +70,9 @@ Status check_records(const Store& store, const Manifest& manifest, const Observe
     return {};
 }
 
-Status commit(KafkaNodes& nodes, const Group& group) {
+}  // namespace
+
+Status commit_offsets(KafkaNodes& nodes, const Group& group) {
     const auto link = nodes.coordinator(group.name);
     if (!link) return link.error();
     OffsetCommitRequest request{.group_id = group.name};
@@ -94,8 +96,6 @@ Status commit(KafkaNodes& nodes, const Group& group) {
         }
     return {};
 }
-
-}  // namespace
 
 Result<Manifest> restore(KafkaNodes& nodes, const Store& store, const RestoreOptions& options) {
     auto read = store.read(options.number == 0 ? store.numbers().back() : options.number);
@@ -123,7 +123,7 @@ Result<Manifest> restore(KafkaNodes& nodes, const Store& store, const RestoreOpt
     RecordRestorer records(nodes, store, mark, options.observer);
     WALRUS_RETURN_IF_ERROR(records.run(manifest));
     for (const Group& group : manifest.groups)
-        WALRUS_RETURN_IF_ERROR(nodes.persist([&] { return commit(nodes, group); }));
+        WALRUS_RETURN_IF_ERROR(nodes.persist([&] { return commit_offsets(nodes, group); }));
     if (!manifest.cursors.empty()) WALRUS_RETURN_IF_ERROR(options.move_cursors(manifest));
     if (!manifest.access.empty()) WALRUS_RETURN_IF_ERROR(options.add_access(manifest.access));
     WALRUS_RETURN_IF_ERROR(topics.finish());

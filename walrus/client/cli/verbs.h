@@ -18,6 +18,7 @@ void add_consume(CLI::App& app, Context& context);
 void add_groups(CLI::App& app, Context& context);
 void add_offsets(CLI::App& app, Context& context);
 void add_backup(CLI::App& app, Context& context);  // backup, restore
+void add_migrate(CLI::App& app, Context& context);
 void add_cluster(CLI::App& app, Context& context);
 void add_users(CLI::App& app, Context& context);
 void add_acls(CLI::App& app, Context& context);

@@ -9,7 +9,7 @@ walrus_room(cluster_metadata
           cluster_state.h cluster_version.h command.h command_codec.h command_result.h dedup_table.h
           metadata.h metadata_fields.h mutants.h placement.h snapshot_codec.h types.h
           group_index.h note_budget.h snapshot_map.h
-          segment_cursor.h racks.h
+          segment_cursor.h racks.h start_offset.h
   SOURCES ${cluster_metadata_sources}
   DEPS    walrus::base walrus::records
   TESTS   cluster_state_random_test.cc cluster_state_test.cc command_codec_test.cc placement_test.cc

@@ -1,9 +1,11 @@
 // Topics, their retention, and what a new segment must fulfil.
 #include <algorithm>
 
+#include "walrus/base/text.h"
 #include "walrus/cluster/metadata/apply.h"
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/segment_list.h"
+#include "walrus/cluster/metadata/start_offset.h"
 
 namespace walrus::cluster {
 namespace {
@@ -83,10 +85,21 @@ CommandResult apply_body(ClusterData& data, Index index, const CreateTopic& comm
     if (data.topics.size() >= max_partitions(data)) return rejected(Outcome::kLimit);
     const Outcome check = check_next(data, command.config, command.next);
     if (check != Outcome::kApplied) return rejected(check);
+    TopicConfig config = command.config;
+    Offset start;
+    if (config.settings.contains(kStartOffsetSetting) &&
+        version_state(data).current >= kClusterVersion4) {
+        start.value =
+            parse_number<std::uint64_t>(config.settings.extract(kStartOffsetSetting).mapped())
+                .value_or(kStartOffsetBound);
+        if (start.value >= kStartOffsetBound) return rejected(Outcome::kInvalid);
+    }
 
-    Topic topic{
-        .id = data.next_topic++, .name = command.name, .config = command.config, .version = index};
-    Segment first = make_segment(command.config, 1, Offset{0}, command.next, index);
+    Topic topic{.id = data.next_topic++,
+                .name = command.name,
+                .config = std::move(config),
+                .version = index};
+    Segment first = make_segment(command.config, 1, start, command.next, index);
     first.leader_epoch = command.next.counts_leaders ? 0 : 1;
     topic.segments.emplace(1, std::move(first));
     const TopicId id = topic.id;

@@ -1,0 +1,150 @@
+#include "walrus/client/backup/migration/acl_mirror.h"
+
+#include <fmt/format.h>
+
+#include <array>
+
+#include "walrus/protocol/kafka/user_messages.h"
+
+namespace walrus::client::backup {
+
+using namespace protocol::kafka;
+
+namespace {
+
+template <class Response>
+Result<Response> ask_controller(KafkaNodes& nodes, const auto& request, std::int16_t version) {
+    const auto link = nodes.controller();
+    if (!link) return link.error();
+    return (*link)->template ask<Response>(request, version);
+}
+
+std::string describe_acl(const AclCreation& acl) {
+    const auto name = [](const auto& names, int code) {
+        return code >= 2 && code - 2 < std::ssize(names)
+                   ? std::string(names[static_cast<std::size_t>(code - 2)])
+                   : std::to_string(code);
+    };
+    constexpr std::array kResources = {
+        "topic", "group", "cluster", "transactional id", "delegation token", "user"};
+    constexpr std::array kOperations = {
+        "All",      "Read",          "Write",           "Create",       "Delete",         "Alter",
+        "Describe", "ClusterAction", "DescribeConfigs", "AlterConfigs", "IdempotentWrite"};
+    return fmt::format("{} {} from host {} the operation {} on {}{} {}",
+                       acl.entry.permission == Permission::kAllow ? "allow" : "deny",
+                       acl.entry.principal, acl.entry.host, name(kOperations, acl.entry.operation),
+                       acl.pattern_type == PatternType::kLiteral ? "" : "prefixed ",
+                       name(kResources, acl.resource_type), acl.resource_name);
+}
+
+Result<DescribeAclsResponse> describe_all_acls(KafkaNodes& nodes) {
+    return ask_controller<DescribeAclsResponse>(
+        nodes, DescribeAclsRequest{{.pattern_type = PatternType::kAny}}, 1);
+}
+
+AclMirror::Acls acls_in(const DescribeAclsResponse& response) {
+    AclMirror::Acls acls;
+    for (const AclResource& resource : response.resources)
+        for (const AclEntry& entry : resource.acls) {
+            const AclCreation acl{resource.type, resource.name, resource.pattern_type, entry};
+            acls.emplace(describe_acl(acl), acl);
+        }
+    return acls;
+}
+
+}  // namespace
+
+Result<std::size_t> AclMirror::copy() {
+    constexpr std::size_t kNone = 0;
+    const auto of_source = describe_all_acls(source_);
+    if (!of_source) return of_source.error();
+    if (of_source->error != ErrorCode::kNone) {
+        if (of_source->error != ErrorCode::kSecurityDisabled)
+            observer_.warn(fmt::format(
+                "no ACLs are copied, because reading them from the source failed with {}",
+                error_name(of_source->error)));
+        return kNone;
+    }
+    Acls wanted = acls_in(*of_source);
+    if (wanted.empty() && previous_.empty()) return kNone;
+    const auto of_target = describe_all_acls(target_);
+    if (!of_target) return of_target.error();
+    if (of_target->error != ErrorCode::kNone) {
+        observer_.warn(
+            fmt::format("the source's {} ACLs are not copied, because Walrus responded with {}; "
+                        "set acl_file on all brokers, and migrate as an administrator",
+                        wanted.size(), error_name(of_target->error)));
+        return kNone;
+    }
+    const Acls existing = acls_in(*of_target);
+    WALRUS_RETURN_IF_ERROR(remove_surplus(wanted, existing));
+    CreateAclsRequest request;
+    for (const auto& [description, acl] : wanted)
+        if (!existing.contains(description)) request.creations.push_back(acl);
+    std::size_t copied = wanted.size() - request.creations.size();
+    previous_ = std::move(wanted);
+    if (request.creations.empty()) return copied;
+    const auto created = ask_controller<CreateAclsResponse>(target_, request, 1);
+    if (!created) return created.error();
+    for (std::size_t i = 0; i < std::min(created->results.size(), request.creations.size()); ++i) {
+        const AclCreationResult& result = created->results[i];
+        if (result.error == ErrorCode::kNone)
+            ++copied;
+        else
+            observer_.warn(kafka_error(result.error,
+                                       fmt::format("the ACL \"{}\" is not copied",
+                                                   describe_acl(request.creations[i])),
+                                       result.error_message.value_or(""))
+                               .message);
+    }
+    return copied;
+}
+
+Status AclMirror::remove_surplus(const Acls& wanted, const Acls& existing) {
+    DeleteAclsRequest request;
+    for (const auto& [description, acl] : existing) {
+        if (wanted.contains(description)) continue;
+        if (previous_.contains(description))
+            request.filters.push_back({acl.resource_type, acl.resource_name, acl.pattern_type,
+                                       acl.entry.principal, acl.entry.host, acl.entry.operation,
+                                       acl.entry.permission});
+        else
+            observer_.warn(fmt::format(
+                "the ACL \"{}\" exists only in Walrus; delete it if it was revoked in the source",
+                description));
+    }
+    if (request.filters.empty()) return {};
+    // The next copy() warns about an ACL whose deletion was rejected.
+    const auto deleted = ask_controller<DeleteAclsResponse>(target_, request, 1);
+    return deleted ? Status() : deleted.error();
+}
+
+Status AclMirror::report_users_and_quotas() {
+    const auto versions = ask_controller<ApiVersionsResponse>(source_, ApiVersionsRequest{}, 0);
+    if (!versions) return versions.error();
+    if (std::ranges::count(versions->api_keys,
+                           static_cast<std::int16_t>(ApiKey::kDescribeUserScramCredentials),
+                           &ApiVersionRange::key) == 0) {
+        observer_.warn(
+            "SCRAM users and quotas are not copied, and the source is too old to list them");
+        return {};
+    }
+    const auto users = ask_controller<DescribeUserScramCredentialsResponse>(
+        source_, DescribeUserScramCredentialsRequest{}, 0);
+    if (!users) return users.error();
+    if (!users->users.empty())
+        observer_.warn(
+            fmt::format("{} SCRAM users are not copied, because Kafka does not reveal credentials; "
+                        "create them with `walrus-cli users set`",
+                        users->users.size()));
+    const auto quotas =
+        ask_controller<DescribeClientQuotasResponse>(source_, DescribeClientQuotasRequest{}, 0);
+    if (!quotas) return quotas.error();
+    if (quotas->entries && !quotas->entries->empty())
+        observer_.warn(
+            fmt::format("{} quotas are not copied; create them with `walrus-cli quotas set`",
+                        quotas->entries->size()));
+    return {};
+}
+
+}  // namespace walrus::client::backup

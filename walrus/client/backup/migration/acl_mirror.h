@@ -1,0 +1,38 @@
+// AclMirror: copies the ACLs of a migration, and reports the security settings that it leaves out.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "walrus/client/backup/observer.h"
+#include "walrus/client/kafka_nodes.h"
+#include "walrus/protocol/kafka/access_messages.h"
+
+namespace walrus::client::backup {
+
+// Used by one thread at a time.  The arguments of the constructor must outlive it.
+class AclMirror {
+public:
+    using Acls = std::map<std::string, protocol::kafka::AclCreation>;  // By their description.
+
+    AclMirror(KafkaNodes& source, KafkaNodes& target, const Observer& observer)
+        : source_(source), target_(target), observer_(observer) {}
+
+    // Creates the ACLs that the target lacks, and deletes those that have left the source since the
+    // previous call.  Returns how many of the source's ACLs the target has.  Whatever a cluster
+    // rejects becomes a warning.
+    Result<std::size_t> copy();
+    // Warns if the source has SCRAM users or quotas.
+    Status report_users_and_quotas();
+
+private:
+    // Deletes the ACLs of `existing` that the source had before, and warns about the others.
+    Status remove_surplus(const Acls& wanted, const Acls& existing);
+
+    KafkaNodes& source_;
+    KafkaNodes& target_;
+    const Observer& observer_;
+    Acls previous_;
+};
+
+}  // namespace walrus::client::backup
