@@ -38,7 +38,7 @@ AFTER_THE_SEAL = {"Kept", "AwareAfterCrash"}
 # What only disks that forget can show.
 OF_FORGETFUL_DISKS = {"Counts"}
 
-BUG = re.compile(r"^\\\* replaces (\w+), breaks (I\d)\n(\w+)", re.MULTILINE)
+BUG = re.compile(r"^\\\* replaces (\w+), breaks (\w+)\n(\w+)", re.MULTILINE)
 BROKEN = re.compile(r"(?:Invariant|Action property|Temporal properties) ?(\w*) \w+ violated")
 STATES = re.compile(r"(\d+) distinct states found, 0 states left")
 

@@ -15,6 +15,7 @@ MEANING = {
     "I5_SealedForGood": "a sealed segment changes",
     "I6_NothingAcknowledgedIsLost": "an acknowledged record is not in the sealed segment: lost",
     "I7_HoldersHaveIt": "a copy is counted that does not have everything",
+    "FollowersServeOnlyCommitted": "a follower serves a record that is not committed",
     "KeepsTheContract": "readers see records go, or come after the seal",
 }
 

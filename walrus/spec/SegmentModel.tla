@@ -69,4 +69,8 @@ CopiesByOldMetadata(n, found) == aware \ {n}
 \* The metadata does not ask whether the segment is sealed already.
 \* replaces MaySeal, breaks I5
 SealWithoutCas(epoch) == epoch <= meta.epoch
+
+\* A follower serves everything on its disk, without waiting for the high watermark.
+\* replaces Served, breaks FollowersServeOnlyCommitted
+ShowsWhatIsDurable(n) == OnDisk(n).log
 =============================================================================

@@ -344,4 +344,10 @@ I7_HoldersHaveIt ==
 \* only behind it, and nothing after the seal (MayBecome, in SegmentContract).
 Seen == [sealed |-> Sealed, log |-> IF Sealed THEN meta.log ELSE Upto(ldr.log, Acknowledged)]
 KeepsTheContract == [][MayBecome(Seen, Seen')]_vars
+
+\* A follower serves consumers from its own disk, up to the high watermark that it has heard, or up
+\* to the sealed length.  Both only grow, so it is enough to check the most that it can have heard.
+Heard(n) == IF n \in aware THEN Len(meta.log) ELSE Acknowledged
+Served(n) == IF Len(OnDisk(n).log) > Heard(n) THEN Upto(OnDisk(n).log, Heard(n)) ELSE OnDisk(n).log
+FollowersServeOnlyCommitted == \A n \in Copies : IsPrefix(Served(n), Seen.log)
 =============================================================================
