@@ -99,6 +99,12 @@ spec:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
                   matchLabels: {app: walrus}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: walrus}
       containers:
         - name: walrus
           image: walrus:0.1.0
@@ -108,6 +114,9 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            # The value is empty unless Kubernetes copies the node's topology labels to its pods.
+            - name: WALRUS_RACK
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - {name: WALRUS_ADMIN_HOST, value: 0.0.0.0}
             # The admin listener rejects other DNS names unless the request has credentials.
             - {name: WALRUS_ADMIN_ALLOWED_HOSTS, value: "walrus,*.walrus,*.svc,*.cluster.local"}
