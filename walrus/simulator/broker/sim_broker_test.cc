@@ -123,14 +123,26 @@ TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
     for (const auto& [event, count] : counts()) fmt::print("{:>10} {}\n", count, event);
     if (HasFailure() || seeds() < 150) return;
     // A run in which nothing happens proves nothing.
-    for (const std::string_view event :
-         {"transactions committed", "transactions aborted", "zombies fenced",
-          "transactional offsets read", "aborted records found hidden",
-          "retried batches recognized", "classic assignments", "KIP-848 assignments",
-          "offset commits acknowledged", "stale commits rejected",
-          "superseded records found removed", "tombstones found removed", "offsets expired",
-          "producer ids expired", "transactional ids expired", "rollbacks accepted",
-          "rollbacks rejected", "frames checked for an older release"})
+    for (const std::string_view event : {"reads from followers",
+                                         "epochs bumped by EndTxn",
+                                         "transactions committed",
+                                         "transactions aborted",
+                                         "zombies fenced",
+                                         "transactional offsets read",
+                                         "aborted records found hidden",
+                                         "retried batches recognized",
+                                         "classic assignments",
+                                         "KIP-848 assignments",
+                                         "offset commits acknowledged",
+                                         "stale commits rejected",
+                                         "superseded records found removed",
+                                         "tombstones found removed",
+                                         "offsets expired",
+                                         "producer ids expired",
+                                         "transactional ids expired",
+                                         "rollbacks accepted",
+                                         "rollbacks rejected",
+                                         "frames checked for an older release"})
         EXPECT_GT(counts()[event], 0U) << event;
 }
 

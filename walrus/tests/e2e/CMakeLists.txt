@@ -39,6 +39,7 @@ set(programs
   deploy_test
   doors_test
   early_requests_test
+  fetch_sessions_test
   groups_test
   growth_test
   kafka_python_test
@@ -46,6 +47,7 @@ set(programs
   keeping_test
   limits_test
   memory_budget_test
+  migrate_test
   min_insync_test
   offset_expiry_test
   operating_test
@@ -54,6 +56,7 @@ set(programs
   produce_rules_test
   producers_test
   quota_throttling_test
+  racks_test
   released_features_test
   released_test
   released_transactions_test
