@@ -12,7 +12,7 @@ walrus_room(broker
           transactions/pending_offsets.h transactions/transaction.h
           transactions/transaction_coordinator.h transactions/transaction_types.h
           transactions/transactional_ids.h transactions/check_queue.h
-          transactions/open_transaction_index.h
+          transactions/open_transaction_index.h transactions/implicit_adds.h
           upgrade/group_offsets.h upgrade/offset_record.h mutants.h
           partition/fetch_gaps.h partition/record_validation.h partition/segment_summary.h
           groups/group_world.h groups/held_partitions.h groups/offset_expiry.h
@@ -38,7 +38,7 @@ walrus_room(broker
           partition/partition_follower.cc partition/replica_selector.cc
           transactions/implicit_adds.cc groups/migration/classic_members.cc
           groups/migration/consumer_protocol.cc groups/migration/protocol_change.cc
-          topics/start_offsets.cc
+          topics/start_offsets.cc transactions/transaction_requests.cc
           groups/consumer_group_host.cc groups/group_world.cc groups/offset_expiry.cc
           groups/offset_writer.cc groups/topic_lists.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
@@ -56,6 +56,7 @@ walrus_room(broker
           partition/only_copy_test.cc partition/tail_cache_test.cc partition/waiting_room_test.cc
           text/shared_cursor_test.cc partition/replica_status_test.cc
           groups/large_groups_test.cc groups/offset_expiry_test.cc
+          groups/migration/protocol_change_test.cc transactions/epoch_bump_test.cc
   TEST_DEPS walrus::testing
   FUZZERS call_fuzz.cc compaction/compaction_fuzz.cc transactions/transaction_fuzz.cc
           upgrade/offset_record_fuzz.cc

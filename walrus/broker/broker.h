@@ -84,7 +84,7 @@ public:
     // Calls once when the high watermark has passed `offset`, or the topic is gone; the partition
     // is there until then.
     virtual WatchId watch(Offset offset, std::function<void()> readable) = 0;
-    // Like watch(), but also calls when the leader epoch or the log start offset may have changed.
+    // Like watch(), but also calls when the leader epoch may have changed.
     // It also works on a follower.
     virtual WatchId watch_changes(Offset offset, std::function<void()> changed) = 0;
     virtual void unwatch(WatchId watch) = 0;

@@ -15,10 +15,9 @@
 #include "walrus/base/bytes.h"
 #include "walrus/base/clock.h"
 #include "walrus/base/strong.h"
+#include "walrus/env/chunk_arena.h"
 
 namespace walrus::wal {
-
-class ChunkArena;
 
 struct ReadCacheStats {
     std::uint64_t limit_bytes = 0;
@@ -76,7 +75,7 @@ private:
     Entries::iterator remove(Entries::iterator entry);
 
     Clock& clock_;
-    const std::shared_ptr<ChunkArena> arena_;
+    const std::shared_ptr<env::ChunkArena> arena_;
     std::atomic<std::uint64_t> last_log_ = 0;
     std::atomic<std::uint64_t> disk_read_bytes_ = 0;
 

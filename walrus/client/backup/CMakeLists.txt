@@ -1,5 +1,7 @@
 walrus_room(client_backup COLD
   HEADERS copy_records.h manifest.h observer.h partitions.h records_file.h restore.h store.h take.h
+          new_topics.h record_sender.h survey.h migration/acl_mirror.h migration/batch_fetcher.h
+          migration/migration.h migration/record_mirror.h
   SOURCES between_commits.cc committed_batches.cc copy_records.cc manifest.cc new_topics.cc
           partitions.cc record_sender.cc records_file.cc restore.cc send_records.cc store.cc
           survey.cc take.cc migration/acl_mirror.cc migration/batch_fetcher.cc

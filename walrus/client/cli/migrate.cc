@@ -151,7 +151,7 @@ private:
             "lag {} offsets in {} partitions of {} topics, {:.1f} MB copied", status.lag,
             status.partitions, status.topics, static_cast<double>(status.copied_bytes) / 1e6);
         if (context_.json() && !arguments_.cut_over)
-            std::cout << status_json("copying").dump() << std::endl;
+            std::cout << status_json("copying").dump() << '\n' << std::flush;
         else if (std::exchange(last_report_, line) != line)
             context_.note(line);
         return {};

@@ -5,7 +5,7 @@ walrus_room(node_kafka
           offset_requests.cc placement_requests.cc produce.cc resends.cc sasl.cc service.cc
           topic_requests.cc transaction_requests.cc user_requests.cc users.cc kept_configs.cc
           layout_requests.cc quota_throttle.cc memory/fetch_memory.cc
-          groups/group_admin_requests.cc groups/reply_builder.cc
+          groups/group_admin_requests.cc groups/reply_builder.cc fetching/partition_reads.cc
   DEPS    walrus::base walrus::broker walrus::net walrus::node_access walrus::protocol
   PRIVATE_DEPS fmt::fmt PkgConfig::re2
   TESTS   access_test.cc admin_requests_test.cc errors_test.cc fetch_test.cc golden_requests_test.cc

@@ -49,8 +49,8 @@ public:
     bool record_result(const protocol::kafka::FetchTopic& topic, const FetchPart& part,
                        broker::Partition* at_end);
 
-    // Makes all partitions active again every few seconds.  Whether a follower can serve a
-    // partition depends on heartbeats, which no watch reports.  Call this before complete().
+    // Makes all partitions active again every few seconds.  No watch reports a new log start
+    // offset, a changed ACL, or a follower that has lost contact.  Call this before complete().
     void recheck_idle_partitions(std::uint64_t now_ms);
     Redirections& redirections() { return redirections_; }
 

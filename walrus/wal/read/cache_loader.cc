@@ -5,12 +5,12 @@
 #include <utility>
 
 #include "walrus/base/thread_name.h"
-#include "walrus/wal/read/chunk_arena.h"
+#include "walrus/env/chunk_arena.h"
 
 namespace walrus::wal {
 namespace {
 
-constexpr std::uint64_t kCacheChunkBytes = ChunkArena::kSlotBytes;
+constexpr std::uint64_t kCacheChunkBytes = env::ChunkArena::kSlotBytes;
 // A request costs a disk about as much as transferring this many bytes.
 constexpr std::uint64_t kRequestCostBytes = 32 << 10;
 constexpr std::uint64_t kHotCostBytes = kCacheChunkBytes / 4;

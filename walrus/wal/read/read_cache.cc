@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "walrus/wal/read/chunk_arena.h"
+#include "walrus/env/chunk_arena.h"
 
 namespace walrus::wal {
 namespace {
@@ -15,7 +15,7 @@ constexpr int kEvictionAttempts = 4;
 }  // namespace
 
 ReadCache::ReadCache(std::uint64_t max_bytes, Clock& clock)
-    : clock_(clock), arena_(std::make_shared<ChunkArena>(max_bytes, clock)) {}
+    : clock_(clock), arena_(std::make_shared<env::ChunkArena>(max_bytes, clock)) {}
 
 void ReadCache::set_limit_bytes(std::uint64_t bytes) {
     arena_->set_limit_bytes(bytes);
@@ -27,7 +27,7 @@ ReadCacheStats ReadCache::stats() const {
     const std::lock_guard lock(mutex_);
     return {.limit_bytes = arena_->limit_bytes(),
             .resident_bytes = arena_->resident_bytes(),
-            .cached_bytes = entries_.size() * ChunkArena::kSlotBytes,
+            .cached_bytes = entries_.size() * env::ChunkArena::kSlotBytes,
             .disk_read_bytes = disk_read_bytes_};
 }
 
@@ -58,7 +58,8 @@ ReadCache::Chunk ReadCache::allocate() {
          ++i)
         slot = arena_->reuse();
     if (slot == nullptr) return nullptr;
-    return {new MutableBytes(slot, ChunkArena::kSlotBytes), [arena = arena_](MutableBytes* chunk) {
+    return {new MutableBytes(slot, env::ChunkArena::kSlotBytes),
+            [arena = arena_](MutableBytes* chunk) {
                 arena->release(chunk->data());
                 delete chunk;
             }};

@@ -1,4 +1,4 @@
-#include "walrus/wal/read/chunk_arena.h"
+#include "walrus/env/chunk_arena.h"
 
 #include <sys/mman.h>
 
@@ -6,7 +6,7 @@
 
 #include "walrus/env/memory_pages.h"
 
-namespace walrus::wal {
+namespace walrus::env {
 namespace {
 
 // New memory costs about 0.1 s of CPU per GB, but 1.5 s in a virtual machine whose host has to
@@ -59,7 +59,7 @@ std::byte* ChunkArena::grow() {
     resident_bytes_ += kSlotBytes;
     lock.unlock();
     // The page faults happen here, and not while the caller holds a part of the write buffer.
-    for (std::uint64_t at = 0; at < kSlotBytes; at += env::page_size()) slot[at] = std::byte{0};
+    for (std::uint64_t at = 0; at < kSlotBytes; at += page_size()) slot[at] = std::byte{0};
     lock.lock();
     next_growth_ns_ = began_ns + (clock_.monotonic_ns() - began_ns) * kGrowthTimeDivisor;
     return slot;
@@ -99,4 +99,4 @@ std::uint64_t ChunkArena::resident_bytes() const {
     return resident_bytes_;
 }
 
-}  // namespace walrus::wal
+}  // namespace walrus::env

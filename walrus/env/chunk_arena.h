@@ -1,4 +1,4 @@
-// ChunkArena: the memory of a ReadCache, as equal slots in one range of addresses.
+// ChunkArena: the memory of a cache, as equal slots in one range of addresses.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 #include "walrus/base/bytes.h"
 #include "walrus/base/clock.h"
 
-namespace walrus::wal {
+namespace walrus::env {
 
 // Thread-safe.  A slot is resident from its first use until trim() returns it to the kernel.
 class ChunkArena {
@@ -57,4 +57,4 @@ private:
     std::uint64_t next_growth_ns_ = 0;
 };
 
-}  // namespace walrus::wal
+}  // namespace walrus::env

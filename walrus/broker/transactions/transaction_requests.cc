@@ -1,0 +1,134 @@
+// The client requests of TransactionCoordinator, each as a rule that changes one transaction.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "walrus/base/log.h"
+#include "walrus/broker/core.h"
+#include "walrus/broker/notes.h"
+#include "walrus/broker/outcomes.h"
+#include "walrus/broker/transactions/transaction_coordinator.h"
+
+namespace walrus::broker {
+
+void TransactionCoordinator::init(const Transactor& who, std::int64_t timeout_ms, Done done) {
+    const std::uint64_t max_ms = core_.options.transaction_max_timeout_ms;
+    if (timeout_ms <= 0 || std::cmp_greater(timeout_ms, max_ms)) {
+        if (log_limiter_.is_due("invalid timeout", core_.loop.now_ms()))
+            log(LogLevel::kWarn,
+                fmt::format("cannot initialize transactional id '{:.200}': transaction.timeout.ms "
+                            "is {}, but must be between 1 and {}; change it, or raise "
+                            "transaction_max_timeout_ms on every broker",
+                            who.name, timeout_ms, max_ms));
+        return done(ErrorCode::kInvalidTransactionTimeout, {});
+    }
+    const auto rule = [this, who, timeout_ms](Transaction& transaction, cluster::ProducerId fresh) {
+        return transaction.init(who, static_cast<std::uint64_t>(timeout_ms), fresh,
+                                core_.loop.wall_ms());
+    };
+    submit(who.name, {.rule = rule, .done = std::move(done), .takes_producer = true});
+}
+
+void TransactionCoordinator::add(const Transactor& who, const std::vector<TopicPartition>& places,
+                                 Done done) {
+    Participants more;
+    for (const TopicPartition& place : places) {
+        const cluster::Topic* const topic = core_.find(place.topic, place.partition);
+        if (topic == nullptr) return done(ErrorCode::kUnknownTopicOrPartition, {});
+        more.partitions.push_back(topic->id);
+    }
+    add_participants(who, std::move(more), std::move(done));
+}
+
+void TransactionCoordinator::add_group(const Transactor& who, const std::string& group, Done done) {
+    add_participants(who, {.groups = {group}}, std::move(done));
+}
+
+void TransactionCoordinator::add_participants(const Transactor& who, Participants more, Done done) {
+    more.records_groups =
+        core_.member != nullptr && core_.state().cluster_version() >= cluster::kClusterVersion2;
+    auto rule = [this, who, more = std::move(more)](Transaction& transaction, cluster::ProducerId) {
+        return transaction.add(who, more, core_.loop.wall_ms());
+    };
+    submit(who.name, {.rule = std::move(rule), .done = std::move(done)});
+}
+
+void TransactionCoordinator::add_offsets(const Transactor& who, const std::string& group,
+                                         const std::vector<OffsetCommit>& offsets, Done done,
+                                         bool adds_group) {
+    if (group.empty() || group.size() > cluster::kMaxNameBytes)
+        return done(ErrorCode::kInvalidGroupId, {});
+    std::vector<cluster::CursorCommit> commits;
+    std::vector<PendingOffsets::Key> keys;
+    for (const auto& [name, partition, committed] : offsets) {
+        const cluster::Topic* const topic = core_.find(name, partition);
+        if (topic == nullptr) return done(ErrorCode::kUnknownTopicOrPartition, {});
+        if (committed.metadata.size() > cluster::kMaxCommitMetadataBytes)
+            return done(ErrorCode::kOffsetMetadataTooLarge, {});
+        commits.push_back({.topic = topic->id,
+                           .consumer = group,
+                           .offset = committed.offset,
+                           .note = note_of(committed)});
+        keys.emplace_back(group, topic->id);
+    }
+    auto rule = [this, who, group, adds_group, commits = std::move(commits)](
+                    Transaction& transaction, cluster::ProducerId) mutable {
+        for (cluster::CursorCommit& commit : commits)
+            commit.generation = core_.state().applied_index();
+        if (adds_group) {
+            const Participants more{
+                .groups = {group},
+                .records_groups = core_.state().cluster_version() >= cluster::kClusterVersion2};
+            const ErrorCode error = transaction.add(who, more, core_.loop.wall_ms());
+            if (error != ErrorCode::kNone) return error;
+        }
+        return transaction.add_offsets(who, commits);
+    };
+    submit(who.name,
+           {.rule = std::move(rule), .done = std::move(done), .offsets = std::move(keys)});
+}
+
+void TransactionCoordinator::end(const Transactor& who, bool commits, Done done) {
+    const auto rule = [who, commits](Transaction& transaction, cluster::ProducerId) {
+        return transaction.end(who, commits);
+    };
+    submit(who.name, {.rule = rule, .done = std::move(done), .commits = commits});
+}
+
+bool TransactionCoordinator::has_transaction_version_2() const {
+    return core_.has_transaction_version_2();
+}
+
+void TransactionCoordinator::end_epoch(const Transactor& who, bool commits, Done done) {
+    const auto rule = [who, commits](Transaction& transaction, cluster::ProducerId) {
+        return transaction.end_epoch(who, commits);
+    };
+    auto on_ended = [this, who, done = std::move(done)](ErrorCode error, const Transactor& next) {
+        // The coordinator changed after the decision.  The retry gets the new epoch.
+        if (error == ErrorCode::kNone && next.producer < 0)
+            return done(ErrorCode::kNotCoordinator, {});
+        if (next.epoch <= Transaction::kLastEpoch) return done(error, next);
+        const auto renew = [who](Transaction& transaction, cluster::ProducerId fresh) {
+            return transaction.renew(who, fresh);
+        };
+        submit(who.name, {.rule = renew, .done = done, .takes_producer = true});
+    };
+    submit(who.name, {.rule = rule, .done = std::move(on_ended), .commits = commits});
+}
+
+void TransactionCoordinator::add_for_producer(cluster::ProducerId producer, std::uint16_t epoch,
+                                              std::vector<cluster::TopicId> partitions, Done done) {
+    if (!is_coordinator() || stage_ == Stage::kLoading) return done(ErrorCode::kNotCoordinator, {});
+    const auto id = static_cast<std::int64_t>(producer);
+    const Transactor who{std::string(name_of(id)), id, static_cast<std::int16_t>(epoch)};
+    if (!who.name.empty())
+        return add_participants(who, {.partitions = std::move(partitions)}, std::move(done));
+    // A coordinator that has been replaced does not know the newer producers.
+    core_.member->read_barrier([this, id, done = std::move(done)](const Status& status) {
+        const bool is_unknown = status && is_coordinator() && name_of(id).empty();
+        done(is_unknown ? ErrorCode::kInvalidProducerIdMapping : ErrorCode::kNotCoordinator, {});
+    });
+}
+
+}  // namespace walrus::broker
