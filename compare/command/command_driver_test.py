@@ -167,6 +167,12 @@ class BrokenDrivers(HarnessCase):
             with self.subTest(message):
                 self.expect(code, message, "check-driver", self.driver(**settings))
 
+    def test_start_timeout_also_applies_to_a_restart(self):
+        self.write("server.py", "import os, signal\nif os.path.exists('ran'): signal.pause()\n"
+                   "open('ran', 'w')\n" + SERVER)
+        self.expect(22, r"FAILED restart .* within 10\.0 s", "check-driver",
+                    self.driver(start_timeout="10s"))
+
     def test_a_client_that_breaks_during_a_run_is_a_setup_error(self):
         for mistake, message in {"crash": "out of luck", "nonsense": "printed `debug",
                                  "hang": "did not reply to .* within"}.items():

@@ -4,6 +4,7 @@
 
 #include <filesystem>
 
+#include "harness/driver/settings.h"
 #include "harness/resilience/fault/command_fault.h"
 #include "harness/resilience/history/curves.h"
 
@@ -174,7 +175,15 @@ void FaultRunner::record(const FaultPlan& plan, const ActiveFault& fault, std::s
 }
 
 std::uint64_t FaultRunner::start_timeout_ms() const {
-    return kStartTimeoutMs * parts_.request.scenario.check.timeout_multiplier;
+    const ResilienceScenario& scenario = parts_.request.scenario;
+    std::uint64_t timeout_ms = kStartTimeoutMs;
+    for (const SystemSpec& system : scenario.systems) {
+        if (system.name != parts_.request.system) continue;
+        const std::uint64_t configured_ns =
+            SettingsReader(system.settings).duration_ns("start_timeout", 0);
+        timeout_ms = std::max(timeout_ms, configured_ns / 1'000'000);
+    }
+    return timeout_ms * scenario.check.timeout_multiplier;
 }
 
 }  // namespace walrus::harness

@@ -41,7 +41,11 @@ Error check_failed(std::string message) {
 // The steps that need a running system.  Each returns what it has seen.
 class RunningSystemCheck {
 public:
-    explicit RunningSystemCheck(System& system) : system_(system) {}
+    RunningSystemCheck(System& system, const Settings& settings)
+        : system_(system),
+          start_timeout_ms_(
+              SettingsReader(settings).duration_ns("start_timeout", kCheckTimeoutMs * 1'000'000) /
+              1'000'000) {}
 
     Result<std::string> create() {
         WALRUS_RETURN_IF_ERROR(system_.create_topics(2));
@@ -129,7 +133,7 @@ public:
                 "must wait for the system's acknowledgement before it replies");
         }
         WALRUS_RETURN_IF_ERROR(nodes.start(leader_));
-        WALRUS_RETURN_IF_ERROR(nodes.wait_ready(leader_, kCheckTimeoutMs));
+        WALRUS_RETURN_IF_ERROR(nodes.wait_ready(leader_, start_timeout_ms_));
         if (const Status appended = await(append_one); !appended) {
             return check_failed(
                 "no append succeeded after the restart, so the client probably does "
@@ -196,6 +200,7 @@ private:
     }
 
     System& system_;
+    const std::uint64_t start_timeout_ms_;
     PacedClock& clock_ = machine_clock();
     SeededRandom random_{1};
     std::deque<SentRecord> sent_;
@@ -222,7 +227,7 @@ Status check_durability_class(const Driver& driver, const OpenRequest& request, 
                      {{"leader", &Check::leader}, {"restart", &Check::kill_and_restart}});
     }
     Status outcome;
-    Check check(**system);
+    Check check(**system, request.settings);
     for (const auto& [name, step] : steps) {
         Result<std::string> seen = (check.*step)();
         // A broken client is the cause of whatever else went wrong.
