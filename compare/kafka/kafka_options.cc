@@ -53,6 +53,7 @@ Status read_size(harness::SettingsReader& reader, KafkaOptions& options) {
     const std::uint64_t nodes = reader.number("nodes", 1);
     const std::uint64_t replication =
         reader.number("replication", std::min(nodes, kUsualReplication));
+    options.racks = reader.number("racks", 0);
     if (nodes < 1 || nodes > kMostNodes) {
         return Error{Errc::kInvalidArgument,
                      fmt::format("setting nodes: must be from 1 to {}", kMostNodes)};

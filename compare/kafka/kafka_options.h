@@ -23,6 +23,7 @@ struct KafkaOptions {
 
     // Servers of our own.
     std::uint32_t nodes = 1;
+    std::uint64_t racks = 0;        // The started brokers are assigned to this many racks in turn.
     std::uint32_t replication = 1;  // Copies of each topic; also where the servers are not ours.
     // `address` is set and `replication` is not, so the driver calls default_replication().
     bool replication_from_cluster = false;

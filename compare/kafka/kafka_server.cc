@@ -18,6 +18,10 @@
 namespace walrus::compare {
 namespace {
 
+std::string rack_name(const KafkaOptions& options, const ServerSpec& spec) {
+    return fmt::format("r{}", (spec.id - 1) % options.racks + 1);
+}
+
 namespace fs = std::filesystem;
 
 constexpr std::uint64_t kListenPollNs = 500'000;
@@ -62,8 +66,10 @@ Status format_kafka(const ServerKind& kind, const ServerSpec& spec) {
 
 Result<std::vector<std::string>> kafka_command(const ServerKind& kind, const ServerSpec& spec) {
     const std::string properties = spec.directory + "/server.properties";
+    const std::string rack =
+        kind.options.racks > 0 ? "broker.rack=" + rack_name(kind.options, spec) + "\n" : "";
     WALRUS_RETURN_IF_ERROR(harness::write_whole_file(
-        properties, kafka_server_properties(spec) + kafka_server_overrides(kind.options)));
+        properties, kafka_server_properties(spec) + rack + kafka_server_overrides(kind.options)));
     WALRUS_RETURN_IF_ERROR(
         harness::write_whole_file(spec.directory + "/log4j2.properties", kafka_log4j_properties()));
     std::error_code error;
@@ -162,6 +168,7 @@ std::vector<std::string> walrusd_command(const KafkaOptions& options, const Serv
     }
     // As Kafka has it here: a topic that is gone must not come back as an empty one.
     harness::Settings flags = {{"auto-create-topics", "false"}};
+    if (options.racks > 0) flags["rack"] = rack_name(options, spec);
     if (options.tls) {
         const std::string certificate = options.tls_directory + kCertificateFile;
         const std::string key = options.tls_directory + kKeyFile;
