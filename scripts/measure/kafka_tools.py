@@ -41,6 +41,7 @@ class Tools:
     def __init__(self, options: argparse.Namespace, work: Path) -> None:
         self.options = options
         self.work = work
+        self.pids: dict[str, int] = {}  # Of the brokers, by address.
         self.java = ["java", "-cp", f"{options.libs}/*"]
         # Without a file, the tool spends most of its time on generating random letters.
         lines = (base64.b64encode(os.urandom(options.bytes))[:options.bytes] for _ in range(5000))
@@ -78,6 +79,7 @@ log.segment.delete.delay.ms=0
                                properties], stdout=subprocess.DEVNULL) as broker:
             try:
                 wait_for_port(port, broker)
+                self.pids[f"127.0.0.1:{port}"] = broker.pid
                 yield f"127.0.0.1:{port}"
             finally:
                 broker.kill()
@@ -101,13 +103,22 @@ log.segment.delete.delay.ms=0
     def produce_and_read(self, address: str) -> Figures:
         records, size = self.options.records, self.options.bytes
         with self.topic(address) as topic:
+            cpu_before_s, written_before = usage(self.pids[address])
             produced = self.produce(address, topic, "--num-records", records, "--throughput", -1)
+            if self.options.cold:
+                os.sync()
+                for path in (self.work / "kafka").glob(f"{topic}-*/*.log"):
+                    with path.open() as file:
+                        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
             fields = self.run("ConsumerPerformance", address, "--topic", topic, "--num-records",
                               records, "--group", topic).split(",")
+            cpu_s, written = usage(self.pids[address])
         if int(fields[4]) < records:
             sys.exit(f"kafka_tools.py: only {fields[4]} of {records} records were read back")
         return {"produce MB/s": produced["records/s"] * size / 1e6,
-                "read MB/s": float(fields[9]) * size / 1e6}
+                "read MB/s": float(fields[9]) * size / 1e6,
+                "broker CPU s": cpu_s - cpu_before_s,
+                "written/byte": (written - written_before) / (records * size)}
 
     def at_fixed_rate(self, address: str) -> dict[str, Figures]:
         rate, seconds, warm_up_s = self.options.rate, self.options.seconds, 5
@@ -127,6 +138,13 @@ log.segment.delete.delay.ms=0
                 "p50 ms": quantile_ms(write["latency_ns"], 0.5),
                 "p99 ms": quantile_ms(write["latency_ns"], 0.99)}
         return {"ProducerPerformance": theirs, "walrus-harness": ours}
+
+
+def usage(pid: int) -> tuple[float, int]:
+    """Returns the CPU seconds of a process, and the bytes that it has written to disk."""
+    ticks = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13]
+    written = re.findall(r"(?m)^write_bytes: (\d+)", Path(f"/proc/{pid}/io").read_text())[0]
+    return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK"), int(written)
 
 
 def wait_for_port(port: int, broker: "subprocess.Popen[bytes]") -> None:
@@ -155,7 +173,7 @@ def print_table(rows: dict[str, Figures]) -> None:
     width = max(map(len, rows))
     print(" " * width + "".join(f"{column:>14}" for column in next(iter(rows.values()))))
     for name, figures in rows.items():
-        print(f"{name:{width}}" + "".join(f"{value:14,.1f}" for value in figures.values()))
+        print(f"{name:{width}}" + "".join(f"{value:14,.2f}" for value in figures.values()))
 
 
 def compare_brokers(tools: Tools, brokers: dict[str, str]) -> dict[str, Figures]:
@@ -163,7 +181,7 @@ def compare_brokers(tools: Tools, brokers: dict[str, str]) -> dict[str, Figures]
     for number in range(tools.options.rounds):
         for name in sorted(brokers, reverse=number % 2 == 1):
             turns[name].append(tools.produce_and_read(brokers[name]))
-            figures = ", ".join(f"{key} {value:.0f}" for key, value in turns[name][-1].items())
+            figures = ", ".join(f"{key} {value:.4g}" for key, value in turns[name][-1].items())
             print(f"round {number + 1}, {name}: {figures}", file=sys.stderr)
     return {f"{name} (median)": {key: statistics.median(one[key] for one in own) for key in own[0]}
             for name, own in turns.items()}
@@ -183,6 +201,9 @@ def parse_options() -> argparse.Namespace:
                                    ("seconds", 30, "length of a measurement, with --harness")):
         parser.add_argument(f"--{name}", type=int, default=default,
                             help=f"{meaning} (default: {default})")
+    parser.add_argument("--cold", action="store_true",
+                        help="read from the disk: drop Kafka's files from the page cache, and give "
+                             "walrusd only 128 MiB of cache for reading ahead")
     parser.add_argument("--harness", help="path of walrus-harness, to check it against the tools")
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
     options = parser.parse_args()
@@ -196,7 +217,10 @@ def main() -> int:
     agree = True
     with tempfile.TemporaryDirectory() as work:
         tools = Tools(options, Path(work))
-        walrusd = Walrusd(options.walrusd, "--durability", "process")
+        walrusd = Walrusd(options.walrusd, "--durability", "process",
+                          *(["--read-cache-bytes=128MiB"] if options.cold else []))
+        assert walrusd.process is not None
+        tools.pids[walrusd.kafka] = walrusd.process.pid
         with closing(walrusd), tools.kafka() as kafka:
             brokers = {"walrusd": walrusd.kafka, "kafka": kafka}
             rows = {} if options.harness else compare_brokers(tools, brokers)
