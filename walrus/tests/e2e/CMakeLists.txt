@@ -60,6 +60,7 @@ set(programs
   released_features_test
   released_test
   released_transactions_test
+  released_version4_test
   resource_limits_test
   rolling_upgrade_test
   sanitizer_report_test
