@@ -125,8 +125,8 @@ class Maker(Served):
     def fill(self) -> None:
         """What has another form than before: old files sorted by topic, and what follows them."""
         topics = [self.create(name=f"mixed-{letter}") for letter in "abcd"]
-        for first in range(0, 800, 40):
-            times = [START_MS + 1_000 * number for number in range(first, first + 40)]
+        for first in range(0, 800, 8):  # Only small batches are rewritten.
+            times = [START_MS + 1_000 * number for number in range(first, first + 8)]
             for topic in topics:
                 self.produce(topic, times, size=1_500)
         self.delete_before(topics[1], 333)

@@ -84,9 +84,11 @@ class ProduceRules:
     def test_api_versions_announces_the_metadata_version_of_kafka_4_1(self) -> None:
         with Wire(self.servers[0].kafka) as client:
             response = client.ask(API_VERSIONS, 3, b"\0" + b"\x05test" + b"\x021" + b"\0")
-        feature = b"\x02\x11metadata.version" + struct.pack(">hh", 27, 27) + b"\0"
+        feature = b"\x03\x11metadata.version" + struct.pack(">hh", 27, 27) + b"\0"
+        feature += b"\x14transaction.version" + struct.pack(">hh", 2, 2) + b"\0"
+        epoch = struct.pack(">q", 1)
         size = bytes([len(feature)])
-        tags = b"\x03" + b"\0" + size + feature + b"\x01\x08" + bytes(8) + b"\x02" + size + feature
+        tags = b"\x03" + b"\0" + size + feature + b"\x01\x08" + epoch + b"\x02" + size + feature
         self.assertEqual(response[-len(tags):], tags)
 
 
