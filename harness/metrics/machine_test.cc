@@ -79,12 +79,16 @@ TEST(MachineClock, NeverGoesBackAndKeepsPaceWithTheKernel) {
         ASSERT_GE(now, last);
         last = now;
     }
+    // Each reading lies between two of the kernel's, so a preemption cannot fail the test.
+    const auto kernel_ns = [] { return static_cast<double>(system_clock().monotonic_ns()); };
+    const double before_begin = kernel_ns();
     const std::uint64_t begin = clock.monotonic_ns();
-    const std::uint64_t kernel_begin = system_clock().monotonic_ns();
+    const double after_begin = kernel_ns();
     clock.wait_until(begin + 100'000'000);
+    const double before_end = kernel_ns();
     const auto ours = static_cast<double>(clock.monotonic_ns() - begin);
-    const auto kernels = static_cast<double>(system_clock().monotonic_ns() - kernel_begin);
-    EXPECT_NEAR(ours / kernels, 1.0, 0.01);
+    EXPECT_GE(ours, 0.99 * (before_end - after_begin));
+    EXPECT_LE(ours, 1.01 * (kernel_ns() - before_begin));
 }
 
 }  // namespace

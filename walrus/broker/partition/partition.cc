@@ -224,7 +224,9 @@ void ClusterPartition::append_checked(cluster::Batch batch, AppendDone done) {
 void ClusterPartition::take(const cluster::Topic* found, Append&& append) {
     append.began_ns = core_.now_ns();
     append.number = ++last_number_;
-    if (held_.empty()) return pass_on(found, std::move(append));
+    // A marker overtakes a batch that waits for the coordinator, which may need the marker first.
+    if (held_.empty() || (append.batch.producer.is_marker() && held_.begin()->second.addition))
+        return pass_on(found, std::move(append));
     request_addition(append);
     hold_back(std::move(append));
 }

@@ -122,6 +122,9 @@ void TransactionCoordinator::add_for_producer(cluster::ProducerId producer, std:
     if (!is_coordinator() || stage_ == Stage::kLoading) return done(ErrorCode::kNotCoordinator, {});
     const auto id = static_cast<std::int64_t>(producer);
     const Transactor who{std::string(name_of(id)), id, static_cast<std::int16_t>(epoch)};
+    // The batch holds up its partition, so it must not wait for the previous transaction's markers.
+    if (transaction_of(core_.state(), producer).is_decided())
+        return done(ErrorCode::kConcurrentTransactions, {});
     if (!who.name.empty())
         return add_participants(who, {.partitions = std::move(partitions)}, std::move(done));
     // A coordinator that has been replaced does not know the newer producers.
