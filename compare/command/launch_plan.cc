@@ -105,12 +105,12 @@ private:
 
     // Expands a command.  The word {durability} becomes any number of arguments.
     Result<Arguments> command(const std::string& source, const Scope& scope) {
-        const auto words = harness::split_command(source);
+        auto words = harness::split_command(source);
         if (!words) return words;
         Arguments arguments;
         for (const std::string& word : *words) {
-            const auto parts = word == "{durability}" ? harness::split_command(durability_text())
-                                                      : Result<Arguments>(Arguments{word});
+            auto parts = word == "{durability}" ? harness::split_command(durability_text())
+                                                : Result<Arguments>(Arguments{word});
             if (!parts) return parts;
             for (const std::string& part : *parts) {
                 auto expanded = text(part, scope);
@@ -193,7 +193,7 @@ private:
                 return Error{Errc::kInvalidArgument,
                              fmt::format("no node listens on {{port.{}}}", name)};
             }
-            const auto picked = next_port_();
+            auto picked = next_port_();
             if (!picked) return picked;
             found = ports_.emplace(std::pair(node, name), *picked).first;
         }

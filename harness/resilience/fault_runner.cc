@@ -52,6 +52,7 @@ Result<std::vector<FaultRunner::Target>> FaultRunner::find_targets(const FaultPl
                      "running cluster, use kind = \"command\""};
     }
     std::vector<Target> targets;
+    targets.reserve(plan.nodes.size());
     for (const std::string& name : plan.nodes) {
         targets.push_back({name, nodes == nullptr ? std::nullopt : node_index(name)});
     }

@@ -20,7 +20,7 @@ constexpr std::string_view kPendingHealSuffix = ".heal";
 Result<std::string> run_user_command(const std::vector<std::string>& arguments,
                                      const std::string& directory, std::uint64_t timeout_ms) {
     // A heal command may start the user's broker, which must outlive the run.
-    const auto output = run_to_end(
+    auto output = run_to_end(
         {.arguments = arguments, .directory = directory, .keep_descendants = true}, timeout_ms);
     if (!output) return output;
     return fmt::format("{} exited with code 0{}{}", arguments.front(), output->empty() ? "" : ": ",

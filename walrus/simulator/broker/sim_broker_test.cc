@@ -109,6 +109,11 @@ private:
     EventCounts counts_;
 };
 
+// In this run, a batch asks to join a transaction while the previous one still needs its marker.
+TEST_F(SimBroker, ABatchThatWaitsForTheCoordinatorDoesNotBlockAMarker) {
+    EXPECT_TRUE(run_seed(28));
+}
+
 TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
     const std::uint64_t first = test_number("WALRUS_SEED", 1);
     const std::uint64_t max_seeds = test_number("WALRUS_SIM_SEEDS", 300);

@@ -23,7 +23,7 @@ ClassicMembership membership_of(const auto& member) {
 }
 
 ConsumerHeartbeat as_heartbeat(const auto& member, const std::string& id,
-                               ClassicSubscription subscription) {
+                               ClassicSubscription&& subscription) {
     return {.who = {.generation = ConsumerHeartbeat::kJoins,
                     .member_id = id,
                     .instance_id = member.instance_id},
