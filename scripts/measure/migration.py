@@ -76,7 +76,7 @@ def kafka_tool(name: str, address: str, arguments: str) -> None:
 
 class Load:
     def __init__(self, address: str) -> None:
-        base = {"bootstrap.servers": address, "log_level": 0}
+        base: dict[str, object] = {"bootstrap.servers": address, "log_level": 0}
         admin = AdminClient(base)
         for created in admin.create_topics([NewTopic(name, PARTITIONS, 3, config=config)
                                             for name, config in TOPICS.items()]).values():

@@ -78,7 +78,8 @@ def growth(cluster: Cluster) -> bool:
         for what in list(uneven):
             shares = [node[what] for node in nodes]
             if sum(shares) and all(abs(9 * share / sum(shares) - 1) <= 0.2 for share in shares):
-                print(f"{what} within 20 % of even after {time.monotonic() - began:.0f} s: {shares}")
+                elapsed_s = time.monotonic() - began
+                print(f"{what} within 20 % of even after {elapsed_s:.0f} s: {shares}")
                 uneven.remove(what)
     read = cluster.consume("a")
     print(f"still uneven: {uneven}; client errors: {cluster.errors}; "
@@ -115,7 +116,8 @@ def main() -> int:
     options = parser.parse_args()
     measure, partitions = (growth, 90) if options.what == "growth" else (reads, 1)
     with ExitStack() as stack:
-        return 0 if measure(Cluster(options.walrusd, stack, options.partitions or partitions)) else 1
+        is_met = measure(Cluster(options.walrusd, stack, options.partitions or partitions))
+    return 0 if is_met else 1
 
 
 if __name__ == "__main__":
