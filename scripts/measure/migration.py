@@ -81,10 +81,10 @@ class Load:
         for created in admin.create_topics([NewTopic(name, PARTITIONS, 3, config=config)
                                             for name, config in TOPICS.items()]).values():
             created.result()
-        self.plain = Producer({**base, "enable.idempotence": True})
-        self.atomic = Producer({**base, "transactional.id": "p", "compression.type": "lz4"})
+        self.plain = Producer(base | {"enable.idempotence": True})
+        self.atomic = Producer(base | {"transactional.id": "p", "compression.type": "lz4"})
         self.atomic.init_transactions()
-        self.group = Consumer({**base, "group.id": "g", "auto.offset.reset": "earliest"})
+        self.group = Consumer(base | {"group.id": "g", "auto.offset.reset": "earliest"})
         self.group.subscribe(list(TOPICS))
         self.rounds = 0
 
