@@ -60,5 +60,23 @@ TEST(EpochBumpTest, TheLastEpochEndsWithANewProducerId) {
     EXPECT_EQ(transaction.add(at_epoch(0, 8), {}, 0), ErrorCode::kNone);
 }
 
+TEST(EpochBumpTest, ACommitCanBeRepeatedWithTheOlderProtocol) {
+    Transaction transaction = open_at_epoch(3);
+    EXPECT_EQ(transaction.end_epoch(at_epoch(3), true), ErrorCode::kNone);
+    transaction.finish(0);
+    EXPECT_EQ(transaction.end(at_epoch(3), true), ErrorCode::kNone);
+    EXPECT_EQ(transaction.end(at_epoch(3), false), ErrorCode::kProducerFenced);
+}
+
+TEST(EpochBumpTest, ALaterCommitDoesNotConfirmATransactionThatTimedOut) {
+    Transaction transaction = open_at_epoch(3);
+    transaction.time_out();
+    transaction.finish(0);
+    EXPECT_EQ(transaction.end(at_epoch(3), true), ErrorCode::kProducerFenced);
+    EXPECT_EQ(transaction.add(at_epoch(4), {.partitions = {1}}, 0), ErrorCode::kNone);
+    EXPECT_EQ(transaction.end(at_epoch(4), true), ErrorCode::kNone);
+    EXPECT_EQ(transaction.end(at_epoch(3), true), ErrorCode::kProducerFenced);
+}
+
 }  // namespace
 }  // namespace walrus::broker

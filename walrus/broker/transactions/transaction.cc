@@ -114,6 +114,10 @@ ErrorCode Transaction::add_offsets(const Transactor& who,
 
 ErrorCode Transaction::end(const Transactor& who, bool commits) {
     using enum TransactionState;
+    // After a restart, Flink repeats a commit of end_epoch() with an older version of EndTxn.
+    if (commits && (state == kCommitting || state == kCommitted) &&
+        speaks_as(who, asked_as, asked_with))
+        return ErrorCode::kNone;
     if (const ErrorCode error = check(who); error != ErrorCode::kNone) return error;
     const TransactionState decided = commits ? kCommitting : kAborting;
     if (state == kOngoing) state = decided;
