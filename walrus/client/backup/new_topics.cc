@@ -125,7 +125,7 @@ Status NewTopics::find_existing(const std::vector<Topic>& topics) {
         WALRUS_RETURN_IF_ERROR(find_finished(topics, foreign));
     if (foreign.empty()) return {};
     return Error{Errc::kAlreadyExists,
-                 fmt::format("cannot restore topics that already exist, and nothing was changed: "
+                 fmt::format("cannot copy topics that already exist, and nothing was changed: "
                              "{}; delete them, or select other topics with --topics",
                              fmt::join(foreign, ", "))};
 }
@@ -199,7 +199,7 @@ Status NewTopics::check(NewTopic& topic) {
         if (accepted) continue;
         if (accepted.error().code != Errc::kInvalidArgument) return accepted.error();
         topic.configs.pop_back();
-        observer_.warn(fmt::format("topic {}: config {}={} is not restored: {}", topic.name, name,
+        observer_.warn(fmt::format("topic {}: config {}={} is not applied: {}", topic.name, name,
                                    value, reason(accepted.error().message, name)));
     }
     return {};
@@ -216,7 +216,7 @@ Status NewTopics::make_or_adopt(const NewTopic& topic) {
     if (!configs) return configs.error();
     if (has_mark(configs->front())) return {};
     return Error{Errc::kAlreadyExists,
-                 fmt::format("another client created topic {} during the restore; delete it, or "
+                 fmt::format("another client created topic {} in the meantime; delete it, or "
                              "select other topics with --topics",
                              topic.name)};
 }
@@ -235,7 +235,7 @@ Status NewTopics::make() {
                     return Error{Errc::kNotLeader,
                                  fmt::format("topic {}, partition {}: no leader was elected; if "
                                              "the topic was created with fewer partitions than the "
-                                             "backup has, delete it and run the restore again",
+                                             "source has, delete it and run the command again",
                                              topic.name, i)};
         return {};
     });
@@ -274,7 +274,7 @@ Status NewTopics::alter(std::span<const NewTopic> topics) {
     for (const AlteredResource& resource : answer->responses)
         if (resource.error != ErrorCode::kNone)
             return kafka_error(resource.error,
-                               fmt::format("cannot restore the configs of topic {}", resource.name),
+                               fmt::format("cannot set the configs of topic {}", resource.name),
                                resource.error_message.value_or(""));
     return {};
 }

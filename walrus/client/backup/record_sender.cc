@@ -29,7 +29,7 @@ Error refusal(const Place& place, std::int64_t offset, std::size_t bytes, ErrorC
         case ErrorCode::kMessageTooLarge:
             return {Errc::kTooLarge,
                     fmt::format("{}: a record batch of {} bytes exceeds the broker's limit; "
-                                "increase the broker's ring_size_bytes and run the restore again",
+                                "increase the broker's ring_size_bytes and run the command again",
                                 what, bytes)};
         case ErrorCode::kKafkaStorageError:
             return {Errc::kNoSpace, what + ": the broker cannot write to its disk"};
@@ -91,7 +91,7 @@ void RecordSender::receive(Lane& lane) {
                     {Errc::kFenced,
                      fmt::format("{}: the batch for offset {} was stored at offset {} because "
                                  "another producer is writing to the topic; stop that producer, "
-                                 "delete the topic and run the restore again",
+                                 "delete the topic and run the command again",
                                  to_string(sent.place), sent.offset, partition.base_offset)});
     bytes_ += sent.bytes;
 }

@@ -88,10 +88,10 @@ Status commit_offsets(KafkaNodes& nodes, const Group& group) {
         for (const OffsetCommitPartitionResponse& partition : topic.partitions) {
             if (partition.error == ErrorCode::kNone) continue;
             Error error = kafka_error(partition.error,
-                                      "cannot restore the offsets of consumer group " + group.name);
+                                      "cannot commit the offsets of consumer group " + group.name);
             if (error.code == Errc::kBusy)
                 error.message +=
-                    "; the group has members, so stop its consumers and run the restore again";
+                    "; the group has members, so stop its consumers and run the command again";
             return error;
         }
     return {};

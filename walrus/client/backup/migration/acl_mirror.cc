@@ -102,6 +102,7 @@ Result<std::size_t> AclMirror::copy() {
 
 Status AclMirror::remove_surplus(const Acls& wanted, const Acls& existing) {
     DeleteAclsRequest request;
+    std::vector<std::string_view> only_in_target;
     for (const auto& [description, acl] : existing) {
         if (wanted.contains(description)) continue;
         if (previous_.contains(description))
@@ -109,10 +110,13 @@ Status AclMirror::remove_surplus(const Acls& wanted, const Acls& existing) {
                                        acl.entry.principal, acl.entry.host, acl.entry.operation,
                                        acl.entry.permission});
         else
-            observer_.warn(fmt::format(
-                "the ACL \"{}\" exists only in Walrus; delete it if it was revoked in the source",
-                description));
+            only_in_target.push_back(description);
     }
+    if (!only_in_target.empty())
+        observer_.warn(fmt::format(
+            "{} ACLs exist only in Walrus, including those of its acl_file, for example \"{}\"; "
+            "check `walrus-cli acls list` for ACLs that were revoked in the source",
+            only_in_target.size(), only_in_target.front()));
     if (request.filters.empty()) return {};
     // The next copy() warns about an ACL whose deletion was rejected.
     const auto deleted = ask_controller<DeleteAclsResponse>(target_, request, 1);
