@@ -5,8 +5,8 @@
 #   clients.sh [--nodes 1|3] [--only WORD] [--help]
 #     --nodes N    only a cluster of this size
 #     --only WORD  only the rows that have this word
-# WALRUSD names the server (default: it is built).  Needs a JDK, Go and Node 22.22.  Logs are in
-# build/clients/.  The exit code is 0 only when everything works.
+# WALRUSD names the server (default: it is built).  Needs a JDK, Go, Node 22.22 and PostgreSQL.
+# Logs are in build/clients/.  The exit code is 0 only when everything works.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -28,7 +28,10 @@ done
     sources=$PWD/scripts/clients
     mkdir -p build/clients && cd build/clients
     cp "$sources"/{*.mjs,gaps/*.mjs,package.json} .
+    rm -rf libs connect
     mvn -q -B -f "$sources/pom.xml" dependency:copy-dependencies -DoutputDirectory="$PWD/libs"
+    mvn -q -B -f "$sources/connect/pom.xml" dependency:copy-dependencies \
+        -DoutputDirectory="$PWD/connect"
     javac -proc:none -cp 'libs/*:../kafka/libs/*' -d classes "$sources"/*.java
     npm install --silent --no-package-lock
     [[ -d python ]] || python3 -m pip install -q --target python confluent-kafka==2.16.2

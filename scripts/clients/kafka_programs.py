@@ -9,7 +9,8 @@ import urllib.request
 from nodes import Nodes, free_port, until
 
 JAVA = ("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dlog4j2.level=WARN", "-cp",
-        "classes:libs/*:../kafka/libs/*")
+        "classes:../kafka/libs/*:libs/*")
+CONNECT_JAVA = (*JAVA[:-1], "connect/*")
 
 
 def run(nodes: Nodes, *command: str) -> str:
@@ -58,27 +59,32 @@ def tools(nodes: Nodes) -> None:
     tool(nodes, "LeaderElectionCommand --election-type preferred --all-topic-partitions")
 
 
-def start_worker(nodes: Nodes, port: int) -> subprocess.Popen[bytes]:
-    settings = {"bootstrap.servers": nodes.bootstrap, "group.id": "workers",
+def start_worker(nodes: Nodes, port: int, group: str,
+                 java: tuple[str, ...]) -> subprocess.Popen[bytes]:
+    settings = {"bootstrap.servers": nodes.bootstrap, "group.id": group,
                 "listeners": f"http://127.0.0.1:{port}", "exactly.once.source.support": "enabled",
                 "plugin.discovery": "service_load", "offset.flush.interval.ms": "1000",
                 "consumer.isolation.level": "read_committed"}
     for part in ("key", "value"):
         settings[f"{part}.converter"] = "org.apache.kafka.connect.storage.StringConverter"
     for part in ("config", "offset", "status"):
-        settings[f"{part}.storage.topic"] = f"connect-{part}"
+        settings[f"{part}.storage.topic"] = f"{group}-{part}"
         settings[f"{part}.storage.replication.factor"] = "-1"
     file = nodes.directory / f"worker{port}.properties"
     file.write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
     with open(file.with_suffix(".log"), "w") as log:
-        return subprocess.Popen([*JAVA, "org.apache.kafka.connect.cli.ConnectDistributed", file],
+        return subprocess.Popen([*java, "org.apache.kafka.connect.cli.ConnectDistributed", file],
                                 stdout=log, stderr=log)
 
 
 def configure(port: int, kind: str, **settings: str) -> bool:
+    return put_connector(port, kind, {"connector.class": f"FileStream{kind}", **settings})
+
+
+def put_connector(port: int, name: str, settings: dict[str, str]) -> bool:
     request = urllib.request.Request(
-        f"http://127.0.0.1:{port}/connectors/{kind}/config", method="PUT",
-        data=json.dumps({"connector.class": f"FileStream{kind}", **settings}).encode(),
+        f"http://127.0.0.1:{port}/connectors/{name}/config", method="PUT",
+        data=json.dumps(settings).encode(),
         headers={"Content-Type": "application/json"})
     try:
         urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).close()
@@ -91,7 +97,7 @@ def connect(nodes: Nodes) -> None:
     source, sink = nodes.directory / "source.txt", nodes.directory / "sink.txt"
     sink.touch()
     ports = [free_port(), free_port()]
-    workers = [start_worker(nodes, port) for port in ports]
+    workers = [start_worker(nodes, port, "connect", CONNECT_JAVA) for port in ports]
     try:
         with open(source, "w") as lines:
             until("the source", lambda: configure(ports[0], "Source", file=str(source), topic="l"))

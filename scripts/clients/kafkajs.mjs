@@ -5,7 +5,12 @@ import kafkajs from 'kafkajs';
 import { CODECS, START, assertArrived, brokers, causes, samples, tryAll, until, untilEqual } from './features.mjs';
 
 const { CompressionCodecs, ConfigResourceTypes, Kafka, Partitioners, logLevel } = kafkajs;
-const kafka = new Kafka({ brokers, logLevel: logLevel.WARN });
+let consumersDisconnected = 0;
+const logCreator = () => ({ log }) => {
+  if (log.message.startsWith('Crash: KafkaJSConnection')) ++consumersDisconnected;
+  console.error(JSON.stringify(log));
+};
+const kafka = new Kafka({ brokers, logLevel: logLevel.WARN, logCreator });
 
 // kafkajs brings gzip alone, and takes the others from its user.
 for (const [type, name] of [...CODECS.entries()].slice(2)) {
@@ -129,7 +134,9 @@ await tryAll({
       [() => admin.setOffsets({ groupId, topic, partitions: [{ partition: 0, offset: '2' }] }), 2],
       [() => admin.resetOffsets({ groupId, topic, earliest: true }), 0],
     ]) {
-      await move();
+      // kafkajs moves offsets with an internal consumer.  If that consumer loses its connection
+      // during the commit, it forgets the offset, and the call still succeeds.
+      for (let before; before !== consumersDisconnected; await move()) before = consumersDisconnected;
       const reader = await member(topic, closers);
       await untilEqual(() => committed(admin, topic), [5]);
       assert.equal(reader.offsets()[0], expected);

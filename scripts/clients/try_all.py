@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+from applications import debezium, flink, mirror_maker
 from compacted_gaps import SARAMA_VERSIONS, compacted_gaps
 from kafka_programs import JAVA, connect, run, tools
 from nodes import Nodes
@@ -34,15 +35,19 @@ def again_and_again(*command: str) -> Trial:
 
 
 ROWS: list[tuple[str, str, Trial]] = [
-    ("Kafka Streams 4.1.1", "word count, at least once; its store is wiped and restored",
+    ("Kafka Streams 4.4.0", "word count, at least once; its store is wiped and restored",
      program(*JAVA, "CountWords", "at_least_once")),
-    ("Kafka Streams 4.1.1", "the same, `exactly_once_v2`",
+    ("Kafka Streams 4.4.0", "the same, `exactly_once_v2`",
      program(*JAVA, "CountWords", "exactly_once_v2")),
     ("Kafka Connect 4.1.1", "two workers, file source (exactly once) and sink", connect),
-    ("kafka-clients 4.1.1", "a registry in a compacted topic: register, evolve, delete, restart",
+    ("kafka-clients 4.4.0", "a registry in a compacted topic: register, evolve, delete, restart",
      program(*JAVA, "Registry")),
-    ("Kafka's tools 4.1.1", "verifiable producer and consumer (both group protocols), "
+    ("Kafka's tools 4.4.0", "verifiable producer and consumer (both group protocols), "
      "transactional copier, transactions, groups, reassignment, election", tools),
+    ("Flink 2.2.1", "exactly-once sink; the job is killed and resumes from its checkpoint", flink),
+    ("Debezium 3.7.1 in Connect 4.4.0", "snapshot and changes of a PostgreSQL table, exactly once",
+     debezium),
+    ("MirrorMaker 2 (4.1.1)", "records, topic configs and group offsets", mirror_maker),
     ("librdkafka 2.16", f"`group.protocol=consumer`, by a pattern; {COPIES}",
      program(sys.executable, str(Path(__file__).with_name("librdkafka_test.py")))),
     ("franz-go 1.22.3", COPIES, program("franz-go@v1.22.3/try")),
