@@ -2,8 +2,9 @@
 """Migrates three Kafka brokers to three Walrus brokers under load, and measures the pause.
 
 The source has compacted, trimmed and transactional topics, a consumer group, ACLs and a listener
-with SASL/PLAIN over TLS.  The migration is killed once.  The script exits with 1 if a record or a
-committed offset differs afterwards, or if the cut-over takes 10 seconds or more.
+with SASL/PLAIN over TLS.  The migration is killed twice.  A Flink job with an exactly-once sink
+moves with its savepoint.  The script exits with 1 if a record or a committed offset differs
+afterwards, if Flink loses or repeats a record, or if the cut-over takes 10 seconds or more.
 """
 
 import argparse
@@ -21,11 +22,15 @@ import e2e_path  # noqa: F401
 from kafka_tools import ROOT, wait_for_port
 from lib.one_and_three import start_cluster
 from lib.ports import free_port
+from lib.waiting import until
+
+sys.path.append(str(ROOT / "scripts" / "clients"))
+import flink_job  # noqa: E402
 
 TOPICS = {"compacted": {"cleanup.policy": "compact", "segment.ms": "2000",
                         "min.cleanable.dirty.ratio": "0.01"},
           "trimmed": {"message.timestamp.type": "LogAppendTime", "compression.type": "zstd"},
-          "transactional": {}}
+          "transactional": {}, "flink": {}}
 PARTITIONS = 4
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx600m",
         "-cp", f"{ROOT}/build/kafka/libs/*"]
@@ -135,11 +140,30 @@ def copy_and_kill(command: list[str], load: Load, progress: Path) -> None:
     print(progress.read_text(), end="", flush=True)
 
 
+def values(address: str, topic: str) -> list[bytes]:
+    return sorted(line.split()[4] for line in records(address, topic))
+
+
+def resume_flink(walrus: str, work: Path) -> bool:
+    """Returns whether the job's output on both clusters together has each record exactly once."""
+    subprocess.run(["kcat", "-P", "-b", walrus, "-t", "transactional"], check=True, text=True,
+                   input="".join(f"after-{i}\n" for i in range(1000)))
+    expected = values(walrus, "transactional")
+    with closing(flink_job.FlinkJob(walrus, "transactional", "flink", work)) as job:
+        try:
+            until("Flink's output", lambda: set(values(walrus, "flink")) >= set(expected), 90, 2)
+        except AssertionError:
+            sys.exit((work / "flink.log").read_text()[-8000:])
+        job.stop_with_savepoint()
+    return values(walrus, "flink") == expected
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("walrusd")
     parser.add_argument("cli", help="path of walrus-cli")
     options = parser.parse_args()
+    flink_job.build()
     with ExitStack() as stack:
         work = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         kafka, secure = start_kafka(work, stack)
@@ -151,7 +175,10 @@ def main() -> int:
         servers = start_cluster(options.walrusd, 3, f"--acl-file={work}/acls")
         walrus = [stack.enter_context(closing(server)).kafka for server in servers][0]
         load = Load(kafka)
+        flink = stack.enter_context(closing(
+            flink_job.FlinkJob(kafka, "transactional", "flink", work)))
         load.run(15)
+        until("Flink's first checkpoint", lambda: records(kafka, "flink"), 120, 2)
         (work / "trim").write_text('{"partitions":[{"topic":"trimmed","partition":0,"offset":77}]}')
         kafka_tool("DeleteRecordsCommand", kafka, f"--offset-json-file {work}/trim")
         command = [options.cli, "--kafka", walrus, "migrate", "--from", secure,
@@ -160,6 +187,7 @@ def main() -> int:
         for _ in range(2):
             copy_and_kill(command, load, work / "progress")
         subprocess.run([*command, "--verify"], check=True)
+        flink.stop_with_savepoint()
         load.run(2)
         began = time.monotonic()
         load.group.close()
@@ -171,6 +199,7 @@ def main() -> int:
             if topic == "compacted":
                 old, new = latest(old), latest(new)
             equal[f"{len(old)} records of {topic}"] = old == new
+        equal["input and output of Flink"] = resume_flink(walrus, work)
     for what, is_equal in equal.items():
         print(f"{what}: {'equal' if is_equal else 'DIFFERENT'}")
     print(f"producers paused for {pause_s:.1f} s")

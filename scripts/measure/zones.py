@@ -2,7 +2,7 @@
 """Measures a cluster in three racks.
 
   growth  Grows from 3 to 9 brokers under load, and reports when the brokers are even.
-  reads   Three consumers read the same records, first from one leader and then from their racks.
+  reads   Three consumer groups read the same records from one leader, and then from their racks.
 """
 
 import argparse
@@ -12,6 +12,7 @@ import re
 import subprocess
 import sys
 import time
+import uuid
 from contextlib import ExitStack, closing
 
 from confluent_kafka import Producer  # type: ignore[import]
@@ -56,9 +57,10 @@ class Cluster:
         self.producer.flush()
 
     def consume(self, rack: str) -> int:
-        """Reads the whole topic, and returns the number of distinct keys."""
-        return len(set(subprocess.check_output(["kcat", "-Cqe", "-b", self.address, "-t", "t", "-f",
-                                                "%k\n", "-X", f"client.rack={rack}"]).split()))
+        """Reads the whole topic in a new consumer group.  Returns the number of distinct keys."""
+        return len(set(subprocess.check_output(
+            ["kcat", "-qe", "-b", self.address, "-f", "%k\n", f"-Xclient.rack={rack}",
+             "-Xauto.offset.reset=earliest", "-G", str(uuid.uuid4()), "t"]).split()))
 
     def metric(self, name: str) -> list[float]:
         return [float(re.findall(rf"(?m)^{name} (\S+)", broker.get("/metrics"))[0])
