@@ -109,6 +109,11 @@ OptionalLimit lowest_of_cgroups(const std::string& root, CgroupValue value) {
     std::ifstream mounts(root + "/proc/self/mountinfo");
     // A line is: ID PARENT DEVICE ROOT MOUNT_POINT OPTIONS [TAGS...] - TYPE SOURCE OPTIONS
     for (std::string line; std::getline(mounts, line);) {
+        // This runs regularly, and a host with containers has thousands of other mounts.
+        const auto has = [&](std::string_view text) {
+            return line.find(text) != std::string::npos;
+        };
+        if (!has(" - cgroup2 ") && !(has(" - cgroup ") && has("memory"))) continue;
         std::istringstream words(line);
         std::vector<std::string> fields;
         for (std::string field; words >> field;) fields.push_back(field);
