@@ -14,7 +14,7 @@ if(WALRUS_BUILD_TESTS)
   walrus_test(walrus_cluster_member_test LABEL unit
               SOURCES claims_test.cc departure_test.cc join_test.cc member_test.cc operators_test.cc
                       replica_limit_test.cc test_members.cc trace_test.cc version_upgrade_test.cc
-                      snapshots/metadata_log_test.cc voter_selection_test.cc
+                      snapshots/metadata_log_test.cc voter_selection_test.cc jobs_test.cc
               DEPS walrus::cluster_member walrus::testing)
   walrus_test(walrus_cluster_threads_test LABEL unit SOURCES test_members.cc threads_test.cc
               DEPS walrus::cluster_member walrus::testing)

@@ -30,13 +30,18 @@ public:
     template <class Work, class Done>
     void run(Work work, Done done) {
         if (!runner_) return done(work());
-        run_and_forget(
-            [&loop = loop_, gate = gate_, work = std::move(work), done = std::move(done)] {
-                auto result = std::make_shared<decltype(work())>(work());
-                loop.post([gate, result, done] {
-                    if (gate->is_open()) done(std::move(*result));
-                });
+        if (completions_ == nullptr) return;
+        // The result and `done` stay with this object.  The loop's queue can outlive the member.
+        const auto result = std::make_shared<std::optional<decltype(work())>>();
+        const std::uint64_t id = ++last_id_;
+        completions_->emplace(id, [result, done = std::move(done)] { done(std::move(**result)); });
+        run_and_forget([&loop = loop_, completions = std::weak_ptr(completions_), id,
+                        result = result.get(), work = std::move(work)] {
+            result->emplace(work());
+            loop.post([completions, id] {
+                if (const auto open = completions.lock()) open->extract(id).mapped()();
             });
+        });
     }
 
     // Destroys `value` in a job.  For values that take long to free.
@@ -52,9 +57,14 @@ public:
     }
 
     // Waits for what has begun.  What has not never begins, and no `done` is called any more.
-    void stop() { gate_->close(); }
+    void stop() {
+        gate_->close();
+        if (const auto open = std::exchange(completions_, nullptr)) open->clear();
+    }
 
 private:
+    using Completions = std::map<std::uint64_t, std::function<void()>>;
+
     // Owns the work that has not begun.  The destructors of what a job has captured may use the
     // member, so they must run before close() returns, however long the runner keeps its queue.
     class Gate {
@@ -77,10 +87,6 @@ private:
             const MutexLock lock(mutex_);
             if (--inside_ == 0) left_.notify_all();
         }
-        bool is_open() {
-            const MutexLock lock(mutex_);
-            return open_;
-        }
         void close() {
             std::map<std::uint64_t, std::function<void()>> dropped;  // Destroyed without the lock.
             MutexLock lock(mutex_);
@@ -101,6 +107,8 @@ private:
     net::Loop& loop_;
     const Runner runner_;
     const std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();
+    std::shared_ptr<Completions> completions_ = std::make_shared<Completions>();  // Null: stopped.
+    std::uint64_t last_id_ = 0;
 };
 
 }  // namespace walrus::member
