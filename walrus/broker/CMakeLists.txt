@@ -57,6 +57,7 @@ walrus_room(broker
           text/shared_cursor_test.cc partition/replica_status_test.cc
           groups/large_groups_test.cc groups/offset_expiry_test.cc
           groups/migration/protocol_change_test.cc transactions/epoch_bump_test.cc
+          topics/topics_test.cc
   TEST_DEPS walrus::testing
   FUZZERS call_fuzz.cc compaction/compaction_fuzz.cc transactions/transaction_fuzz.cc
           upgrade/offset_record_fuzz.cc

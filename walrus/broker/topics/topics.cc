@@ -41,7 +41,17 @@ struct ClusterBroker::Change {
     StatusCallback done;
     std::size_t parts_left = 1;  // And who makes the parts.
     Status status = {};
-    std::function<void()> then = {};  // When all parts have ended well.
+    std::function<void()> then = {};                  // When all parts have ended well.
+    std::vector<cluster::NextSegment> attempts = {};  // The proposed first segments of partition 0.
+
+    // An attempt that timed out can still be applied, and the next attempt then finds the topic.
+    bool has_created(const cluster::Topic* topic) const {
+        if (topic == nullptr || attempts.size() < 2) return false;
+        const cluster::Segment& first = topic->segments.begin()->second;
+        return std::any_of(attempts.begin(), attempts.end() - 1, [&](const auto& attempt) {
+            return attempt.wall_ms == first.opened_ms && attempt.leader == first.leader;
+        });
+    }
 
     void end_part(Status ended = {}) {
         if (status && !ended) status = std::move(ended);
@@ -155,6 +165,7 @@ void ClusterBroker::make_partition(const std::shared_ptr<Change>& change, std::i
         if (!config) return std::move(config).error();
         auto next = place(*change, *config);
         if (!next) return std::move(next).error();
+        if (index == 0) change->attempts.push_back(*next);
         if (std::cmp_less(index, change->start_offsets.size()))
             config->settings[cluster::kStartOffsetSetting] =
                 std::to_string(change->start_offsets[static_cast<std::size_t>(index)]);
@@ -167,6 +178,9 @@ void ClusterBroker::make_partition(const std::shared_ptr<Change>& change, std::i
             if (result->applied()) return change->end_part();
             if (result->outcome == Outcome::kAlreadyExists && index > 0)
                 return adopt_partition(change, result->topic);
+            if (result->outcome == Outcome::kAlreadyExists &&
+                change->has_created(core_.topic(result->topic)))
+                return change->end_part();
             change->end_part(command_error("topic " + change->spec.name, result->outcome));
         });
 }
