@@ -13,6 +13,7 @@ namespace {
 
 // FNV-1a; decides the shard of a topic for good, so it must never change.
 std::uint32_t shard_of(std::string_view topic, std::size_t shards) {
+    if (shards == 1) return 0;
     std::uint64_t hash = 0xcbf29ce484222325;
     for (const char c : topic) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3;
     return static_cast<std::uint32_t>(hash % shards);

@@ -244,11 +244,12 @@ void ClusterMember::Impl::tick() {
 
 void ClusterMember::Impl::turn() {
     if (!running()) return;
-    SegmentEffects effects = std::exchange(spare_effects_, {});
+    auto owned = spare_effects_ ? std::move(spare_effects_) : std::make_unique<SegmentEffects>();
+    SegmentEffects& effects = *owned;
     if (const Status status = work(effects); !status) return fail(status.error());
     tell(effects);
     effects.clear();
-    spare_effects_ = std::move(effects);
+    spare_effects_ = std::move(owned);
     if (segments_->waits_for_room() && room_timer_ == 0) {
         room_timer_ = loop_.after_ms(kRoomMs, [this] {
             room_timer_ = 0;

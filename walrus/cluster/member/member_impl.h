@@ -129,8 +129,8 @@ private:
     std::optional<cluster::TopicId> next_to_announce_;  // See announce_partitions().
     bool controller_changed_ = false;
     std::vector<std::function<void()>> answers_;
-    bool has_space_ = true;         // When last looked at.
-    SegmentEffects spare_effects_;  // Memory for the next turn.
+    bool has_space_ = true;                          // When last looked at.
+    std::unique_ptr<SegmentEffects> spare_effects_;  // Memory for the next turn.
 
     std::set<net::PeerId> accused_;  // Peers whose bad frames were logged.
 };

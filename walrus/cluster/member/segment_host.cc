@@ -104,7 +104,7 @@ Status SegmentHost::receive(net::PeerId from, const Payload& frame) {
 Status SegmentHost::work(SegmentEffects& effects) {
     do {
         WALRUS_RETURN_IF_ERROR(report_durable());
-        while (node_->has_output()) take(node_->take_output(), effects);
+        while (node_->has_output()) take_output(effects);
         write_held();
         store_->drive();
         sync_promises();
@@ -131,7 +131,10 @@ void SegmentHost::give_up_confirms(SegmentEffects& effects) {
     }
 }
 
-void SegmentHost::take(cluster::Output output, SegmentEffects& effects) {
+void SegmentHost::take_output(SegmentEffects& effects) {
+    auto owned = spare_output_ ? std::move(spare_output_) : std::make_unique<cluster::Output>();
+    cluster::Output& output = *owned;
+    node_->take_output(output);
     // A write of the same output may revive a retired replica, or remove it.
     for (const cluster::SegmentKey& key : output.retired) store_->retire(key);
     // The disk first: it works while the messages are made.
@@ -143,7 +146,8 @@ void SegmentHost::take(cluster::Output output, SegmentEffects& effects) {
     answer(output.appends, effects);
     answer(output.reads_done, effects);
     for (const cluster::SegmentKey& key : output.retired) readable_.erase(key);
-    node_->recycle(std::move(output));
+    output.clear();
+    spare_output_ = std::move(owned);
 }
 
 void SegmentHost::send(const std::vector<cluster::Message>& messages) {

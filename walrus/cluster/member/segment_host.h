@@ -108,7 +108,7 @@ private:
                 net::Transport& transport, Jobs& jobs);
 
     Status open_all();
-    void take(cluster::Output output, SegmentEffects& effects);
+    void take_output(SegmentEffects& effects);
     void send(const std::vector<cluster::Message>& messages);
     void write(cluster::DiskWrite write);
     void write_held();
@@ -142,6 +142,7 @@ private:
     const cluster::ClusterState& state_;
     net::Transport& transport_;
     Jobs& jobs_;
+    std::unique_ptr<cluster::Output> spare_output_;  // Memory for the next output.
     std::unique_ptr<replica_store::ReplicaStore> store_;
     std::unique_ptr<cluster::SegmentNode> node_;
     std::uint64_t ticks_ = 0;

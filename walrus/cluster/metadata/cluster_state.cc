@@ -50,6 +50,8 @@ CommandResult ClusterState::run(Index index, const Command& command) {
     CommandResult result =
         std::visit([&](const auto& body) { return apply_body(data_, index, body); }, command.body);
     result.index = index;
+    if (const auto* deletion = std::get_if<DeleteTopic>(&command.body))
+        topic_cache_.forget(deletion->topic);
     if (const auto* set = std::get_if<SetNotes>(&command.body); set && sets_version_state(*set))
         cluster_version_ = version_state(data_).current;
     if (remembers) data_.dedup.remember(command.id, result);
@@ -75,8 +77,7 @@ const Node* ClusterState::node(NodeId id) const {
 }
 
 const Topic* ClusterState::topic(TopicId id) const {
-    const auto found = data_.topics.find(id);
-    return found == data_.topics.end() ? nullptr : &found->second;
+    return topic_cache_.find(data_.topics, id, id);
 }
 
 const Topic* ClusterState::find_topic(std::string_view name) const {

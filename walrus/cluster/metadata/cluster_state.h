@@ -11,6 +11,7 @@
 #include <string>
 
 #include "walrus/base/bytes.h"
+#include "walrus/base/lookup_cache.h"
 #include "walrus/base/result.h"
 #include "walrus/cluster/metadata/cluster_version.h"
 #include "walrus/cluster/metadata/command.h"
@@ -108,6 +109,7 @@ private:
     void finish(Index index, Bytes encoded, const CommandResult& result);
 
     ClusterData data_;
+    LookupCache<TopicId, Topic> topic_cache_;
     ClusterVersion cluster_version_ = kClusterVersion1;  // Follows from `data_`.
 };
 

@@ -20,11 +20,13 @@ std::string support_entry(NodeId node) {
 
 // Returns the number after "KEY=" in an entry, or `fallback`.  Later builds may add other keys.
 template <class T>
-T entry_field(const std::string& text, std::string_view key, T fallback) {
-    for (const std::string& word : split_words(text)) {
+T entry_field(std::string_view text, std::string_view key, T fallback) {
+    while (!text.empty()) {
+        const std::string_view word = text.substr(0, text.find(' '));
+        text.remove_prefix(std::min(word.size() + 1, text.size()));
         if (word.size() <= key.size() || !word.starts_with(key) || word[key.size()] != '=')
             continue;
-        return parse_number<T>(std::string_view(word).substr(key.size() + 1)).value_or(fallback);
+        return parse_number<T>(word.substr(key.size() + 1)).value_or(fallback);
     }
     return fallback;
 }

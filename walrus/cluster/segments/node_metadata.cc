@@ -88,6 +88,7 @@ void SegmentNode::end_reign(TopicId id) {
     const auto reign = reigns_.find(id);
     if (reign == reigns_.end()) return;
     if (reign->second.leader) reign->second.leader->abandon(out_);
+    leader_cache_.forget(id);
     reigns_.erase(reign);
     rollovers_.leave(id);
     absent_.end_catch_up(id);

@@ -17,7 +17,7 @@ bool holds_all_of(const RetiredReplicas::Entry& replica, const Segment& segment)
 }  // namespace
 
 Replica* SegmentNode::find_replica(const SegmentKey& key) {
-    if (const auto found = replicas_.find(key); found != replicas_.end()) return &found->second;
+    if (Replica* const found = replica_cache_.find(replicas_, key, key.topic)) return found;
     const Segment* segment = state_.segment(key);
     if (segment == nullptr) return nullptr;
     // Old metadata may name this node for a copy that it has given up since, with its promises: a
@@ -88,6 +88,7 @@ void SegmentNode::retire_copies(const Topic& topic) {
                                 .last_ticket = replica.last_ticket(),
                                 .lossy = replica.lossy()});
         out_.retired.push_back(key);
+        replica_cache_.forget(key.topic);
         at = replicas_.erase(at);
     }
 }
@@ -121,6 +122,7 @@ void SegmentNode::write_removal(const SegmentKey& key, std::uint64_t last_ticket
 void SegmentNode::remove_copy(const SegmentKey& key) {
     const Replica* copy = replica(key);
     write_removal(key, copy != nullptr ? copy->last_ticket() : 0);
+    replica_cache_.forget(key.topic);
     replicas_.erase(key);
     damaged_.erase(key);
     restored_.erase(key);
@@ -163,8 +165,7 @@ void SegmentNode::drop_retired(TopicId id, bool check_all) {
 }
 
 const Replica* SegmentNode::replica(const SegmentKey& key) const {
-    const auto found = replicas_.find(key);
-    return found == replicas_.end() ? nullptr : &found->second;
+    return replica_cache_.find(replicas_, key, key.topic);
 }
 
 std::optional<Mark> SegmentNode::stored_end(const SegmentKey& key) const {

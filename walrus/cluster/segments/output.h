@@ -126,6 +126,28 @@ struct Output {
         return messages.empty() && writes.empty() && reads.empty() && proposals.empty() &&
                appends.empty() && reads_done.empty() && retired.empty() && readable.empty();
     }
+    // Keeps the memory.
+    void clear() {
+        messages.clear();
+        writes.clear();
+        reads.clear();
+        proposals.clear();
+        appends.clear();
+        reads_done.clear();
+        retired.clear();
+        readable.clear();
+    }
+    // Moves everything into an empty output, without allocating or freeing memory.
+    void move_into(Output& other) {
+        if (!messages.empty()) messages.swap(other.messages);
+        if (!writes.empty()) writes.swap(other.writes);
+        if (!reads.empty()) reads.swap(other.reads);
+        if (!proposals.empty()) proposals.swap(other.proposals);
+        if (!appends.empty()) appends.swap(other.appends);
+        if (!reads_done.empty()) reads_done.swap(other.reads_done);
+        if (!retired.empty()) retired.swap(other.retired);
+        if (!readable.empty()) readable.swap(other.readable);
+    }
 };
 
 }  // namespace walrus::cluster

@@ -84,43 +84,36 @@ void SegmentNode::settle() {
     }
 }
 
-void SegmentNode::recycle(Output used) {
-    if (!out_.empty()) return;
-    used.messages.clear();
-    used.writes.clear();
-    used.reads.clear();
-    used.proposals.clear();
-    used.appends.clear();
-    used.reads_done.clear();
-    used.retired.clear();
-    used.readable.clear();
-    out_ = std::move(used);
-}
-
 void SegmentNode::send(NodeId to, MessageBody body) {
     out_.messages.push_back({options_.id, to, std::move(body)});
 }
 
 Output SegmentNode::take_output() {
+    Output output;
+    take_output(output);
+    return output;
+}
+
+void SegmentNode::take_output(Output& empty) {
     if (!unsent_.empty()) {
         for (const TopicId topic : unsent_) {
-            const auto found = reigns_.find(topic);
-            if (found == reigns_.end()) continue;
-            found->second.is_unsent = false;
-            if (found->second.leader) found->second.leader->send_appended(out_);
+            auto* const found = leader_cache_.find(reigns_, topic, topic);
+            if (found == nullptr) continue;
+            found->is_unsent = false;
+            if (found->leader) found->leader->send_appended(out_);
         }
         unsent_.clear();
         settle();
     }
     busy_.clear();
     settled_ = 0;
-    return std::exchange(out_, {});
+    out_.move_into(empty);
 }
 
 SegmentLeader* SegmentNode::find_leader(const SegmentKey& key) {
-    const auto found = reigns_.find(key.topic);
-    if (found == reigns_.end() || found->second.key != key || !found->second.leader) return nullptr;
-    return &*found->second.leader;
+    auto* const found = leader_cache_.find(reigns_, key.topic, key.topic);
+    if (found == nullptr || found->key != key || !found->leader) return nullptr;
+    return &*found->leader;
 }
 
 bool SegmentNode::is_member(const Segment& segment) const {
@@ -203,9 +196,9 @@ void SegmentNode::handle(NodeId from, const NodeHeartbeat& body) {
 // --- disk ---
 
 void SegmentNode::persisted(const SegmentKey& key, std::uint64_t ticket) {
-    if (const auto found = replicas_.find(key); found != replicas_.end()) {
-        found->second.persisted(ticket, out_);
-        if (found->second.complete()) may_retire_.insert(key.topic);
+    if (Replica* const found = replica_cache_.find(replicas_, key, key.topic)) {
+        found->persisted(ticket, out_);
+        if (found->complete()) may_retire_.insert(key.topic);
     }
     const auto gone = removing_.find(key);
     if (gone != removing_.end() && ticket >= gone->second) removing_.erase(gone);
@@ -235,19 +228,19 @@ void SegmentNode::read_done(DiskReadDone done) {
 // --- callers ---
 
 void SegmentNode::append(std::uint64_t request, TopicId topic, Batch batch) {
-    const auto found = reigns_.find(topic);
-    if (found == reigns_.end()) {
+    auto* const found = leader_cache_.find(reigns_, topic, topic);
+    if (found == nullptr) {
         out_.appends.push_back({request, topic, AppendOutcome::kNotLeader, {}});
         return;
     }
     // Who was told to come again has not heard it yet: those behind him must not get in before him.
     const bool others_wait = busy_.contains(topic);
-    if (!found->second.leader || others_wait) {
+    if (!found->leader || others_wait) {
         out_.appends.push_back({request, topic, AppendOutcome::kBusy, {}});
         busy_.insert(topic);
         return;
     }
-    Reign& reign = found->second;
+    Reign& reign = *found;
     wake(reign);
     const std::size_t answered = out_.appends.size();
     reign.leader->append(request, std::move(batch), out_);
@@ -276,20 +269,20 @@ void SegmentNode::appended(const DirectAppend& direct, const Batch& batch) {
 }
 
 void SegmentNode::confirm_read(std::uint64_t request, TopicId topic) {
-    const auto found = reigns_.find(topic);
-    if (found == reigns_.end() || !found->second.leader) {
+    auto* const found = leader_cache_.find(reigns_, topic, topic);
+    if (found == nullptr || !found->leader) {
         out_.reads_done.push_back({.request = request, .topic = topic});
         return;
     }
-    wake(found->second);
-    found->second.leader->confirm_read(request, out_);
+    wake(*found);
+    found->leader->confirm_read(request, out_);
     settle();
 }
 
 const SegmentLeader* SegmentNode::leader(TopicId topic) const {
-    const auto found = reigns_.find(topic);
-    if (found == reigns_.end() || !found->second.leader) return nullptr;
-    return &*found->second.leader;
+    auto* const found = leader_cache_.find(reigns_, topic, topic);
+    if (found == nullptr || !found->leader) return nullptr;
+    return &*found->leader;
 }
 
 }  // namespace walrus::cluster

@@ -27,6 +27,7 @@
 #include <set>
 #include <vector>
 
+#include "walrus/base/lookup_cache.h"
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/segments/absent_followers.h"
 #include "walrus/cluster/segments/controller.h"
@@ -108,8 +109,8 @@ public:
 
     bool has_output() const { return !out_.empty() || !unsent_.empty(); }
     Output take_output();
-    // An output that was dealt with: its memory is used for the next.
-    void recycle(Output used);
+    // Does the same, and takes the memory of `empty` for the next output.
+    void take_output(Output& empty);
 
     // One past the last record of this copy that consumers may read; 0 without a copy.
     std::uint64_t readable_length(const SegmentKey& key) const;
@@ -256,12 +257,14 @@ private:
     const ClusterState& state_;
     std::map<SegmentKey, RestoredReplica> restored_;  // Not yet explained by the metadata.
     std::map<SegmentKey, Replica> replicas_;
+    LookupCache<SegmentKey, Replica> replica_cache_;
     RetiredReplicas retired_;
     std::set<TopicId> may_retire_;  // Partitions with a replica that was revived or completed.
     std::set<TopicId> retiring_;    // Those of them that are being checked.
     std::optional<ProducerScan> producer_scan_;
     std::map<SegmentKey, std::uint64_t> removing_;  // Last tickets of copies that are going.
     std::map<TopicId, Reign> reigns_;
+    LookupCache<TopicId, Reign> leader_cache_;
     std::vector<TopicId> awake_;
     TopicId next_look_ = 0;  // Of those where nothing happens.
     RepairReceiver copies_{options_.controller.repair, state_, repair_host()};

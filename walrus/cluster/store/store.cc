@@ -256,13 +256,16 @@ bool ReplicaStore::write_now(const cluster::DirectAppend& direct, const cluster:
 void ReplicaStore::split(const cluster::DiskWrite& write, cluster::StoreBatches& store) {
     const std::uint64_t cost = cost_bytes(write);
     const std::uint64_t most = max_frame_bytes(options_) * 3 / 4;
-    Frame more;  // Of the same write.
-    more.operation = cluster::StoreBatches{};
-    more.done.key = write.key;
-    more.kept = write.kept;
-    more.must_last = write.durability == cluster::Durability::kDisk;
-    more.before = store.before;
-    Frame frame = more;
+    const auto start_frame = [&](const cluster::Mark& before) {
+        Frame next{.done = {.key = write.key},
+                   .kept = write.kept,
+                   .must_last = write.durability == cluster::Durability::kDisk,
+                   .before = before,
+                   .operation = cluster::StoreBatches{}};
+        next.swap_buffers(spare_frame_);
+        return next;
+    };
+    Frame frame = start_frame(store.before);
     std::uint64_t bytes = 0;
     cluster::Mark mark = store.before;
     const std::size_t expected = std::min(store.batches.size(), kMaxFrameRecords);
@@ -274,8 +277,7 @@ void ReplicaStore::split(const cluster::DiskWrite& write, cluster::StoreBatches&
         const std::uint64_t size = kBatchHeaderBytes + batch.preamble.size() + batch.data.size();
         const bool full = bytes + size > most || frame.records.size() == kMaxFrameRecords;
         if (full && !frame.records.empty()) {
-            more.before = mark;
-            waiting_.push_back(std::exchange(frame, more));
+            waiting_.push_back(std::exchange(frame, start_frame(mark)));
             bytes = 0;
         }
         bytes += size;
@@ -309,7 +311,13 @@ void ReplicaStore::submit_waiting() {
             return;
         }
         space_ = {};
-        if (submitted) continue;
+        if (submitted) {
+            frame.heads.clear();
+            frame.records.clear();
+            frame.batches.clear();
+            frame.swap_buffers(spare_frame_);
+            continue;
+        }
         if (submitted.error().code == Errc::kResourceExhausted)
             defer(std::move(frame));
         else

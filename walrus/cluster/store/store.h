@@ -244,6 +244,12 @@ private:
         cluster::Mark before = {};
         std::vector<SentBatch> batches = {};                     // One for each record, or none.
         decltype(cluster::DiskWrite::operation) operation = {};  // Without batches.
+
+        void swap_buffers(Frame& other) {
+            heads.swap(other.heads);
+            records.swap(other.records);
+            batches.swap(other.batches);
+        }
     };
     struct Removed {
         std::uint64_t frame;
@@ -364,6 +370,7 @@ private:
     std::uint64_t restored_bytes_ = 0;
     std::uint64_t last_life_ = 0;  // Of a copy that was made; drawn at random at the start.
     RingQueue<Frame> waiting_;     // For space, or for room in the log.
+    Frame spare_frame_;            // Empty buffers for the next frame.
     std::vector<Bytes> heads_;     // Of the frame that is being sent.
     std::vector<Bytes> rests_;
     std::string head_;                                // Of write_now().
