@@ -18,6 +18,7 @@
 
 #include "walrus/net/connection_handler.h"
 #include "walrus/net/frame_server.h"
+#include "walrus/net/io_loops.h"
 #include "walrus/net/memory_budget.h"
 #include "walrus/net/receive_buffer.h"
 #include "walrus/net/receive_memory.h"
@@ -106,12 +107,23 @@ private:
         std::uint64_t time_ms = 0;
     };
 
+    // A read or write that another event loop runs.
+    struct Transfer {
+        std::size_t bytes = 0;  // The other loop sets these two.
+        std::error_code error;
+        bool is_write = false;
+        std::uint64_t last_request = UINT64_MAX;  // Later replies are dropped after the write.
+        IoJob job;
+    };
+
     void wait_readable();
     void wait_writable();
     std::uint32_t wanted_to_read() const;
     void on_readable();
     // False: nothing more can be read now.
     bool read_some();
+    // Takes the outcome of a read.  Returns false if the read has failed or would block.
+    bool finish_read(std::size_t bytes, const std::error_code& error);
     bool may_read() const;
     void end_of_input();
     void lose_client();
@@ -121,6 +133,8 @@ private:
     void take_frames();
     void refuse_length();
     void send_replies();
+    // Takes the outcome of a write.  Returns false if nothing more can be written now.
+    bool finish_write(std::size_t bytes, const std::error_code& error);
     void drop_replies();
     bool may_take() const;
     void take_no_more();
@@ -139,6 +153,12 @@ private:
     std::optional<std::uint64_t> measure_stall_ms(std::uint64_t now_ms);
     // Closes the connection and returns true if it is stalled and holds memory that others need.
     bool close_if_stalled(std::uint64_t now_ms);
+
+    // --- other event loops, in connection_transfer.cc ---
+    bool is_worth_a_transfer(std::uint64_t bytes) const;
+    // These return false if this loop should do the work itself.
+    bool start_read_transfer(MutableBytes space);
+    bool start_write_transfer();
 
     // Of TLS, in connection_tls.cc.
     void hear_first_bytes();
@@ -182,6 +202,9 @@ private:
     std::optional<Progress> progress_;
     std::optional<std::uint64_t> queued_since_ms_;  // The current request has waited for a buffer,
     bool has_queued_long_ = false;                  // and for at least stalled_request_ms.
+
+    IoLoops* const io_loops_ = host_.options().io_loops;
+    std::unique_ptr<Transfer> transfer_;  // Null unless the socket is lent to another loop.
 };
 
 }  // namespace walrus::net

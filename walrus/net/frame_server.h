@@ -15,6 +15,8 @@
 
 namespace walrus::net {
 
+class IoLoops;
+
 enum class LengthOrder : std::uint8_t { kLittleEndian, kBigEndian };
 
 // Who comes with TLS and who without, on one port: the first bytes tell (tls_hello.h).
@@ -54,6 +56,11 @@ struct ServerOptions {
     // or read its responses for these times.
     std::uint64_t stalled_request_ms = 10'000;
     std::uint64_t stalled_response_ms = 30'000;
+
+    // These loops run large reads and writes, and outlive the server.  Null: there are none.
+    IoLoops* io_loops = nullptr;
+    // A smaller plaintext transfer costs less than waking another thread for it.
+    std::uint64_t min_transfer_bytes = 128 << 10;
 };
 
 // Counted since the start.

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "walrus/net/io_loops.h"
 #include "walrus/net/test_certificates.h"
 #include "walrus/net/test_client.h"
 #include "walrus/net/tls_hello.h"
@@ -98,7 +99,7 @@ private:
 };
 
 // What holds for a connection holds for it with TLS, too.
-enum class Security { kPlain, kPlainWhereTlsMayBe, kTls };
+enum class Security { kPlain, kPlainWhereTlsMayBe, kTls, kPlainOnIoLoops, kTlsOnIoLoops };
 
 class FrameServerTest : public ::testing::TestWithParam<Security> {
 protected:
@@ -110,6 +111,8 @@ protected:
 
     void serve(ServerOptions options) {
         options.name = "test";
+        if (GetParam() >= Security::kPlainOnIoLoops) options.io_loops = &io_loops_;
+        options.min_transfer_bytes = 0;
         options.tls.is_required = has_tls();
         const bool is_clear = options.max_frame_bytes < shortest_like_tls(options.length_order);
         if (has_tls() || (GetParam() == Security::kPlainWhereTlsMayBe && is_clear))
@@ -125,7 +128,9 @@ protected:
             port_ = server_->port();
         });
     }
-    static bool has_tls() { return GetParam() == Security::kTls; }
+    static bool has_tls() {
+        return GetParam() == Security::kTls || GetParam() == Security::kTlsOnIoLoops;
+    }
     static TestAuthority& authority() {
         static TestAuthority one("ours");
         return one;
@@ -159,18 +164,21 @@ protected:
 
     Script script_;
     testing::LoopThread loop_;
+    IoLoops io_loops_{loop_.loop(), 2};
     std::unique_ptr<FrameServer> server_;
     std::uint16_t port_ = 0;
 };
 
 std::string name_of(const ::testing::TestParamInfo<Security>& security) {
-    const std::array<std::string, 3> names = {"Plain", "PlainWhereTlsMayBe", "Tls"};
+    const std::array<std::string, 5> names = {"Plain", "PlainWhereTlsMayBe", "Tls",
+                                              "PlainOnIoLoops", "TlsOnIoLoops"};
     return names.at(static_cast<std::size_t>(security.param));
 }
 
 INSTANTIATE_TEST_SUITE_P(Any, FrameServerTest,
                          ::testing::Values(Security::kPlain, Security::kPlainWhereTlsMayBe,
-                                           Security::kTls),
+                                           Security::kTls, Security::kPlainOnIoLoops,
+                                           Security::kTlsOnIoLoops),
                          name_of);
 
 // --- requests and replies ---

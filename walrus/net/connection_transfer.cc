@@ -1,0 +1,91 @@
+// How a Connection lends its socket to another event loop for one large read or write.
+//
+// The connection pauses meanwhile: it takes no frames and leaves its buffers and TLS state alone.
+#include <algorithm>
+#include <utility>
+
+#include "walrus/net/connection.h"
+
+namespace walrus::net {
+namespace {
+
+// A byte costs about this many times more CPU with TLS than without.
+constexpr std::uint64_t kTlsCostFactor = 4;
+// These keep a transfer short, because other jobs and Connection::close() wait for it.
+constexpr std::size_t kMaxTransferBytes = 2 << 20;
+constexpr std::size_t kMaxTransferPieces = 1024;
+
+template <class Stream>
+std::size_t read_available(Stream& stream, MutableBytes space, std::error_code& error) {
+    std::size_t total = 0;
+    while (!error && total < std::min(space.size(), kMaxTransferBytes))
+        total += stream.read_some(space.subspan(total), error);
+    return total;
+}
+
+template <class Stream>
+std::size_t write_available(Stream& stream, std::span<Bytes> pieces, std::error_code& error) {
+    std::size_t total = 0;
+    while (!error && !pieces.empty() && total < kMaxTransferBytes) {
+        std::size_t bytes =
+            stream.write_some(pieces.first(std::min(pieces.size(), StreamSocket::kPieces)), error);
+        total += bytes;
+        for (; !pieces.empty() && bytes >= pieces.front().size(); pieces = pieces.subspan(1))
+            bytes -= pieces.front().size();
+        if (bytes > 0) pieces.front() = pieces.front().subspan(bytes);
+    }
+    return total;
+}
+
+}  // namespace
+
+bool Connection::is_worth_a_transfer(std::uint64_t bytes) const {
+    return bytes * (tls_ != nullptr ? kTlsCostFactor : 1) >= host_.options().min_transfer_bytes &&
+           io_loops_->has_capacity();
+}
+
+bool Connection::start_read_transfer(MutableBytes space) {
+    const std::size_t missing = in_.frame_bytes() - in_.unread();
+    if (may_speak_tls_ || !is_worth_a_transfer(std::min(missing, space.size()))) return false;
+    if (!is_worth_a_transfer(socket_.unread_bytes())) return false;  // The request trickles in.
+    transfer_ = std::make_unique<Transfer>();
+    io_loops_->run(
+        transfer_->job,
+        [this, space, &transfer = *transfer_] {
+            transfer.bytes = tls_ != nullptr ? read_available(*tls_, space, transfer.error)
+                                             : read_available(socket_, space, transfer.error);
+        },
+        [this] {
+            const auto self = shared_from_this();
+            const std::unique_ptr<Transfer> ended = std::move(transfer_);
+            finish_read(ended->bytes, ended->error);
+            if (socket_) pump();  // It also checks the length of an incomplete frame.
+            flush();
+        });
+    return true;
+}
+
+bool Connection::start_write_transfer() {
+    if (!is_worth_a_transfer(out_.unsent_bytes())) return false;
+    std::vector<Bytes> pieces(kMaxTransferPieces);
+    pieces.resize(out_.gather(pieces));
+    if (pieces.empty()) return false;
+    transfer_ = std::make_unique<Transfer>();
+    transfer_->is_write = true;
+    io_loops_->run(
+        transfer_->job,
+        [this, pieces = std::move(pieces), &transfer = *transfer_]() mutable {
+            transfer.bytes = tls_ != nullptr ? write_available(*tls_, pieces, transfer.error)
+                                             : write_available(socket_, pieces, transfer.error);
+        },
+        [this] {
+            const auto self = shared_from_this();
+            const std::unique_ptr<Transfer> ended = std::move(transfer_);
+            if (ended->last_request != UINT64_MAX) out_.cut_after(ended->last_request);
+            finish_write(ended->bytes, ended->error);
+            flush();
+        });
+    return true;
+}
+
+}  // namespace walrus::net
