@@ -17,6 +17,10 @@
 #include "walrus/base/strong.h"
 #include "walrus/records/transaction_ledger.h"
 
+namespace walrus::records {
+struct CheckedBatch;
+}
+
 namespace walrus::broker {
 
 using BrokerId = std::int32_t;                // A node, as Kafka's clients know it.
@@ -34,6 +38,8 @@ struct AppendOptions {
     Acks acks = Acks::kAll;
     // A transactional batch adds its partition to the producer's transaction (KIP-890).
     bool adds_partition = false;
+    // The result of records::check_batch() for these bytes, if the caller already has it.
+    const records::CheckedBatch* checked = nullptr;
 };
 
 // Key and value as Kafka names them ("flush.messages", "retention.ms"); validated by the broker.

@@ -17,6 +17,7 @@
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/env/posix_env.h"
 #include "walrus/net/frame_server.h"
+#include "walrus/net/io_loops.h"
 #include "walrus/net/tls_hello.h"
 #include "walrus/node/admin/admin_server.h"
 #include "walrus/node/admin/limit_usage.h"
@@ -28,6 +29,7 @@
 #include "walrus/node/memory/memory_manager.h"
 #include "walrus/node/ready_watch.h"
 #include "walrus/node/text/text_handler.h"
+#include "walrus/node/usable_cores.h"
 #include "walrus/protocol/text_codec.h"
 
 namespace walrus::node {
@@ -166,6 +168,7 @@ private:
     const std::unique_ptr<env::Env> disk_ =
         broker::make_timed_env(env::posix_env(), system_clock(), sync_times_);
     // Each stands on those above it.
+    std::unique_ptr<net::IoLoops> io_loops_;  // Null with a single event loop.
     std::unique_ptr<ClusterStorage> storage_;
     std::optional<broker::Expiry> expiry_;
     std::unique_ptr<TextService> text_;
@@ -195,6 +198,9 @@ private:
 Status NodeServer::open() {
     admin_source_.started_ms = loop_.now_ms();
     memory_.start();
+    const std::uint32_t loops = config_.loops != 0 ? config_.loops : default_loops(usable_cores());
+    if (loops > 1) io_loops_ = std::make_unique<net::IoLoops>(loop_, loops - 1);
+    log(LogLevel::kInfo, fmt::format("the number of event loops is {}", loops));
     WALRUS_RETURN_IF_ERROR(open_doors());
     WALRUS_RETURN_IF_ERROR(open_admin());
     WALRUS_RETURN_IF_ERROR(open_storage());
@@ -212,6 +218,7 @@ Status NodeServer::check() {
 Status NodeServer::open_doors() {
     net::ServerOptions options;
     options.memory = memory_.budget();
+    options.io_loops = io_loops_.get();
     options.max_connections = config_.max_connections;
     options.idle_timeout_ms = config_.idle_timeout_ms;
     auto tls = load_client_tls(config_);
@@ -435,7 +442,8 @@ void NodeServer::serve() {
     text_ = std::make_unique<TextService>(storage_->broker(), storage_->broker(), &guard_);
     kafka_ = std::make_unique<kafka::KafkaService>(
         kafka::KafkaService::Parts{storage_->broker(), storage_->broker().offsets(), loop_, random_,
-                                   &guard_, memory_.budget(), memory_.read_cache_addresses()},
+                                   &guard_, memory_.budget(), memory_.read_cache_addresses(),
+                                   io_loops_.get()},
         kafka_options(config_, storage_parts().kafka_address));
     admit(admission_);
     admin_source_.loop = &loop_;

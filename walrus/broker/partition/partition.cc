@@ -92,8 +92,9 @@ ClusterPartition::ClusterPartition(Core& core, PartitionPlace place)
     note_leader();
 }
 
+// A callback in the loop's queue can keep a closed partition for longer than its broker exists.
 ClusterPartition::~ClusterPartition() {
-    core_.loop.cancel(clock_);
+    if (clock_ != 0) core_.loop.cancel(clock_);
 }
 
 Status ClusterPartition::usable(const cluster::Topic* found) const {
@@ -162,9 +163,12 @@ void ClusterPartition::append_kept(Bytes batch, const KeepBytes& keep, AppendOpt
     const Status status = usable(found);
     const bool passes_on = !status && status.error().code == Errc::kNotLeader && forwards();
     if (!status && !passes_on) return fail(status.error());
-    auto checked = records::check_batch(batch, core_.max_batch_bytes(found));
+    const std::uint64_t max_bytes = core_.max_batch_bytes(found);
+    auto checked = options.checked != nullptr && batch.size() <= max_bytes
+                       ? Result<records::CheckedBatch>(*options.checked)
+                       : records::check_batch(batch, max_bytes);
     if (!checked && core_.configs.setting(found->config, kGapsConfig) == "true")
-        checked = records::check_batch(batch, core_.max_batch_bytes(found), records::Gaps::kTaken);
+        checked = records::check_batch(batch, max_bytes, records::Gaps::kTaken);
     if (!checked) return fail(checked.error());
     if (passes_on && sends_away(checked->producer.id)) return fail(status.error());
     const auto now_ms = static_cast<std::int64_t>(core_.loop.wall_ms());
@@ -576,6 +580,7 @@ void ClusterPartition::close() {
         answer(append, {.outcome = AppendOutcome::kFailed, .status = broker_closed()});
     }
     notify();
+    core_.loop.cancel(std::exchange(clock_, 0));
 }
 
 }  // namespace walrus::broker

@@ -428,6 +428,11 @@ std::vector<Setting> storage_settings() {
         number<&C::workers, 1, 64>("workers",
                                    "Number of threads that read records from disk when they are "
                                    "not in memory (Kafka: num.io.threads)."),
+        number<&C::loops, 0, 64>(
+            "loops",
+            "Number of event loops. The first one owns the partitions. The "
+            "others take over large socket transfers, TLS and batch checks. "
+            "With 0, the broker runs one loop per two usable cores, at most 8."),
     };
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "walrus/broker/transactions/transaction_coordinator.h"
+#include "walrus/node/kafka/producing/deferred_request.h"
 
 namespace walrus::node::kafka {
 
@@ -43,7 +44,7 @@ struct Produces::Append {
     std::size_t partition = 0;
     bool waits = false;
     Resends::Stamp stamp = {};
-    std::shared_ptr<const void> batch_owner = {};  // Only while the append is deferred.
+    const DeferredRequest::Batch* deferred = nullptr;  // Set only during append().
 };
 
 struct Produces::Pending {
@@ -58,7 +59,7 @@ struct Produces::Pending {
     std::uint64_t deadline_ms = 0;
     bool in_use = false;
     // These are set only while the request is deferred.
-    std::optional<ProduceRequest> request;
+    std::unique_ptr<DeferredRequest> request;
     std::size_t next_append = 0;
     std::shared_ptr<Resends> closed_resends;  // Replaces those of a connection that has closed.
 
@@ -70,7 +71,8 @@ struct Produces::Pending {
     }
 };
 
-Produces::Produces(const Context& context) : context_(context) {}
+Produces::Produces(const Context& context, net::IoLoops* io_loops)
+    : context_(context), io_loops_(io_loops) {}
 
 Produces::~Produces() {
     context_.loop.cancel(clock_);
@@ -146,7 +148,8 @@ void Produces::start(Pending& pending, const ProduceRequest& request) {
         }
     }
     pending.waiting = pending.appends.size() + 1;
-    if (must_defer(pending)) return defer(pending, request);
+    const bool checks_early = io_loops_ != nullptr && is_expensive_to_check(request);
+    if (checks_early || must_defer(pending)) return defer(pending, request, checks_early);
     for (Append& one : pending.appends)
         append(one, request.topics[one.topic].partitions[one.partition], request);
     done_one(pending);
@@ -158,41 +161,52 @@ bool Produces::must_defer(const Pending& pending) const {
            std::ranges::find(deferred_, pending.resends, &Pending::resends) != deferred_.end();
 }
 
-void Produces::defer(Pending& pending, const ProduceRequest& request) {
-    ProduceRequest& kept = pending.request.emplace(request);
-    for (Append& one : pending.appends) {
-        auto& records = kept.topics[one.topic].partitions[one.partition].records;
-        if (!records) continue;
-        one.batch_owner = pending.call.slot.keep(*records);
-        if (one.batch_owner != nullptr) continue;
-        const auto copy = std::make_shared<const std::string>(as_text(*records));
-        records = as_bytes(*copy);
-        one.batch_owner = copy;
-    }
+void Produces::defer(Pending& pending, const ProduceRequest& request, bool checks_early) {
+    pending.request = std::make_unique<DeferredRequest>(request, pending.call);
     pending.next_append = 0;
     deferred_.push_back(&pending);
-    if (deferred_timer_ == 0)
-        deferred_timer_ = context_.loop.after_ms(0, [this] { append_deferred(); });
+    context_.broker.room().add(pending.request->size_bytes());
+    if (checks_early) {
+        pending.request->start_checks(*io_loops_, [this] {
+            if (deferred_timer_ == 0) append_deferred();
+        });
+    } else {
+        pending.request->skip_checks();
+    }
+    schedule_deferred();
+}
+
+bool Produces::can_append_deferred() const {
+    return !deferred_.empty() && deferred_.front()->request->is_ready();
+}
+
+void Produces::schedule_deferred() {
+    if (deferred_timer_ != 0 || !can_append_deferred()) return;
+    deferred_timer_ = context_.loop.after_ms(0, [this] {
+        deferred_timer_ = 0;
+        append_deferred();
+    });
 }
 
 void Produces::append_deferred() {
-    for (std::size_t left = kAppendsPerStep; left > 0 && !deferred_.empty(); --left) {
+    for (std::size_t left = kAppendsPerStep; left > 0 && can_append_deferred(); --left) {
         Pending& pending = *deferred_.front();
         if (pending.next_append < pending.appends.size()) {
+            const DeferredRequest::Batch batch = pending.request->take_batch(pending.next_append);
             Append& one = pending.appends[pending.next_append++];
-            const ProduceRequest& request = *pending.request;
-            append(one, request.topics[one.topic].partitions[one.partition], request);
-            one.batch_owner = nullptr;
+            one.deferred = &batch;
+            append(one, *batch.partition, pending.request->request());
+            one.deferred = nullptr;
             continue;
         }
         deferred_.pop_front();
+        context_.broker.room().remove(pending.request->size_bytes());
         pending.request.reset();
         if (std::exchange(pending.closed_resends, nullptr) != nullptr) pending.resends = nullptr;
         watch_the_clock();
         done_one(pending);
     }
-    deferred_timer_ =
-        deferred_.empty() ? 0 : context_.loop.after_ms(0, [this] { append_deferred(); });
+    schedule_deferred();
 }
 
 ErrorCode Produces::check(const Append& append, const ProducePartition& asked,
@@ -241,12 +255,13 @@ void Produces::append(Append& append, const ProducePartition& asked,
     append.waits = true;
     pending.resends->note(append.stamp);
     const auto keep = [&append](Bytes batch) {
-        return append.batch_owner != nullptr ? append.batch_owner
-                                             : append.pending->call.slot.keep(batch);
+        return append.deferred != nullptr ? append.deferred->owner
+                                          : append.pending->call.slot.keep(batch);
     };
-    partition->append_kept(*asked.records, keep,
-                           {acks, pending.call.version >= kFirstVersionThatAddsPartitions},
-                           {&Produces::on_append, &append});
+    broker::AppendOptions options{acks, pending.call.version >= kFirstVersionThatAddsPartitions};
+    if (append.deferred != nullptr && append.deferred->checked)
+        options.checked = &*append.deferred->checked;
+    partition->append_kept(*asked.records, keep, options, {&Produces::on_append, &append});
 }
 
 void Produces::note_error(const Append& append, ErrorCode error) {

@@ -14,7 +14,8 @@ namespace walrus::node::kafka {
 // Requests and their answers are kept and used again, so that a request allocates only its reply.
 class Produces {
 public:
-    explicit Produces(const Context& context);
+    // `io_loops` check the batches of expensive requests, and can be null.
+    Produces(const Context& context, net::IoLoops* io_loops);
     ~Produces();
 
     // `resends` are those of the request's connection.  kInvalidArgument: malformed; the call was
@@ -29,9 +30,12 @@ private:
 
     void start(Pending& pending, const protocol::kafka::ProduceRequest& request);
     // A request with very many partitions is appended over several iterations of the event loop.
-    // Later requests of its connection wait behind it.
+    // A request that is expensive to check waits for another loop.  Later requests of the same
+    // connection wait behind either.
     bool must_defer(const Pending& pending) const;
-    void defer(Pending& pending, const protocol::kafka::ProduceRequest& request);
+    void defer(Pending& pending, const protocol::kafka::ProduceRequest& request, bool checks_early);
+    bool can_append_deferred() const;
+    void schedule_deferred();
     void append_deferred();
     void append(Append& append, const protocol::kafka::ProducePartition& asked,
                 const protocol::kafka::ProduceRequest& request);
@@ -48,6 +52,7 @@ private:
     void on_clock();
 
     const Context context_;
+    net::IoLoops* const io_loops_;
     protocol::kafka::ProduceRequest request_;  // The last one; its memory is used again.
     std::int16_t request_version_ = 0;
     bool request_in_use_ = false;

@@ -160,7 +160,7 @@ KafkaService::KafkaService(Parts parts, KafkaOptions options)
                                                          options_.groups)),
       memory_(parts_.memory ? parts_.memory : std::make_shared<net::MemoryBudget>(parts_.loop)),
       request_memory_(std::make_unique<RequestMemory>()),
-      produces_(std::make_unique<Produces>(context())),
+      produces_(std::make_unique<Produces>(context(), parts_.io_loops)),
       fetches_(std::make_unique<Fetches>(context(), counters_, memory_, parts_.read_cache)) {}
 
 KafkaService::~KafkaService() = default;

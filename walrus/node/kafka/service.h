@@ -17,6 +17,7 @@
 #include "walrus/broker/broker.h"
 #include "walrus/broker/groups/groups.h"
 #include "walrus/net/connection_handler.h"
+#include "walrus/net/io_loops.h"
 #include "walrus/net/loop.h"
 #include "walrus/net/seldom.h"
 #include "walrus/node/access/caller.h"
@@ -68,6 +69,7 @@ public:
         Guard* guard = nullptr;                          // Null: everybody may do everything.
         std::shared_ptr<net::MemoryBudget> memory = {};  // Null: there is no limit.
         Bytes read_cache = {};                           // The addresses of the read cache.
+        net::IoLoops* io_loops = nullptr;                // Null: `loop` checks all batches.
     };
     KafkaService(Parts parts, KafkaOptions options);
     ~KafkaService();

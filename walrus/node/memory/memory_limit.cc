@@ -5,9 +5,10 @@
 
 #include <algorithm>
 #include <fstream>
-#include <sstream>
 #include <string_view>
 #include <vector>
+
+#include "walrus/node/cgroups.h"
 
 namespace walrus::node {
 namespace {
@@ -30,39 +31,6 @@ OptionalLimit read_limit_file(const std::string& path) {
     std::uint64_t bytes = 0;
     if (std::ifstream(path) >> bytes && bytes < std::uint64_t{1} << 62) return bytes;
     return std::nullopt;
-}
-
-bool lists_memory_controller(const std::string& list) {
-    return ("," + list + ",").find(",memory,") != std::string::npos;
-}
-
-// Returns the path of the process's cgroup in the v2 hierarchy or in v1's memory hierarchy.
-std::optional<std::string> own_cgroup(const std::string& root, bool is_v2) {
-    std::ifstream file(root + "/proc/self/cgroup");
-    for (std::string line; std::getline(file, line);) {
-        std::istringstream fields(line);
-        std::string hierarchy;
-        std::string controllers;
-        std::string path;
-        std::getline(std::getline(std::getline(fields, hierarchy, ':'), controllers, ':'), path);
-        if (is_v2 ? controllers.empty() : lists_memory_controller(controllers)) return path;
-    }
-    return std::nullopt;
-}
-
-// Replaces the octal escapes of /proc/self/mountinfo, such as \134 for a backslash.
-std::string unescape_mount_path(std::string_view text) {
-    std::string path;
-    for (std::size_t i = 0; i < text.size(); ++i) {
-        if (text[i] != '\\' || i + 3 >= text.size()) {
-            path += text[i];
-            continue;
-        }
-        path += static_cast<char>((text[i + 1] - '0') * 64 + (text[i + 2] - '0') * 8 +
-                                  (text[i + 3] - '0'));
-        i += 3;
-    }
-    return path;
 }
 
 // Returns the number after `key` in a file such as /proc/meminfo.
@@ -90,59 +58,24 @@ OptionalLimit cgroup_available(const std::string& directory, bool is_v2) {
                                            : used("total_rss") + used("total_shmem"));
 }
 
-using CgroupValue = OptionalLimit (*)(const std::string& directory, bool is_v2);
-
-// Returns the lowest value from the cgroup `path` below `mount_point` up to the mount point.
-OptionalLimit lowest_limit_upwards(const std::string& mount_point, std::string path, bool is_v2,
-                                   CgroupValue value) {
+OptionalLimit lowest_of(const std::vector<Cgroup>& cgroups,
+                        OptionalLimit (*value)(const std::string& directory, bool is_v2)) {
     OptionalLimit lowest;
-    for (;;) {
-        lowest = lower_limit(lowest, value(mount_point + path, is_v2));
-        const std::size_t slash = path.rfind('/');
-        if (slash == std::string::npos) return lowest;
-        path.resize(slash);
-    }
-}
-
-OptionalLimit lowest_of_cgroups(const std::string& root, CgroupValue value) {
-    OptionalLimit lowest;
-    std::ifstream mounts(root + "/proc/self/mountinfo");
-    // A line is: ID PARENT DEVICE ROOT MOUNT_POINT OPTIONS [TAGS...] - TYPE SOURCE OPTIONS
-    for (std::string line; std::getline(mounts, line);) {
-        // This runs regularly, and a host with containers has thousands of other mounts.
-        const auto has = [&](std::string_view text) {
-            return line.find(text) != std::string::npos;
-        };
-        if (!has(" - cgroup2 ") && !(has(" - cgroup ") && has("memory"))) continue;
-        std::istringstream words(line);
-        std::vector<std::string> fields;
-        for (std::string field; words >> field;) fields.push_back(field);
-        if (fields.size() < 10) continue;
-        const std::string& type = fields[fields.size() - 3];
-        const bool is_v2 = type == "cgroup2";
-        if (!is_v2 && (type != "cgroup" || !lists_memory_controller(fields.back()))) continue;
-        const std::optional<std::string> cgroup = own_cgroup(root, is_v2);
-        if (!cgroup) continue;
-        // A container often mounts only its own part of the hierarchy.
-        const std::string top = fields[3] == "/" ? "" : unescape_mount_path(fields[3]);
-        const bool is_below = (*cgroup + "/").starts_with(top + "/");
-        lowest = lower_limit(
-            lowest, lowest_limit_upwards(root + unescape_mount_path(fields[4]),
-                                         is_below ? cgroup->substr(top.size()) : "", is_v2, value));
-    }
+    for (const Cgroup& cgroup : cgroups)
+        lowest = lower_limit(lowest, value(cgroup.directory, cgroup.is_v2));
     return lowest;
 }
 
 }  // namespace
 
 std::optional<std::uint64_t> read_cgroup_memory_limit(const std::string& root) {
-    return lowest_of_cgroups(root, cgroup_limit);
+    return lowest_of(find_cgroups("memory", root), cgroup_limit);
 }
 
 std::optional<std::uint64_t> read_available_memory(const std::string& root) {
     OptionalLimit of_host = read_statistic(root + "/proc/meminfo", "MemAvailable:");
     if (of_host) *of_host *= 1024;
-    return lower_limit(of_host, lowest_of_cgroups(root, cgroup_available));
+    return lower_limit(of_host, lowest_of(find_cgroups("memory", root), cgroup_available));
 }
 
 MemoryLimits read_memory_limits() {

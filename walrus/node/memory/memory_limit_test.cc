@@ -7,6 +7,8 @@
 #include <fstream>
 #include <string>
 
+#include "walrus/node/usable_cores.h"
+
 namespace walrus::node {
 namespace {
 
@@ -52,6 +54,21 @@ TEST_F(CgroupLimitTest, InVersion1AContainerMayMountOnlyItsPartOfTheHierarchy) {
     EXPECT_EQ(read_cgroup_memory_limit(root_), std::nullopt);
     write("/sys/fs/cgroup/memory/inner/memory.limit_in_bytes", "5000");
     EXPECT_EQ(read_cgroup_memory_limit(root_), 5000U);
+}
+
+TEST_F(CgroupLimitTest, TheLowestCpuQuotaOfEitherVersionLimitsTheCores) {
+    write("/proc/self/cgroup", "6:cpuset:/other\n5:cpu,cpuacct:/pod\n0::/pods/pod");
+    write("/proc/self/mountinfo",
+          "30 23 0:26 / /v2 rw - cgroup2 cgroup2 rw\n"
+          "31 23 0:27 / /v1 rw - cgroup cgroup rw,cpu,cpuacct");
+    write("/v2/pods/pod/cpu.max", "max 100000");
+    write("/v1/pod/cpu.cfs_quota_us", "-1");
+    write("/v1/pod/cpu.cfs_period_us", "100000");
+    EXPECT_EQ(default_loops(cgroup_cores(root_)), 8U);
+    write("/v2/pods/cpu.max", "550000 100000");
+    EXPECT_EQ(cgroup_cores(root_), 6U);
+    write("/v1/pod/cpu.cfs_quota_us", "50000");
+    EXPECT_EQ(default_loops(cgroup_cores(root_)), 1U);
 }
 
 TEST(DefaultMemoryBudgetTest, ItFollowsTheLowestLimit) {

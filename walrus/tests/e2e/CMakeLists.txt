@@ -39,6 +39,7 @@ set(programs
   deploy_test
   doors_test
   early_requests_test
+  event_loops_test
   fetch_sessions_test
   groups_test
   growth_test
@@ -80,6 +81,10 @@ foreach(name IN LISTS programs)
            COMMAND ${WALRUS_SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py)
   set_tests_properties(e2e.${name} PROPERTIES LABELS "system;e2e" TIMEOUT ${timeout}
                        SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}")
+  if(WALRUS_SANITIZE)
+    # A small machine defaults to one event loop, which the build without sanitizers covers.
+    set_property(TEST e2e.${name} APPEND PROPERTY ENVIRONMENT WALRUS_LOOPS=3)
+  endif()
 endforeach()
 
 # What earlier releases left behind: of the engine, too.

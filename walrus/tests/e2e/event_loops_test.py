@@ -1,0 +1,93 @@
+#!/usr/bin/env python3
+"""A broker with several event loops stores and serves what one with a single loop does."""
+
+import gzip
+import os
+import random
+import re
+import signal
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from lib.certificates import Authority
+from lib.kafka_wire import FETCH, PRODUCE, Wire, batch, fetch, produce, request
+from lib.one_and_three import on_one_and_three, run_tests
+from lib.record_batches import GZIP, record, seal
+from lib.waiting import until
+from lib.walrusd_process import PATIENCE_S, Walrusd
+
+CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_RECORD = 2, 10, 87
+VALUE = random.Random(1).randbytes(300_000)
+LARGE = batch(VALUE)
+
+
+@on_one_and_three
+class EventLoops:
+    @classmethod
+    def setUpClass(cls):
+        cls.authority = Authority(Path(cls.enterClassContext(tempfile.TemporaryDirectory())) / "ca")
+        certificate, key = cls.authority.issue("server")
+        cls.flags = ("--loops=3", "--client-tls=allowed", f"--client-tls-cert={certificate}",
+                     f"--client-tls-key={key}")
+        super().setUpClass()
+
+    def kcat(self, protocol, *arguments, text=""):
+        done = subprocess.run(
+            ["kcat", "-b", self.bootstrap, "-X", f"security.protocol={protocol}",
+             "-X", f"ssl.ca.location={self.authority.file}", *arguments],
+            input=text, capture_output=True, text=True, timeout=PATIENCE_S)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout
+
+    def test_records_keep_their_order_with_every_codec_and_tls(self):
+        lines = "".join(f"{n} {VALUE[n * 100:n * 100 + 700].hex()}\n" for n in range(2000))
+        for protocol, codec in (("plaintext", "none"), ("plaintext", "gzip"), ("ssl", "none"),
+                                ("ssl", "lz4"), ("ssl", "zstd"), ("ssl", "snappy")):
+            with self.subTest(protocol=protocol, codec=codec):
+                topic = self.topic()
+                self.kcat(protocol, "-P", "-t", topic, "-z", codec, "-X", "batch.size=400000",
+                          "-X", "enable.idempotence=true", text=lines)
+                self.assertTrue(self.kcat(protocol, "-C", "-t", topic, "-c", "2000") == lines)
+
+    def test_each_loop_reports_its_busy_time(self):
+        loops = re.findall(r'^walrus_event_loop_busy_seconds_total{.*loop="(\d+)"',
+                           self.servers[0].get("/metrics"), re.M)
+        self.assertEqual(loops, ["0", "1", "2"])
+
+
+class OneBroker(unittest.TestCase):
+    def setUp(self):
+        self.server = Walrusd(os.environ["WALRUSD"], "--loops=3")
+        self.addCleanup(self.server.close)
+        self.client = self.enterContext(Wire(self.server.kafka))
+        self.assertEqual(self.client.create_topic("t"), (0, None))
+
+    def test_invalid_large_batches_are_rejected(self):
+        self.client.create_topic("small", configs={"max.message.bytes": "200000"})
+        self.client.create_topic("keyed", configs={"cleanup.policy": "compact"})
+        lacks_a_record = seal(gzip.compress(record(0, 0, VALUE)), 2, 1000, 1000, codec=GZIP)
+        for topic, records, error in (("t", LARGE[:-1] + b"x", CORRUPT_MESSAGE),
+                                      ("t", lacks_a_record, INVALID_RECORD),
+                                      ("small", LARGE, MESSAGE_TOO_LARGE),
+                                      ("keyed", LARGE, INVALID_RECORD)):
+            self.assertEqual(self.client.produce(topic, records)[0], error)
+        self.assertEqual(self.client.produce("t", LARGE), (0, 0))
+
+    def test_it_stops_during_transfers_and_restarts_with_another_number_of_loops(self):
+        self.assertEqual(self.client.produce("t", LARGE), (0, 0))
+        for _ in range(20):
+            with Wire(self.server.kafka) as client:
+                client.send(request(PRODUCE, 3, produce("t", LARGE)) +
+                            request(FETCH, 4, fetch("t", 0)) * 20)
+        self.client.close()
+        self.assertEqual(self.server.end(signal.SIGTERM), 0)
+        self.server.flags = ("--loops=1",)
+        self.server.start()
+        with Wire(self.server.kafka) as client:
+            until("the stored record", lambda: VALUE in client.fetch("t", 0)[1])
+
+
+if __name__ == "__main__":
+    run_tests()
