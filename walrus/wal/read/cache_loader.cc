@@ -17,6 +17,11 @@ constexpr std::uint64_t kHotCostBytes = kCacheChunkBytes / 4;
 constexpr std::uint64_t kReadAheadChunks = 16;
 constexpr std::size_t kQueuedChunks = 64;
 constexpr std::size_t kRememberedChunks = 4096;
+// Unlimited copying cost producers 13% of their throughput on two cores.  So speculative copies get
+// one part in this many of the time.  They can save up their share over kSpeculationWindowNs.
+constexpr std::uint64_t kSpeculationTimeDivisor = 50;
+constexpr std::uint64_t kSpeculationWindowNs = 100'000'000;
+constexpr std::uint64_t kDemandLastsNs = 3'600'000'000'000;
 
 }  // namespace
 
@@ -78,6 +83,7 @@ bool CacheLoader::add_demand(Lsn lsn, std::uint64_t length, bool is_cached) {
     const Lsn begin = chunk_begin(lsn);
     const MutexLock lock(mutex_);
     if (begin >= complete_end_ && !files_.is_sorted(files_.number_of(begin))) return false;
+    has_new_demand_ = true;
     if (demand_order_.size() > kRememberedChunks) {
         demands_.erase(demand_order_.front());
         demand_order_.pop_front();
@@ -190,17 +196,30 @@ void CacheLoader::evict_file(std::uint64_t number) {
     cache_.erase(log_, files_.base(number), files_.base(number + 1));
 }
 
+void CacheLoader::cache_next_written(MutexLock& lock, bool is_in_ring) {
+    const Lsn begin = next_copy_;
+    const std::uint64_t now_ns = cache_.clock_.monotonic_ns();
+    if (std::exchange(has_new_demand_, false)) in_demand_until_ns_ = now_ns + kDemandLastsNs;
+    const bool is_speculative = now_ns >= in_demand_until_ns_;
+    if (!is_speculative || next_speculation_ns_ <= now_ns + kSpeculationWindowNs) {
+        lock.unlock();
+        is_in_ring ? copy_from_ring(begin) : load(begin);
+        const std::uint64_t spent_ns = cache_.clock_.monotonic_ns() - now_ns;
+        lock.lock();
+        if (is_speculative)
+            next_speculation_ns_ =
+                std::max(next_speculation_ns_, now_ns) + spent_ns * kSpeculationTimeDivisor;
+    }
+    next_copy_ = chunk_end(begin);
+}
+
 void CacheLoader::run() {
     set_thread_name("wal-cache");
     MutexLock lock(mutex_);
     const Lsn first = next_copy_;  // The ring lacks what was written before the log was opened.
     while (!is_stopping_) {
         if (next_copy_ < complete_end_) {
-            const Lsn begin = next_copy_;
-            lock.unlock();
-            begin == first ? load(begin) : copy_from_ring(begin);
-            lock.lock();
-            next_copy_ = chunk_end(begin);
+            cache_next_written(lock, next_copy_ != first);
         } else if (!queued_.empty()) {
             const Lsn begin = queued_.front();
             queued_.pop_front();

@@ -1,7 +1,8 @@
 // CacheLoader: decides which parts of one log enter the ReadCache, and puts them there.
 //
 // A file is cached in chunks of 2 MiB.  A chunk enters the cache in one of three ways:
-// - When it has been written, the loader's thread copies it from the staging ring.
+// - When it has been written, the loader's thread copies it from the staging ring.  Until a reader
+//   needs more than the ring holds, these copies are speculative and get little time.
 // - When a cached file is rewritten, the new file replaces it in the cache.
 // - When small reads of a chunk have together cost a good part of one large read, the chunk is
 //   "hot" and is read whole.  After several hot chunks in a row, the following ones are read ahead.
@@ -79,6 +80,8 @@ private:
     ReadCache::Chunk read_chunk(Lsn begin);
     // Caches a written chunk, unless the ring has been overwritten there.
     void copy_from_ring(Lsn begin);
+    // Caches the chunk at next_copy_, or skips it if speculative copies have used up their time.
+    void cache_next_written(MutexLock& lock, bool is_in_ring);
     void run();
 
     ReadCache& cache_;
@@ -91,6 +94,9 @@ private:
     Mutex mutex_;       // It may be taken while holding the writer's lock, but not the reverse.
     Lsn complete_end_;  // The chunks before this position have been written completely.
     Lsn next_copy_;
+    bool has_new_demand_ = false;  // A reader has come since the last written chunk.
+    std::uint64_t in_demand_until_ns_ = 0;
+    std::uint64_t next_speculation_ns_ = 0;
     std::map<Lsn, Demand> demands_;
     std::deque<Lsn> demand_order_;  // The keys of demands_, oldest first.
     std::deque<Lsn> queued_;

@@ -16,6 +16,18 @@ namespace {
 
 constexpr std::uint64_t kMebibyte = 1 << 20;
 
+// Advances by a fixed step whenever it is read, so all work appears to take time.
+class SteppingClock final : public Clock {
+public:
+    void set_step_ns(std::uint64_t step_ns) { step_ns_ = step_ns; }
+    std::uint64_t monotonic_ns() override { return now_ns_ += step_ns_; }
+    std::uint64_t wall_ms() override { return 0; }
+
+private:
+    std::atomic<std::uint64_t> now_ns_ = 0;
+    std::atomic<std::uint64_t> step_ns_ = 1;
+};
+
 class ReadCacheTest : public ::testing::Test {
 protected:
     static constexpr std::uint64_t kTopics = 16;
@@ -70,13 +82,15 @@ protected:
         return cache_.stats().disk_read_bytes - before;
     }
     ReadCache& cache() { return cache_; }
+    SteppingClock& clock() { return clock_; }
     Wal& log() { return *wal_; }
     Options& options() { return options_; }
     std::uint64_t end() const { return end_; }
     void use_small_records() { record_bytes_ = 1000; }
 
 private:
-    ReadCache cache_{100 * kMebibyte};
+    SteppingClock clock_;
+    ReadCache cache_{100 * kMebibyte, clock_};
     Options options_;
     std::unique_ptr<Wal> wal_;
     std::uint64_t record_bytes_ = 65'000;
@@ -93,6 +107,21 @@ TEST_F(ReadCacheTest, WrittenRecordsAreReadFromMemoryAfterTheyLeftTheRing) {
             std::this_thread::yield();
     }
     EXPECT_EQ(read_topics(kTopics), 0U);
+}
+
+TEST_F(ReadCacheTest, SlowCopiesOfWrittenDataAreSkippedUntilAReaderNeedsThem) {
+    options().file_size = 64 * kMebibyte;
+    options().key = "large-files";
+    clock().set_step_ns(10'000'000);
+    reopen();
+    append(20 * kMebibyte);
+    EXPECT_LE(cache().stats().cached_bytes, 2 * kMebibyte);
+    ASSERT_TRUE(read(0, 0, 1));
+    for (std::uint64_t written = 1; written <= 20; ++written) {
+        append(kMebibyte);
+        while (cache().stats().cached_bytes + 3 * kMebibyte < written * kMebibyte)
+            std::this_thread::yield();
+    }
 }
 
 TEST_F(ReadCacheTest, OneTopicReadsOnlyItsFramesAndAllTopicsShareWholeChunks) {
