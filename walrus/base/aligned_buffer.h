@@ -1,6 +1,7 @@
 // AlignedBuffer: memory for direct I/O.
 #pragma once
 
+#include <cstdint>
 #include <cstdlib>
 #include <memory>
 #include <utility>
@@ -14,8 +15,10 @@ namespace walrus {
 class AlignedBuffer {
 public:
     AlignedBuffer() = default;
+    // This avoids aligned_alloc(), because glibc cannot reuse a freed aligned block for the next
+    // request of the same size.  The heap would grow under a steady load.
     explicit AlignedBuffer(std::size_t size)
-        : data_(static_cast<std::byte*>(std::aligned_alloc(4096, align_up(size, 4096)))),
+        : data_(static_cast<std::byte*>(std::malloc(align_up(size, kAlignment) + kAlignment))),
           size_(size) {
         WALRUS_ASSERT(size == 0 || data_ != nullptr);
     }
@@ -28,11 +31,16 @@ public:
         return *this;
     }
 
-    std::byte* data() const { return data_.get(); }
+    std::byte* data() const {
+        const auto address = reinterpret_cast<std::uintptr_t>(data_.get());
+        return data_.get() + (align_up(address, kAlignment) - address);
+    }
     std::size_t size() const { return size_; }
-    MutableBytes span() const { return {data_.get(), size_}; }
+    MutableBytes span() const { return {data(), size_}; }
 
 private:
+    static constexpr std::size_t kAlignment = 4096;
+
     struct Free {
         void operator()(std::byte* p) const { std::free(p); }
     };
