@@ -66,8 +66,9 @@ void ClusterMember::propose(cluster::CommandBody body, ProposeCallback done) {
     propose_in_term(0, std::move(body), std::move(done));
 }
 
+// Raft can step down before the coordinators are told.  What they propose meanwhile must fail.
 std::uint64_t ClusterMember::controller_term() const {
-    return impl_->raft_->leads() ? impl_->raft_->raft().term() : 0;
+    return impl_->raft_->leads() ? impl_->raft_->raft().term() : UINT64_MAX;
 }
 
 void ClusterMember::propose_in_term(std::uint64_t term, cluster::CommandBody body,

@@ -193,7 +193,7 @@ public:
     // Commits a command and applies it here.  From any node.  kTimeout: the outcome is unknown;
     // commands are idempotent or compare, so the caller looks at state() and asks again.
     void propose(cluster::CommandBody body, ProposeCallback done);
-    // Returns the Raft term in which this broker is the controller, or 0 if it is not.
+    // Returns the Raft term in which this broker is the controller, or one that it never leads.
     std::uint64_t controller_term() const;
     // Like propose(), but the command is never applied after a command of a later controller.
     // kNotLeader: `term` has ended, and the outcome is unknown.  A `term` of 0 sets no condition.

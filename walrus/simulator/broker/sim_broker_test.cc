@@ -114,6 +114,11 @@ TEST_F(SimBroker, ABatchThatWaitsForTheCoordinatorDoesNotBlockAMarker) {
     EXPECT_TRUE(run_seed(28));
 }
 
+// In this run, a paused coordinator resumes, steps down, and expires all members before its reset.
+TEST_F(SimBroker, ACoordinatorThatHasJustSteppedDownDoesNotChangeAGroup) {
+    EXPECT_TRUE(run_seed(20'283'025));
+}
+
 TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
     const std::uint64_t first = test_number("WALRUS_SEED", 1);
     const std::uint64_t max_seeds = test_number("WALRUS_SIM_SEEDS", 300);
