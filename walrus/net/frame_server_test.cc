@@ -257,7 +257,8 @@ TEST_P(FrameServerTest, ManyConnectionsDoNotMixTheirReplies) {
     for (int round = 0; round < 3; ++round) {
         for (std::size_t i = 0; i < clients.size(); ++i)
             clients[i].send(frame_of("hold " + std::to_string(i)));
-        wait_for("hold 49", round + 1);
+        for (std::size_t i = 0; i < clients.size(); ++i)
+            wait_for("hold " + std::to_string(i), round + 1);
         for (std::size_t i = clients.size(); i-- > 0;)
             answer(std::to_string(i), "to " + std::to_string(i));
         for (std::size_t i = 0; i < clients.size(); ++i)
