@@ -112,7 +112,7 @@ protected:
     void serve(ServerOptions options) {
         options.name = "test";
         if (GetParam() >= Security::kPlainOnIoLoops) options.io_loops = &io_loops_;
-        options.min_transfer_bytes = 0;
+        options.min_transfer_bytes = 1;
         options.tls.is_required = has_tls();
         const bool is_clear = options.max_frame_bytes < shortest_like_tls(options.length_order);
         if (has_tls() || (GetParam() == Security::kPlainWhereTlsMayBe && is_clear))
@@ -189,6 +189,8 @@ TEST_P(FrameServerTest, AnswersOneRequestAfterTheOther) {
         client.send(frame_of(text));
         EXPECT_EQ(client.receive_frame(), text);
     }
+    client.close();  // Another loop may not have reported its write yet.
+    wait_for("gone");
     EXPECT_EQ(stats().requests, 3U);
     EXPECT_EQ(stats().received_bytes, 4 * 3U + 10);
     EXPECT_EQ(stats().sent_bytes, 4 * 3U + 10);
