@@ -33,7 +33,7 @@ void Keeper::join() {
 void Keeper::run() {
     set_thread_name("wal-maintenance");
     MutexLock lock(writer_.mutex());
-    writer_.set_keeper(&wake_);
+    writer_.file_supply().set_keeper(&wake_);
     bool refused = false;  // No further file could be had; asked again when somebody needs one.
     const std::uint64_t settled_ms = now_ms() + (options_.quick_start ? kSettleMs : 0);
     Lsn seen_end;
@@ -48,8 +48,8 @@ void Keeper::run() {
         return writer_.wants_fill() || now_ms() >= idle_ms;
     };
     const auto file_due = [&] {
-        const bool early = now_ms() < settled_ms && !writer_.is_file_awaited();
-        return !early && writer_.wants_file(refused ? 0 : options_.prepared_files);
+        const bool early = now_ms() < settled_ms && !writer_.file_supply().is_awaited();
+        return !early && writer_.file_supply().wants_file(refused ? 0 : options_.prepared_files);
     };
     std::uint64_t shrink_ms = 0;  // The next piece of surplus spares goes then.
     next_sort_ms_ = now_ms() + options_.retention_interval_ms;
@@ -60,7 +60,7 @@ void Keeper::run() {
         } else if (fill_due()) {
             writer_.fill_chunk(lock);
         } else if (file_due()) {
-            refused = !writer_.prepare_file(lock).has_value();
+            refused = !writer_.file_supply().prepare(lock).has_value();
         } else if (chores_.has_index_to_store()) {
             chores_.store_left_indexes(lock);
         } else if (files_.has_surplus() && now_ms() >= shrink_ms) {

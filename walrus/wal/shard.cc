@@ -307,7 +307,7 @@ void Shard::note_pending(TopicState& topic, Lsn end, std::uint64_t group) {
     }
     // Appends may share an entry only if one write makes them all durable.  Otherwise the first of
     // them would be acknowledged before it can be read.
-    const bool is_one_write = end - writer_->durable() <= LogWriter::kMaxPiece;
+    const bool is_one_write = end - writer_->durable() <= WritePipeline::kMaxPiece;
     const bool may_share = is_one_write || durability_ != DurabilityClass::kDisk;
     if (may_share && !pending_.empty() && pending_.back().group == group &&
         pending_.back().topic.get() == &topic) {

@@ -10,17 +10,17 @@ public:
         : writer_(writer), queue_(std::move(queue)) {}
     ~ShardDriver() override {
         MutexLock lock(writer_.mutex());
-        writer_.detach_driver(lock);
+        writer_.committer().detach_driver(lock);
     }
 
     int event_fd() const override { return queue_->event_fd(); }
     void drive() override {
         MutexLock lock(writer_.mutex());
-        writer_.drive(lock);
+        writer_.committer().drive(lock);
     }
     void drive_and_wait() override {
         MutexLock lock(writer_.mutex());
-        writer_.drive_and_wait(lock);
+        writer_.committer().drive_and_wait(lock);
     }
 
 private:
@@ -38,7 +38,7 @@ Result<std::unique_ptr<Driver>> Shard::make_driver(std::function<void()> wake) {
         options_.env->open_queue(env::QueueKind::kUring, kQueueDepth);
     if (!queue) return std::move(queue).error();
     const MutexLock lock(writer_->mutex());
-    WALRUS_RETURN_IF_ERROR(writer_->attach_driver(**queue, std::move(wake)));
+    WALRUS_RETURN_IF_ERROR(writer_->committer().attach_driver(**queue, std::move(wake)));
     return std::unique_ptr<Driver>(std::make_unique<ShardDriver>(*writer_, std::move(*queue)));
 }
 

@@ -433,7 +433,7 @@ void Shard::add_stats(Stats& to) {
     to.sort_freed_bytes += stats_.sort_freed_bytes;
     to.recovery_us = std::max(to.recovery_us, stats_.recovery_us);
     to.recovered_bytes += stats_.recovered_bytes;
-    const LogWriterStats& writer = writer_->stats();
+    const LogWriterStats writer = writer_->stats();
     to.written_bytes += writer.written_bytes;
     to.writes += writer.writes;
     to.syncs += writer.syncs;

@@ -11,11 +11,6 @@
 namespace walrus::wal {
 namespace {
 
-// How far ahead of what is staged a file shall be filled.
-constexpr std::uint64_t kFillAhead = 512 << 10;
-// Zeros spare a small synced write the journal, but every byte goes to the disk twice.  64 MiB in
-// synced writes of 4 KiB took 2.4 s with them and 3.3 s without; of 1 MiB, 0.37 and 0.25 s.
-constexpr std::uint64_t kZerosPayBelow = 64 << 10;
 // What is written between two flushes of a class that waits for none, as a part of the ring.  The
 // more, the longer a flush, and appends wait behind it: 40 ms at worst for half a ring, 200 ms for
 // a whole file.
@@ -28,11 +23,10 @@ LogWriter::LogWriter(LogWriterConfig config, LogFiles& files, env::MappedRing& r
     : config_(config),
       files_(files),
       ring_(ring),
-      queue_(std::move(queue)),
       owner_(owner),
-      staging_(ring, files.config().file_size) {
-    gate_.open(open_group_);
-}
+      staging_(ring, files.config().file_size),
+      supply_(files, state_, config.threading),
+      committer_(*this, std::move(queue)) {}
 
 LogWriter::~LogWriter() {
     stop();
@@ -41,28 +35,26 @@ LogWriter::~LogWriter() {
 Status LogWriter::start(Lsn end, std::uint32_t epoch, std::optional<Lsn> unfilled,
                         const UnwrittenTail& unwritten) {
     const std::uint64_t position = end.value % files_.config().file_size;
-    current_file_ = position == 0 ? files_.number_of(end) - 1 : files_.number_of(end);
-    prepared_upto_ = files_.last();
-    unfilled_end_ = files_.base(current_file_ + 1);
-    unfilled_ = unfilled.value_or(unfilled_end_);
-    submitted_ = written_ = unwritten.empty() ? Lsn{align_down(end.value, env::kBlockSize)}
-                                              : unwritten.pieces.front().begin;
-    staging_.start(end, epoch, submitted_);
-    entered_at_ = end;
-    gate_.advance(unwritten.empty() ? end : submitted_);
+    supply_.start(end);
+    if (unfilled) filler_ = ZeroFiller(*unfilled, files_.base(supply_.current() + 1));
+    written_ = unwritten.empty() ? Lsn{align_down(end.value, env::kBlockSize)}
+                                 : unwritten.pieces.front().begin;
+    pipeline_.start(written_);
+    staging_.start(end, epoch, written_);
+    groups_.gate().advance(unwritten.empty() ? end : pipeline_.submitted());
     if (!unwritten.empty()) {
         restage(unwritten);
-    } else if (submitted_ != end) {
-        const Result<std::shared_ptr<LogFile>> file = files_.open_file(current_file_);
+    } else if (pipeline_.submitted() != end) {
+        const Result<std::shared_ptr<LogFile>> file = files_.open_file(supply_.current());
         if (!file) return file.error();
         const AlignedBuffer block(env::kBlockSize);
         const Result<std::size_t> got =
             (*file)->file->read_at(block.span(), align_down(position, env::kBlockSize));
         if (!got) return got.error();
-        std::memcpy(staging_.at(submitted_), block.data(), *got);
+        std::memcpy(staging_.at(pipeline_.submitted()), block.data(), *got);
     }
     next_interval_ns_ = config_.clock->monotonic_ns();
-    if (!inline_mode()) committer_ = std::thread([this] { run_committer(); });
+    if (!inline_mode()) committer_.start();
     return {};
 }
 
@@ -72,40 +64,38 @@ void LogWriter::restage(const UnwrittenTail& tail) {
         std::byte* const to = staging_.at(piece.begin);
         if (!std::equal(piece.bytes.begin(), piece.bytes.end(), to))
             std::copy(piece.bytes.begin(), piece.bytes.end(), to);
-        const Lsn begin = piece.begin;
-        if (begin != submitted_) boundaries_.back().next_begin = begin;
-        // Behind the last one, at most the rest of a file that is full.
-        const bool is_last = &piece == &tail.pieces.back();
-        if (!is_last || piece.end() < staging_.end())
-            boundaries_.push_back({piece.end(), std::max(piece.end(), staging_.end()), 0});
+        if (&piece != &tail.pieces.back())
+            pipeline_.add_boundary({piece.end(), std::next(&piece)->begin, 0});
+        else if (piece.end() < staging_.end())  // The rest of a full file is skipped.
+            pipeline_.add_boundary({piece.end(), staging_.end(), 0});
     }
 }
 
 void LogWriter::stop() {
     {
         const MutexLock lock(mutex_);
-        if (stopping_) return;
-        stopping_ = true;
-        gate_.fail();
-        if (queue_) queue_->wake();
-        committer_wake_.notify_all();
+        if (state_.is_stopping) return;
+        state_.is_stopping = true;
+        groups_.gate().fail();
+        committer_.stop();
         space_.notify_all();
         progress_.notify_all();
-        file_ready_.notify_all();
+        supply_.wake_waiters();
     }
-    if (committer_.joinable()) committer_.join();
+    committer_.join();
     write_rest();
 }
 
-Status LogWriter::state() const {
-    if (failed_) return Error{Errc::kPoisoned, "shard poisoned: " + failed_->message};
-    if (stopping_) return Error{Errc::kClosed, "log: closed"};
-    return {};
+LogWriterStats LogWriter::stats() const {
+    LogWriterStats stats = stats_;
+    stats.groups = groups_.open() - 1;
+    stats.files_prepared = supply_.prepared_count();
+    return stats;
 }
 
 Status LogWriter::space() const {
     if (!room_) return room_;
-    return lacked_space_ && !next_file_ready() ? prepare_status_ : Status{};
+    return supply_.space();
 }
 
 Lsn LogWriter::acknowledged() const {
@@ -123,7 +113,7 @@ Lsn LogWriter::floor() const {
 bool LogWriter::fits(std::uint64_t size) const {
     // A group may be padded to a block behind what is staged next.
     const Lsn upto = staging_.end() + size + env::kBlockSize;
-    return upto <= floor() + staging_.ring_size() && (!filling_ || upto <= *filling_);
+    return upto <= floor() + staging_.ring_size() && filler_.allows_staging(upto);
 }
 
 bool LogWriter::pin(Lsn lsn) {
@@ -156,8 +146,8 @@ Status LogWriter::wait_for_space(MutexLock& lock, std::uint64_t size) {
             status = room_;
             break;
         }
-        if (queue_waiting_) queue_->wake();
-        kick_committer();
+        committer_.interrupt_wait();
+        committer_.kick();
         space_.wait(lock);
     }
     --space_waiters_;
@@ -168,8 +158,8 @@ Status LogWriter::wait_for_space(MutexLock& lock, std::uint64_t size) {
 Error LogWriter::refuse_for_space() {
     ++stats_.ring_waits;
     room_wanted_ = true;
-    if (queue_waiting_) queue_->wake();
-    kick_committer();
+    committer_.interrupt_wait();
+    committer_.kick();
     return {Errc::kBusy, "staging ring: full"};
 }
 
@@ -182,75 +172,9 @@ bool LogWriter::try_for_room(MutexLock& lock) {
 
 // --- the files ---
 
-bool LogWriter::wants_file(std::uint64_t ahead) const {
-    return !failed_ && (file_wanted_ || prepared_upto_ - current_file_ < ahead);
-}
-
-Status LogWriter::prepare_file(MutexLock& lock) {
-    const std::uint64_t number = prepared_upto_ + 1;
-    lock.unlock();
-    const auto zeros = [this] {
-        const MutexLock guard(mutex_);
-        if (stopping_) return Zeros::kGiveUp;
-        return file_wanted_ || synced_write_ > kZerosPayBelow ? Zeros::kLeaveRest : Zeros::kGoOn;
-    };
-    Status status = files_.prepare(number, zeros);
-    // Open it now, so that rolling to it finds it open.
-    if (status) static_cast<void>(files_.open_file(number));
-    lock.lock();
-    if (status) {
-        prepared_upto_ = number;
-        ++stats_.files_prepared;
-    }
-    prepare_status_ = status;
-    ++prepare_attempts_;
-    file_wanted_ = false;
-    file_ready_.notify_all();
-    return status;
-}
-
-bool LogWriter::wants_fill() const {
-    return can_fill() && unfilled_ < staging_.end() + kFillAhead;
-}
-
-// What it leaves out between what is staged and what it fills is written by frames only: slower,
-// and right.  So is all the rest when filling fails; who needs that place will hear of the failure.
 void LogWriter::fill_chunk(MutexLock& lock) {
-    const Lsn ahead{align_up(staging_.end().value + kFillAhead, env::kBlockSize)};
-    unfilled_ = std::max(unfilled_, ahead);
-    if (unfilled_ >= unfilled_end_) return;
-    filling_ = unfilled_;
-    lock.unlock();
-    const std::uint64_t number = files_.number_of(*filling_);
-    const Result<std::uint64_t> filled = files_.fill_chunk(number, *filling_ - files_.base(number));
-    lock.lock();
-    filling_.reset();
-    unfilled_ = filled ? files_.base(number) + *filled : unfilled_end_;
+    filler_.fill_chunk(lock, files_, staging_.end());
     if (space_waiters_ > 0) space_.notify_all();
-}
-
-Status LogWriter::wait_for_file(MutexLock& lock) {
-    // The keeper, who gives up records, would wait for itself.
-    if (inline_mode() || keeper_ == std::this_thread::get_id()) return prepare_file(lock);
-    const std::uint64_t seen = prepare_attempts_;
-    while (!next_file_ready()) {
-        WALRUS_RETURN_IF_ERROR(state());
-        // One whole attempt after we came has failed.
-        if (prepare_attempts_ > seen && !prepare_status_) return prepare_status_;
-        file_wanted_ = true;
-        if (keeper_wake_ != nullptr) keeper_wake_->notify_all();
-        file_ready_.wait(lock);
-    }
-    return {};
-}
-
-// As wait_for_file, without waiting: the outcome of the last attempt, and another one is made.
-Status LogWriter::ask_for_file(MutexLock& lock) {
-    if (inline_mode()) return prepare_file(lock);
-    file_wanted_ = true;
-    if (keeper_wake_ != nullptr) keeper_wake_->notify_all();
-    if (!prepare_status_) return prepare_status_;
-    return Error{Errc::kBusy, "log: the next file is not ready yet"};
 }
 
 Status LogWriter::reserve(MutexLock& lock, std::uint64_t size, Admission admission) {
@@ -260,17 +184,15 @@ Status LogWriter::reserve(MutexLock& lock, std::uint64_t size, Admission admissi
         if (!room_ && !try_for_room(lock)) return room_;
         const std::uint64_t left = staging_.left_in_file();
         const std::uint64_t kept =
-            admission == Admission::kControl || next_file_ready() ? 0 : config_.ballast_bytes;
+            admission == Admission::kControl || supply_.is_next_ready() ? 0 : config_.ballast_bytes;
         if (left >= size + kept) {
             if (fits(size)) return {};
             if (now) return refuse_for_space();
             WALRUS_RETURN_IF_ERROR(wait_for_space(lock, size));
             continue;
         }
-        if (!next_file_ready()) {
-            const Status got = now ? ask_for_file(lock) : wait_for_file(lock);
-            lacked_space_ = !got && got.error().code == Errc::kNoSpace;
-            WALRUS_RETURN_IF_ERROR(got);
+        if (!supply_.is_next_ready()) {
+            WALRUS_RETURN_IF_ERROR(supply_.obtain_next(lock, !now));
             continue;
         }
         const std::uint64_t rolled = left + kFileHeaderSize + owner_.roll_bytes() + size;
@@ -284,40 +206,26 @@ Status LogWriter::reserve(MutexLock& lock, std::uint64_t size, Admission admissi
 }
 
 Status LogWriter::roll() {
-    const std::uint64_t left = current_file_;
+    const std::uint64_t left = supply_.current();
     const Result<std::shared_ptr<LogFile>> next = files_.open_file(left + 1);
     if (!next) return next.error();
     const Lsn sealed = staging_.seal(durable());
     staging_.enter_file((*next)->epoch);
-    boundaries_.push_back({sealed, staging_.end(), open_group_});
-    new_group();
-    const std::uint64_t syncs = stats_.syncs - std::exchange(syncs_before_file_, stats_.syncs);
-    synced_write_ = (staging_.end() - entered_at_) / std::max<std::uint64_t>(syncs, 1);
-    entered_at_ = staging_.end();
-    current_file_ = left + 1;
+    pipeline_.add_boundary({sealed, staging_.end(), groups_.open()});
+    groups_.close(staged_bytes());
+    supply_.advance(staging_.end(), stats_.syncs);
     owner_.entered_file(left);
-    if (keeper_wake_ != nullptr) keeper_wake_->notify_all();
     return {};
-}
-
-void LogWriter::new_group() {
-    last_appends_ = open_appends_.load(std::memory_order_relaxed);
-    last_bytes_ = staged_bytes();
-    open_appends_.store(0, std::memory_order_relaxed);
-    open_waiters_ = 0;
-    ++open_group_;
-    ++stats_.groups;
-    gate_.open(open_group_);
 }
 
 void LogWriter::close_group() {
     staging_.pad_to_block();
-    boundaries_.push_back({staging_.end(), staging_.end(), open_group_});
-    new_group();
+    pipeline_.add_boundary({staging_.end(), staging_.end(), groups_.open()});
+    groups_.close(staged_bytes());
 }
 
 bool LogWriter::wants_flush() const {
-    if (failed_ || syncs_every_group() || written_ <= durable()) return false;
+    if (state_.failure || syncs_every_group() || written_ <= durable()) return false;
     return written_ - durable() >= staging_.ring_size() / kFlushesPerRing;
 }
 
@@ -342,20 +250,12 @@ Result<bool> LogWriter::make_file_durable(MutexLock& lock, std::uint64_t number)
 // --- waiting for acknowledgement ---
 
 std::uint64_t LogWriter::staged(bool waits) {
-    open_appends_.fetch_add(1, std::memory_order_relaxed);
-    if (waits) ++open_waiters_;
+    groups_.join(waits);
     if (ring_.failed()) poison({Errc::kIo, "staging ring: a write to the mapped ring file failed"});
-    if (keeper_wake_ != nullptr && wants_fill()) keeper_wake_->notify_all();
-    if (inline_mode()) return open_group_;
-    if (queue_waiting_) {
-        if (piece_worthwhile()) {
-            queue_waiting_ = false;
-            queue_->wake();
-        }
-    } else if (!leading_ && !waits && piece_worthwhile()) {
-        kick_committer();
-    }
-    return open_group_;
+    if (wants_fill()) supply_.wake_keeper();
+    if (!inline_mode() && committer_.needs_notice(waits) && piece_worthwhile())
+        committer_.notice_work();
+    return groups_.open();
 }
 
 Status LogWriter::wait_acknowledged(MutexLock& lock, std::uint64_t group, Lsn end) {
@@ -366,15 +266,14 @@ Status LogWriter::wait_acknowledged(MutexLock& lock, std::uint64_t group, Lsn en
     }
     if (inline_mode()) return wait_durable(lock, end);
     if (durable() >= end) return {};
-    if (!leading_) {
-        leading_ = true;
-        lead(lock, end);
+    if (!committer_.is_writing()) {
+        committer_.lead(lock, end);
     } else {
         lock.unlock();
-        const GroupGate::Outcome outcome = gate_.wait(group, end);
+        const GroupGate::Outcome outcome = groups_.gate().wait(group, end);
         if (outcome == GroupGate::Outcome::kDone) return {};
         lock.lock();
-        if (outcome == GroupGate::Outcome::kLead) lead(lock, end);
+        if (outcome == GroupGate::Outcome::kLead) committer_.lead(lock, end);
     }
     if (durable() >= end) return {};
     WALRUS_RETURN_IF_ERROR(state());
@@ -400,7 +299,7 @@ Status LogWriter::wait_durable(MutexLock& lock, Lsn end) {
             status = room_;
             break;
         }
-        if (!leading_) kick_committer();
+        if (!committer_.is_writing()) committer_.kick();
         progress_.wait(lock);
     }
     --progress_waiters_;
@@ -415,10 +314,7 @@ Status LogWriter::sync(MutexLock& lock) {
     // The next attempt tells whether there is room by now.
     const std::uint64_t seen = refusals_;
     while (!room_ && !inline_mode() && refusals_ == seen && state()) progress_.wait(lock);
-    if (queue_waiting_) {
-        queue_waiting_ = false;
-        queue_->wake();
-    }
+    committer_.interrupt_wait();
     return wait_durable(lock, target);
 }
 
