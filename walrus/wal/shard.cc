@@ -11,7 +11,6 @@
 namespace walrus::wal {
 namespace {
 
-constexpr std::size_t kReadBuffer = 1 << 20;
 constexpr std::size_t kEverybody = ~std::size_t{0};
 // A roll to the next file passes the topic table and two batches of a quarter each through the ring
 // at once.  So the table may take this many twelfths of the ring and of a file.
@@ -29,11 +28,7 @@ Shard::Shard(ShardConfig config)
     : config_(std::move(config)),
       options_(*config_.options),
       durability_(options_.durability),
-      buffers_(std::make_shared<BufferPool>(
-          kReadBuffer, kIdleReaders * (options_.read_ahead_bytes / kReadBuffer + 2))),
-      index_cache_(options_.index_cache_bytes),
       catalog_(*options_.env, config_.directory),
-      finder_(catalog_, [this](std::uint64_t number) { return index_of(number); }),
       has_catalog_(config_.has_catalog) {}
 
 Result<std::unique_ptr<Shard>> Shard::open(ShardConfig config) {
@@ -168,20 +163,14 @@ Status Shard::recover_and_start() {
         topic->durable = topic->log_start;
         pending_.push_back({topic, recovered.end, topic->log_end, 0});
     }
-    for (const auto& index : recovered.left)
-        left_[index->number()] = std::make_shared<LeftFile>(index);
-    const std::uint64_t current = files_->last();
-    const Result<std::shared_ptr<LogFile>> file = files_->open_file(current);
+    const Result<std::shared_ptr<LogFile>> file = files_->open_file(files_->last());
     if (!file) return file.error();
-    file_epoch_ = (*file)->epoch;
-    builder_ =
-        recovered.builder ? std::move(recovered.builder) : std::make_unique<IndexBuilder>(current);
-    const std::uint32_t epoch = recovered.epoch != 0 ? recovered.epoch : file_epoch_;
+    index_.emplace(options_, *files_, *writer_, table_, catalog_);
+    index_->start(recovered, (*file)->epoch);
+    const std::uint32_t epoch = recovered.epoch != 0 ? recovered.epoch : (*file)->epoch;
     WALRUS_RETURN_IF_ERROR(writer_->start(recovered.end, epoch, unfilled, recovered.unwritten));
     MutexLock lock(writer_->mutex());
-    if (options_.read_cache != nullptr)
-        cache_ = std::make_unique<CacheLoader>(*options_.read_cache, *files_, *writer_,
-                                               writer_->written(), options_.threading);
+    start_readers_and_rewriter();
     reign_pending_ = true;
     snapshot_pending_ = recovered.needs_snapshot;
     // Before the reign, which may have to wait for the next file.
@@ -190,6 +179,23 @@ Status Shard::recover_and_start() {
     if (const Status begun = begin_reign(lock); !begun && begun.error().code != Errc::kNoSpace)
         return begun;
     return {};
+}
+
+void Shard::start_readers_and_rewriter() {
+    if (options_.read_cache != nullptr)
+        cache_ = std::make_unique<CacheLoader>(*options_.read_cache, *files_, *writer_,
+                                               writer_->written(), options_.threading);
+    FetchConfig fetch;
+    fetch.env = options_.env;
+    fetch.cache = cache_.get();
+    fetch.queue = config_.uring ? env::QueueKind::kUring : env::QueueKind::kInline;
+    fetch.read_ahead_bytes = config_.uring ? options_.read_ahead_bytes : 0;
+    readers_.emplace(fetch, options_.read_ahead_bytes, *files_, *writer_);
+    rewriter_.emplace(RewriterConfig{.is_threaded = threaded(),
+                                     .cache = cache_.get(),
+                                     .allow_sorted = config_.allow_sorted,
+                                     .sync = [this] { return sync(); }},
+                      *files_, *writer_, table_, *index_);
 }
 
 // What follows carries an epoch of its own, so that nothing which an earlier run had in flight
@@ -223,19 +229,15 @@ void Shard::stage_snapshot() {
         writer_->staging().control(header, body, durable);
     };
     // The first file begins with the table, which is empty, so that recovery needs no catalog yet.
-    if (!has_catalog_ || builder_->number() == 0) return table_.write_snapshot(calendar_ms(), emit);
+    if (!has_catalog_ || index_->current().number() == 0)
+        return table_.write_snapshot(calendar_ms(), emit);
     table_.use_catalog();
     TopicTable::write_empty_snapshot(calendar_ms(), emit);
 }
 
 void Shard::entered_file(std::uint64_t left) {
-    std::optional<std::vector<IndexTopic>> topics;
-    if (!table_.uses_catalog()) topics = table_.index_topics();
-    left_[left] = std::make_shared<LeftFile>(std::move(builder_), std::move(topics), file_epoch_,
-                                             calendar_ms());
-    builder_ = std::make_unique<IndexBuilder>(left + 1);
+    index_->enter_next_file(calendar_ms());
     table_.enter_file(left + 1);
-    file_epoch_ = writer_->staging().epoch();
     stage_snapshot();
 }
 
@@ -329,8 +331,8 @@ Result<Shard::Appended> Shard::append_locked(MutexLock& lock, std::string_view n
     appended.first_offset = topic.log_end;
     const Staging::Placed placed =
         writer_->staging().batch(topic.id, topic.log_end, source, writer_->durable());
-    builder_->add(topic.chain, {topic.id, topic.log_end, placed.lsn, placed.end, !placed.anchor,
-                                source.record_count});
+    index_->current().add(topic.chain, {topic.id, topic.log_end, placed.lsn, placed.end,
+                                        !placed.anchor, source.record_count});
     appended.end = placed.end;
     appended.group = writer_->staged(waits);
     topic.log_end = topic.log_end + source.record_count;
@@ -459,12 +461,13 @@ Status Shard::create_topic(std::string_view name) {
 
 void Shard::erase_topic(std::uint32_t id) {
     // Once there is a catalog, a topic that it lacks is only in files that were not measured yet.
+    FileRange files;
     if (catalog_.empty())
-        lost_records_ = FileRange::all();
+        files = FileRange::all();
     else if (const std::optional<CatalogTopic> topic = catalog_.find(id))
-        lost_records_.extend({topic->first_file, topic->last_file});
+        files = {topic->first_file, topic->last_file};
     table_.erase(id);
-    ++given_up_;
+    rewriter_->note_removal(files);
     // Who deletes a topic wants its room; the topics that are deleted next go with it.
     keeper_->look_at_retention_within(kRoomSoonMs);
 }

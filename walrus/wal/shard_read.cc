@@ -1,8 +1,6 @@
 // Reads and cursors of a shard.
 #include <algorithm>
 
-#include "walrus/base/log.h"
-#include "walrus/wal/recovery/recovery.h"
 #include "walrus/wal/shard.h"
 
 namespace walrus::wal {
@@ -20,183 +18,7 @@ Result<TopicPtr> Shard::existing(std::string_view name) {
     return topic;
 }
 
-// --- locating ---
-
-Result<std::shared_ptr<const FileIndex>> Shard::index_of(std::uint64_t number, bool cache) {
-    std::shared_ptr<LeftFile> left;
-    {
-        const MutexLock lock(writer_->mutex());
-        if (const auto it = left_.find(number); it != left_.end()) left = it->second;
-    }
-    if (left != nullptr) return left->index();
-    if (std::shared_ptr<const FileIndex> cached = index_cache_.find(number)) return cached;
-
-    const Result<std::shared_ptr<LogFile>> log_file = files_->open_file(number);
-    if (!log_file) return log_file.error();
-    const std::string path = env::join_path(config_.directory, index_file_name(number));
-    env::OpenFlags flags;
-    flags.read_only = true;
-    std::string trouble = "absent";
-    if (Result<std::unique_ptr<env::File>> file = options_.env->open(path, flags)) {
-        const Result<std::uint64_t> size = (*file)->size();
-        std::vector<std::byte> bytes(size ? *size : 0);
-        const Result<std::size_t> got = (*file)->read_at(bytes, 0);
-        if (got && *got == bytes.size()) {
-            Result<std::shared_ptr<const FileIndex>> index =
-                FileIndex::decode(bytes, number, (*log_file)->epoch);
-            if (index) {
-                if (cache) index_cache_.insert(*index);
-                return index;
-            }
-            trouble = index.error().message;
-        }
-    }
-    log(LogLevel::kInfo, "index of " + log_file_name(number) + ": " + trouble + ", rebuilding it");
-    Result<std::shared_ptr<const FileIndex>> rebuilt =
-        rebuild_index(*files_, number, options_.clock->wall_ms());
-    if (rebuilt) index_cache_.insert(*rebuilt);
-    return rebuilt;
-}
-
-Volumes Shard::left_volumes() {
-    Volumes left = *files_->volumes();
-    const MutexLock lock(writer_->mutex());
-    while (!left.empty() && left.back().last >= builder_->number()) left.pop_back();
-    return left;
-}
-
-Result<std::size_t> Shard::find_volume(std::span<const Volume> left, std::uint32_t topic_id,
-                                       Offset offset) {
-    std::size_t low = 0;
-    std::size_t high = left.size();
-    while (low < high) {
-        const std::size_t middle = low + (high - low) / 2;
-        const Result<std::shared_ptr<const FileIndex>> index = index_of(left[middle].number);
-        if (!index) return index.error();
-        const IndexTopic* topic = (*index)->find(topic_id);
-        if (topic != nullptr && topic->end_offset > offset)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return low;
-}
-
-Status Shard::locate(std::uint32_t topic_id, Offset offset, std::uint64_t bytes, Stretches& out) {
-    for (;;) {
-        std::uint64_t current = 0;
-        std::uint64_t listed_end = 0;  // The indexes before this file list all topics.
-        std::vector<std::shared_ptr<LeftFile>> uncommitted;  // The newest file is first.
-        {
-            const MutexLock lock(writer_->mutex());
-            const TopicPtr topic = table_.find(topic_id);
-            if (topic == nullptr) return Error{Errc::kNotFound, "topic: was deleted"};
-            if (builder_->locate(topic->chain, offset, bytes, out)) return {};
-            current = builder_->number();
-            listed_end = table_.uses_catalog() ? table_.catalog_from() : current;
-            for (auto it = left_.rbegin(); it != left_.rend() && it->first >= listed_end; ++it)
-                uncommitted.push_back(it->second);
-        }
-        for (const std::shared_ptr<LeftFile>& file : uncommitted)
-            if (file->index()->locate(topic_id, offset, bytes, out)) return {};
-        const std::shared_ptr<const Volumes> volumes = files_->volumes();
-        const Result<bool> located = locate_by_catalog(*volumes, topic_id, offset, bytes, out);
-        if (!located && files_->volumes() != volumes) continue;
-        if (!located) return located.error();
-        if (*located) return {};
-        const std::span<const Volume> left(
-            volumes->begin(), std::ranges::lower_bound(*volumes, listed_end, {}, &Volume::last));
-        const Result<std::size_t> found = find_volume(left, topic_id, offset);
-        // Something was given up or sorted meanwhile.
-        if (!found && files_->volumes() != volumes) continue;
-        if (!found) return found.error();
-        if (*found < left.size()) {
-            const auto index = index_of(left[*found].number);
-            if (!index && files_->volumes() != volumes) continue;
-            if (!index) return index.error();
-            if ((*index)->locate(topic_id, offset, bytes, out)) return {};
-            return Error{Errc::kOutOfRange,
-                         "offset " + std::to_string(offset.value) + ": before the log start"};
-        }
-        const MutexLock lock(writer_->mutex());
-        if (!table_.log_start(topic_id)) return Error{Errc::kNotFound, "topic: was deleted"};
-        if (builder_->number() == current)
-            return Error{Errc::kCorruption, "index: offset " + std::to_string(offset.value) +
-                                                " of topic #" + std::to_string(topic_id) +
-                                                " is in no file"};
-    }
-}
-
-// The same from what is known without a file.
-Status Shard::locate_in_memory(std::uint32_t topic_id, Offset offset, std::uint64_t bytes,
-                               Stretches& out) {
-    std::shared_ptr<LeftFile> left;
-    std::uint64_t previous = 0;
-    {
-        const MutexLock lock(writer_->mutex());
-        const TopicPtr topic = table_.find(topic_id);
-        if (topic == nullptr) return Error{Errc::kNotFound, "topic: was deleted"};
-        if (builder_->locate(topic->chain, offset, bytes, out)) return {};
-        previous = builder_->number() - 1;
-        if (const auto it = left_.find(previous); it != left_.end()) left = it->second;
-    }
-    // Of earlier files only the last one may still be in the ring.
-    const std::shared_ptr<const FileIndex> index =
-        left != nullptr ? left->index() : index_cache_.find(previous);
-    if (index != nullptr && index->locate(topic_id, offset, bytes, out)) return {};
-    return Error{Errc::kBusy, "index: the offset is in an earlier file"};
-}
-
 // --- readers ---
-
-std::unique_ptr<TopicReader> Shard::take_reader(std::uint32_t topic_id, Offset from, bool fresh) {
-    if (!fresh) {
-        const std::lock_guard lock(readers_mutex_);
-        const auto it = std::find_if(readers_.begin(), readers_.end(), [&](const auto& reader) {
-            return reader->topic_id() == topic_id && reader->position() == from;
-        });
-        if (it != readers_.end()) {
-            std::unique_ptr<TopicReader> reader = std::move(*it);
-            readers_.erase(it);
-            return reader;
-        }
-    }
-    FetchConfig fetch;
-    fetch.env = options_.env;
-    fetch.cache = cache_.get();
-    fetch.queue = config_.uring ? env::QueueKind::kUring : env::QueueKind::kInline;
-    fetch.read_ahead_bytes = config_.uring ? options_.read_ahead_bytes : 0;
-    return std::make_unique<TopicReader>(fetch, *files_, *writer_, buffers_, topic_id);
-}
-
-void Shard::put_reader(std::unique_ptr<TopicReader> reader) {
-    if (!reader->position()) return;
-    std::vector<std::unique_ptr<TopicReader>> dropped;
-    const std::lock_guard lock(readers_mutex_);
-    readers_.push_back(std::move(reader));
-    has_returned_reader_ = true;
-    // A reader that stands in a very large frame holds more than its read-ahead.
-    const std::uint64_t max_bytes =
-        kIdleReaders * (options_.read_ahead_bytes + 2 * buffers_->buffer_size());
-    std::uint64_t bytes = 0;
-    for (const auto& idle : readers_) bytes += idle->buffered_bytes();
-    while (readers_.size() > kIdleReaders || (bytes > max_bytes && readers_.size() > 1)) {
-        bytes -= readers_.front()->buffered_bytes();
-        dropped.push_back(std::move(readers_.front()));
-        readers_.erase(readers_.begin());
-    }
-}
-
-void Shard::free_idle_read_buffers() {
-    if (!buffers_->has_been_idle()) return;
-    std::vector<std::unique_ptr<TopicReader>> readers;
-    {
-        const std::lock_guard lock(readers_mutex_);
-        if (!std::exchange(has_returned_reader_, false)) readers.swap(readers_);
-    }
-    readers.clear();
-    buffers_->clear();
-}
 
 Result<RecordBatch> Shard::read_records(const TopicPtr& topic, Offset from,
                                         const ReadLimit& limit) {
@@ -205,14 +27,14 @@ Result<RecordBatch> Shard::read_records(const TopicPtr& topic, Offset from,
     for (bool again = true;;) {
         const std::shared_ptr<const Volumes> volumes = files_->volumes();
         // Several may stand where a file was recycled; one that asks the index does not.
-        std::unique_ptr<TopicReader> reader = take_reader(topic->id, from, !again);
+        std::unique_ptr<TopicReader> reader = readers_->take(topic->id, from, !again);
         const auto where = [&](std::uint32_t id, Offset offset, std::uint64_t bytes,
                                Stretches& out) {
-            return limit.memory_only ? locate_in_memory(id, offset, bytes, out)
-                                     : locate(id, offset, bytes, out);
+            return limit.memory_only ? index_->locate_in_memory(id, offset, bytes, out)
+                                     : index_->locate(id, offset, bytes, out);
         };
         const Status status = reader->read(from, limit, where, batch);
-        put_reader(std::move(reader));
+        readers_->put(std::move(reader));
         // What was read before the trouble is good; the next read begins at the trouble.
         if (status || !batch.empty()) return batch;
         const MutexLock lock(writer_->mutex());
@@ -428,9 +250,7 @@ void Shard::add_stats(Stats& to) {
     to.payload_bytes += stats_.payload_bytes;
     to.frame_bytes += stats_.frame_bytes;
     to.files_recycled += stats_.files_recycled;
-    to.sorted_bytes += stats_.sorted_bytes;
-    to.sort_waiting_bytes += stats_.sort_waiting_bytes;
-    to.sort_freed_bytes += stats_.sort_freed_bytes;
+    rewriter_->add_stats(to);
     to.recovery_us = std::max(to.recovery_us, stats_.recovery_us);
     to.recovered_bytes += stats_.recovered_bytes;
     const LogWriterStats writer = writer_->stats();

@@ -18,11 +18,11 @@ Result<std::uint64_t> Shard::bytes_before(std::uint32_t topic_id, Offset offset)
     for (;;) {
         const std::shared_ptr<const Volumes> volumes = files_->volumes();
         const auto count = [&]() -> Result<std::uint64_t> {
-            const Volumes left = left_volumes();
-            const Result<std::size_t> holder = find_volume(left, topic_id, offset);
+            const Volumes left = index_->closed_volumes();
+            const Result<std::size_t> holder = index_->find_volume(left, topic_id, offset);
             if (!holder) return holder.error();
             if (*holder == 0) return 0;
-            const auto index = index_of(left[*holder - 1].number);
+            const auto index = index_->index_of(left[*holder - 1].number);
             if (!index) return index.error();
             const IndexTopic* topic = (*index)->find(topic_id);
             return topic == nullptr ? 0 : topic->end_bytes;
@@ -54,8 +54,7 @@ Status Shard::truncate_head(std::string_view name, Offset offset) {
     return control(lock, *topic, {ControlKind::kTruncateHead, offset, body}, [&] {
         topic->log_start = std::max(topic->log_start, offset);
         topic->start_bytes = std::max(*bytes, topic->start_bytes);
-        ++given_up_;
-        lost_records_ = FileRange::all();
+        rewriter_->note_removal(FileRange::all());
     });
 }
 
@@ -81,11 +80,12 @@ Result<Offset> Shard::retained_from(const TopicState& topic, const Retention& po
         }
     }
     if (policy.max_bytes == 0 && policy.max_age_ms == 0) return std::min(from, readable);
-    const Volumes left_behind = left_volumes();
-    const Result<std::size_t> first = find_volume(left_behind, topic.id, from);
+    const Volumes left_behind = index_->closed_volumes();
+    const Result<std::size_t> first = index_->find_volume(left_behind, topic.id, from);
     if (!first) return first.error();
     for (std::size_t i = *first; i < left_behind.size(); ++i) {
-        const Result<std::shared_ptr<const FileIndex>> index = index_of(left_behind[i].number);
+        const Result<std::shared_ptr<const FileIndex>> index =
+            index_->index_of(left_behind[i].number);
         if (!index) return index.error();
         const IndexTopic* left = (*index)->find(topic.id);
         if (left == nullptr) continue;
@@ -105,7 +105,7 @@ Result<Offset> Shard::retained_from(const TopicState& topic, const Retention& po
 Status Shard::truncate_by_policy() {
     if (has_catalog_) return {};
     std::vector<std::pair<TopicPtr, Retention>> policies;
-    const Volumes left = left_volumes();
+    const Volumes left = index_->closed_volumes();
     if (left.empty()) return {};
     {
         const MutexLock lock(writer_->mutex());
@@ -122,10 +122,10 @@ Status Shard::truncate_by_policy() {
             const MutexLock lock(writer_->mutex());
             start = topic->log_start;
         }
-        const Result<std::size_t> holder = find_volume(left, topic->id, start);
+        const Result<std::size_t> holder = index_->find_volume(left, topic->id, start);
         if (!holder) return holder.error();
         if (*holder == left.size()) continue;
-        const auto index = index_of(left[*holder].number);
+        const auto index = index_->index_of(left[*holder].number);
         if (!index) return index.error();
         if (*from < (*index)->find(topic->id)->end_offset) continue;
         const Status truncated = truncate_head(topic->name, *from);
@@ -134,22 +134,18 @@ Status Shard::truncate_by_policy() {
     return {};
 }
 
-std::optional<Offset> Shard::log_start_of(std::uint32_t topic_id) {
-    const MutexLock lock(writer_->mutex());
-    return table_.log_start(topic_id);
-}
-
 // True when no record of the first volume is kept any more.
 Result<bool> Shard::is_first_volume_dead() {
     const Volume first = files_->volumes()->front();
     {
         const MutexLock lock(writer_->mutex());
-        if (first.last >= builder_->number() || is_needed_for_recovery(first)) return false;
+        if (first.last >= index_->current().number() || index_->is_needed_for_recovery(first))
+            return false;
     }
-    const Result<std::shared_ptr<const FileIndex>> index = index_of(first.number);
+    const Result<std::shared_ptr<const FileIndex>> index = index_->index_of(first.number);
     if (!index) return index.error();
     for (const IndexTopic& entry : (*index)->topics()) {
-        const std::optional<Offset> start = log_start_of(entry.topic_id);
+        const std::optional<Offset> start = index_->log_start_of(entry.topic_id);
         if (start && *start < entry.end_offset) return false;
     }
     return true;
@@ -163,7 +159,7 @@ Result<std::uint64_t> Shard::run_retention() {
 Result<std::uint64_t> Shard::retention_pass() {
     {
         MutexLock lock(writer_->mutex());
-        catalog_failed_ = false;
+        index_->retry_catalog();
         if (!threaded()) store_left_indexes(lock);
     }
     const Status adopted = adopt_catalog();  // Its failure must not keep space from being freed.
@@ -178,24 +174,35 @@ Result<std::uint64_t> Shard::retention_pass() {
         WALRUS_RETURN_IF_ERROR(sync());
         const std::uint64_t number = files_->volumes()->front().number;
         WALRUS_RETURN_IF_ERROR(files_->recycle_first());
-        index_cache_.erase(number);
+        index_->cache().erase(number);
         if (cache_ != nullptr) cache_->evict_file(number);
         ++recycled;
         const MutexLock lock(writer_->mutex());
         ++stats_.files_recycled;
     }
     if (!threaded()) {
-        const std::uint64_t before = stats_.files_recycled;
+        const std::uint64_t before = rewriter_->files_recycled();
         for (Result<bool> more = true; more && *more;) {
-            more = sort_some(false);
+            more = rewriter_->step(false);
             // Sorting takes space before it gives any back: another time.
             if (!more && more.error().code != Errc::kNoSpace) return more.error();
         }
-        recycled += stats_.files_recycled - before;
+        recycled += rewriter_->files_recycled() - before;
         while (files_->has_surplus()) WALRUS_RETURN_IF_ERROR(files_->shrink_surplus());
     }
     WALRUS_RETURN_IF_ERROR(adopted);
     return recycled;
+}
+
+Result<std::uint64_t> Shard::try_retention() {
+    readers_->free_if_idle();
+    const std::unique_lock one_pass(retention_mutex_, std::try_to_lock);
+    return one_pass ? retention_pass() : std::uint64_t{0};
+}
+
+Result<bool> Shard::try_sorting(bool space_only) {
+    const std::unique_lock one_pass(retention_mutex_, std::try_to_lock);
+    return one_pass ? rewriter_->step(space_only) : false;
 }
 
 }  // namespace walrus::wal
