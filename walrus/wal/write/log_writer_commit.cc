@@ -129,6 +129,8 @@ void LogWriter::write_rest() {
     const MutexLock lock(mutex_);
     if (!syncs_every_group() || !pipeline_.is_idle()) return;
     while (WritePiece* const piece = next_piece()) {
+        piece->done = true;
+        pipeline_.retire();
         if (!begin_piece(*piece)) return;
         const env::IoRequest& request = piece->request;
         if (request.bytes.empty()) continue;
