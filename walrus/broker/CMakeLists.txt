@@ -17,6 +17,8 @@ walrus_room(broker
           partition/fetch_gaps.h partition/record_validation.h partition/segment_summary.h
           groups/group_world.h groups/held_partitions.h groups/offset_expiry.h
           groups/offset_writer.h groups/subscription.h groups/target_assignment.h
+          partition/partition_appender.h partition/partition_reader.h
+          partition/partition_transactions.h partition/partition_watches.h
   SOURCES partition/abort_search.cc groups/assignments.cc groups/target_assignment.cc
           partition/batch_cursor.cc call_codec.cc cluster_broker.cc topics/cluster_configs.cc
           compaction/compaction.cc compaction/compaction_plan.cc compaction/compactor.cc
@@ -24,7 +26,7 @@ walrus_room(broker
           groups/group.cc groups/group_image.cc groups/group_kept.cc upgrade/group_offsets.cc
           groups/groups.cc groups/groups_consumer.cc groups/kept_groups.cc compaction/key_sieve.cc
           upgrade/offset_record.cc groups/offsets.cc outcomes.cc partition/partition.cc
-          partition/partition_read.cc partition/partition_transactions.cc
+          partition/partition_reader.cc partition/partition_transactions.cc
           partition/partition_trim.cc partition/placed_batches.cc proposer.cc text/put_queue.cc
           partition/reader.cc text/records.cc text/shared_cursor.cc partition/time_index.cc
           partition/time_search.cc timed_env.cc topics/topic_config_table.cc topics/topic_names.cc
@@ -35,7 +37,8 @@ walrus_room(broker
           transactions/transaction_coordinator.cc transactions/transaction_views.cc types.cc
           partition/waiting_room.cc worker_pool.cc groups/offsets_feed.cc partition/tail_cache.cc
           partition/fetch_gaps.cc partition/record_validation.cc partition/replica_status.cc
-          partition/partition_follower.cc partition/replica_selector.cc
+          partition/partition_appender.cc partition/partition_watches.cc
+          partition/replica_selector.cc
           transactions/implicit_adds.cc groups/migration/classic_members.cc
           groups/migration/consumer_protocol.cc groups/migration/protocol_change.cc
           topics/start_offsets.cc transactions/transaction_requests.cc

@@ -16,7 +16,7 @@ walrus_test(walrus_sim_broker_test LABEL sim
 # source is an object of its own there, so the sources are left out of the library's unity build.
 set(mutated_sources
   compaction/key_sieve.cc groups/consumer_group.cc groups/groups.cc
-  partition/partition_follower.cc partition/partition_transactions.cc transactions/transaction.cc
+  partition/partition_reader.cc partition/partition_transactions.cc transactions/transaction.cc
   transactions/transaction_coordinator.cc transactions/transactional_ids.cc)
 list(TRANSFORM mutated_sources PREPEND ${PROJECT_SOURCE_DIR}/walrus/broker/)
 set_source_files_properties(${mutated_sources} TARGET_DIRECTORY walrus_broker

@@ -6,7 +6,7 @@
 if(WALRUS_BUILD_TESTS)
   set(walrus ${PROJECT_SOURCE_DIR}/walrus)
   set(wal_sources ${walrus}/wal/write/log_writer_commit.cc)
-  set(broker_sources partition.cc partition_read.cc partition_transactions.cc placed_batches.cc)
+  set(broker_sources partition.cc partition_appender.cc partition_reader.cc placed_batches.cc)
   list(TRANSFORM broker_sources PREPEND ${walrus}/broker/partition/)
   set(node_kafka_sources ${walrus}/node/kafka/group_requests.cc)
   foreach(room wal broker node_kafka)

@@ -1,0 +1,503 @@
+#include "walrus/broker/partition/partition_appender.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "walrus/base/crc32c.h"
+#include "walrus/base/defect.h"
+#include "walrus/broker/call_codec.h"
+#include "walrus/broker/outcomes.h"
+#include "walrus/broker/partition/partition.h"
+#include "walrus/broker/partition/replica_status.h"
+#include "walrus/broker/topics/topic_config_table.h"
+#include "walrus/broker/transactions/implicit_adds.h"
+
+namespace walrus::broker {
+namespace {
+
+// A waiting append is retried at this interval, unless an event releases it earlier.
+constexpr std::uint64_t kClockMs = 5;
+
+// Returns true for a non-transactional batch whose producer has an open transaction in the
+// partition.  A retry, an old epoch and a wrong sequence number keep their outcomes, as in Kafka.
+bool interrupts_transaction(const Core& core, cluster::TopicId partition,
+                            const cluster::ProducerStamp& stamp, std::uint32_t records) {
+    if (stamp.id == 0 || stamp.is_transactional()) return false;
+    const cluster::ProducerTable* const table = core.member->producers(partition);
+    if (table == nullptr || !table->transactions().open.contains(stamp.id)) return false;
+    using Verdict = cluster::ProducerTable::Verdict;
+    const Verdict verdict = table->check(stamp, records).verdict;
+    return verdict == Verdict::kNew || verdict == Verdict::kUnknownProducer;
+}
+
+auto telling(AppendCallback done) {
+    return [done](const AppendResult& result) {
+        if (done.function != nullptr) done.function(done.context, result);
+    };
+}
+
+// Returns the CRC of the whole batch.  For a large batch, it is derived from Kafka's CRC.
+std::uint32_t crc_of(const records::CheckedBatch& checked) {
+    constexpr std::size_t kFewBytes = 4 << 10;
+    if (checked.bytes.size() <= kFewBytes) return crc32c(checked.bytes);
+    return records::RecordBatchView::parse_only(checked.bytes)->crc_of_all();
+}
+
+}  // namespace
+
+// A callback in the loop's queue can keep a closed partition for longer than its broker exists.
+PartitionAppender::~PartitionAppender() {
+    if (clock_ != 0) core_.loop.cancel(clock_);
+}
+
+std::shared_ptr<PartitionAppender> PartitionAppender::kept() {
+    return {partition_.kept(), this};
+}
+
+void PartitionAppender::note_metadata(const cluster::Topic* found, bool led, bool leads) {
+    if (led && !leads) forward_until_ms_ = core_.loop.now_ms() + kClientsAskMs;
+    if (leads) sent_away_.clear();
+    if (found != nullptr) record_rules_ = record_rules(core_.configs, found->config);
+    recall();
+    release();
+}
+
+void PartitionAppender::append_kept(Bytes batch, const KeepBytes& keep, AppendOptions options,
+                                    AppendCallback done) {
+    const auto tell = telling(done);
+    const auto fail = [&](const Error& error) {
+        ++core_.counters.refused;
+        tell({.outcome = AppendOutcome::kFailed, .status = error});
+    };
+    const cluster::Topic* const found = partition_.topic();
+    const Status status = partition_.usable(found);
+    const bool passes_on = !status && status.error().code == Errc::kNotLeader && forwards();
+    if (!status && !passes_on) return fail(status.error());
+    const std::uint64_t max_bytes = core_.max_batch_bytes(found);
+    auto checked = options.checked != nullptr && batch.size() <= max_bytes
+                       ? Result<records::CheckedBatch>(*options.checked)
+                       : records::check_batch(batch, max_bytes);
+    if (!checked && core_.configs.setting(found->config, kGapsConfig) == "true")
+        checked = records::check_batch(batch, max_bytes, records::Gaps::kTaken);
+    if (!checked) return fail(checked.error());
+    if (passes_on && sends_away(checked->producer.id)) return fail(status.error());
+    const auto now_ms = static_cast<std::int64_t>(core_.loop.wall_ms());
+    if (const auto rejection = validate_records(*checked, record_rules_, now_ms)) {
+        ++core_.counters.refused;
+        return tell(*rejection);
+    }
+    if (status && append_now(*found, *checked, done)) return;
+    cluster::Batch stored{.records = checked->records, .producer = checked->producer};
+    if (defect_on(Defect::kDuplicateOnRetry)) stored.producer = {};
+    const bool is_changed = !checked->is_head_right;
+    if (const auto owner = is_changed ? nullptr : keep(batch); owner != nullptr) {
+        stored.data = Payload(owner, as_text(batch), crc_of(*checked));
+    } else {
+        stored.data = Payload::copy_of(as_text(batch), [&](std::span<char> copy) {
+            if (is_changed) records::restamp(std::as_writable_bytes(copy), *checked, std::nullopt);
+        });
+    }
+    // acks=1 also waits for the ack quorum.
+    take(found, {.batch = std::move(stored),
+                 .done = tell,
+                 .may_forward = true,
+                 .adds_partition = options.adds_partition});
+}
+
+// Stores the batch straight from the request's buffer, and responds before it returns.
+bool PartitionAppender::append_now(const cluster::Topic& found,
+                                   const records::CheckedBatch& checked, AppendCallback done) {
+    const cluster::Segment& last = found.last();
+    const bool is_at_once = last.replicas.size() == 1 && found.config.min_ack == 1 &&
+                            last.durability != cluster::Durability::kDisk && is_idle();
+    const bool is_as_it_came = checked.is_head_right && !found.config.append_time;
+    if (!is_at_once || !is_as_it_came || checked.producer.is_transactional()) return false;
+    if (interrupts_transaction(core_, found.id, checked.producer, checked.records)) return false;
+    Append append{.batch = {.records = checked.records,
+                            .producer = checked.producer,
+                            .data = Payload(nullptr, as_text(checked.bytes), crc_of(checked))},
+                  .done = telling(done),
+                  .began_ns = core_.now_ns()};
+    const std::optional<Offset> offset =
+        core_.member->append_now(partition_.place().topic, append.batch);
+    if (!offset) return false;
+    partition_.reader().note_committed(&found, append.batch, *offset);
+    partition_.watches().notify_later();
+    answer(append, {.outcome = AppendOutcome::kAppended,
+                    .base_offset = *offset,
+                    .log_start_offset = found.log_start_offset()});
+    return true;
+}
+
+void PartitionAppender::append_checked(cluster::Batch batch, AppendDone done) {
+    const cluster::Topic* const found = partition_.topic();
+    if (const Status status = partition_.usable(found); !status)
+        return done({.outcome = AppendOutcome::kFailed, .status = status.error()});
+    take(found, {.batch = std::move(batch), .done = std::move(done)});
+}
+
+void PartitionAppender::take(const cluster::Topic* found, Append&& append) {
+    append.began_ns = core_.now_ns();
+    append.number = ++last_number_;
+    // A marker overtakes a batch that waits for the coordinator, which may need the marker first.
+    if (held_.empty() || (append.batch.producer.is_marker() && held_.begin()->second.addition))
+        return pass_on(found, std::move(append));
+    request_addition(append);
+    hold_back(std::move(append));
+}
+
+void PartitionAppender::pass_on(const cluster::Topic* found, Append&& append) {
+    if (append.adds_partition && found != nullptr && !await_addition(append)) return;
+    const Status status = partition_.usable(found);
+    if (status) return submit(*found, std::move(append));
+    const bool elsewhere = status.error().code == Errc::kNotLeader;
+    if (!elsewhere || !append.may_forward || !forwards())
+        return answer(append, {.outcome = AppendOutcome::kFailed, .status = status.error()});
+    const cluster::NodeId leader = core_.leader_of(*found);
+    const Status enough = leader == cluster::kNobody ? check_min_in_sync(core_, *found) : Status();
+    if (!enough) return answer(append, {.outcome = AppendOutcome::kFailed, .status = enough});
+    // Only one append is forwarded until the new leader has accepted one, so none overtakes
+    // another.
+    const bool wait = leader == cluster::kNobody || (forwarding_ > 0 && forward_works_ != leader);
+    if (wait) return hold_back(std::move(append));
+    forward(leader, std::move(append));
+}
+
+// In a LogAppendTime topic, records get the time at which the leader accepts them.
+void PartitionAppender::give_time(Append& append) const {
+    append.append_time_ms = static_cast<std::int64_t>(core_.loop.wall_ms());
+    std::string copy(append.batch.data.text());
+    records::set_append_time({reinterpret_cast<std::byte*>(copy.data()), copy.size()},
+                             append.append_time_ms);
+    append.batch.data = Payload(std::move(copy));
+}
+
+void PartitionAppender::submit(const cluster::Topic& found, Append&& append) {
+    if (const Status enough = check_min_in_sync(core_, found); !enough)
+        return answer(append, {.outcome = AppendOutcome::kFailed, .status = enough});
+    // A segment keeps its ack quorum, so a raised min.insync.replicas needs a new segment.
+    if (found.last().ack_quorum < found.config.min_ack) {
+        core_.member->roll_over(partition_.place().topic);
+        return hold_back(std::move(append));
+    }
+    if (append.batch.producer.is_transactional() && !admit_transactional(append)) return;
+    if (interrupts_transaction(core_, found.id, append.batch.producer, append.batch.records))
+        return answer(append, {.outcome = AppendOutcome::kNotInTransaction});
+    if (found.config.append_time) give_time(append);
+    Status has_space = partition_.space(found);
+    // A decided transaction has to end, so its marker may use the reserve above the replica limit.
+    if (has_space && !append.batch.producer.is_marker())
+        has_space = core_.member->check_replica_capacity(found);
+    if (!has_space)
+        return answer(append, {.outcome = AppendOutcome::kFailed, .status = has_space.error()});
+    if (defect_on(Defect::kReuseOffsets) && core_.counters.appends % 500 == 499)
+        return answer(
+            append,
+            {.outcome = AppendOutcome::kAppended,
+             .base_offset = Offset{partition_.high_watermark(*partition_.topic()).value - 1}});
+    cluster::Batch batch = append.batch;
+    const std::uint64_t ticket = in_flight_.add(std::move(append));
+    core_.member->append(
+        partition_.place().topic, std::move(batch),
+        [this, ticket](const cluster::AppendDone& done) { on_appended(ticket, done); });
+}
+
+void PartitionAppender::on_appended(std::uint64_t ticket, const cluster::AppendDone& done) {
+    std::optional<Append> found = in_flight_.take(ticket);
+    if (!found) return;  // Answered by close().
+    Append& append = *found;
+    if (done.outcome == cluster::AppendOutcome::kBusy) return hold_back(std::move(append));
+    AppendResult result = append_result(done);
+    const cluster::Topic* const now = partition_.topic();
+    if (now != nullptr) result.log_start_offset = now->log_start_offset();
+    if (done.outcome == cluster::AppendOutcome::kCommitted && done.offset) {
+        partition_.reader().note_committed(now, append.batch, *done.offset);
+        result.append_time_ms = append.append_time_ms;
+    }
+    complete(std::move(append), result);
+}
+
+void PartitionAppender::complete(Append&& append, const AppendResult& result) {
+    constexpr int kReadAttempts = 40;
+    const bool is_stored =
+        result.outcome == AppendOutcome::kAppended || result.outcome == AppendOutcome::kDuplicate;
+    const bool lacks_time = is_stored && append.may_forward && result.append_time_ms < 0;
+    const cluster::Topic* const found = lacks_time ? partition_.topic() : nullptr;
+    if (found == nullptr || !found->config.append_time) return answer(append, result);
+    read_append_time(in_flight_.add(std::move(append)), result, kReadAttempts);
+}
+
+// A replica may need a moment before it serves a batch that was just committed.  If the batch
+// cannot be read, the response carries no time rather than a wrong one.
+void PartitionAppender::read_append_time(std::uint64_t ticket, const AppendResult& result,
+                                         int attempts_left) {
+    auto on_read = [this, self = kept(), ticket, result = result,
+                    attempts_left](const Result<Batches>& batches) mutable {
+        if (in_flight_.find(ticket) == nullptr) return;  // Answered by close().
+        if (!batches && attempts_left > 1)
+            return core_.later(
+                [self, ticket, result, attempts_left] {
+                    self->read_append_time(ticket, result, attempts_left - 1);
+                },
+                kClockMs);
+        if (batches && batches->front().offset == result.base_offset) {
+            const auto view =
+                records::RecordBatchView::parse(as_bytes(batches->front().data.text()));
+            if (view && view->has_append_time()) result.append_time_ms = view->max_timestamp();
+        }
+        answer(*in_flight_.take(ticket), result);
+    };
+    read_batches(core_,
+                 {partition_.place().topic, result.base_offset, 1, partition_.weak_from_this()},
+                 std::move(on_read));
+}
+
+void PartitionAppender::answer(const Append& append, const AppendResult& result) {
+    BrokerCounters& counters = core_.counters;
+    if (result.outcome == AppendOutcome::kAppended) {
+        ++counters.appends;
+        counters.append_records += append.batch.records;
+        counters.append_bytes += append.batch.data.size();
+        counters.append_latency.add(core_.now_ns() - append.began_ns);
+    } else {
+        ++(result.outcome == AppendOutcome::kDuplicate ? counters.duplicates : counters.refused);
+    }
+    if (!core_.traces()) return append.done(result);
+    const auto self = kept();
+    const std::uint64_t committed_ns = core_.now_ns();
+    append.done(result);
+    trace(append, result, committed_ns);
+}
+
+void PartitionAppender::trace(const Append& append, const AppendResult& result,
+                              std::uint64_t committed_ns) {
+    if (result.outcome != AppendOutcome::kAppended || !core_.traces()) return;
+    core_.member->trace().answered({.topic = partition_.place().topic,
+                                    .name = partition_.place().name,
+                                    .partition = partition_.place().index,
+                                    .first = result.base_offset,
+                                    .records = append.batch.records,
+                                    .bytes = append.batch.data.size(),
+                                    .received_ns = append.began_ns,
+                                    .committed_ns = committed_ns,
+                                    .answered_ns = core_.now_ns()});
+}
+
+// --- transactions ---
+
+void PartitionAppender::request_addition(Append& append) {
+    const cluster::ProducerStamp& stamp = append.batch.producer;
+    if (!append.adds_partition || append.addition != nullptr || !stamp.is_transactional() ||
+        !core_.has_transaction_version_2() ||
+        partition_.transactions().check(stamp) != AppendOutcome::kNotInTransaction)
+        return;
+    append.addition = std::make_shared<std::optional<AppendResult>>();
+    core_.implicit_adds->request(
+        stamp, partition_.place().topic,
+        [self = kept(), addition = append.addition](const AppendResult& result) {
+            *addition = result;
+            self->release();
+        });
+}
+
+bool PartitionAppender::await_addition(Append& append) {
+    request_addition(append);
+    if (append.addition == nullptr ||
+        partition_.transactions().check(append.batch.producer) == AppendOutcome::kAppended)
+        return true;
+    const std::optional<AppendResult> result = *append.addition;
+    if (result && result->outcome == AppendOutcome::kAppended) return true;
+    if (!result) {
+        hold_back(std::move(append));
+        return false;
+    }
+    answer(append, *result);
+    // The producer will send the batch again, and its later batches must not overtake it.
+    if (!result->status) refuse_held(result->status.error());
+    return false;
+}
+
+// The coordinator may have responded to the client before this broker has applied the change.
+bool PartitionAppender::admit_transactional(Append& append) {
+    const AppendOutcome outcome = partition_.transactions().check(append.batch.producer);
+    if (outcome == AppendOutcome::kAppended) return true;
+    if (append.number <= informed_until_ || append.batch.producer.is_marker()) {
+        answer(append, {.outcome = outcome});
+        return false;
+    }
+    hold_back(std::move(append));
+    if (std::exchange(is_informing_, true)) return false;
+    core_.member->read_barrier([self = kept(), until = last_number_](const Status& status) {
+        self->is_informing_ = false;
+        if (!status) return;
+        self->informed_until_ = until;
+        self->release();
+    });
+    return false;
+}
+
+// --- forwarding to the next leader ---
+
+// A rejected client refreshes its metadata, which costs it 250 ms.  A client that has never heard
+// of the new leader has to do so anyway, or it would know no broker after this one fails.  A
+// draining broker makes all clients refresh, in sends_away().
+bool PartitionAppender::forwards() const {
+    return core_.loop.now_ms() < forward_until_ms_ &&
+           (core_.is_draining() || !core_.is_newcomer(core_.leader_of(*partition_.topic())));
+}
+
+// After losing its only connection, librdkafka sends no request for up to a second.  A draining
+// broker therefore rejects each producer once, which makes it look for the leader 250 ms later.
+// Batches are forwarded until shortly before then, because an acknowledgement during the change of
+// leader would also pause the client for a second.
+bool PartitionAppender::sends_away(cluster::ProducerId producer) {
+    constexpr std::uint64_t kLooksAfterMs = 220;
+    if (!core_.is_draining()) return false;
+    if (producer == 0) return core_.is_newcomer(core_.leader_of(*partition_.topic()));
+    if (sent_away_.size() >= cluster::ProducerTable::kMaxProducers) return true;
+    const auto [first, is_first] = sent_away_.try_emplace(producer, core_.loop.now_ms());
+    return is_first || core_.loop.now_ms() - first->second >= kLooksAfterMs;
+}
+
+void PartitionAppender::forward(cluster::NodeId leader, Append&& append) {
+    std::string call = encode_call(AppendCall{partition_.place().topic, append.batch});
+    append.sent_to = leader;
+    core_.room.add(append.batch.data.size());
+    const std::uint64_t ticket = in_flight_.add(std::move(append));
+    ++forwarding_;
+    core_.member->call(leader, std::move(call), core_.options.call_timeout_ms,
+                       [self = kept(), ticket](const Result<std::string>& bytes) {
+                           self->on_forwarded(ticket, append_answer(bytes));
+                           self->release();
+                       });
+}
+
+void PartitionAppender::space_is_gone() {
+    if (partition_.space()) return;
+    for (const std::uint64_t ticket : in_flight_by_number()) {
+        const Append* const known = in_flight_.find(ticket);
+        if (known == nullptr || known->sent_to != cluster::kNobody) continue;
+        answer(*in_flight_.take(ticket),
+               {.outcome = AppendOutcome::kFailed,
+                .status = Error{Errc::kTimeout,
+                                "the disk of the partition's leader is full; the batch will be "
+                                "written when space is available"}});
+    }
+}
+
+// Takes back the appends that were forwarded to a dead leader.  The next leader detects duplicates.
+void PartitionAppender::recall() {
+    for (const std::uint64_t ticket : in_flight_by_number()) {
+        const Append* const known = in_flight_.find(ticket);
+        if (known == nullptr) continue;  // An earlier callback has completed it.
+        const cluster::NodeId sent_to = known->sent_to;
+        const cluster::Node* node = core_.state().node(sent_to);
+        const bool is_dead = node == nullptr || !node->serves();
+        if (sent_to == cluster::kNobody || !is_dead) continue;
+        Append append = *in_flight_.take(ticket);
+        core_.room.remove(append.batch.data.size());
+        --forwarding_;
+        forward_works_ = append.sent_to = cluster::kNobody;
+        const AppendResult unknown =
+            append_result({.outcome = cluster::AppendOutcome::kOutcomeUnknown});
+        if (append.batch.producer.id == 0) {
+            answer(append, unknown);
+            continue;
+        }
+        // A later rejection does not prove that the dead leader did not store the batch.
+        append.done = [done = std::move(append.done), unknown](const AppendResult& result) {
+            done(result.outcome == AppendOutcome::kFailed ? unknown : result);
+        };
+        hold_back(std::move(append));
+    }
+}
+
+std::vector<std::uint64_t> PartitionAppender::in_flight_by_number() {
+    std::vector<std::uint64_t> tickets = in_flight_.tickets();
+    std::ranges::sort(tickets, {},
+                      [&](std::uint64_t ticket) { return in_flight_.find(ticket)->number; });
+    return tickets;
+}
+
+void PartitionAppender::on_forwarded(std::uint64_t ticket, AppendResult result) {
+    std::optional<Append> found = in_flight_.take(ticket);
+    if (!found) return;  // Answered by close(), or recalled.
+    Append& append = *found;
+    core_.room.remove(append.batch.data.size());
+    --forwarding_;
+    const bool taken = result.outcome != AppendOutcome::kFailed;
+    forward_works_ = taken ? append.sent_to : cluster::kNobody;
+    append.sent_to = cluster::kNobody;
+    // The other broker is not the leader, or does not know it yet.  It has appended nothing.
+    const bool elsewhere = result.outcome == AppendOutcome::kFailed && !result.status &&
+                           result.status.error().code == Errc::kNotLeader;
+    if (elsewhere && core_.member != nullptr) return hold_back(std::move(append));
+    complete(std::move(append), result);
+}
+
+// --- waiting appends ---
+
+void PartitionAppender::hold_back(Append&& append) {
+    core_.room.add(append.batch.data.size());
+    ++core_.counters.appends_waited;
+    const std::uint64_t number = append.number;
+    if (append.deadline_ms == 0) {
+        const std::uint64_t waited_ms = (core_.now_ns() - append.began_ns) / 1'000'000;
+        append.deadline_ms = core_.loop.now_ms() + core_.options.patience_ms -
+                             std::min(waited_ms, core_.options.patience_ms);
+    }
+    held_.emplace(number, std::move(append));
+    watch_the_clock();
+}
+
+// Submits the waiting appends in order, until one of them has to wait again.
+void PartitionAppender::release() {
+    if (releasing_) return;
+    releasing_ = true;
+    while (!held_.empty() && core_.member != nullptr) {
+        auto first = held_.extract(held_.begin());
+        const std::uint64_t number = first.key();
+        core_.room.remove(first.mapped().batch.data.size());
+        pass_on(partition_.topic(), std::move(first.mapped()));
+        if (held_.contains(number)) break;
+    }
+    releasing_ = false;
+}
+
+void PartitionAppender::refuse_held(const Error& error) {
+    for (auto& [number, append] : std::exchange(held_, {})) {
+        core_.room.remove(append.batch.data.size());
+        answer(append, {.outcome = AppendOutcome::kFailed, .status = error});
+    }
+}
+
+// The producer will repeat an append that timed out, and later appends must not overtake it.
+void PartitionAppender::refuse_late() {
+    if (held_.empty() || held_.begin()->second.deadline_ms > core_.loop.now_ms()) return;
+    refuse_held(append_result({.outcome = cluster::AppendOutcome::kBusy}).status.error());
+}
+
+void PartitionAppender::watch_the_clock() {
+    if (clock_ != 0 || held_.empty()) return;
+    clock_ = core_.loop.after_ms(kClockMs, [this] {
+        clock_ = 0;
+        refuse_late();
+        release();
+        watch_the_clock();
+    });
+}
+
+void PartitionAppender::close() {
+    refuse_held(broker_closed());
+    for (const std::uint64_t ticket : in_flight_by_number()) {
+        std::optional<Append> found = in_flight_.take(ticket);
+        if (!found) continue;  // An earlier callback has completed it.
+        const Append& append = *found;
+        if (append.sent_to != cluster::kNobody) core_.room.remove(append.batch.data.size());
+        answer(append, {.outcome = AppendOutcome::kFailed, .status = broker_closed()});
+    }
+    core_.loop.cancel(std::exchange(clock_, 0));
+}
+
+}  // namespace walrus::broker

@@ -1,0 +1,115 @@
+// PartitionAppender: validates a partition's appends, keeps them in order, and responds to them.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "walrus/base/ticket_table.h"
+#include "walrus/broker/broker.h"
+#include "walrus/broker/core.h"
+#include "walrus/broker/partition/record_validation.h"
+#include "walrus/records/batch_check.h"
+
+namespace walrus::broker {
+
+class ClusterPartition;
+
+using AppendDone = std::function<void(const AppendResult&)>;
+
+// A part of a ClusterPartition.  An append is submitted to the segment, forwarded to the next
+// leader, or held back until one of these is possible.
+class PartitionAppender {
+public:
+    PartitionAppender(Core& core, ClusterPartition& partition)
+        : core_(core), partition_(partition) {}
+    ~PartitionAppender();
+
+    // Implements Partition::append_kept().
+    void append_kept(Bytes batch, const KeepBytes& keep, AppendOptions options,
+                     AppendCallback done);
+    // Appends a batch that its sender has validated.
+    void append_checked(cluster::Batch batch, AppendDone done);
+
+    // Reports new metadata.  `led` and `leads` say whether this broker was and is the leader.
+    void note_metadata(const cluster::Topic* found, bool led, bool leads);
+    // Responds to the appends that would wait for disk space.
+    void space_is_gone();
+    // Fails all appends.
+    void close();
+    bool is_idle() const { return in_flight_.empty() && held_.empty(); }
+
+private:
+    struct Append {
+        cluster::Batch batch;
+        AppendDone done;
+        std::uint64_t number = 0;  // Appends are submitted in this order.
+        std::uint64_t began_ns = 0;
+        std::uint64_t deadline_ms = 0;     // It is 0 until the append is held back.
+        bool may_forward = false;          // Set if the append came from a client.
+        std::int64_t append_time_ms = -1;  // It is -1 if the records keep their timestamps.
+        cluster::NodeId sent_to = cluster::kNobody;  // The broker that it was forwarded to.
+        bool adds_partition = false;
+        // Set once the coordinator was asked to add the partition.  It then receives the result.
+        std::shared_ptr<std::optional<AppendResult>> addition = {};
+    };
+
+    // Returns a pointer that keeps the partition alive.
+    std::shared_ptr<PartitionAppender> kept();
+    void take(const cluster::Topic* found, Append&& append);
+    void pass_on(const cluster::Topic* found, Append&& append);
+    void submit(const cluster::Topic& found, Append&& append);
+    // Returns false, without any effect, if the append cannot complete at once.
+    bool append_now(const cluster::Topic& found, const records::CheckedBatch& checked,
+                    AppendCallback done);
+    void give_time(Append& append) const;
+    void on_appended(std::uint64_t ticket, const cluster::AppendDone& done);
+    // Answers an append whose outcome is known.  For a duplicate or a forwarded append to a
+    // LogAppendTime topic, it first reads the time from the stored batch.
+    void complete(Append&& append, const AppendResult& result);
+    void read_append_time(std::uint64_t ticket, const AppendResult& result, int attempts_left);
+    void hold_back(Append&& append);
+    void answer(const Append& append, const AppendResult& result);
+    void trace(const Append& append, const AppendResult& result, std::uint64_t committed_ns);
+    void release();
+    // Returns true if this broker was the leader recently, and forwards appends to its successor.
+    bool forwards() const;
+    bool sends_away(cluster::ProducerId producer);
+    void forward(cluster::NodeId leader, Append&& append);
+    void on_forwarded(std::uint64_t ticket, AppendResult result);
+    std::vector<std::uint64_t> in_flight_by_number();
+    void recall();
+    void refuse_held(const Error& error);
+    void refuse_late();
+    void watch_the_clock();
+
+    // Asks the coordinator to add this partition to the batch's transaction, if that is needed.
+    void request_addition(Append& append);
+    // Returns false if the append was held back for the coordinator's response, or has failed.
+    bool await_addition(Append& append);
+    // Returns false if the append was rejected or held back.
+    bool admit_transactional(Append& append);
+
+    Core& core_;
+    ClusterPartition& partition_;
+    RecordRules record_rules_;  // Follows the topic's configuration.
+    std::uint64_t last_number_ = 0;
+    TicketTable<Append> in_flight_;
+    std::map<std::uint64_t, Append> held_;  // By number.
+    net::TimerId clock_ = 0;
+    bool releasing_ = false;
+
+    std::uint64_t forward_until_ms_ = 0;
+    std::size_t forwarding_ = 0;  // Counts the forwarded appends in flight.
+    std::map<cluster::ProducerId, std::uint64_t> sent_away_;  // The time of the first rejection.
+    cluster::NodeId forward_works_ = cluster::kNobody;  // It accepted the last forwarded append.
+
+    // The local metadata is at least as new as the appends up to this number.
+    std::uint64_t informed_until_ = 0;
+    bool is_informing_ = false;
+};
+
+}  // namespace walrus::broker
