@@ -168,7 +168,6 @@ Status RaftHost::submit_waiting() {
         const Status submitted = is_prepared ? store_->submit(ready) : is_prepared.error();
         out_of_space_ = !submitted;
         if (!submitted) return unless_full(submitted);
-        if (ready.must_sync) submitted_ = ready.batch;
         promises_.push_back({ready.batch, std::move(ready.messages_after_persist)});
         waiting_.pop_front();
     }

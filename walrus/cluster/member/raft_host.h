@@ -73,8 +73,9 @@ public:
     raft::Index applied_index() const { return applied_; }
     std::uint64_t snapshots_taken() const { return taker_->snapshots_taken(); }
 
-    // Something waits for the disk, with Threading::kInline for flush().
-    bool unsynced() const { return persisted_ < submitted_ || store_->is_writing_checkpoint(); }
+    // Something waits for the disk, with Threading::kInline for flush().  A batch that writes
+    // nothing can wait too, behind the record of a saved snapshot.
+    bool unsynced() const { return !promises_.empty() || store_->is_writing_checkpoint(); }
     // A full disk is no error.
     Status flush();
     // Tells the best voter to take over, when this node leads.  It may not hear it.
@@ -128,7 +129,6 @@ private:
     bool out_of_space_ = false;
     std::deque<raft::Ready> waiting_;  // Until the store can take them without blocking.
     std::deque<Promise> promises_;     // Submitted, not durable.
-    std::uint64_t submitted_ = 0;
     std::uint64_t persisted_ = 0;
     std::uint64_t ticks_ = 0;
     raft::NodeId lost_leader_ = raft::kNobody;  // Not replaced yet.

@@ -67,7 +67,7 @@ FaultInjector::FaultInjector(BrokerCluster& cluster, const FaultOptions& options
 
 std::string FaultInjector::repair() {
     if (unrepaired_ > 0) return "a fault has not ended";
-    if (!cluster_.is_healthy()) return "a broker is not live";
+    if (!cluster_.is_healthy()) return "a broker is not live or has stale metadata";
     for (NodeId id = 1; id <= cluster_.size(); ++id) {
         if (cluster_.host(id).max_version() == cluster::kMaxClusterVersion) continue;
         change_build({}, cluster_.host(id), cluster::kMaxClusterVersion);

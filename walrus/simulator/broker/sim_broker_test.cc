@@ -119,6 +119,11 @@ TEST_F(SimBroker, ACoordinatorThatHasJustSteppedDownDoesNotChangeAGroup) {
     EXPECT_TRUE(run_seed(20'283'025));
 }
 
+// In this run, a follower's replies wait behind a snapshot record, and no new entry causes a flush.
+TEST_F(SimBroker, AFollowerRepliesAfterSavingASnapshot) {
+    EXPECT_TRUE(run_seed(30'010'042));
+}
+
 TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
     const std::uint64_t first = test_number("WALRUS_SEED", 1);
     const std::uint64_t max_seeds = test_number("WALRUS_SIM_SEEDS", 300);
