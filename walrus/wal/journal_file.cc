@@ -9,7 +9,9 @@
 namespace walrus::wal {
 namespace {
 
-constexpr std::uint64_t kJournalTransferBytes = 1 << 20;
+// The page cache merges these transfers.  glibc would keep a larger buffer in the arena of every
+// thread that has ever used one.
+constexpr std::uint64_t kJournalTransferBytes = 32 << 10;
 
 // Reads a file from front to back in large requests.
 class JournalWindow {

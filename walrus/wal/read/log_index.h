@@ -116,7 +116,12 @@ private:
 // The index of the file that is being written.  The shard's lock guards it.
 class IndexBuilder {
 public:
-    explicit IndexBuilder(std::uint64_t number) : number_(number) { nodes_.reserve(8192); }
+    explicit IndexBuilder(std::uint64_t number, std::size_t expected_entries = 8192)
+        : number_(number) {
+        nodes_.reserve(expected_entries);
+    }
+
+    std::size_t entry_count() const { return nodes_.size(); }
 
     std::uint64_t number() const { return number_; }
     // Notes a data frame.  Sparse: it belongs to the topic's last entry while that begins less than

@@ -30,7 +30,9 @@ void ShardIndex::enter_next_file(std::uint64_t wall_ms) {
     const std::uint64_t number = builder_->number();
     std::optional<std::vector<IndexTopic>> topics;
     if (!table_.uses_catalog()) topics = table_.index_topics();
-    auto closed = std::exchange(builder_, std::make_unique<IndexBuilder>(number + 1));
+    // A reservation that is much too large fragments the heap, and one that is too small is copied.
+    const std::size_t entries = align_up(builder_->entry_count() * 9 / 8, 256);
+    auto closed = std::exchange(builder_, std::make_unique<IndexBuilder>(number + 1, entries));
     unstored_[number] =
         std::make_shared<LeftFile>(std::move(closed), std::move(topics), file_epoch_, wall_ms);
     file_epoch_ = writer_.staging().epoch();
