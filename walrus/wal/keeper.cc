@@ -54,12 +54,15 @@ void Keeper::run() {
     std::uint64_t shrink_ms = 0;  // The next piece of surplus spares goes then.
     next_sort_ms_ = now_ms() + options_.retention_interval_ms;
     sort_mixed_from_ms_ = now_ms() + kSortMixedAfterMs;
+    RewritePacer pacer(options_.sort_percent == 0 ? 0 : options_.rewrite_backlog_bytes,
+                       files_.config().file_size, writer_.staging().end().value);
     while (!closing_) {
+        pacer.update(writer_.staging().end().value, chores_.rewrite_progress());
         if (writer_.wants_flush()) {
             writer_.flush(lock);
         } else if (fill_due()) {
             writer_.fill_chunk(lock);
-        } else if (file_due()) {
+        } else if (file_due() && !pacer.delays_appends()) {
             refused = !writer_.file_supply().prepare(lock).has_value();
         } else if (chores_.has_index_to_store()) {
             chores_.store_left_indexes(lock);
@@ -71,8 +74,8 @@ void Keeper::run() {
             next_retention_ms_ = now_ms() + options_.retention_interval_ms;
             refused = false;
             keep_retention(lock);
-        } else if (now_ms() >= next_sort_ms_) {
-            keep_sorting(lock);
+        } else if (now_ms() >= next_sort_ms_ || pacer.is_behind()) {
+            if (!keep_sorting(lock)) pacer.forgive();
         } else {
             std::uint64_t until_ms = std::min(next_retention_ms_, next_sort_ms_);
             if (now_ms() < settled_ms) until_ms = std::min(until_ms, settled_ms);
@@ -99,7 +102,7 @@ void Keeper::shrink_surplus(MutexLock& lock) {
         log(LogLevel::kWarn, "cannot delete spare WAL files: " + shrunk.error().to_string());
 }
 
-void Keeper::keep_sorting(MutexLock& lock) {
+bool Keeper::keep_sorting(MutexLock& lock) {
     const auto now_ns = [&] { return options_.clock->monotonic_ns(); };
     const std::uint64_t began_ns = now_ns();
     const bool space_only = began_ns / 1'000'000 < sort_mixed_from_ms_;
@@ -115,6 +118,7 @@ void Keeper::keep_sorting(MutexLock& lock) {
     next_sort_ms_ = now_ns() / 1'000'000 + rest_ms;
     if (!more && more.error().code != Errc::kClosed && more.error().code != Errc::kNoSpace)
         log(LogLevel::kWarn, "cannot rewrite old WAL files: " + more.error().to_string());
+    return more && *more;
 }
 
 }  // namespace walrus::wal

@@ -4,6 +4,7 @@
 
 #include <thread>
 
+#include "walrus/wal/rewrite/rewrite_pacer.h"
 #include "walrus/wal/write/log_writer.h"
 
 namespace walrus::wal {
@@ -12,9 +13,10 @@ namespace walrus::wal {
 class Chores {
 public:
     virtual ~Chores() = default;
-    // These two under the writer's lock.
+    // These three under the writer's lock.
     virtual bool has_index_to_store() = 0;
     virtual void store_left_indexes(MutexLock& lock) = 0;
+    virtual RewriteProgress rewrite_progress() = 0;
     // These two without it.  They never wait for another pass: that may wait for a file, which only
     // the keeper makes.  True: there is more to sort.
     virtual Result<std::uint64_t> try_retention() = 0;
@@ -39,7 +41,8 @@ private:
     void run();
     void keep_retention(MutexLock& lock);
     void shrink_surplus(MutexLock& lock);
-    void keep_sorting(MutexLock& lock);
+    // Returns false if the rewrite has no work or cannot proceed.
+    bool keep_sorting(MutexLock& lock);
 
     const Options& options_;
     LogWriter& writer_;

@@ -123,6 +123,7 @@ private:
     // --- Chores ---
     bool has_index_to_store() override { return index_->has_index_to_store(); }
     void store_left_indexes(MutexLock& lock) override { index_->store_closed_indexes(lock); }
+    RewriteProgress rewrite_progress() override { return rewriter_->progress(); }
     Result<std::uint64_t> try_retention() override;
     Result<bool> try_sorting(bool space_only) override;
 

@@ -54,8 +54,9 @@ struct MemberOptions {
     std::uint64_t read_ahead_bytes = 4 << 20;  // As in wal::Options.
     // Acknowledged batches that all leaders together keep for slow followers.  0: no limit.
     std::uint64_t max_follower_lag_bytes = 0;
-    std::uint32_t sort_percent = 10;       // As in wal::Options.
-    std::uint64_t sync_interval_ms = 200;  // For the durability class os-interval.
+    std::uint32_t sort_percent = 10;          // As in wal::Options.
+    std::uint64_t rewrite_backlog_bytes = 0;  // As in wal::Options.
+    std::uint64_t sync_interval_ms = 200;     // For the durability class os-interval.
     wal::Backend backend = wal::Backend::kAuto;
     // With kInline everything that was submitted is made durable, on the loop, a post later: for
     // deterministic tests.

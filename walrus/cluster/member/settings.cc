@@ -76,6 +76,7 @@ replica_store::Options replica_store_options(const MemberOptions& options, std::
     store.read_cache = options.read_cache;
     store.read_ahead_bytes = options.read_ahead_bytes;
     store.sort_percent = options.sort_percent;
+    store.rewrite_backlog_bytes = options.rewrite_backlog_bytes;
     store.sync_interval_ms = options.sync_interval_ms;
     store.latest_ms = options.latest_ms;
     store.adopted_directory = options.adopted_directory;

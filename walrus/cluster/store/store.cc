@@ -34,6 +34,7 @@ wal::Options log_options(const Options& options) {
     log.file_size = options.file_size_bytes;
     log.ring_size = options.ring_size_bytes;
     log.sort_percent = options.sort_percent;
+    log.rewrite_backlog_bytes = options.rewrite_backlog_bytes;
     log.sync_interval_ms = options.sync_interval_ms;
     // Acknowledgements in order over all its copies, one flush for all that wait.
     log.shards = 1;

@@ -48,6 +48,7 @@ struct Options {
     wal::ReadCache* read_cache = nullptr;      // As in wal::Options.
     std::uint64_t read_ahead_bytes = 4 << 20;  // As in wal::Options.
     std::uint32_t sort_percent = 10;           // As in wal::Options.
+    std::uint64_t rewrite_backlog_bytes = 0;   // As in wal::Options.
     std::uint64_t sync_interval_ms = 200;      // For the durability class os-interval.
     wal::Backend backend = wal::Backend::kAuto;
     wal::Threading threading = wal::Threading::kBackground;

@@ -52,6 +52,7 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
     options.read_ahead_bytes = parts.memory.read_ahead_bytes;
     options.max_follower_lag_bytes = parts.memory.follower_lag_bytes;
     options.sort_percent = config.sort_percent;
+    options.rewrite_backlog_bytes = config.wal_rewrite_backlog_bytes;
     options.sync_interval_ms = config.sync_interval_ms;
     options.producer_id_expiration_ms = config.producer_id_expiration_ms;
     options.hold_cluster_version = config.hold_cluster_version;

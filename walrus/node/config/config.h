@@ -87,6 +87,7 @@ struct Config {
     std::uint64_t log_file_bytes = 64 << 20;
     std::uint64_t max_segment_replicas = 2'000'000;
     std::uint32_t sort_percent = 10;
+    std::uint64_t wal_rewrite_backlog_bytes = std::uint64_t{2} << 30;
     std::uint32_t workers = 2;
     std::uint32_t loops = 0;  // 0: derived from the usable cores.
     std::uint32_t max_topics = 10'000;

@@ -423,8 +423,14 @@ std::vector<Setting> storage_settings() {
                    number<&C::sort_percent, 0, 100>(
                        "sort_percent",
                        "Maximum percentage of time spent rewriting old WAL files while producers "
-                       "are writing. Rewriting reclaims disk space. With 0, files are rewritten "
+                       "are writing, up to wal_rewrite_backlog_bytes. "
+                       "Rewriting reclaims disk space. With 0, files are rewritten "
                        "only while the broker is idle.")),
+        number<&C::wal_rewrite_backlog_bytes, 0, 1'048'576 * kMiB>(
+            "wal_rewrite_backlog_bytes",
+            "If WAL files of this total size wait for a rewrite, the rewrite exceeds "
+            "wal_rewrite_percent to keep pace with producers, and slows them down if necessary. "
+            "With 0, the backlog can grow without limit."),
         number<&C::workers, 1, 64>("workers",
                                    "Number of threads that read records from disk when they are "
                                    "not in memory (Kafka: num.io.threads)."),

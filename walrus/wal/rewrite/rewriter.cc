@@ -30,13 +30,24 @@ Result<bool> Rewriter::step(bool space_only) {
     }
     if (sorter_ == nullptr) {
         Result<std::optional<SortJob>> job = plan(space_only);
+        if (!job || !*job) sort_buffer_ = std::vector<std::byte>();
         if (!job) return std::move(job).error();
         if (!*job) return false;
-        Result<std::unique_ptr<Sorter>> sorter = Sorter::begin(files_, *std::move(*job));
+        Result<std::unique_ptr<Sorter>> sorter =
+            Sorter::begin(files_, *std::move(*job), sort_buffer_);
         if (!sorter) return std::move(sorter).error();
         sorter_ = std::move(*sorter);
     }
+    const std::uint64_t source_bytes = sorter_->job().source_bytes;
+    const std::uint64_t before = std::min(sorter_->read_bytes(), source_bytes);
     const Result<bool> whole = sorter_->step();
+    {
+        // A source without live records is not read, and counts at the end of the job.
+        const MutexLock lock(writer_.mutex());
+        processed_bytes_ +=
+            (whole && *whole ? source_bytes : std::min(sorter_->read_bytes(), source_bytes)) -
+            before;
+    }
     if (whole && !*whole) return true;
     const std::unique_ptr<Sorter> done = std::move(sorter_);
     const Status placed = whole ? put_in_place(*done) : Status(whole.error());
@@ -114,6 +125,8 @@ Result<std::optional<SortJob>> Rewriter::plan(bool space_only) {
     {
         const MutexLock lock(writer_.mutex());
         stats_.sort_waiting_bytes = choice.waiting_bytes;
+        backlog_bytes_ = choice.backlog_bytes;
+        planned_at_ = writer_.staging().end();
     }
     if (choice.empty()) {
         planned_for_ = stored == left.size() && *measured ? volumes : nullptr;

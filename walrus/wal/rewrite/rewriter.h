@@ -12,6 +12,7 @@
 
 #include "walrus/wal/read/cache_loader.h"
 #include "walrus/wal/read/shard_index.h"
+#include "walrus/wal/rewrite/rewrite_pacer.h"
 #include "walrus/wal/rewrite/sorter.h"
 #include "walrus/wal/rewrite/volume_uses.h"
 #include "walrus/wal/wal.h"
@@ -34,7 +35,8 @@ public:
           files_(files),
           writer_(writer),
           index_(index),
-          table_(table) {}
+          table_(table),
+          planned_at_(writer.staging().end()) {}
 
     // Reads or writes about 1 MiB.  Returns false if no file is worth rewriting.  One thread at a
     // time calls it, without the writer's lock, and never during a retention pass.
@@ -48,6 +50,9 @@ public:
         ++removals_;
     }
     std::uint64_t files_recycled() const { return stats_.files_recycled; }
+    RewriteProgress progress() const {
+        return {processed_bytes_, backlog_bytes_ + (writer_.staging().end() - planned_at_)};
+    }
     void add_stats(Stats& to) const;
 
 private:
@@ -69,9 +74,13 @@ private:
     std::uint64_t removals_ = 0;
     FileRange lost_records_;  // The files that have lost records since the last plan.
     Stats stats_;
+    std::uint64_t processed_bytes_ = 0;
+    std::uint64_t backlog_bytes_ = 0;  // As of the last plan.
+    Lsn planned_at_;                   // The end of the log at the last plan.
 
     // Used only by step().
     std::unique_ptr<Sorter> sorter_;
+    std::vector<std::byte> sort_buffer_;  // Consecutive jobs share it, which saves page faults.
     VolumeUses uses_;
     std::set<std::uint64_t> skipped_;  // Volumes that could not be rewritten.
     // The inputs of the last plan that found nothing to do.

@@ -110,11 +110,15 @@ SortChoice choose_volumes(const std::vector<Volume>& volumes,
         return uses[i] && (wanted(i) || (volumes[i].is_sorted() && is_small(*uses[i], file_size)));
     };
     std::uint64_t waiting_bytes = 0;
-    for (std::size_t i = 0; i < volumes.size(); ++i)
-        if (wanted(i)) waiting_bytes += uses[i]->live_bytes;
+    std::uint64_t backlog_bytes = 0;
     for (std::size_t i = 0; i < volumes.size(); ++i) {
         if (!wanted(i)) continue;
-        SortChoice choice{i, i + 1, waiting_bytes};
+        waiting_bytes += uses[i]->live_bytes;
+        backlog_bytes += uses[i]->size_bytes;
+    }
+    for (std::size_t i = 0; i < volumes.size(); ++i) {
+        if (!wanted(i)) continue;
+        SortChoice choice{i, i + 1, waiting_bytes, backlog_bytes};
         std::uint64_t live_bytes = uses[i]->live_bytes;
         const auto join = [&](std::size_t other) {
             if ((volumes[other].first < catalog_from) != (volumes[i].first < catalog_from))

@@ -32,6 +32,7 @@ struct SortChoice {
     std::size_t begin = 0;  // Positions of adjacent volumes, [begin, end).
     std::size_t end = 0;
     std::uint64_t waiting_bytes = 0;  // Live ones of all volumes that are worth it.
+    std::uint64_t backlog_bytes = 0;  // The size of those volumes.
 
     bool empty() const { return begin == end; }
 };

@@ -12,17 +12,22 @@ constexpr std::uint64_t kStep = 1 << 20;
 
 }  // namespace
 
-Result<std::unique_ptr<Sorter>> Sorter::begin(LogFiles& files, SortJob job) {
+Result<std::unique_ptr<Sorter>> Sorter::begin(LogFiles& files, SortJob job,
+                                              std::vector<std::byte>& memory) {
     Result<LogFiles::NewSorted> file = files.create_sorted();
     if (!file) return std::move(file).error();
-    return std::unique_ptr<Sorter>(new Sorter(files, std::move(*file), std::move(job)));
+    return std::unique_ptr<Sorter>(new Sorter(files, std::move(*file), std::move(job), memory));
 }
 
-Sorter::Sorter(LogFiles& files, LogFiles::NewSorted file, SortJob job)
+Sorter::Sorter(LogFiles& files, LogFiles::NewSorted file, SortJob job,
+               std::vector<std::byte>& memory)
     : files_(files),
       job_(std::move(job)),
       writer_(std::move(file), files.config(), job_.on_write),
-      reader_(files, nullptr, kStep) {}
+      reader_(files, nullptr, kStep),
+      memory_(memory) {
+    memory_.clear();
+}
 
 Result<bool> Sorter::step() {
     if (writing_) {
@@ -86,7 +91,7 @@ Status Sorter::keep(const Frame& frame) {
     item.frame.first_offset = header.first_offset;
     item.frame.body_crc = frame.is_short ? crc32c(frame.body) : header.body_crc;
     item.frame.opaque = is_opaque(header);
-    if (memory_.capacity() == 0) memory_.reserve(job_.memory_bytes);
+    if (memory_.capacity() == 0) memory_.reserve(job_.memory_bytes + kStep);
     item.begin = memory_.size();
     item.size = frame.body.size();
     memory_.insert(memory_.end(), frame.body.begin(), frame.body.end());

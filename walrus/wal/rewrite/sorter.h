@@ -36,14 +36,16 @@ struct SortJob {
     SortedWriter::OnWrite on_write;
 };
 
-// Used by one thread at a time; `files` must outlive it.
+// Used by one thread at a time; `files` and the scratch buffer `memory` must outlive it.
 class Sorter {
 public:
-    static Result<std::unique_ptr<Sorter>> begin(LogFiles& files, SortJob job);
+    static Result<std::unique_ptr<Sorter>> begin(LogFiles& files, SortJob job,
+                                                 std::vector<std::byte>& memory);
 
     const SortJob& job() const { return job_; }
     std::uint64_t number() const { return writer_.number(); }
     std::uint64_t written_bytes() const { return writer_.written_bytes(); }
+    std::uint64_t read_bytes() const { return reader_.bytes_read(); }
     // Reads or writes about a MiB.  True: the file is whole and durable.
     // kCorruption: a source is damaged.  kTooLarge: what is kept does not fit into one file.
     Result<bool> step();
@@ -57,7 +59,7 @@ private:
         std::uint64_t size = 0;
     };
 
-    Sorter(LogFiles& files, LogFiles::NewSorted file, SortJob job);
+    Sorter(LogFiles& files, LogFiles::NewSorted file, SortJob job, std::vector<std::byte>& memory);
     Status read_some();
     Status write_some();
     bool is_live(const FrameHeader& batch) const;
@@ -72,7 +74,7 @@ private:
     LogReader reader_;
     std::size_t source_ = 0;  // Of job_.to_read.
     bool entered_ = false;
-    std::vector<std::byte> memory_;
+    std::vector<std::byte>& memory_;
     std::vector<Item> items_;
     std::size_t next_ = 0;  // To be written.
     bool writing_ = false;
