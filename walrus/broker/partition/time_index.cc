@@ -32,7 +32,11 @@ void TimeIndex::add(Offset from, Offset to, std::uint64_t size_bytes, std::int64
         join(*std::prev(next), added);
         return;
     }
-    stretches_.insert(next, added);
+    const auto position = next - stretches_.begin();
+    // The index grows slowly and lives long, so doubling would waste up to half of its memory.
+    if (stretches_.size() == stretches_.capacity())
+        stretches_.reserve(stretches_.size() * 9 / 8 + 1);
+    stretches_.insert(stretches_.begin() + position, added);
     if (stretches_.size() > kMaxStretches) coarsen();
 }
 
