@@ -420,7 +420,7 @@ std::vector<std::uint64_t> PartitionAppender::in_flight_by_number() {
     return tickets;
 }
 
-void PartitionAppender::on_forwarded(std::uint64_t ticket, AppendResult result) {
+void PartitionAppender::on_forwarded(std::uint64_t ticket, const AppendResult& result) {
     std::optional<Append> found = in_flight_.take(ticket);
     if (!found) return;  // Answered by close(), or recalled.
     Append& append = *found;

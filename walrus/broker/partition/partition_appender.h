@@ -79,7 +79,7 @@ private:
     bool forwards() const;
     bool sends_away(cluster::ProducerId producer);
     void forward(cluster::NodeId leader, Append&& append);
-    void on_forwarded(std::uint64_t ticket, AppendResult result);
+    void on_forwarded(std::uint64_t ticket, const AppendResult& result);
     std::vector<std::uint64_t> in_flight_by_number();
     void recall();
     void refuse_held(const Error& error);

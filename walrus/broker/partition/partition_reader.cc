@@ -255,7 +255,7 @@ ReadRoute PartitionReader::route_read(Offset from, std::string_view rack) {
     return route;
 }
 
-void PartitionReader::fetch_as_follower(std::weak_ptr<const void> reader, Offset from,
+void PartitionReader::fetch_as_follower(const std::weak_ptr<const void>& reader, Offset from,
                                         std::uint64_t max_bytes, bool is_read_committed,
                                         FetchCallback done) {
     const cluster::Topic* const found = partition_.topic();

@@ -26,8 +26,8 @@ public:
     void fetch_committed(std::weak_ptr<const void> reader, Offset from, std::uint64_t max_bytes,
                          FetchCallback done);
     ReadRoute route_read(Offset from, std::string_view rack);
-    void fetch_as_follower(std::weak_ptr<const void> reader, Offset from, std::uint64_t max_bytes,
-                           bool is_read_committed, FetchCallback done);
+    void fetch_as_follower(const std::weak_ptr<const void>& reader, Offset from,
+                           std::uint64_t max_bytes, bool is_read_committed, FetchCallback done);
     void end_offset(OffsetCallback done);
     void stable_offset(OffsetCallback done);
     void offset_at(std::int64_t timestamp_ms, TimeCallback done);

@@ -28,19 +28,19 @@ TEST(RewritePacer, ASuddenBacklogCostsFourBytesPerAppendedByte) {
 
 // Fills about 170 files with short-lived records, and puts a few lasting ones into each.  The clock
 // stands still, so the rewrite never gets its share of the time.  Returns the peak number of files.
-std::size_t peak_files_under_load(TestLog& log, std::uint64_t limit_files) {
+std::ptrdiff_t peak_files_under_load(TestLog& log, std::uint64_t limit_files) {
     log.options().threading = Threading::kBackground;
     log.options().durability = DurabilityClass::kProcess;
     log.options().rewrite_backlog_bytes = limit_files * TestLog::kFileSize;
     EXPECT_TRUE(log.open());
     const std::string record(7000, 'x');
-    std::size_t peak = 0;
+    std::ptrdiff_t peak = 0;
     for (int round = 0; round < 300; ++round) {
         log.append_many(1);
         for (int i = 0; i < 4; ++i) EXPECT_TRUE(log.wal().append("brief", as_bytes(record)));
         EXPECT_TRUE(log.wal().delete_topic("brief"));
         const auto is_wal = [](const std::string& path) { return path.ends_with(".log"); };
-        peak = std::max<std::size_t>(peak, std::ranges::count_if(log.env().files(), is_wal));
+        peak = std::max(peak, std::ranges::count_if(log.env().files(), is_wal));
     }
     EXPECT_TRUE(log.read_all());
     return peak;
@@ -48,9 +48,9 @@ std::size_t peak_files_under_load(TestLog& log, std::uint64_t limit_files) {
 
 TEST(RewritePacer, BoundsTheFilesOfALogThatIsWrittenWithoutAPause) {
     TestLog unlimited;
-    EXPECT_GT(peak_files_under_load(unlimited, 0), 130U);
+    EXPECT_GT(peak_files_under_load(unlimited, 0), 130);
     TestLog limited;
-    EXPECT_LT(peak_files_under_load(limited, 4), 50U);
+    EXPECT_LT(peak_files_under_load(limited, 4), 50);
 }
 
 TEST(RewritePacer, AFailingRewriteDoesNotBlockAppends) {
@@ -60,7 +60,7 @@ TEST(RewritePacer, AFailingRewriteDoesNotBlockAppends) {
             return operation.path.find("sort") != std::string::npos;
         },
         Errc::kNoSpace);
-    EXPECT_GT(peak_files_under_load(log, 4), 130U);
+    EXPECT_GT(peak_files_under_load(log, 4), 130);
 }
 
 }  // namespace
