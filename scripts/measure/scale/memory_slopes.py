@@ -81,7 +81,7 @@ def main() -> int:
     parser = argument_parser(__doc__)
     parser.add_argument("what", choices=("bytes", "segments"))
     parser.add_argument("--gigabytes", type=float, default=40, help="default: 40")
-    parser.add_argument("--segments", type=int, default=2000, help="default: 2000")
+    parser.add_argument("--segments", type=int, default=10_000, help="default: 10000")
     options = parser.parse_args()
     with cluster(options.walrusd, 1, "--read-cache-bytes=0") as (broker,):
         rows = (stored_bytes(broker, options.gigabytes) if options.what == "bytes"
