@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "walrus/base/tight_growth.h"
+
 namespace walrus::broker {
 namespace {
 
@@ -33,9 +35,7 @@ void TimeIndex::add(Offset from, Offset to, std::uint64_t size_bytes, std::int64
         return;
     }
     const auto position = next - stretches_.begin();
-    // The index grows slowly and lives long, so doubling would waste up to half of its memory.
-    if (stretches_.size() == stretches_.capacity())
-        stretches_.reserve(stretches_.size() * 9 / 8 + 1);
+    reserve_tightly(stretches_, 1);
     stretches_.insert(stretches_.begin() + position, added);
     if (stretches_.size() > kMaxStretches) coarsen();
 }

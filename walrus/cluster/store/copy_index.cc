@@ -4,6 +4,7 @@
 #include <iterator>
 #include <optional>
 
+#include "walrus/base/tight_growth.h"
 #include "walrus/base/varint.h"
 
 namespace walrus::replica_store {
@@ -27,6 +28,7 @@ void CopyIndex::add(const cluster::Mark& before, Offset at, std::int64_t latest_
         places_.back().latest_ms = std::max(places_.back().latest_ms, latest_ms);
         return;
     }
+    reserve_tightly(places_, 1);
     places_.push_back({before.length, before.bytes, at, latest_ms});
     if (places_.size() < kFinePlaces + 2) return;
     const auto aged = std::prev(places_.end(), kFinePlaces + 1);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "walrus/base/assert.h"
+#include "walrus/base/tight_growth.h"
 #include "walrus/base/varint.h"
 #include "walrus/wal/format.h"
 
@@ -216,8 +217,11 @@ bool TopicCatalog::apply_appended(Bytes& left) {
     Entry* entry = topics_.find(id);
     if (entry == nullptr || log_end <= entry->log_end) return false;
     if (entry->end_bytes / kWaypointBytes != (entry->end_bytes + bytes) / kWaypointBytes) {
-        put_uvarint(entry->text, file);
-        put_uvarint(entry->text, log_end.value);
+        std::string waypoint;
+        put_uvarint(waypoint, file);
+        put_uvarint(waypoint, log_end.value);
+        reserve_tightly(entry->text, waypoint.size());
+        entry->text += waypoint;
     }
     entry->log_end = log_end;
     entry->end_bytes += bytes;
