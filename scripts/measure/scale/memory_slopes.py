@@ -15,16 +15,24 @@ import itertools
 import statistics
 import struct
 import sys
+import time
 from collections.abc import Callable
 
 from brokers import Broker, argument_parser, cluster
-from lib.kafka_wire import Wire, batch, crc32c
+from lib.kafka_wire import Wire, crc32c
 from lib.partition_requests import alter_configs
-from partitions import RECORD, create_partitions, produce, write_all
+from lib.record_batches import record, seal
+from partitions import create_partitions, produce, write_all
 from report import Row, progress, report
 
 INIT_PRODUCER_ID = 22
 STEPS = 20
+
+
+def current_batch(size: int = 100) -> bytes:
+    """Returns a batch with the current time, which retention will not delete during the run."""
+    now_ms = int(time.time() * 1000)
+    return seal(record(0, 0, b"x" * size), 1, now_ms, now_ms)
 
 
 def bytes_per_step(broker: Broker, step: Callable[[], None]) -> float:
@@ -38,7 +46,7 @@ def bytes_per_step(broker: Broker, step: Callable[[], None]) -> float:
 
 
 def stored_bytes(broker: Broker, gigabytes: float) -> list[Row]:
-    partitions, records = create_partitions(broker, 100), batch(b"x" * 64_000)
+    partitions, records = create_partitions(broker, 100), current_batch(64_000)
     request_bytes = len(partitions) * len(records)
     requests = max(1, round(gigabytes * 1e9 / STEPS / request_bytes))
 
@@ -54,7 +62,7 @@ def batch_of_new_producer(client: Wire) -> bytes:
     response = client.ask(INIT_PRODUCER_ID, 0, struct.pack(">hi", -1, 60_000)) or b""
     _, error, producer, epoch = struct.unpack(">ihqh", response)
     assert error == 0, f"InitProducerId failed with error {error}"
-    data = bytearray(RECORD)
+    data = bytearray(current_batch())
     struct.pack_into(">qhi", data, 43, producer, epoch, 0)
     struct.pack_into(">I", data, 17, crc32c(bytes(data[21:])))
     return bytes(data)
@@ -71,7 +79,7 @@ def segments(broker: Broker, count: int) -> list[Row]:
 
     def step() -> None:
         for _ in range(per_step):
-            write_all([broker], partitions)
+            write_all([broker], partitions, current_batch())
     rows = [Row("memory for a segment", bytes_per_step(broker, step) / per_step, "bytes", 2000)]
     assert broker.metric("segment_replicas") >= STEPS * per_step - 1, "too few segments rolled"
     return rows
