@@ -36,7 +36,8 @@ for line in sys.stdin:
     request = json.loads(line)
     reply = {"id": request["id"], "ok": True}
     log = Path(__file__).with_name(request.get("topic", "none"))
-    stored = log.read_text().split() if log.exists() else []
+    # Another client may be in the middle of writing the last line.
+    stored = log.read_text().split("\\n")[:-1] if log.exists() else []
     if request["op"] == "append":
         appends += 1
         if appends == 20 and mistake == "crash":
