@@ -105,6 +105,12 @@ Status LogFiles::check_volumes() const {
         return Error{Errc::kCorruption, config_.directory + ": log file " + log_file_name(next) +
                                             " is missing, although earlier and later files exist"};
     }
+    // A file is rewritten only after its successor is durable.  Without that successor, new files
+    // would reuse the numbers of rewritten ones, and the next start would delete them.
+    if (!volumes_->empty() && volumes_->back().is_sorted())
+        return Error{Errc::kCorruption,
+                     config_.directory + ": log file " + log_file_name(volumes_->back().last + 1) +
+                         " is missing; restore the log from a replica or a backup"};
     return {};
 }
 

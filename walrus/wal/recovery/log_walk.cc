@@ -177,6 +177,16 @@ Result<LogWalk::Step> LogWalk::tail() {
         return report(reader_.lsn(), true,
                       "no valid frame, but the frame at lsn " + std::to_string((*proof)->value) +
                           " proves that acknowledged data was here");
+    // A crash causes neither of the next two states, and recovery rejects both.
+    const std::uint64_t number = files_.number_of(reader_.lsn());
+    if (!snapshot_file_ && number != 0 && number == files_.first())
+        return report(reader_.lsn(), true, "no WAL file begins with a complete topic table");
+    if (const auto file = files_.open_file(number)) {
+        const Result<std::uint64_t> size = (*file)->file->size();
+        if (!size) return size.error();
+        if (*size < align_up(reader_.lsn() - files_.base(number), env::kBlockSize))
+            return report(reader_.lsn(), true, "the file has been truncated");
+    }
     const Result<std::optional<Lsn>> trace = reader_.find_trace();
     if (!trace) return trace.error();
     if (*trace)

@@ -193,9 +193,18 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const Options options = options_for(*env, random);
     const auto report = verify(options);
     if (mode % 2 == 1 && report && !report->ok()) {
-        expect(repair(options).has_value(), "a damaged log can be repaired");
+        const auto result = repair(options);
+        if (!result && result.error().code == Errc::kUnsupported) {
+            expect(!Wal::open(options), "a log that cannot be repaired does not open");
+            return 0;
+        }
+        expect(result.has_value(), "a damaged log can be repaired");
         const auto repaired = verify(options);
-        expect(repaired && repaired->ok(), "and is healthy then");
+        expect(repaired && repaired->cuts.empty(), "and needs no further repair");
+        // repair() leaves a damaged rewritten file in place, because the log opens with it.
+        for (const Damage& damage : repaired->damage)
+            expect(!damage.acknowledged || damage.file.ends_with(".sorted"),
+                   "and has damage only in rewritten files: " + damage.what);
         expect(Wal::open(options).has_value(), "and opens");
     }
     if (report && report->ok()) expect(Wal::open(options).has_value(), "a healthy log opens");

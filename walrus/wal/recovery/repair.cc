@@ -137,6 +137,16 @@ Result<VerifyReport> repair(const Options& options) {
         const std::size_t cuts_before = report.cuts.size();
         WALRUS_RETURN_IF_ERROR(check_shard((*log)->env(), *shard, report));
         WALRUS_RETURN_IF_ERROR(shard->catalog_status);
+        Volumes kept = *shard->files->volumes();
+        if (report.cuts.size() > cuts_before)
+            std::erase_if(kept, [&](const Volume& volume) {
+                return shard->files->base(volume.first) >= report.cuts.back().lsn;
+            });
+        if (const auto missing = missing_after_rewritten(kept); !missing.empty())
+            return Error{Errc::kUnsupported,
+                         shard->path_of(missing.front()) +
+                             ": cannot truncate the log here, because it would end with a "
+                             "rewritten file; restore the log from a replica or a backup"};
         if (report.cuts.size() > cuts_before)
             WALRUS_RETURN_IF_ERROR(cut_shard((*log)->env(), *shard, report.cuts.back()));
     }

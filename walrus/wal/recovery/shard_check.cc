@@ -158,8 +158,21 @@ private:
 
 }  // namespace
 
+std::vector<std::uint64_t> missing_after_rewritten(const Volumes& volumes) {
+    std::vector<std::uint64_t> missing;
+    for (std::size_t i = 0; i < volumes.size(); ++i) {
+        const std::uint64_t next = volumes[i].last + 1;
+        if (volumes[i].is_sorted() && (i + 1 == volumes.size() || volumes[i + 1].first != next))
+            missing.push_back(next);
+    }
+    return missing;
+}
+
 Status check_shard(env::Env& env, OfflineShard& shard, VerifyReport& report) {
     report.files += shard.files->volumes()->size();
+    for (const std::uint64_t number : missing_after_rewritten(*shard.files->volumes()))
+        report.damage.push_back({shard.number, shard.path_of(number), 0, shard.files->base(number),
+                                 true, "the file, or its rewritten form, is missing"});
     if (shard.files->empty()) return {};
     ShardCheck check(env, shard, report);
     WALRUS_RETURN_IF_ERROR(walk_volumes(shard, 0, check));

@@ -198,6 +198,52 @@ TEST_F(SortingTest, DamageInASortedFileIsReportedAndHidesNothingElse) {
     EXPECT_TRUE(report->cuts.empty());
 }
 
+TEST_F(SortingTest, RepairKeepsATruncatedSortedFileAndAllLaterRecords) {
+    append_in_turn(10, 60);
+    ASSERT_TRUE(wal_->run_retention());
+    ASSERT_TRUE(wal_->close());
+    wal_.reset();
+    const std::string damaged = files(".sorted").front();
+    auto bytes = *env_.read_file(damaged);
+    bytes.resize(14'809);
+    env_.write_file(damaged, bytes);
+    EXPECT_TRUE(repair(options_).value().cuts.empty());
+    EXPECT_FALSE(verify(options_).value().ok());
+    open();
+    for (std::uint64_t topic = 0; topic < 10; ++topic)
+        EXPECT_EQ(read(topic, 20), 40 * kSortedBatch);
+}
+
+TEST_F(SortingTest, AFileThatIsMissingAfterASortedFileIsReported) {
+    append_in_turn(10, 60);
+    ASSERT_TRUE(wal_->run_retention());
+    ASSERT_TRUE(wal_->close());
+    wal_.reset();
+    for (const auto& removed : {files(".log"), std::vector{files(".sorted").at(1)}}) {
+        const auto env = env_.after_crash({testing::CrashKind::kKill, testing::Unsynced::kKeep, 0});
+        options_.env = env.get();
+        for (const std::string& path : removed) env->remove_file(path);
+        EXPECT_FALSE(verify(options_).value().ok());
+        EXPECT_EQ(repair(options_).error().code, Errc::kUnsupported);
+        EXPECT_EQ(Wal::open(options_).error().code, Errc::kCorruption);
+    }
+}
+
+TEST_F(SortingTest, VerifyReportsATruncatedLastFile) {
+    append_in_turn(10, 60);
+    ASSERT_TRUE(wal_->run_retention());
+    ASSERT_TRUE(wal_->close());
+    wal_.reset();
+    for (const std::string& ring : files("ring")) env_.remove_file(ring);
+    const std::string path = files(".log").front();
+    auto bytes = *env_.read_file(path);
+    for (const std::size_t size : {8'000U, 4'096U}) {  // After the topic table, and before it.
+        bytes.resize(size);
+        env_.write_file(path, bytes);
+        EXPECT_FALSE(verify(options_).value().ok()) << size;
+    }
+}
+
 TEST_F(SortingTest, EveryFrameOfASortedFileCanBeListed) {
     append_in_turn(10, 60);
     ASSERT_TRUE(wal_->run_retention());
