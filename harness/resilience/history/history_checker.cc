@@ -552,7 +552,9 @@ std::vector<std::string> reasons_for_invalidity(const History& history, bool may
         }
         const std::uint64_t until_ns = fault.healed_ns == 0 ? ~std::uint64_t{0} : fault.healed_ns;
         const bool worked = std::ranges::any_of(history.appends, [&](const AppendOp& append) {
-            return append.sent_ns >= fault.begun_ns && append.sent_ns < until_ns;
+            // A transactional writer sends nothing new while the fault holds up its transaction.
+            const bool was_in_flight = append.done_ns > fault.witnessed_ns;
+            return (append.sent_ns >= fault.begun_ns || was_in_flight) && append.sent_ns < until_ns;
         });
         if (!worked) reasons.push_back(name + ": no append was attempted during the fault");
     }

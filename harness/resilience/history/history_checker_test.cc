@@ -297,6 +297,13 @@ TEST(HistoryValidity, AFaultWithoutWorkInItProvesNothing) {
                 ElementsAre("fault 0 (kill of n1): no append was attempted during the fault"));
 }
 
+TEST(HistoryValidity, AnAppendThatWaitsThroughAFaultCountsAsWork) {
+    HandWritten written;
+    written.ok(0).ok(1).begun().witnessed().healing().healed().ok(2);
+    written.history().appends[1].done_ns = written.history().faults.back().healed_ns + 1;
+    EXPECT_THAT(reasons_of(written), ElementsAre());
+}
+
 TEST(HistoryValidity, AFaultThatWasNotHealedProvesNothing) {
     HandWritten written;
     written.ok(0).begun().witnessed().unknown().healing();
