@@ -154,9 +154,18 @@ ReadCache::Chunk CacheLoader::read_chunk(Lsn begin) {
 void CacheLoader::note_written(Lsn end) {
     if (end < open_chunk_end_) return;
     const MutexLock lock(mutex_);
+    const bool was_idle = next_copy_ == complete_end_;
     complete_end_ = chunk_begin(end);
     open_chunk_end_ = chunk_end(complete_end_);
-    has_work_.notify_one();
+    // Waking the thread only to skip a chunk would cost the writer a system call for each.
+    if (was_idle && !has_new_demand_ && !may_copy(cache_.clock_.monotonic_ns()))
+        next_copy_ = complete_end_;
+    else
+        has_work_.notify_one();
+}
+
+bool CacheLoader::may_copy(std::uint64_t now_ns) const {
+    return now_ns < in_demand_until_ns_ || next_speculation_ns_ <= now_ns + kSpeculationWindowNs;
 }
 
 void CacheLoader::copy_from_ring(Lsn begin) {
@@ -201,7 +210,7 @@ void CacheLoader::cache_next_written(MutexLock& lock, bool is_in_ring) {
     const std::uint64_t now_ns = cache_.clock_.monotonic_ns();
     if (std::exchange(has_new_demand_, false)) in_demand_until_ns_ = now_ns + kDemandLastsNs;
     const bool is_speculative = now_ns >= in_demand_until_ns_;
-    if (!is_speculative || next_speculation_ns_ <= now_ns + kSpeculationWindowNs) {
+    if (may_copy(now_ns)) {
         lock.unlock();
         is_in_ring ? copy_from_ring(begin) : load(begin);
         const std::uint64_t spent_ns = cache_.clock_.monotonic_ns() - now_ns;
