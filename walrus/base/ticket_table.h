@@ -13,6 +13,7 @@ template <class T>
 class TicketTable {
 public:
     bool empty() const { return free_.size() == slots_.size(); }
+    std::size_t size() const { return slots_.size() - free_.size(); }
 
     // A ticket that no other had before, and never 0.
     std::uint64_t add(T thing) {

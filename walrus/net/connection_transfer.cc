@@ -1,4 +1,4 @@
-// How a Connection lends its socket to another event loop for one large read or write.
+// How a Connection lends its socket to another event loop for one read or write.
 //
 // The connection pauses meanwhile: it takes no frames and leaves its buffers and TLS state alone.
 #include <algorithm>
@@ -66,8 +66,9 @@ bool Connection::start_read_transfer(MutableBytes space) {
 }
 
 bool Connection::start_write_transfer() {
-    if (!is_worth_a_transfer(out_.unsent_bytes())) return false;
-    std::vector<Bytes> pieces(kMaxTransferPieces);
+    const bool is_large = is_worth_a_transfer(out_.unsent_bytes());
+    if (!is_large && !io_loops_->is_grouping()) return false;
+    std::vector<Bytes> pieces(is_large ? kMaxTransferPieces : StreamSocket::kPieces / 2);
     pieces.resize(out_.gather(pieces));
     if (pieces.empty()) return false;
     transfer_ = std::make_unique<Transfer>();

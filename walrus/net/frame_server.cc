@@ -183,10 +183,13 @@ void Server::flush_later(Connection& connection) {
 
 void Server::flush_all() {
     std::swap(to_flush_, flushing_);
+    IoLoops* const loops = options_.io_loops;
+    if (loops != nullptr && loops->is_worth_grouping(flushing_.size())) loops->begin_grouping();
     for (const auto& connection : flushing_) {
         connection->flush_is_due = false;
         connection->flush();
     }
+    if (loops != nullptr) loops->end_grouping();
     flushing_.clear();
 }
 
