@@ -32,13 +32,14 @@ CommandResult ClusterState::apply(Index index, const Command& command) {
     return result;
 }
 
-CommandResult ClusterState::apply(Index index, Bytes encoded) {
+CommandResult ClusterState::apply(Index index, Bytes encoded, CommandBody* decoded) {
     if (index <= data_.applied_index) return {.outcome = Outcome::kStaleIndex, .index = index};
-    const auto command = decode_command(encoded);
+    auto command = decode_command(encoded);
     const CommandResult result =
         command ? run(index, *command)
                 : CommandResult{.outcome = Outcome::kMalformed, .index = index};
     finish(index, encoded, result);
+    if (command && decoded != nullptr) *decoded = std::move(command->body);
     return result;
 }
 

@@ -66,6 +66,8 @@ struct ClusterData {
 // refused.
 std::optional<std::string> fault_of(const ClusterData& data);
 
+struct StateUpdate;
+
 // One thread at a time.  Copies are independent.
 class ClusterState {
 public:
@@ -80,8 +82,10 @@ public:
 
     // Applies the command at `index`, which must be above applied_index().
     CommandResult apply(Index index, const Command& command);
-    // As it comes from the log.
-    CommandResult apply(Index index, Bytes encoded);
+    // As it comes from the log.  `decoded` receives the command unless it is stale or malformed.
+    CommandResult apply(Index index, Bytes encoded, CommandBody* decoded = nullptr);
+    // Changes a partial state (partial_state.h).
+    void apply_update(StateUpdate update);
 
     // Frees up to `max_offsets` committed offsets of deleted partitions.  The state stays the same.
     void reclaim_deleted_offsets(std::size_t max_offsets) {

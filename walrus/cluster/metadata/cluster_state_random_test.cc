@@ -6,6 +6,7 @@
 
 #include "walrus/base/random.h"
 #include "walrus/cluster/metadata/command_codec.h"
+#include "walrus/cluster/metadata/partial_state.h"
 #include "walrus/cluster/metadata/snapshot_codec.h"
 #include "walrus/cluster/metadata/test_cluster_state.h"
 #include "walrus/testing/seed.h"
@@ -261,6 +262,34 @@ TEST(ClusterStateRandom, ASnapshotInSlicesEqualsTheAtomicOneWhileCommandsAreAppl
             }
             ASSERT_EQ(sliced, expected) << "index " << state.applied_index();
         }
+    }
+}
+
+TEST(ClusterStateRandom, APartialStateFollowsThePartitionsThroughUpdates) {
+    SeededRandom random(testing::test_seed());
+    for (int round = 0; round < 30; ++round) {
+        ClusterState state;
+        ClusterState partial;
+        CommandSource source(random, state);
+        for (Index index = 1; index <= 600; ++index) {
+            // From cluster version 3 on, the empty segments of the first half are removed.
+            const Command command = index == 300
+                                        ? Command{{},
+                                                  set_version_state({.current = kClusterVersion3,
+                                                                     .target = kClusterVersion3})}
+                                        : source.draw();
+            const CommandResult result = state.apply(index, command);
+            StateUpdate update = empty_update(state);
+            update.partitions = changed_partitions(state, command.body, result);
+            update.notes = changed_notes(state, command.body);
+            partial.apply_update(std::move(update));
+            ASSERT_EQ(partial.data().topic_ids, state.data().topic_ids) << "index " << index;
+            for (auto [id, expected] : state.data().topics) {
+                expected.cursors.clear();
+                ASSERT_EQ(*partial.topic(id), expected) << "index " << index;
+            }
+        }
+        EXPECT_EQ(partial.cluster_version(), kClusterVersion3);
     }
 }
 
