@@ -308,7 +308,11 @@ Result<harness::CopyComparison> ServerGroup::compare_copies() {
             continue;
         }
         const ServerSpec& spec = servers_[i].spec;
-        command.push_back(fmt::format("{}/node_{}/cluster/replicas", spec.data, spec.id));
+        const fs::path member = fmt::format("{}/node_{}/cluster", spec.data, spec.id);
+        command.push_back(member / "replicas");
+        for (const fs::directory_entry& entry : fs::directory_iterator(member, error))
+            if (entry.path().filename().string().starts_with("shard-"))
+                command.push_back(entry.path() / "replicas");
     }
     WALRUS_RETURN_IF_ERROR(stop(kCompareMs));
     const std::string directory = fs::path(servers_[0].spec.directory).parent_path();

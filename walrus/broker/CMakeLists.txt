@@ -44,6 +44,7 @@ walrus_room(broker
           topics/start_offsets.cc transactions/transaction_requests.cc
           groups/consumer_group_host.cc groups/group_world.cc groups/offset_expiry.cc
           groups/offset_writer.cc groups/topic_lists.cc
+          shards/remote_partition.cc shards/shard_broker.cc shards/shard_client.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
           walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt
@@ -60,8 +61,15 @@ walrus_room(broker
           text/shared_cursor_test.cc partition/replica_status_test.cc
           groups/large_groups_test.cc groups/offset_expiry_test.cc
           groups/migration/protocol_change_test.cc transactions/epoch_bump_test.cc
-          topics/topics_test.cc
+          topics/topics_test.cc shards/shards_test.cc
   TEST_DEPS walrus::testing
   FUZZERS call_fuzz.cc compaction/compaction_fuzz.cc transactions/transaction_fuzz.cc
           upgrade/offset_record_fuzz.cc
 )
+
+# The same tests, with the partitions in other shards than the main one.
+if(WALRUS_BUILD_TESTS)
+  add_test(NAME broker.sharded COMMAND walrus_broker_test --gtest_brief=1)
+  set_tests_properties(broker.sharded PROPERTIES LABELS unit TIMEOUT 1200
+                       ENVIRONMENT WALRUS_SHARDS=3)
+endif()

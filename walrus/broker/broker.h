@@ -48,6 +48,11 @@ public:
     // info().client_epoch, without the cost of the rest.
     virtual std::int32_t client_epoch() const = 0;
     virtual bool is_led_here() const = 0;
+    // Returns true if appends and reads are messages to another shard.
+    virtual bool is_in_other_shard() const = 0;
+    // Estimates the size of the records from `from` on.  Returns 0 unless reading them takes a
+    // message to another shard, in which case a caller should start many reads together.
+    virtual std::uint64_t remote_bytes(Offset from) const = 0;
 
     // Validates one complete batch and appends it after the batches of earlier calls.  `keep` can
     // extend the lifetime of the bytes; otherwise they are copied before this returns.  The append
@@ -102,8 +107,8 @@ public:
     // The last stable offset, as fresh as that.
     virtual void stable_offset(OffsetCallback done) = 0;
 
-    // kNotLeader.
-    virtual Result<std::vector<ProducerInfo>> producers() const = 0;
+    // Fails with kNotLeader.
+    virtual void list_producers(ProducersCallback done) = 0;
     virtual Assignment assignment() const = 0;
 };
 

@@ -7,6 +7,7 @@
 
 #include "walrus/broker/groups/offsets_feed.h"
 #include "walrus/broker/notes.h"
+#include "walrus/broker/shards/shard_client.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/cluster/metadata/racks.h"
 #include "walrus/records/batch_check.h"
@@ -89,7 +90,11 @@ ClusterBroker::~ClusterBroker() {
 }
 
 void ClusterBroker::start(member::ClusterMember& member) {
-    core_.member = &member;
+    core_.member = core_.cluster_member = &member;
+    for (std::uint32_t number = 1; number <= member.shard_count(); ++number) {
+        shards_.push_back(std::make_unique<ShardClient>(core_, member.shard_link(number)));
+        core_.shards.push_back(shards_.back().get());
+    }
     spread_ = core_.self();  // Not all nodes begin with the same.
     member.set_call_handler(
         [this](cluster::NodeId, std::string_view request, std::function<void(std::string)> answer) {
@@ -103,9 +108,10 @@ void ClusterBroker::start(member::ClusterMember& member) {
 
 void ClusterBroker::close() {
     if (core_.member == nullptr) return;
-    core_.member->set_call_handler(
+    core_.cluster_member->set_call_handler(
         [](cluster::NodeId, std::string_view, const std::function<void(std::string)>&) {});
-    core_.member = nullptr;
+    core_.member = core_.cluster_member = nullptr;
+    core_.shards.clear();
     compactor_.close();
     transactions_.reset();
     core_.reads.close();
@@ -113,6 +119,7 @@ void ClusterBroker::close() {
     records_.close();
     offsets_.close();
     trims_.close();
+    for (const auto& shard : shards_) shard->close();
     for (const auto& [id, partition] : partitions_) partition->close();
     for (const auto& partition : retired_) partition->close();
 }
@@ -132,8 +139,11 @@ void ClusterBroker::topic_changed(cluster::TopicId id) {
 void ClusterBroker::add_partition(const cluster::Topic& topic) {
     const auto place = parse_cluster_topic(topic.name);
     if (!place) return;  // Made by something else than a broker.
-    auto partition = std::make_shared<ClusterPartition>(
-        core_, PartitionPlace{topic.id, std::string(place->topic), place->partition});
+    const PartitionPlace where{topic.id, std::string(place->topic), place->partition};
+    ShardClient* const shard = core_.other_shard_of(topic.id);
+    std::shared_ptr<ClusterPartition> partition =
+        shard != nullptr ? shard->add_partition(where)
+                         : std::make_shared<ClusterPartition>(core_, where);
     topics_[std::string(place->topic)].put(static_cast<std::size_t>(place->partition),
                                            partition.get());
     if (place->topic == kOffsetsTopic && place->partition == 0)
@@ -146,6 +156,7 @@ void ClusterBroker::remove_partition(cluster::TopicId id) {
     auto removed = partitions_.extract(id);
     ClusterPartition* const partition = removed.mapped().get();
     retired_.push_back(std::move(removed.mapped()));
+    for (const auto& shard : shards_) shard->remove_partition(id);
     if (const auto topic = topics_.find(partition->place().name); topic != topics_.end()) {
         topic->second.put(static_cast<std::size_t>(partition->place().index), nullptr);
         if (topic->second.by_index.empty()) topics_.erase(topic);
@@ -216,7 +227,7 @@ ClusterDescription ClusterBroker::cluster() const {
     cluster.self = static_cast<BrokerId>(core_.self());
     const cluster::NodeId controller = core_.member->controller();
     cluster.controller = controller == cluster::kNobody ? -1 : static_cast<BrokerId>(controller);
-    const member::ClusterMember::MetadataFacts facts = core_.member->metadata_facts();
+    const member::ClusterMember::MetadataFacts facts = core_.cluster_member->metadata_facts();
     MetadataLogInfo log{.term = facts.term,
                         .commit_index = facts.commit_index,
                         .applied_index = facts.applied_index,
@@ -270,7 +281,8 @@ Partition* ClusterBroker::find(std::string_view name, std::int32_t partition) co
 
 BrokerCounters ClusterBroker::counters() const {
     BrokerCounters counters = core_.counters;
-    if (core_.member != nullptr) counters.cold_fetches = core_.member->cold_reads();
+    for (const auto& shard : shards_) shard->add_counters(counters);
+    if (core_.member != nullptr) counters.cold_fetches = core_.cluster_member->cold_reads();
     for (const auto& [name, partitions] : topics_) {
         if (partitions.count == 0) continue;
         ++counters.topics;
@@ -282,7 +294,7 @@ BrokerCounters ClusterBroker::counters() const {
 // A joiner hears of the note a moment after its start.
 std::string ClusterBroker::cluster_id() const {
     const std::string& kept = core_.state().note(kClusterIdNote).text;
-    return kept.empty() ? hex(core_.member->identity().cluster) : kept;
+    return kept.empty() ? hex(core_.cluster_member->identity().cluster) : kept;
 }
 
 TopicUuids ClusterBroker::uuids() const {

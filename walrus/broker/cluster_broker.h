@@ -131,10 +131,11 @@ private:
     void adopt_partition(const std::shared_ptr<Change>& change, cluster::TopicId id);
 
     Core core_;
+    std::vector<std::unique_ptr<ShardClient>> shards_;
     Proposer proposer_;
     TransactionCoordinator transactions_{core_};
     ClusterOffsets offsets_;
-    ImplicitAdds implicit_adds_{core_, transactions_};
+    ImplicitAdds implicit_adds_{core_, &transactions_};
     TrimQueue trims_;
     Compactor compactor_{core_};
     ClusterNotebook notebook_{core_, proposer_};

@@ -215,6 +215,7 @@ TEST_F(ClusterBrokerTest, ADamagedBatchIsRefused) {
         as_bytes(batch), Acks::kAll,
         {[](void* where, const AppendResult& given) { *static_cast<AppendResult*>(where) = given; },
          &result});
+    world_.loop().run();
     EXPECT_EQ(result.status.error().code, Errc::kCorruption);
 }
 

@@ -6,6 +6,7 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "walrus/base/clock.h"
 #include "walrus/broker/broker.h"
@@ -22,6 +23,7 @@
 namespace walrus::broker {
 
 class ImplicitAdds;
+class ShardClient;
 class TrimQueue;
 
 inline constexpr std::uint64_t kClientsAskMs = 330'000;
@@ -34,8 +36,11 @@ struct Core {
     const ClusterBrokerOptions options;
     net::Loop& loop;
     const ClusterConfigs configs;
-    member::ClusterMember* member = nullptr;  // Null: not started yet, or closed.
-    TrimQueue* trims = nullptr;               // Of this broker.
+    member::PartitionHost* member = nullptr;  // Null: not started yet, or closed.
+    // These two are set only on the main loop.  The first is then the same object as `member`.
+    member::ClusterMember* cluster_member = nullptr;
+    std::vector<ShardClient*> shards = {};  // From shard 1 on.
+    TrimQueue* trims = nullptr;             // Of this broker.
     ImplicitAdds* implicit_adds = nullptr;
     // Appends that partitions hold back or pass on to their leaders, and PUTs.
     WaitingRoom room{options.max_waiting_bytes};
@@ -86,6 +91,11 @@ struct Core {
         if (member == nullptr) return nullptr;
         if (partition == 0) return state().find_topic(name);
         return state().find_topic(cluster_topic_name(name, partition));
+    }
+    // Returns null unless this is the main loop and another shard owns the partition.
+    ShardClient* other_shard_of(cluster::TopicId id) const {
+        const std::uint32_t number = shards.empty() ? 0 : cluster_member->shard_of(id);
+        return number == 0 ? nullptr : shards[number - 1];
     }
     cluster::NodeId self() const { return member->self().node; }
     std::uint64_t max_batch_bytes(const cluster::Topic* found) const {

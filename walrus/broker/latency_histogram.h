@@ -22,6 +22,11 @@ public:
         ++count_;
         sum_ns_ += latency_ns;
     }
+    void add(const LatencyHistogram& other) {
+        for (std::size_t i = 0; i < kBuckets; ++i) counts_[i] += other.counts_[i];
+        count_ += other.count_;
+        sum_ns_ += other.sum_ns_;
+    }
 
     // The upper bound of bucket `i`, inclusive; the last has none.
     static constexpr std::uint64_t bound_us(std::size_t i) { return std::uint64_t{1} << i; }

@@ -40,6 +40,11 @@ struct AppendOptions {
     bool adds_partition = false;
     // The result of records::check_batch() for these bytes, if the caller already has it.
     const records::CheckedBatch* checked = nullptr;
+    // Identifies the connection.  After a retriable error, another shard also rejects the batches
+    // that this connection sent for the partition before the error reached the main loop.
+    const void* source = nullptr;
+    // If it is set, it keeps the whole request alive, so another shard can copy the batch itself.
+    const std::shared_ptr<const void>* request = nullptr;
 };
 
 // Key and value as Kafka names them ("flush.messages", "retention.ms"); validated by the broker.
@@ -97,6 +102,7 @@ struct PartitionInfo {
     std::vector<SegmentInfo> segments = {};         // Of a cluster, and of describe() alone.
     std::optional<Offset> last_stable_offset = {};  // The leader knows it.
     Offset compacted_end = {};
+    std::uint32_t directory = 0;  // The index of the data directory of this broker's replicas.
 };
 
 struct TopicDescription {
@@ -197,6 +203,8 @@ struct ProducerInfo {
     std::optional<Offset> transaction_from = {};  // Of one that is open.
     Offset last_batch_offset = {};  // Base offset of the last batch that the producer appended.
 };
+
+using ProducersCallback = std::function<void(Result<std::vector<ProducerInfo>>)>;
 
 // Where an operator wants a partition, and what is missing for that.
 struct Assignment {

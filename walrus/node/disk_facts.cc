@@ -5,6 +5,7 @@
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
@@ -87,6 +88,14 @@ std::string why_volatile(const std::string& path) {
     const auto upper = mount_option(options, "upperdir");
     const std::string memory = upper ? memory_file_system(*upper) : "";
     return memory.empty() ? "" : "an overlay on " + memory;
+}
+
+std::string fullest_of(const std::vector<std::string>& paths) {
+    return *std::ranges::min_element(paths, {}, [](const std::string& path) {
+        const DiskSpace space = disk_space(path);
+        if (space.size_bytes == 0) return 1.0;
+        return static_cast<double>(space.free_bytes) / static_cast<double>(space.size_bytes);
+    });
 }
 
 }  // namespace walrus::node

@@ -28,6 +28,8 @@ public:
 
     // `writing` is kNoSpace while records are refused for want of it.
     void look(const Status& writing, DiskSpace space);
+    // Of several data directories, the watch follows the fullest.
+    void set_directory(std::string directory) { directory_ = std::move(directory); }
 
     DiskState state() const { return state_; }
     const DiskSpace& space() const { return space_; }
@@ -39,7 +41,7 @@ private:
     bool is_low() const;
     std::string room() const;
 
-    const std::string directory_;
+    std::string directory_;
     const std::uint64_t reserve_bytes_;
     DiskState state_ = DiskState::kRoom;
     DiskSpace space_;

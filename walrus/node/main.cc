@@ -311,11 +311,12 @@ void log_start(const Config& config, rlim_t open_files) {
     log(LogLevel::kInfo,
         fmt::format("limits: {} connections per listener, {} open files, {} bytes per request",
                     config.max_connections, open_files, config.max_request_bytes));
-    if (const std::string why = why_volatile(config.node_dir()); !why.empty())
-        log(LogLevel::kWarn,
-            fmt::format("data directory {} is on {}; no record survives a power failure, "
-                        "regardless of the durability class, so choose another data_dir",
-                        config.node_dir(), why));
+    for (const std::string& directory : config.node_dirs())
+        if (const std::string why = why_volatile(directory); !why.empty())
+            log(LogLevel::kWarn,
+                fmt::format("data directory {} is on {}; no record survives a power failure, "
+                            "regardless of the durability class, so choose another data_dir",
+                            directory, why));
     if (const std::string why = why_few_files(config.max_connections); !why.empty())
         log(LogLevel::kWarn, why);
 }

@@ -83,6 +83,7 @@ kafka::KafkaOptions kafka_options(const Config& config, const std::string& addre
     options.groups.offsets_retention_ms = std::uint64_t{config.offsets_retention_minutes} * 60'000;
     options.groups.offsets_retention_check_interval_ms = offsets_check_interval_ms(config);
     options.max_offset_metadata_bytes = config.offset_metadata_max_bytes;
+    options.data_directories = config.node_dirs();
     options.broker_configs = {
         {.name = "advertised.listeners", .value = protocol + "://" + address},
         {.name = "auto.create.topics.enable",
@@ -91,7 +92,7 @@ kafka::KafkaOptions kafka_options(const Config& config, const std::string& addre
          .value = std::to_string(config.group_max_session_timeout_ms)},
         {.name = "group.min.session.timeout.ms",
          .value = std::to_string(config.group_min_session_timeout_ms)},
-        {.name = "log.dirs", .value = config.node_dir()},
+        {.name = "log.dirs", .value = fmt::format("{}", fmt::join(config.node_dirs(), ","))},
         {.name = "num.partitions", .value = std::to_string(config.default_partitions)},
         {.name = "producer.id.expiration.ms",
          .value = std::to_string(config.producer_id_expiration_ms)},
@@ -409,6 +410,11 @@ StorageParts NodeServer::storage_parts() {
     StorageParts parts{.config = config_, .loop = loop_, .disk = *disk_, .random = random_};
     parts.memory = memory_.fixed();
     parts.read_cache = memory_.read_cache();
+    if (io_loops_ != nullptr) parts.other_loops = io_loops_->loops();
+    if (!config_.hold_cluster_version)  // Earlier releases cannot open a directory with shards.
+        parts.shards_if_new =
+            default_shards(config_.loops, static_cast<std::uint32_t>(config_.node_dirs().size()),
+                           memory_.size().bytes);
     if (ports_.client.port != 0) {
         // What listens on every address of this machine is found where the other nodes find it.
         const bool is_any = ports_.client.host == "0.0.0.0" || ports_.client.host == "::";
@@ -473,7 +479,9 @@ void NodeServer::finish_startup() {
 }
 
 const DiskWatch& NodeServer::look_at_disk() {
-    disk_watch_.look(storage_->space(), disk_space(config_.node_dir()));
+    const std::string directory = fullest_of(config_.node_dirs());
+    disk_watch_.set_directory(directory);
+    disk_watch_.look(storage_->space(), disk_space(directory));
     return disk_watch_;
 }
 
@@ -483,7 +491,7 @@ void NodeServer::watch() {
     for (const std::string& message : limit_warnings_.update(limit_usage(admin_source_)))
         log(LogLevel::kWarn, message);
     look_at_disk();
-    memory_.tick(storage_->admin().logs().size() - 1);  // Without the Raft log.
+    memory_.tick(storage_->wal_count());
     if (!admin_source_.is_draining) ready_watch_.look(storage_->not_ready());
     tell_trouble();
     watch_timer_ = loop_.after_ms(kWatchMs, [this] { watch(); });

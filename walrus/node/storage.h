@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "walrus/base/random.h"
 #include "walrus/base/result.h"
@@ -24,6 +25,8 @@ struct StorageParts {
     Random& random;
     FixedMemory memory = {};
     wal::ReadCache* read_cache = nullptr;
+    std::vector<net::Loop*> other_loops = {};
+    std::uint32_t shards_if_new = 0;  // The default of the setting shards for a new broker.
     // Where clients find this node, "host:port"; "": nowhere.
     std::string text_address = {};
     std::string kafka_address = {};

@@ -41,4 +41,12 @@ std::uint32_t default_loops(std::uint32_t cores) {
     return std::clamp(cores / 2, 1U, kMaxDefaultLoops);
 }
 
+std::uint32_t default_shards(std::uint32_t loops, std::uint32_t directories,
+                             std::uint64_t budget_bytes) {
+    constexpr std::uint64_t kBudgetPerShardBytes = 512 << 20;
+    const auto count = static_cast<std::uint32_t>(
+        std::min<std::uint64_t>((loops + 1) / 2, budget_bytes / kBudgetPerShardBytes));
+    return count < 2 ? 0 : count / directories * directories;
+}
+
 }  // namespace walrus::node

@@ -16,4 +16,10 @@ std::uint32_t usable_cores();
 // Leaves half of the cores to the WAL's threads, disk reads and the kernel.
 std::uint32_t default_loops(std::uint32_t cores);
 
+// Returns the number of shards for a new broker whose operator has set `loops`, or 0 for none.
+// Every shard flushes separately, so only half of the loops get one.
+// Each directory gets the same number.  Their WALs take at most a quarter of the memory budget.
+std::uint32_t default_shards(std::uint32_t loops, std::uint32_t directories,
+                             std::uint64_t budget_bytes);
+
 }  // namespace walrus::node

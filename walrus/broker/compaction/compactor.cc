@@ -7,6 +7,7 @@
 
 #include "walrus/base/log.h"
 #include "walrus/broker/topics/topic_config_table.h"
+#include "walrus/cluster/metadata/partial_state.h"
 
 namespace walrus::broker {
 namespace {
@@ -21,6 +22,14 @@ CompactionRules compaction_rules(const ClusterConfigs& configs,
             .min_lag_ms = number(kMinCompactionLagConfig),
             .max_lag_ms = number(kMaxCompactionLagConfig),
             .tombstone_ms = number("delete.retention.ms")};
+}
+
+// Only the shard of the compacted partition knows whether its output is in use or being written.
+// The main shard knows all partitions, so it deletes the output of those that no longer exist.
+bool is_responsible_for(const Core& core, const cluster::Topic& output) {
+    if (!core.leads(output)) return false;
+    const cluster::Topic* const source = cluster::compacted_partition(core.state(), output);
+    return source != nullptr ? core.member->owns(source->id) : core.cluster_member != nullptr;
 }
 
 }  // namespace
@@ -116,7 +125,7 @@ void Compactor::delete_unused() {
     const auto& ids = core_.state().data().topic_ids;
     for (auto at = ids.lower_bound(cluster::kCompanionPrefix);
          at != ids.end() && at->first.starts_with(cluster::kCompanionPrefix); ++at)
-        if (core_.leads(topics.at(at->second))) unused.insert(at->second);
+        if (is_responsible_for(core_, topics.at(at->second))) unused.insert(at->second);
     if (unused.empty()) return;
     for (const auto& [id, topic] : topics) unused.erase(topic.compacted.companion);
     for (const cluster::TopicId id : unused)

@@ -77,11 +77,11 @@ void ClusterBroker::elect_preferred(const TopicPartition& place, StatusCallback 
         return done(
             Error{Errc::kAlreadyExists,
                   "no election is needed: the preferred replica already leads the partition"});
-    core_.member->operate({member::OperationKind::kTransferTopic, assigned.front(), topic->name},
-                          core_.options.patience_ms,
-                          [done = std::move(done)](const Result<std::string>& said) {
-                              done(said ? Status() : said.error());
-                          });
+    core_.cluster_member->operate(
+        {member::OperationKind::kTransferTopic, assigned.front(), topic->name},
+        core_.options.patience_ms, [done = std::move(done)](const Result<std::string>& said) {
+            done(said ? Status() : said.error());
+        });
 }
 
 }  // namespace walrus::broker

@@ -159,8 +159,9 @@ void KeptGroups::send(const std::string& group) {
         if (writes_entry) found->second.version = result->index;
         send(group);
     };
-    core_.member->propose_in_term(core_.member->controller_term(),
-                                  cluster::SetNotes{std::move(notes)}, std::move(on_result));
+    core_.cluster_member->propose_in_term(core_.cluster_member->controller_term(),
+                                          cluster::SetNotes{std::move(notes)},
+                                          std::move(on_result));
 }
 
 bool KeptGroups::delete_other_chunks(const std::string& group, ChunkRange kept,

@@ -65,8 +65,8 @@ void OffsetWriter::flush() {
         queued_.pop_front();
     }
     is_in_flight_ = true;
-    core_.member->propose_in_term(
-        core_.member->controller_term(), std::move(command),
+    core_.cluster_member->propose_in_term(
+        core_.cluster_member->controller_term(), std::move(command),
         [this, completions = std::move(completions)](const Result<cluster::CommandResult>& result) {
             on_result(completions, result);
         });

@@ -88,7 +88,7 @@ void ClusterOffsets::commit(std::string_view group, std::vector<OffsetCommit> of
             loaded ? commit(group, offsets, done) : done(loaded);
         });
     const auto job = std::make_shared<Job>(Job{std::string(group), std::move(done)});
-    if (!is_shared(group)) job->term = core_.member->controller_term();
+    if (!is_shared(group)) job->term = core_.cluster_member->controller_term();
     std::set<PendingOffsets::Key> superseded;
     std::vector<cluster::CursorCommit> superseding;
     cluster::GroupOffsetChanges changes{.group = job->group};
@@ -162,7 +162,7 @@ void ClusterOffsets::take_over(Part part, const cluster::Cursor* found) {
                                    .note = note_of(part.committed)};
     taking_[{part.topic, part.job->group}] = {};
     const std::uint64_t term = part.job->term;
-    core_.member->propose_in_term(
+    core_.cluster_member->propose_in_term(
         term, std::move(command),
         [this, part = std::move(part)](const Result<cluster::CommandResult>& result) mutable {
             on_taken_over(std::move(part), result);
@@ -225,7 +225,7 @@ void ClusterOffsets::flush() {
     if (parts.empty()) return;
     flushing_ = true;
     const std::uint64_t term = parts.front().job->term;
-    core_.member->propose_in_term(
+    core_.cluster_member->propose_in_term(
         term, std::move(command),
         [this, parts = std::move(parts)](const Result<cluster::CommandResult>& result) mutable {
             flushing_ = false;

@@ -12,6 +12,7 @@ namespace {
 class OnlyCopyTest : public ::testing::TestWithParam<const char*> {
 protected:
     void SetUp() override {
+        world_.shards = {};  // Only the main shard can respond within the call.
         world_.make(1);
         ASSERT_TRUE(
             world_.create(1, {.name = "t", .configs = {{"walrus.durability", GetParam()}}}));

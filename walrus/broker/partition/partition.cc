@@ -45,7 +45,7 @@ Offset stale_end(const ClusterPartition* partition, Offset end, std::uint64_t no
         Offset end;
         std::uint64_t at_ns = 0;
     };
-    static std::map<const ClusterPartition*, Look> looks;
+    thread_local std::map<const ClusterPartition*, Look> looks;
     Look& look = looks[partition];
     if (look.at_ns == 0 || now_ns - look.at_ns >= kLookNs) look = {end, now_ns};
     return look.end;
@@ -69,8 +69,21 @@ Status ClusterPartition::usable(const cluster::Topic* found) const {
 Offset ClusterPartition::high_watermark(const cluster::Topic& topic) const {
     const cluster::Segment& last = topic.last();
     const Offset sealed = last.state == cluster::SegmentState::kSealed ? last.end() : last.base;
+    if (reported_) return std::max(sealed, reported_->high_watermark);
     const Offset end = std::max(sealed, core_.member->readable_end(topic.id));
     return defect_on(Defect::kStaleRead) ? stale_end(this, end, core_.now_ns()) : end;
+}
+
+ReadableOffsets ClusterPartition::readable_offsets() const {
+    const cluster::Topic* const found = topic();
+    if (found == nullptr) return {};
+    ReadableOffsets offsets{high_watermark(*found)};
+    if (reported_)
+        offsets.stable = led_ ? reported_->stable : std::nullopt;
+    else if (const auto* known = ledger())
+        offsets.stable = known->stable_end(offsets.high_watermark);
+    if (offsets.stable) offsets.stable = std::max(found->log_start_offset(), *offsets.stable);
+    return offsets;
 }
 
 PartitionInfo ClusterPartition::info() const {
@@ -86,10 +99,9 @@ PartitionInfo ClusterPartition::info() const {
     describe_replicas(core_, *found, *segments_, info);
     info.log_start_offset = found->log_start_offset();
     info.compacted_end = found->compacted.end;
-    info.high_watermark = info.log_end_offset = high_watermark(*found);
-    if (const auto* known = ledger())
-        info.last_stable_offset =
-            std::max(info.log_start_offset, known->stable_end(info.high_watermark));
+    const ReadableOffsets offsets = readable_offsets();
+    info.high_watermark = info.log_end_offset = offsets.high_watermark;
+    info.last_stable_offset = offsets.stable;
     info.size_bytes = segments_->size_bytes;
     if (const cluster::Topic* companion = core_.topic(found->compacted.companion))
         for (const auto& [number, segment] : companion->segments) info.size_bytes += segment.bytes;

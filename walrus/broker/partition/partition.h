@@ -30,14 +30,24 @@ struct PartitionPlace {
     std::int32_t index = 0;
 };
 
+// How far a partition can be read.
+struct ReadableOffsets {
+    Offset high_watermark = {};
+    std::optional<Offset> stable = {};  // Only a leader that has loaded its producers knows it.
+
+    bool operator==(const ReadableOffsets&) const = default;
+};
+
 // On the loop.  `core` outlives it.
-class ClusterPartition final : public Partition {
+class ClusterPartition : public Partition {
 public:
     ClusterPartition(Core& core, PartitionPlace place);
 
     PartitionInfo info() const override;
     std::int32_t client_epoch() const override;
     bool is_led_here() const override { return led_; }
+    bool is_in_other_shard() const override { return false; }
+    std::uint64_t remote_bytes(Offset /*from*/) const override { return 0; }
     void append_kept(Bytes batch, const KeepBytes& keep, AppendOptions options,
                      AppendCallback done) override {
         appender_.append_kept(batch, keep, options, done);
@@ -73,11 +83,10 @@ public:
         reader_.fetch_committed(std::move(reader), from, max_bytes, std::move(done));
     }
     void stable_offset(OffsetCallback done) override { reader_.stable_offset(std::move(done)); }
-    Result<std::vector<ProducerInfo>> producers() const override {
-        return transactions_.producers();
-    }
+    void list_producers(ProducersCallback done) override { done(transactions_.producers()); }
     // Appends the marker that the metadata asks for, once this node has it up to `decided`.
-    void end_transaction(cluster::ProducerId producer, cluster::Index decided, AppendDone done) {
+    virtual void end_transaction(cluster::ProducerId producer, cluster::Index decided,
+                                 AppendDone done) {
         transactions_.end_transaction(producer, decided, std::move(done));
     }
 
@@ -86,9 +95,13 @@ public:
     // info() with the segments.
     PartitionInfo describe() const;
     // Appends a batch that was checked, by whoever sent it.
-    void append_checked(cluster::Batch batch, AppendDone done) {
+    virtual void append_checked(cluster::Batch batch, AppendDone done) {
         appender_.append_checked(std::move(batch), std::move(done));
     }
+
+    ReadableOffsets readable_offsets() const;
+    // Keeps the next batches in the tail cache, because a consumer on another loop waits for them.
+    void expect_reader() { reader_.expect_reader(); }
 
     const PartitionPlace& place() const { return place_; }
     // Its segments, leader or configuration, or its existence.
@@ -106,13 +119,19 @@ public:
         return std::static_pointer_cast<ClusterPartition>(shared_from_this());
     }
 
+protected:
+    // Returns null if the partition was deleted or the broker is closed.
+    const cluster::Topic* topic() const { return core_.topic(place_.topic); }
+    PartitionWatches& watches() { return watches_; }
+    // From the first call on, these offsets replace those of this loop's replicas.
+    void set_reported_offsets(const ReadableOffsets& offsets) { reported_ = offsets; }
+
 private:
     friend class PartitionAppender;
     friend class PartitionReader;
     friend class PartitionTransactions;
     friend class PartitionWatches;
 
-    const cluster::Topic* topic() const { return core_.topic(place_.topic); }
     // kClosed, kNotFound, kNotLeader; `found` is topic().
     Status usable(const cluster::Topic* found) const;
     Status usable() const { return usable(topic()); }
@@ -122,12 +141,12 @@ private:
     const records::TransactionLedger* ledger() const;
     PartitionReader& reader() { return reader_; }
     PartitionTransactions& transactions() { return transactions_; }
-    PartitionWatches& watches() { return watches_; }
 
     Core& core_;
     const PartitionPlace place_;
     mutable std::optional<SegmentSummary> segments_;  // Kept until the metadata changes.
-    bool led_ = false;                                // When last looked at.
+    std::optional<ReadableOffsets> reported_;
+    bool led_ = false;  // When last looked at.
     PartitionAppender appender_{core_, *this};
     PartitionReader reader_{core_, *this};
     PartitionTransactions transactions_{core_, *this};

@@ -76,7 +76,7 @@ std::vector<cluster::NodeId> replica_list(const Core& core, const cluster::Topic
 }
 
 bool has_raft_quorum(const Core& core) {
-    const std::vector<cluster::NodeId> voters = core.member->metadata_facts().voters;
+    const std::vector<cluster::NodeId> voters = core.member->voters();
     const auto reachable = std::ranges::count_if(
         voters, [&](cluster::NodeId id) { return !core.member->is_unreachable(id); });
     return 2 * reachable > std::ssize(voters);

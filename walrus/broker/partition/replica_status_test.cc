@@ -55,7 +55,7 @@ TEST_F(ReplicaStatusTest, ABrokerThatKeptItsPlaceJoinsTheIsrOnlyWithTheRecordsTh
     EXPECT_THAT(info().offline, UnorderedElementsAre(dead));
     world_.start(dead);
     ASSERT_TRUE(world_.run_until([&] { return info().in_sync.size() == 3; }));
-    EXPECT_EQ(world_.member(dead).readable_end(partition().id), Offset{4});
+    EXPECT_EQ(world_.host(dead, partition().id).readable_end(partition().id), Offset{4});
 }
 
 TEST_F(ReplicaStatusTest, ALeaderThatIsCutOffRejectsWritesAndStoresNothing) {
@@ -66,7 +66,7 @@ TEST_F(ReplicaStatusTest, ALeaderThatIsCutOffRejectsWritesAndStoresNothing) {
     const AppendResult result = world_.produce(leader, "t", {"rejected"});
     ASSERT_FALSE(result.status);
     EXPECT_EQ(result.status.error().code, Errc::kResourceExhausted);
-    EXPECT_EQ(world_.member(leader).readable_end(1), Offset{1});
+    EXPECT_EQ(world_.host(leader, 1).readable_end(1), Offset{1});
 }
 
 TEST_F(ReplicaStatusTest, ARaisedMinimumStartsASegmentWithALargerQuorum) {

@@ -62,9 +62,9 @@ public:
     }
     void end_offset(OffsetCallback done) override { done(end_); }
     void stable_offset(OffsetCallback done) override { done(end_); }
-    Result<std::vector<ProducerInfo>> producers() const override {
-        return std::vector<ProducerInfo>();
-    }
+    void list_producers(ProducersCallback done) override { done(std::vector<ProducerInfo>()); }
+    bool is_in_other_shard() const override { return false; }
+    std::uint64_t remote_bytes(Offset /*from*/) const override { return 0; }
     Assignment assignment() const override { return {}; }
 
     WatchId watch(Offset offset, std::function<void()> readable) override {

@@ -6,12 +6,22 @@
 #include "walrus/base/assert.h"
 #include "walrus/broker/partition/batch_cursor.h"
 #include "walrus/records/record_reader.h"
+#include "walrus/testing/seed.h"
 
 namespace walrus::broker {
 
 World::~World() {
     for (const cluster::NodeId id : running()) kill(id);
     loop_.run();
+}
+
+member::ShardOptions World::default_shards() {
+    return {.count = static_cast<std::uint32_t>(testing::test_number("WALRUS_SHARDS", 0))};
+}
+
+member::PartitionHost& World::host(cluster::NodeId id, cluster::TopicId partition) {
+    const std::uint32_t number = member(id).shard_of(partition);
+    return number == 0 ? member(id) : member(id).shard_link(number).host;
 }
 
 void World::make(std::size_t count) {
@@ -57,6 +67,7 @@ void World::enter(cluster::NodeId id) {
 void World::start(cluster::NodeId id) {
     Node& node = nodes_.at(id);
     node.transport = network_.attach(id, node.options.peer_address);
+    node.options.shards = shards;
     node.broker = *ClusterBroker::open(broker_options, loop_);
     auto opened =
         member::ClusterMember::open(node.options, loop_, *node.transport, node.broker->watcher());
@@ -218,6 +229,11 @@ Status World::commit(cluster::NodeId at, const std::string& group, const std::st
         offsets[0].committed.offset = Offset{offset};
         (*this)[at].offsets().commit(group, std::move(offsets), done);
     });
+}
+
+Result<std::vector<ProducerInfo>> World::producers(Partition& partition) {
+    return wait_for<Result<std::vector<ProducerInfo>>>(
+        [&](auto done) { partition.list_producers(done); });
 }
 
 Result<Offset> World::end_offset(cluster::NodeId at, const std::string& topic) {

@@ -34,6 +34,8 @@ public:
     // These two must be set before make().
     ClusterBrokerOptions broker_options = {};
     bool holds_cluster_version = false;
+    // It applies from the next start().  The environment variable WALRUS_SHARDS sets the default.
+    member::ShardOptions shards = default_shards();
 
     // Nodes 1 to `count`, all live and voting.
     void make(std::size_t count);
@@ -43,6 +45,8 @@ public:
 
     ClusterBroker& operator[](cluster::NodeId id) { return *nodes_.at(id).broker; }
     member::ClusterMember& member(cluster::NodeId id) { return *nodes_.at(id).member; }
+    // Returns the shard that owns the partition on this broker.
+    member::PartitionHost& host(cluster::NodeId id, cluster::TopicId partition);
     testing::SimEnv& disk(cluster::NodeId id) { return nodes_.at(id).disk; }
     testing::MemoryNetwork& network() { return network_; }
     testing::ManualLoop& loop() { return loop_; }
@@ -73,6 +77,7 @@ public:
     FetchedBatches fetch(cluster::NodeId at, const std::string& topic, Offset from);
     Status commit(cluster::NodeId at, const std::string& group, const std::string& topic,
                   std::uint64_t offset);
+    Result<std::vector<ProducerInfo>> producers(Partition& partition);
     Result<Offset> end_offset(cluster::NodeId at, const std::string& topic);
     Result<TimedOffset> offset_at(cluster::NodeId at, const std::string& topic, std::int64_t time);
 
@@ -85,6 +90,7 @@ public:
     std::vector<Consumed> consume(const std::string& topic);
 
 private:
+    static member::ShardOptions default_shards();
     Partition* partition(cluster::NodeId at, const std::string& topic, std::int32_t index = 0);
     void append(Partition& where, const std::vector<std::string>& values,
                 records::BatchProducer producer, std::function<void(const AppendResult&)> done);

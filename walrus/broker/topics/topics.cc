@@ -140,7 +140,7 @@ void ClusterBroker::make_partitions(const std::shared_ptr<Change>& change) {
 Result<cluster::NextSegment> ClusterBroker::place(const Change& change,
                                                   const cluster::TopicConfig& config) {
     constexpr std::uint64_t kTickMs = 50;
-    WALRUS_RETURN_IF_ERROR(core_.member->check_replica_capacity(config.durability));
+    WALRUS_RETURN_IF_ERROR(core_.cluster_member->check_replica_capacity(config.durability));
     const cluster::ClusterData& data = core_.state().data();
     auto next = loads_.count(
         cluster::place_segment(data, {.config = config,

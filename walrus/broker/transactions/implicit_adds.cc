@@ -65,7 +65,7 @@ void ImplicitAdds::serve(const AddPartitionsCall& call, Done done) {
             default: return done({.status = coordinator_unavailable()});
         }
     };
-    coordinator_.add_for_producer(call.producer, call.epoch, call.partitions, std::move(on_added));
+    coordinator_->add_for_producer(call.producer, call.epoch, call.partitions, std::move(on_added));
 }
 
 }  // namespace walrus::broker

@@ -15,14 +15,15 @@
 
 namespace walrus::broker {
 
-// Used on the event loop.  `core` and `coordinator` must outlive it.
+// Used on the event loop.  `core` must outlive it.
 class ImplicitAdds {
 public:
     // Receives kAppended once this broker's metadata includes the addition, or else the result for
     // the waiting batch.
     using Done = std::function<void(const AppendResult&)>;
 
-    ImplicitAdds(Core& core, TransactionCoordinator& coordinator)
+    // Only serve() needs the coordinator, which exists only on the main loop.
+    ImplicitAdds(Core& core, TransactionCoordinator* coordinator)
         : core_(core), coordinator_(coordinator) {}
 
     // Asks the coordinator to add the partition.  `done` is never called before this returns.  The
@@ -41,7 +42,7 @@ private:
     void send(const Producer& producer);
 
     Core& core_;
-    TransactionCoordinator& coordinator_;
+    TransactionCoordinator* const coordinator_;
     std::map<Producer, Unsent> unsent_;
 };
 

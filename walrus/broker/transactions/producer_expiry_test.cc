@@ -23,8 +23,8 @@ protected:
                   AppendOutcome::kAppended);
     }
     Ids producers() {
-        WALRUS_ASSERT(world_.run_until([&] { return led("a").producers().has_value(); }));
-        const std::vector<ProducerInfo> all = *led("a").producers();
+        WALRUS_ASSERT(world_.run_until([&] { return world_.producers(led("a")).has_value(); }));
+        const std::vector<ProducerInfo> all = *world_.producers(led("a"));
         Ids ids;
         for (const ProducerInfo& info : all) ids.push_back(info.id);
         return ids;
@@ -107,7 +107,8 @@ TEST_F(ProducerExpiryBeforeUpgradeTest, TheTableKeepsTheFormatThatOlderBrokersRe
     world_.run_for(kSurelyExpiredMs);
     EXPECT_EQ(producers(), Ids{100});
     const member::ClusterMember& leader = world_.member(world_.leader("a"));
-    EXPECT_EQ(leader.producers(leader.state().find_topic("a")->id)->encode().front(), 1);
+    const cluster::TopicId id = leader.state().find_topic("a")->id;
+    EXPECT_EQ(world_.host(leader.self().node, id).producers(id)->encode().front(), 1);
 }
 
 }  // namespace

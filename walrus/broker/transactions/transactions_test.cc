@@ -168,9 +168,9 @@ TEST_F(TransactionsTest, AForcedAbortEndsATransactionThatTheCoordinatorDoesNotKn
     write(who, "a", "1");
     world_.member(1).propose(cluster::SetNotes{{{transaction_note("p"), ""}}}, [](const auto&) {});
     world_.run_for(500);
-    ASSERT_TRUE(led("a").producers()->at(0).transaction_from);
+    ASSERT_TRUE(world_.producers(led("a"))->at(0).transaction_from);
     EXPECT_EQ(force_abort(who, "a"), ErrorCode::kNone);
-    EXPECT_FALSE(led("a").producers()->at(0).transaction_from);
+    EXPECT_FALSE(world_.producers(led("a"))->at(0).transaction_from);
 }
 
 TEST_F(TransactionsTest, TheNextCoordinatorAbortsWhatTakesTooLong) {

@@ -7,7 +7,14 @@
 
 namespace walrus::member {
 
-ClusterMember::ClusterMember(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+ClusterMember::ClusterMember(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {
+    set_parts({.self = {impl_->options_.id, impl_->boot_},
+               .state = &impl_->state_,
+               .segments = impl_->segments_.get(),
+               .wake = impl_->wake_.get(),
+               .trace = &impl_->trace_});
+    if (impl_->shards_ != nullptr) impl_->shards_->serve(*this);
+}
 
 ClusterMember::~ClusterMember() = default;
 
@@ -29,6 +36,7 @@ Result<std::unique_ptr<ClusterMember>> ClusterMember::open(const MemberOptions& 
 
 void ClusterMember::step_aside(std::uint64_t timeout_ms, std::function<void(Status)> done) {
     impl_->segments_->expect_restart();
+    if (impl_->shards_ != nullptr) impl_->shards_->expect_restart();
     impl_->departure_->begin(impl_->loop_.now_ms() + timeout_ms, std::move(done));
 }
 
@@ -36,18 +44,38 @@ Status ClusterMember::close() {
     return impl_->close();
 }
 
+bool ClusterMember::is_running() const {
+    return impl_->running();
+}
+
+// --- shards ---
+
+std::uint32_t ClusterMember::shard_count() const {
+    return impl_->shards_ == nullptr ? 0 : impl_->shards_->size();
+}
+
+std::uint32_t ClusterMember::shard_of(cluster::TopicId topic) const {
+    return impl_->shards_ == nullptr ? 0 : impl_->shards_->shard_of(topic);
+}
+
+ShardLink ClusterMember::shard_link(std::uint32_t number) {
+    return impl_->shards_->link(number);
+}
+
+void ClusterMember::read(cluster::TopicId topic, Offset from, std::uint64_t max_bytes,
+                         ReadCallback done) {
+    if (shard_of(topic) != 0) return impl_->shards_->read(topic, from, max_bytes, std::move(done));
+    impl_->segments_->read(topic, from, max_bytes, std::move(done));
+}
+
 // --- metadata ---
+
+std::vector<cluster::NodeId> ClusterMember::voters() const {
+    return impl_->raft_->raft().conf().voters;
+}
 
 MemberIdentity ClusterMember::identity() const {
     return {impl_->file_.cluster, impl_->options_.id};
-}
-
-cluster::LeaderId ClusterMember::self() const {
-    return {impl_->options_.id, impl_->boot_};
-}
-
-const cluster::ClusterState& ClusterMember::state() const {
-    return impl_->state_;
 }
 
 cluster::NodeId ClusterMember::controller() const {
@@ -89,22 +117,6 @@ void ClusterMember::read_barrier(std::function<void(Status)> done) {
 
 // --- records ---
 
-void ClusterMember::append(cluster::TopicId topic, cluster::Batch batch, AppendCallback done) {
-    impl_->segments_->append(topic, std::move(batch), std::move(done));
-    (*impl_->wake_)();
-}
-
-std::optional<Offset> ClusterMember::append_now(cluster::TopicId topic,
-                                                const cluster::Batch& batch) {
-    if (!impl_->running()) return {};
-    return impl_->segments_->append_now(topic, batch);
-}
-
-void ClusterMember::confirm_read(cluster::TopicId topic, ConfirmCallback done) {
-    impl_->segments_->confirm_read(topic, std::move(done));
-    (*impl_->wake_)();
-}
-
 bool ClusterMember::is_lagging(cluster::NodeId leader, cluster::NodeId follower) const {
     return impl_->segments_->node().absent_followers().is_lagging(leader, follower);
 }
@@ -115,44 +127,6 @@ std::vector<cluster::NodeId> ClusterMember::lagging_followers() const {
 
 bool ClusterMember::is_unreachable(cluster::NodeId node) const {
     return impl_->segments_->node().controller().is_unreachable(node);
-}
-
-void ClusterMember::roll_over(cluster::TopicId topic) {
-    impl_->segments_->transfer(topic, self().node);
-    (*impl_->wake_)();
-}
-
-const cluster::ProducerTable* ClusterMember::producers(cluster::TopicId topic) const {
-    const cluster::SegmentLeader* const leader = impl_->segments_->node().leader(topic);
-    return leader == nullptr ? nullptr : &leader->producers();
-}
-
-const records::TransactionLedger* ClusterMember::replica_transactions(
-    cluster::TopicId topic) const {
-    const cluster::Replica* const replica = impl_->segments_->last_replica(topic);
-    const bool is_known = replica != nullptr && replica->knows_producers() &&
-                          replica->trusted().length > 0 &&
-                          replica->trusted().length >= replica->readable_length();
-    return is_known ? &replica->producers().transactions() : nullptr;
-}
-
-std::optional<Offset> ClusterMember::replica_end(cluster::TopicId topic) const {
-    const cluster::Replica* const replica = impl_->segments_->last_replica(topic);
-    if (replica == nullptr) return std::nullopt;
-    return state().topic(topic)->last().base + replica->end().length;
-}
-
-Offset ClusterMember::readable_end(cluster::TopicId topic) const {
-    return impl_->segments_->readable_end(topic);
-}
-
-void ClusterMember::read(cluster::TopicId topic, Offset from, std::uint64_t max_bytes,
-                         ReadCallback done) {
-    impl_->segments_->read(topic, from, max_bytes, std::move(done));
-}
-
-std::vector<TimedStretch> ClusterMember::times(cluster::TopicId topic) const {
-    return impl_->segments_->times(topic);
 }
 
 // --- between nodes ---
@@ -201,51 +175,45 @@ bool ClusterMember::out_of_space() const {
     return impl_->raft_->out_of_space() || impl_->segments_->out_of_space();
 }
 
-Status ClusterMember::space() const {
-    if (!impl_->raft_->out_of_space()) return impl_->segments_->store().space();
-    return Error{Errc::kNoSpace, "the metadata log cannot be written"};
-}
-
-Status ClusterMember::check_replica_capacity(cluster::Durability durability) const {
-    return impl_->segments_->check_capacity(durability);
-}
-
-Status ClusterMember::check_replica_capacity(const cluster::Topic& topic) const {
-    const SegmentHost& segments = *impl_->segments_;
-    Status capacity = segments.check_capacity(topic.last().durability);
-    if (capacity || segments.store().has_replica({topic.id, topic.last().number})) return {};
-    return capacity;
-}
-
-replica_store::ReplicaUsage ClusterMember::replica_usage() const {
-    return impl_->segments_->store().usage();
-}
-
-Trace& ClusterMember::trace() {
-    return impl_->trace_;
-}
-
-std::size_t ClusterMember::damaged_copies() const {
-    return impl_->segments_->node().damaged_copies();
-}
-
-cluster::RepairStats ClusterMember::repair_stats() const {
-    return impl_->segments_->node().repair_stats();
-}
-
 cluster::RepairRate ClusterMember::repair_rate() const {
     return impl_->repair_rate_.rate(impl_->loop_.now_ms());
 }
 
+Status ClusterMember::space() const {
+    if (!impl_->raft_->out_of_space()) return impl_->storage_status().space;
+    return Error{Errc::kNoSpace, "the metadata log cannot be written"};
+}
+
+Status ClusterMember::check_replica_capacity(cluster::Durability durability) const {
+    if (impl_->shards_ != nullptr)
+        WALRUS_RETURN_IF_ERROR(impl_->shards_->check_capacity(durability));
+    return impl_->segments_->check_capacity(durability);
+}
+
+replica_store::ReplicaUsage ClusterMember::replica_usage() const {
+    return impl_->storage_status().usage;
+}
+
+std::size_t ClusterMember::damaged_copies() const {
+    return impl_->storage_status().corrupt_replicas;
+}
+
+cluster::RepairStats ClusterMember::repair_stats() const {
+    return impl_->storage_status().repair;
+}
+
 std::vector<std::pair<std::string, wal::Stats>> ClusterMember::logs() const {
-    std::vector<std::pair<std::string, wal::Stats>> all = {
-        {"meta", impl_->raft_->store().log_stats()}};
-    for (auto& log : impl_->segments_->log_stats()) all.push_back(std::move(log));
+    auto all = impl_->storage_status().wals;
+    all.insert(all.begin(), {"meta", impl_->raft_->store().log_stats()});
     return all;
 }
 
+std::size_t ClusterMember::wal_count() const {
+    return impl_->storage_status().wal_count;
+}
+
 std::uint64_t ClusterMember::cold_reads() const {
-    return impl_->segments_->cold_reads();
+    return impl_->storage_status().cold_reads;
 }
 
 }  // namespace walrus::member

@@ -19,7 +19,8 @@
 #include <vector>
 
 #include "walrus/base/result.h"
-#include "walrus/cluster/member/trace.h"
+#include "walrus/cluster/member/partition_host.h"
+#include "walrus/cluster/member/shards/shard_link.h"
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/segments/output.h"
 #include "walrus/cluster/segments/repair/options.h"
@@ -72,6 +73,7 @@ struct MemberOptions {
     cluster::ClusterVersion max_cluster_version = cluster::kMaxClusterVersion;
     // The cluster version is not raised while this broker runs.  A new cluster starts at version 1.
     bool hold_cluster_version = false;
+    ShardOptions shards = {};
 
     // Blocking reads run here and come back by themselves; null: in place.
     std::function<void(std::function<void()>)> run_elsewhere;
@@ -86,49 +88,6 @@ struct MemberIdentity {
     std::uint64_t cluster = 0;  // Drawn when the cluster was made.
     cluster::NodeId node = cluster::kNobody;
 };
-
-// A batch as a consumer gets it.
-struct ReadBatch {
-    Offset offset = {};
-    std::uint32_t records = 0;
-    cluster::SegmentNumber segment = 0;
-    Payload data = {};
-};
-
-// No record in [from, to) of a topic has a later time.
-struct TimedStretch {
-    Offset from = {};
-    Offset to = {};
-    std::uint64_t size_bytes = 0;
-    std::int64_t latest_ms = 0;
-};
-
-// What goes on in this node, for who builds upon it.  Called on the loop, between the machines'
-// steps: they may be called back at once.
-class MemberWatcher {
-public:
-    virtual ~MemberWatcher() = default;
-    // The topic is new, gone, or changed (segments, leader, configuration).
-    virtual void topic_changed(cluster::TopicId topic) = 0;
-    // A snapshot was installed, so everything may have changed.  topic_changed() follows, in
-    // slices, for each partition that exists, but not for those that are gone.  Neither is called
-    // for the state with which the member was opened.
-    virtual void state_replaced() = 0;
-    // More of this segment can be read from this node's copy.
-    virtual void readable(const cluster::SegmentKey& key) = 0;
-    // This node leads the metadata log, or no longer.
-    virtual void controller_changed() = 0;
-    // What this node shall write waits from now on, until its disk has space again.
-    virtual void space_is_gone() {}
-    // The node cannot go on (a failed write); the process must end.
-    virtual void failed(const Error& error) = 0;
-};
-
-using ProposeCallback = std::function<void(Result<cluster::CommandResult>)>;
-using AppendCallback = std::function<void(const cluster::AppendDone&)>;
-using ConfirmCallback = std::function<void(const cluster::ReadDone&)>;
-using ReadCallback = std::function<void(Result<std::vector<ReadBatch>>)>;
-using CallCallback = std::function<void(Result<std::string>)>;
 
 // What an operator may want.  Each is safe to ask for again.
 enum class OperationKind : std::uint8_t {
@@ -150,7 +109,7 @@ using OperationCallback = std::function<void(Result<std::string>)>;
 
 // All on the loop.  Callbacks run once, on the loop, perhaps before the call returns; those of a
 // member that is destroyed never do.
-class ClusterMember {
+class ClusterMember final : public PartitionHost {
 public:
     // What is in the directory.  Nothing: no member was made there yet.
     static Result<std::optional<MemberIdentity>> identify(const MemberOptions& options);
@@ -168,71 +127,46 @@ public:
     static Result<std::unique_ptr<ClusterMember>> open(const MemberOptions& options,
                                                        net::Loop& loop, net::Transport& transport,
                                                        MemberWatcher& watcher);
-    ~ClusterMember();
+    ~ClusterMember() override;
     // Before close(), so that clients notice little: others take over what this node leads; it is
     // live again at its next start.  kTimeout: not all of it, and close() is safe all the same.
     void step_aside(std::uint64_t timeout_ms, std::function<void(Status)> done);
     // Makes everything durable and stops taking part.  Who leads the metadata says goodbye.
     Status close();
 
+    // --- PartitionHost, for the main shard ---
+    cluster::NodeId controller() const override;
+    std::vector<cluster::NodeId> voters() const override;
+    bool is_unreachable(cluster::NodeId node) const override;
+    bool is_lagging(cluster::NodeId leader, cluster::NodeId follower) const override;
+    bool knew_at_start(cluster::NodeId node) const override;
+    bool out_of_space() const override;
+    void propose(cluster::CommandBody body, ProposeCallback done) override;
+    void read_barrier(std::function<void(Status)> done) override;
+    void call(cluster::NodeId to, std::string request, std::uint64_t timeout_ms,
+              CallCallback done) override;
+    void read(cluster::TopicId topic, Offset from, std::uint64_t max_bytes,
+              ReadCallback done) override;
+
+    // --- shards ---
+    // Returns the number of shards besides the main shard.  They are numbered from 1.
+    std::uint32_t shard_count() const;
+    // Returns the number of the partition's shard, which is 0 for the main shard.
+    std::uint32_t shard_of(cluster::TopicId topic) const;
+    ShardLink shard_link(std::uint32_t number);
+
     // --- metadata ---
     MemberIdentity identity() const;
-    cluster::LeaderId self() const;              // Node and boot id.
-    const cluster::ClusterState& state() const;  // As far as applied here.
-    cluster::NodeId controller() const;          // kNobody: none is known.
-    // Returns true if the broker's process has ended or its heartbeats have been missing for about
-    // two seconds.  Unlike the broker's state in the metadata, this needs no Raft quorum.
-    bool is_unreachable(cluster::NodeId node) const;
-    // Returns true if `follower` was absent and still lacks records of some open segment that
-    // `leader` leads.  The answer may be about a second old.
-    bool is_lagging(cluster::NodeId leader, cluster::NodeId follower) const;
-    // Returns the brokers for which that is true with any leader.
+    // Returns the brokers for which is_lagging() is true with any leader.
     std::vector<cluster::NodeId> lagging_followers() const;
-    // Another node that was in the cluster when this run began.
-    bool knew_at_start(cluster::NodeId node) const;
     bool was_alone_at_start() const;
-    // Commits a command and applies it here.  From any node.  kTimeout: the outcome is unknown;
-    // commands are idempotent or compare, so the caller looks at state() and asks again.
-    void propose(cluster::CommandBody body, ProposeCallback done);
     // Returns the Raft term in which this broker is the controller, or one that it never leads.
     std::uint64_t controller_term() const;
     // Like propose(), but the command is never applied after a command of a later controller.
     // kNotLeader: `term` has ended, and the outcome is unknown.  A `term` of 0 sets no condition.
     void propose_in_term(std::uint64_t term, cluster::CommandBody body, ProposeCallback done);
-    // state() then holds everything that was committed before this call.  kTimeout.
-    void read_barrier(std::function<void(Status)> done);
-
-    // --- records ---
-    // The batch's data is kept, not copied.  Not the topic's leader: kNotLeader in the outcome.
-    void append(cluster::TopicId topic, cluster::Batch batch, AppendCallback done);
-    // Where it was committed, within this call (cluster::DirectAppend); its data is not kept, and
-    // the watcher is not told that it is readable.  Nothing: append() has to take it.
-    std::optional<Offset> append_now(cluster::TopicId topic, const cluster::Batch& batch);
-    // The high watermark, confirmed by the ack quorum; leader only.
-    void confirm_read(cluster::TopicId topic, ConfirmCallback done);
-    // Leader only: the open segment ends soon, and this node leads the next.
-    void roll_over(cluster::TopicId topic);
-    // Behind the last batch that was appended, committed or not.  Null: this node does not lead the
-    // topic, or not yet.  Valid until the next call.
-    const cluster::ProducerTable* producers(cluster::TopicId topic) const;
-    // Returns the transactions as of readable_end(), from this broker's replica of the last
-    // segment. Returns null if that replica has no records yet.  Valid until the next call.
-    const records::TransactionLedger* replica_transactions(cluster::TopicId topic) const;
-    // Returns the end of this broker's replica of the last segment, committed or not.  Returns
-    // nothing if the broker has no sound replica of it.
-    std::optional<Offset> replica_end(cluster::TopicId topic) const;
-    // One past the last record that this node's own copies can serve.
-    Offset readable_end(cluster::TopicId topic) const;
-    // Whole batches of this node's own copies, from the one that holds `from`: at least one, at
-    // most about `max_bytes`.  kOutOfRange: not here (below the start, beyond what is readable, or
-    // no copy of that segment).  kCorruption, kIo.
-    void read(cluster::TopicId topic, Offset from, std::uint64_t max_bytes, ReadCallback done);
-    // What this node's own copies know of times, from the topic's start on.
-    std::vector<TimedStretch> times(cluster::TopicId topic) const;
 
     // --- between nodes ---
-    // A request to another node's handler, or this one's.  kTimeout: the outcome is unknown.
-    void call(cluster::NodeId to, std::string request, std::uint64_t timeout_ms, CallCallback done);
     using CallHandler = std::function<void(cluster::NodeId from, std::string_view request,
                                            std::function<void(std::string)> answer)>;
     void set_call_handler(CallHandler handler);
@@ -258,21 +192,16 @@ public:
         std::uint64_t snapshots_taken = 0;  // Since this broker started.
     };
     MetadataFacts metadata_facts() const;
-    // What this node shall write waits until its disk has space again.
-    bool out_of_space() const;
-    // kNoSpace, with the cause, while out_of_space() is true.
+    // kNoSpace, with the cause, while the metadata log or any shard waits for disk space.
     Status space() const;
+    using PartitionHost::check_replica_capacity;
     // kNoSpace: this broker has reached its limit of segment replicas in that durability class.
     Status check_replica_capacity(cluster::Durability durability) const;
-    // The same for an append to `topic`, which needs no capacity if its open segment is stored
-    // here.
-    Status check_replica_capacity(const cluster::Topic& topic) const;
     replica_store::ReplicaUsage replica_usage() const;
     // By the names of their classes, and "meta", that of the metadata.
     std::vector<std::pair<std::string, wal::Stats>> logs() const;
+    std::size_t wal_count() const;     // Counts the WALs of all shards, but not the metadata log.
     std::uint64_t cold_reads() const;  // Reads of records that went to the disk.
-    // When batches passed which point (trace.h).
-    Trace& trace();
     // This node's copies that cannot be read whole, and are not replaced yet.
     std::size_t damaged_copies() const;
     cluster::RepairStats repair_stats() const;  // Of this broker.
@@ -280,6 +209,7 @@ public:
 
 private:
     class Impl;
+    bool is_running() const override;
     explicit ClusterMember(std::unique_ptr<Impl> impl);
     std::unique_ptr<Impl> impl_;
 };

@@ -9,7 +9,8 @@ namespace {
 
 constexpr std::string_view kMagic = "WMBR";
 constexpr std::uint8_t kFileVersionOfClusterVersion1 = 4;
-constexpr std::uint8_t kFileVersion = 5;
+constexpr std::uint8_t kFileVersionWithoutShards = 5;
+constexpr std::uint8_t kFileVersion = 6;
 constexpr const char* kFileName = "member";
 
 Error damaged(const std::string& cause) {
@@ -24,13 +25,15 @@ constexpr MemberPhase last_of(MemberPhase) {
 template <class Io>
 void fields(Io& io, wire::Like<Io, MemberFile>& v) {
     io(v.phase, v.drained, v.cluster, v.node, v.peers);
-    if (io.version() >= kFileVersion) io(v.cluster_version);
+    if (io.version() >= kFileVersionWithoutShards) io(v.cluster_version);
+    if (io.version() >= kFileVersion) io(v.shard_disks);
 }
 
 std::string encode(const MemberFile& file) {
     const bool is_old = file.cluster_version == cluster::kClusterVersion1;
-    std::string out = std::string(kMagic) +
-                      wire::encode(is_old ? kFileVersionOfClusterVersion1 : kFileVersion, file);
+    std::uint8_t version = is_old ? kFileVersionOfClusterVersion1 : kFileVersionWithoutShards;
+    if (!file.shard_disks.empty()) version = kFileVersion;
+    std::string out = std::string(kMagic) + wire::encode(version, file);
     put(out, crc32c(as_bytes(out)));
     return out;
 }

@@ -2,18 +2,20 @@
 //
 //   "WMBR" version u8 | phase u8 | drained u8 | cluster u64 | node u64 | peers u32 |
 //   peers x (node u64 | address length u32 | address) | cluster version u32 |
-//   CRC-32C of all before u32
+//   shards u32 | shards x (disk id u64) | CRC-32C of all before u32
 //
 // Versions 1 to 4 have no cluster version.  Version 4 is written for cluster version 1, so that the
-// broker can be rolled back, and version 5 for any higher one.  A build that does not know the
-// file's version does not open the directory.  Little-endian.  The file is replaced as a whole:
-// temporary name, sync, rename, sync of the directory.
+// broker can be rolled back, and version 5 for any higher one.  Only version 6 has the list of
+// shards, and it is written only if that list is not empty.  A build that does not know the file's
+// version does not open the directory.  Little-endian.  The file is replaced as a whole: temporary
+// name, sync, rename, sync of the directory.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "walrus/base/result.h"
 #include "walrus/cluster/metadata/cluster_version.h"
@@ -36,6 +38,8 @@ struct MemberFile {
     std::map<cluster::NodeId, std::string> peers = {};  // "host:port", of the transport.
     // Only a build that supports this cluster version may open the directory.
     cluster::ClusterVersion cluster_version = cluster::kClusterVersion1;
+    // The disk id of the store of each shard, from shard 1 on.
+    std::vector<cluster::DiskId> shard_disks = {};
     bool of_older_build = false;  // Not stored.  An older build may open it.
 
     bool operator==(const MemberFile&) const = default;

@@ -14,7 +14,6 @@ namespace {
 constexpr std::uint64_t kRegisterTicks = 10;
 constexpr std::uint64_t kDepartTicks = 40;
 constexpr std::uint64_t kFileRetryTicks = 200;
-constexpr std::uint64_t kRoomMs = 1;  // A log without room is tried again after it.
 
 MemberOptions with_env(MemberOptions options, env::Env& env) {
     options.env = &env;
@@ -50,10 +49,10 @@ ClusterMember::Impl::~Impl() {
     closed_ = true;
     wake_->abandon();
     loop_.cancel(timer_);
-    loop_.cancel(room_timer_);
     stop_listening();
-    stop_driving();
+    if (driver_) driver_->stop();
     jobs_.stop();  // They use the stores.
+    shards_.reset();
 }
 
 // What is connected may go on sending.
@@ -81,29 +80,12 @@ Status ClusterMember::Impl::open(MemberFile file) {
             },
         .claimed = [this](const net::PeerClaim& claim) { claimed(claim); },
     });
-    start_driving();
+    driver_.emplace(loop_, *segments_, [this] { turn(); });
+    // A job that ran in place would wait for the WAL that its own thread has to write.
+    if (options_.run_elsewhere) driver_->start();
     start_timer();
     (*wake_)();
     return {};
-}
-
-// Who would run jobs in place would wait in them for the log that it has to drive.
-void ClusterMember::Impl::start_driving() {
-    if (!options_.run_elsewhere || !segments_->start_driving()) return;
-    watched_fd_ = segments_->event_fd();
-    if (loop_.watch(watched_fd_, [this] { turn(); })) return;
-    watched_fd_ = -1;
-    segments_->stop_driving();
-}
-
-void ClusterMember::Impl::unwatch_disk() {
-    if (watched_fd_ >= 0) loop_.unwatch(std::exchange(watched_fd_, -1));
-}
-
-// Before jobs are waited for: some wait for the log.
-void ClusterMember::Impl::stop_driving() {
-    unwatch_disk();
-    if (segments_ != nullptr) segments_->stop_driving();
 }
 
 Status ClusterMember::Impl::open_hosts() {
@@ -118,16 +100,51 @@ Status ClusterMember::Impl::open_hosts() {
     if (!raft_host) return std::move(raft_host).error();
     raft_ = *std::move(raft_host);
 
-    SegmentHostOptions segments{.store = replica_store_options(options_, file_.cluster),
-                                .node = segment_options(options_),
-                                .wake = wake,
-                                .trace = &trace_};
+    const Result<ShardLayout> layout = plan_shards(options_, file_);
+    if (!layout) return layout.error();
+    SegmentHostOptions segments{
+        .store = replica_store_options(options_, file_.cluster),
+        .node = segment_options(options_, layout->directories.size() + 1),
+        .send = [this](SegmentFrame frame) { send_frame(transport_, std::move(frame)); },
+        .wake = wake,
+        .trace = &trace_};
     segments.store.on_progress = wake;
     segments.node.boot = boot_;
-    auto segment_host = SegmentHost::open(std::move(segments), state_, transport_, jobs_);
+    if (!layout->directories.empty())
+        segments.node.owns = [this](cluster::TopicId id) { return shards_->shard_of(id) == 0; };
+    auto segment_host = SegmentHost::open(std::move(segments), state_, jobs_);
     if (!segment_host) return std::move(segment_host).error();
     segments_ = *std::move(segment_host);
+    if (!layout->directories.empty()) WALRUS_RETURN_IF_ERROR(open_shards(*layout));
+    segments_->start(segments_->disk());
     return {};
+}
+
+Status ClusterMember::Impl::open_shards(const ShardLayout& layout) {
+    shards_ = std::make_unique<ShardSet>(ShardSet::Parts{
+        .options = options_,
+        .loop = loop_,
+        .transport = transport_,
+        .state = state_,
+        .segments = *segments_,
+        .raft = *raft_,
+        .wake = *wake_,
+        .boot = boot_,
+        .propose_once =
+            [this](cluster::CommandBody body) {
+                proposals_->propose_once(raft_->raft(), std::move(body));
+            },
+        .on_bad_frame = [this](net::PeerId from,
+                               const Error& error) { log_bad_frame(from, error); },
+        .fail = [this](const Error& error) { fail(error); },
+    });
+    return shards_->open(layout, file_);
+}
+
+StorageStatus ClusterMember::Impl::storage_status() const {
+    StorageStatus status = status_of(*segments_);
+    if (shards_ != nullptr) shards_->add_status(status);
+    return status;
 }
 
 void ClusterMember::Impl::make_parts() {
@@ -195,12 +212,12 @@ Status ClusterMember::Impl::close() {
     closed_ = true;
     wake_->abandon();
     loop_.cancel(timer_);
-    loop_.cancel(room_timer_);
     stop_listening();
-    stop_driving();
+    if (driver_) driver_->stop();
     jobs_.stop();
     const Status raft = raft_->close();
     const Status segments = segments_->close();
+    if (shards_ != nullptr) WALRUS_RETURN_IF_ERROR(shards_->close());
     return raft ? segments : raft;
 }
 
@@ -217,8 +234,14 @@ void ClusterMember::Impl::tick() {
     if (!running()) return;
     ++ticks_;
     const std::uint64_t now = loop_.now_ms();
-    raft_->tick();
-    segments_->tick(calendar_.at(loop_.wall_ms(), now));
+    const std::uint64_t wall_ms = calendar_.at(loop_.wall_ms(), now);
+    // With a stalled shard the broker sends no heartbeats, so that other brokers take over.
+    const bool is_responsive = shards_ == nullptr || shards_->tick(wall_ms);
+    if (!running()) return;
+    if (is_responsive) {
+        raft_->tick();
+        segments_->tick(wall_ms);
+    }
     proposals_->tick(now, raft_->raft());
     calls_->tick(now);
     for (const auto& [id, node] : state_.data().nodes)
@@ -250,13 +273,8 @@ void ClusterMember::Impl::turn() {
     tell(effects);
     effects.clear();
     spare_effects_ = std::move(owned);
-    if (segments_->waits_for_room() && room_timer_ == 0) {
-        room_timer_ = loop_.after_ms(kRoomMs, [this] {
-            room_timer_ = 0;
-            turn();
-        });
-    }
     if (!running()) return;
+    driver_->after_work();
     if (options_.threading != wal::Threading::kInline) return;
     // A full disk is tried again at the next tick.
     const bool raft_waits = raft_->unsynced() && !raft_->out_of_space();
@@ -278,6 +296,8 @@ Status ClusterMember::Impl::work(SegmentEffects& effects) {
             proposals_->propose_once(raft_->raft(), std::move(body));
         }
         effects.proposals.clear();
+        for (cluster::Message& message : effects.between_shards) shards_->step(std::move(message));
+        effects.between_shards.clear();
     } while (raft_->raft().has_ready());
     notice_nodes();
     return {};
@@ -297,6 +317,7 @@ void ClusterMember::Impl::notice_leader() {
                                             : "broker " + std::to_string(raft.leader())));
     leader_ = raft.leader();
     leader_term_ = raft.term();
+    if (shards_ != nullptr) shards_->send_facts();
     controller_changed_ = true;
     if (leader_ != raft::kNobody && proposals_->make_all_again()) (*wake_)();
 }
@@ -322,8 +343,8 @@ void ClusterMember::Impl::fail(const Error& error) {
     if (!running()) return;
     failed_ = true;
     loop_.cancel(timer_);
-    loop_.cancel(room_timer_);
-    unwatch_disk();
+    driver_->pause();
+    if (shards_ != nullptr) shards_->disconnect();
     log(LogLevel::kError,
         "broker " + std::to_string(options_.id) + " cannot continue: " + error.to_string());
     watcher_.failed(error);
@@ -331,25 +352,30 @@ void ClusterMember::Impl::fail(const Error& error) {
 
 void ClusterMember::Impl::receive(net::PeerId from, std::uint8_t channel, const Payload& frame) {
     if (!running()) return;
-    Status status = Error{Errc::kCorruption, "unknown channel " + std::to_string(channel)};
+    if (channel == kSegmentsChannel && shards_ != nullptr && !shards_->route(from, frame)) return;
+    Status status;
     switch (channel) {
         case kRaftChannel: status = raft_->receive(from, frame.text()); break;
         case kSegmentsChannel: status = segments_->receive(from, frame); break;
         case kCallsChannel: status = calls_->receive(from, frame.text()); break;
         case kOperatorsChannel: status = operator_calls_->receive(from, frame.text()); break;
-        default: break;
+        default: status = Error{Errc::kCorruption, "unknown channel " + std::to_string(channel)};
     }
-    if (!status && accused_.insert(from).second) {
-        log(LogLevel::kWarn, "dropped an invalid frame from broker " + std::to_string(from) +
-                                 " (further ones are not logged): " + status.error().to_string());
-    }
+    if (!status) log_bad_frame(from, status.error());
     (*wake_)();
+}
+
+void ClusterMember::Impl::log_bad_frame(net::PeerId from, const Error& error) {
+    if (!accused_.insert(from).second) return;
+    log(LogLevel::kWarn, "dropped an invalid frame from broker " + std::to_string(from) +
+                             " (further ones are not logged): " + error.to_string());
 }
 
 void ClusterMember::Impl::lost(net::PeerId peer) {
     if (!running()) return;
     raft_->lost(peer);
     segments_->node_lost(peer);
+    if (shards_ != nullptr) shards_->send_facts();
     (*wake_)();
 }
 
@@ -362,8 +388,10 @@ void ClusterMember::Impl::claimed(const net::PeerClaim& claim) {
 // --- metadata ---
 
 void ClusterMember::Impl::apply(const raft::Entry& command) {
+    cluster::CommandBody body;
     const cluster::CommandResult result =
-        state_.apply(command.index, as_bytes(command.data.text()));
+        state_.apply(command.index, as_bytes(command.data.text()), &body);
+    if (shards_ != nullptr) shards_->metadata_changed(body, result);
     if (result.topic != 0) {
         tell_of_segment(result);
         changed_topics_.insert(result.topic);
@@ -407,6 +435,7 @@ cluster::ClusterState ClusterMember::Impl::replace_state(cluster::ClusterState s
     if (!segments_) return state;  // The member is being opened.
     nodes_changed_ = state_replaced_ = true;
     next_to_announce_ = 0;
+    if (shards_ != nullptr) shards_->metadata_replaced();
     segments_->metadata_replaced();
     return state;
 }

@@ -25,8 +25,10 @@
 #include "walrus/cluster/member/proposals.h"
 #include "walrus/cluster/member/raft_host.h"
 #include "walrus/cluster/member/segment_host.h"
+#include "walrus/cluster/member/shards/shard_set.h"
 #include "walrus/cluster/member/version_upgrade.h"
 #include "walrus/cluster/member/wake.h"
+#include "walrus/cluster/member/wal_driver.h"
 #include "walrus/cluster/segments/repair/rate_meter.h"
 
 namespace walrus::member {
@@ -49,12 +51,11 @@ private:
 
     bool running() const { return !closed_ && !failed_; }
     Status open_hosts();
+    Status open_shards(const ShardLayout& layout);
+    // Returns the sum over all shards.  That of another shard can be two ticks old.
+    StorageStatus storage_status() const;
     void make_parts();
     void stop_listening();
-    // The loop writes the log of records itself, where it can.
-    void start_driving();
-    void unwatch_disk();
-    void stop_driving();
     void start_timer();
     void tick();
     void turn();
@@ -65,6 +66,7 @@ private:
     void notice_leader();
     void tell_of_segment(const cluster::CommandResult& result) const;
     void receive(net::PeerId from, std::uint8_t channel, const Payload& frame);
+    void log_bad_frame(net::PeerId from, const Error& error);
     void lost(net::PeerId peer);
     void claimed(const net::PeerClaim& claim);
     void register_self();
@@ -96,6 +98,8 @@ private:
     Jobs jobs_;
     std::unique_ptr<RaftHost> raft_;
     std::unique_ptr<SegmentHost> segments_;
+    std::optional<WalDriver> driver_;
+    std::unique_ptr<ShardSet> shards_;  // Null if the main shard is the only one.
     std::optional<Calls> calls_;
     std::optional<Proposals> proposals_;
     std::optional<Admission> admission_;
@@ -106,9 +110,7 @@ private:
     std::optional<VersionUpgrade> version_upgrade_;
     cluster::RepairRateMeter repair_rate_;
 
-    int watched_fd_ = -1;  // Of the log that the loop writes.
     net::TimerId timer_ = 0;
-    net::TimerId room_timer_ = 0;
     std::uint64_t ticks_ = 0;
     bool closed_ = false;
     bool failed_ = false;

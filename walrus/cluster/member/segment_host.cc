@@ -15,19 +15,6 @@ namespace {
 
 constexpr std::uint64_t kMaintainTicks = 50;
 
-// Null: the message is about no segment.
-const cluster::SegmentKey* key_of(const cluster::Message& message) {
-    return std::visit(
-        [](const auto& body) -> const cluster::SegmentKey* {
-            if constexpr (requires { body.key; }) {
-                return &body.key;
-            } else {
-                return nullptr;
-            }
-        },
-        message.body);
-}
-
 const std::vector<cluster::Batch>* batches_of(const cluster::Message& message) {
     if (const auto* append = std::get_if<cluster::AppendRequest>(&message.body)) {
         return &append->batches;
@@ -43,29 +30,32 @@ std::string_view limit_setting(const replica_store::ReplicaUsage& usage) {
 
 }  // namespace
 
-SegmentHost::SegmentHost(SegmentHostOptions options, const cluster::ClusterState& state,
-                         net::Transport& transport, Jobs& jobs)
-    : options_(std::move(options)), state_(state), transport_(transport), jobs_(jobs) {}
+void send_frame(net::Transport& transport, SegmentFrame frame) {
+    if (frame.is_control)
+        return transport.send_control(frame.to, kSegmentsChannel, std::move(frame.rest));
+    transport.send_shared(frame.to, kSegmentsChannel, frame.front, std::move(frame.rest));
+}
+
+SegmentHost::SegmentHost(SegmentHostOptions options, const cluster::ClusterState& state, Jobs& jobs)
+    : options_(std::move(options)), state_(state), jobs_(jobs) {}
 
 Result<std::unique_ptr<SegmentHost>> SegmentHost::open(SegmentHostOptions options,
                                                        const cluster::ClusterState& state,
-                                                       net::Transport& transport, Jobs& jobs) {
-    std::unique_ptr<SegmentHost> host(new SegmentHost(std::move(options), state, transport, jobs));
-    WALRUS_RETURN_IF_ERROR(host->open_all());
+                                                       Jobs& jobs) {
+    std::unique_ptr<SegmentHost> host(new SegmentHost(std::move(options), state, jobs));
+    auto store = replica_store::ReplicaStore::open(host->options_.store);
+    if (!store) return std::move(store).error();
+    host->store_ = *std::move(store);
     return host;
 }
 
-Status SegmentHost::open_all() {
-    auto store = replica_store::ReplicaStore::open(options_.store);
-    if (!store) return std::move(store).error();
-    store_ = *std::move(store);
+void SegmentHost::start(cluster::DiskId disk) {
     cluster::SegmentNodeOptions node = options_.node;
-    node.disk = store_->disk();
+    node.disk = disk;
     node.leader.max_batch_bytes = max_batch_bytes(options_.store.ring_size_bytes);
     node_ = std::make_unique<cluster::SegmentNode>(node, state_, store_->take_restored(),
                                                    store_->take_retired());
     metadata_replaced();
-    return {};
 }
 
 void SegmentHost::tick(std::uint64_t wall_ms) {
@@ -95,10 +85,14 @@ Status SegmentHost::receive(net::PeerId from, const Payload& frame) {
                      "the same ring_size_bytes on all brokers"};
     }
     if (exceeds_capacity(*message)) return {};  // The sender repeats it, or uses other replicas.
-    if (const cluster::SegmentKey* key = key_of(*message)) touched_.push_back(*key);
     trace_copy(*message);
-    node_->step(*std::move(message));
+    step(*std::move(message));
     return {};
+}
+
+void SegmentHost::step(cluster::Message message) {
+    if (const cluster::SegmentKey* key = key_of(message)) touched_.push_back(*key);
+    node_->step(std::move(message));
 }
 
 Status SegmentHost::work(SegmentEffects& effects) {
@@ -143,6 +137,7 @@ void SegmentHost::take_output(SegmentEffects& effects) {
     touched_.insert(touched_.end(), output.readable.begin(), output.readable.end());
     for (const cluster::DiskRead& read : output.reads) read_for_peer(read);
     std::ranges::move(output.proposals, std::back_inserter(effects.proposals));
+    std::ranges::move(output.between_shards, std::back_inserter(effects.between_shards));
     answer(output.appends, effects);
     answer(output.reads_done, effects);
     for (const cluster::SegmentKey& key : output.retired) readable_.erase(key);
@@ -152,14 +147,9 @@ void SegmentHost::take_output(SegmentEffects& effects) {
 
 void SegmentHost::send(const std::vector<cluster::Message>& messages) {
     for (const cluster::Message& message : messages) {
-        if (std::holds_alternative<cluster::NodeHeartbeat>(message.body) ||
-            std::holds_alternative<cluster::LaggingFollowers>(message.body)) {
-            transport_.send_control(message.to, kSegmentsChannel, cluster::encode(message));
-            continue;
-        }
-        std::vector<Payload> front;
-        std::string rest = cluster::encode(message, front);
-        transport_.send_shared(message.to, kSegmentsChannel, front, std::move(rest));
+        SegmentFrame frame{.to = message.to, .is_control = key_of(message) == nullptr};
+        frame.rest = cluster::encode(message, frame.front);
+        options_.send(std::move(frame));
     }
 }
 

@@ -21,11 +21,21 @@
 
 namespace walrus::member {
 
+// An encoded message for another broker.
+struct SegmentFrame {
+    cluster::NodeId to = cluster::kNobody;
+    bool is_control = false;  // It must not wait behind records.
+    std::vector<Payload> front = {};
+    std::string rest = {};
+};
+void send_frame(net::Transport& transport, SegmentFrame frame);
+
 struct SegmentHostOptions {
     replica_store::Options store;
-    cluster::SegmentNodeOptions node;  // `disk` is the store's.
+    cluster::SegmentNodeOptions node;  // `disk` is given to start().
     // So long a confirmation is waited for; who is cut off never gets it.
     std::uint64_t confirm_ticks = 40;
+    std::function<void(SegmentFrame)> send;
     std::function<void()> wake;  // A job has left something for work().
     Trace* trace = nullptr;      // It outlives the host.
 };
@@ -37,9 +47,10 @@ struct SegmentEffects {
         cluster::AppendDone result;
     };
     std::vector<cluster::CommandBody> proposals = {};
-    std::vector<Appended> appended = {};              // To this node's own callers,
-    std::vector<std::function<void()>> answers = {};  // and to those of them that have read.
-    std::vector<cluster::SegmentKey> readable = {};   // Copies of which more can be read.
+    std::vector<Appended> appended = {};                // To this node's own callers,
+    std::vector<std::function<void()>> answers = {};    // and to those of them that have read.
+    std::vector<cluster::SegmentKey> readable = {};     // Copies of which more can be read.
+    std::vector<cluster::Message> between_shards = {};  // As in cluster::Output.
 
     // Keeps the memory.
     void clear() {
@@ -47,20 +58,27 @@ struct SegmentEffects {
         appended.clear();
         answers.clear();
         readable.clear();
+        between_shards.clear();
     }
 };
 
 // All on the loop.  After calls that may cause effects, work() must follow.
 class SegmentHost {
 public:
-    // All references outlive the host.
+    // Recovers the store.  All references outlive the host.
     static Result<std::unique_ptr<SegmentHost>> open(SegmentHostOptions options,
                                                      const cluster::ClusterState& state,
-                                                     net::Transport& transport, Jobs& jobs);
+                                                     Jobs& jobs);
+    // Matches the stored replicas with the metadata.  Until then, only disk() and store() may be
+    // used.  `disk` is the broker's disk id, which all of its shards share.
+    void start(cluster::DiskId disk);
 
     void tick(std::uint64_t wall_ms);
     // kCorruption: no message of `from`; it was dropped.
     Status receive(net::PeerId from, const Payload& frame);
+    // Takes a message of another shard of this broker.
+    void step(cluster::Message message);
+    void share_repair_rates(cluster::RepairShares shares) { node_->share_repair_rates(shares); }
     void metadata_changed(const cluster::CommandResult& result) { node_->metadata_changed(result); }
     void expect_restart() { node_->expect_restart(); }
     void metadata_replaced() { node_->metadata_replaced(); }
@@ -104,10 +122,8 @@ public:
     Status close() { return store_->close(replica_store::trusted_by(*node_)); }
 
 private:
-    SegmentHost(SegmentHostOptions options, const cluster::ClusterState& state,
-                net::Transport& transport, Jobs& jobs);
+    SegmentHost(SegmentHostOptions options, const cluster::ClusterState& state, Jobs& jobs);
 
-    Status open_all();
     void take_output(SegmentEffects& effects);
     void send(const std::vector<cluster::Message>& messages);
     void write(cluster::DiskWrite write);
@@ -140,7 +156,6 @@ private:
 
     const SegmentHostOptions options_;
     const cluster::ClusterState& state_;
-    net::Transport& transport_;
     Jobs& jobs_;
     std::unique_ptr<cluster::Output> spare_output_;  // Memory for the next output.
     std::unique_ptr<replica_store::ReplicaStore> store_;

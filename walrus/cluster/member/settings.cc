@@ -96,13 +96,13 @@ raft::Options raft_options(const MemberOptions& options) {
     return raft;
 }
 
-cluster::SegmentNodeOptions segment_options(const MemberOptions& options) {
+cluster::SegmentNodeOptions segment_options(const MemberOptions& options, std::size_t shards) {
     cluster::SegmentNodeOptions node;
     node.id = options.id;
     node.producer_id_expiration_ms = options.producer_id_expiration_ms;
     if (options.max_follower_lag_bytes > 0)
         node.leader.lag_limit = std::make_shared<cluster::LagLimit>(
-            cluster::LagLimit{.max_bytes = options.max_follower_lag_bytes});
+            cluster::LagLimit{.max_bytes = options.max_follower_lag_bytes / shards});
     node.controller.suspect_ticks = options.suspect_ticks;
     node.controller.monitor_ticks = options.monitor_ticks;
     node.controller.repair = options.repair;

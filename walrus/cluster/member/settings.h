@@ -18,7 +18,8 @@ Status check(const MemberOptions& options);
 raft_storage::Options raft_store_options(const MemberOptions& options, std::uint64_t cluster);
 replica_store::Options replica_store_options(const MemberOptions& options, std::uint64_t cluster);
 raft::Options raft_options(const MemberOptions& options);
-cluster::SegmentNodeOptions segment_options(const MemberOptions& options);
+// `shards` counts the main shard too.  They divide the memory for slow followers.
+cluster::SegmentNodeOptions segment_options(const MemberOptions& options, std::size_t shards);
 
 // Makes the store; fine when a crash has left it behind.
 Status format_raft_store(const MemberOptions& options, std::uint64_t cluster,

@@ -14,7 +14,18 @@ void Trace::stop() {
 bool Trace::watch() {
     const bool was_on = is_on() && now_ns() < until_ns_;
     until_ns_ = now_ns() + kWatchNs;
+    if (on_watch_) on_watch_();
     return was_on;
+}
+
+void Trace::take_from(Trace& other) {
+    if (now_ns() >= until_ns_) return stop();
+    for (; !other.steps_.empty(); other.steps_.pop_front()) {
+        if (steps_.size() == kMostSteps) steps_.pop_front();
+        steps_.push_back(other.steps_.front());
+    }
+    for (; !other.batches_.empty(); other.batches_.pop_front())
+        answered(std::move(other.batches_.front()));
 }
 
 void Trace::note(Step step) {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -54,6 +55,10 @@ public:
     // Notes things for a minute from now on.  False: it did not until now, so there is nothing yet.
     bool watch();
     void stop();  // And forgets.
+    // Calls `on_switch` after each watch().
+    void on_watch(std::function<void()> on_switch) { on_watch_ = std::move(on_switch); }
+    // Moves what `other` has noted into this trace, if this one is on.
+    void take_from(Trace& other);
     std::uint64_t now_ns() const { return clock_.monotonic_ns(); }
 
     // Only while it is on.  Everything before `upto` of a topic has got so far.
@@ -81,6 +86,7 @@ private:
     void follow(Way& way) const;
 
     Clock& clock_;
+    std::function<void()> on_watch_;
     std::uint64_t until_ns_ = 0;  // 0: off.
     RingQueue<Batch> batches_;
     RingQueue<Step> steps_;

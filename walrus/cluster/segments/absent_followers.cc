@@ -106,4 +106,11 @@ std::vector<NodeId> AbsentFollowers::lagging() const {
     return {followers.begin(), followers.end()};
 }
 
+std::vector<std::pair<NodeId, NodeId>> AbsentFollowers::reports() const {
+    std::vector<std::pair<NodeId, NodeId>> pairs;
+    pairs.reserve(reported_.size());
+    for (const auto& [pair, tick] : reported_) pairs.push_back(pair);
+    return pairs;
+}
+
 }  // namespace walrus::cluster

@@ -39,6 +39,8 @@ public:
 
     // Returns true if `leader` has recently reported that `follower` lags in some partition.
     bool is_lagging(NodeId leader, NodeId follower) const;
+    // Returns every leader and follower for which that is true.
+    std::vector<std::pair<NodeId, NodeId>> reports() const;
     // Returns the followers that lag behind any leader.
     std::vector<NodeId> lagging() const;
 

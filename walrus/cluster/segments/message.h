@@ -207,4 +207,17 @@ struct Message {
     bool operator==(const Message&) const = default;
 };
 
+// Returns null if the message is not about a segment.
+inline const SegmentKey* key_of(const Message& message) {
+    return std::visit(
+        [](const auto& body) -> const SegmentKey* {
+            if constexpr (requires { body.key; }) {
+                return &body.key;
+            } else {
+                return nullptr;
+            }
+        },
+        message.body);
+}
+
 }  // namespace walrus::cluster

@@ -1,5 +1,7 @@
 #include "walrus/cluster/segments/message_codec.h"
 
+#include <array>
+
 #include "walrus/cluster/segments/message_fields.h"
 
 namespace walrus::cluster {
@@ -25,7 +27,36 @@ bool sound(const MessageBody& body) {
     return true;
 }
 
+template <class Body>
+constexpr bool kIsAboutSegment = requires(Body body) {
+    body.key;
+};
+
+// The key is the first field of every message that has one.
+template <class... Bodies>
+std::optional<MessageRoute> route_of(std::type_identity<std::variant<Bodies...>> /*types*/,
+                                     std::size_t index, const SegmentKey& key) {
+    static constexpr std::array kHasKey = {kIsAboutSegment<Bodies>...};
+    static constexpr std::array kIsFenceReply = {std::is_same_v<Bodies, FenceReply>...};
+    static constexpr std::array kIsOtherReply = {
+        (std::is_same_v<Bodies, AppendReply> || std::is_same_v<Bodies, ReadReply>)...};
+    if (index >= kHasKey.size() || !kHasKey[index]) return std::nullopt;
+    return MessageRoute{key, kIsFenceReply[index], kIsOtherReply[index]};
+}
+
 }  // namespace
+
+std::optional<MessageRoute> peek_route(Bytes bytes) {
+    wire::Reader reader(bytes);
+    std::uint8_t version = 0;
+    NodeId from = kNobody;
+    NodeId to = kNobody;
+    std::uint8_t index = 0;
+    SegmentKey key;
+    reader(version, from, to, index, key);
+    if (!reader.ok() || version != kMessageVersion) return std::nullopt;
+    return route_of(std::type_identity<MessageBody>(), index, key);
+}
 
 std::string encode(const Message& message) {
     return wire::encode(kMessageVersion, message);

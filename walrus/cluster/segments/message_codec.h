@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "walrus/base/bytes.h"
@@ -20,5 +21,14 @@ std::string encode(const Message& message, std::vector<Payload>& front);
 Result<Message> decode_message(Bytes bytes);
 // The same; a batch that is nearly all of the frame is not copied.
 Result<Message> decode_message(const Payload& frame);
+
+// What a broker with several shards needs to route a message without decoding it.
+struct MessageRoute {
+    SegmentKey key = {};
+    bool is_fence_reply = false;
+    bool is_append_or_read_reply = false;
+};
+// Returns nothing if the message is not about a segment, or is too short.
+std::optional<MessageRoute> peek_route(Bytes bytes);
 
 }  // namespace walrus::cluster

@@ -91,5 +91,16 @@ TEST(MessageCodec, ABatchThatIsNearlyAllOfAKeptFrameIsNeitherCopiedNorReadAgain)
     EXPECT_TRUE(first_of(two) == large.data);
 }
 
+TEST(MessageCodec, TheRouteOfEveryMessageNamesItsSegment) {
+    for (const MessageBody& body : one_of_each_message()) {
+        const Message message{1, 2, body};
+        const auto route = peek_route(as_bytes(encode(message)));
+        ASSERT_EQ(route.has_value(), key_of(message) != nullptr) << body.index();
+        if (!route) continue;
+        EXPECT_EQ(route->key, *key_of(message));
+        EXPECT_EQ(route->is_fence_reply, std::holds_alternative<FenceReply>(body));
+    }
+}
+
 }  // namespace
 }  // namespace walrus::cluster

@@ -103,8 +103,8 @@ bool SegmentNode::is_up_to_date() const {
 
 void SegmentNode::update_reign(const Topic& topic) {
     const SegmentKey key{topic.id, topic.last().number};
-    const bool leads =
-        may_lead(topic.last(), {options_.id, options_.boot}) && is_member(topic.last());
+    const bool leads = may_lead(topic.last(), {options_.id, options_.boot}) &&
+                       is_member(topic.last()) && owns(topic.id);
     const auto found = reigns_.find(topic.id);
     const bool other = found != reigns_.end() && (found->second.key != key || !leads);
     std::optional<std::uint32_t> settle_ticks;

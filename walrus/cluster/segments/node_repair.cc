@@ -133,8 +133,8 @@ void SegmentNode::tick_copies() {
     }
     find_incomplete_copies();
     heal_copies();
-    copies_.tick(out_);
-    sender_.tick();
+    copies_.tick(out_, repair_shares_.receiving);
+    sender_.tick(repair_shares_.sending);
     start_repair_reads();
 }
 

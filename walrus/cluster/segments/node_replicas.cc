@@ -19,7 +19,7 @@ bool holds_all_of(const RetiredReplicas::Entry& replica, const Segment& segment)
 Replica* SegmentNode::find_replica(const SegmentKey& key) {
     if (Replica* const found = replica_cache_.find(replicas_, key, key.topic)) return found;
     const Segment* segment = state_.segment(key);
-    if (segment == nullptr) return nullptr;
+    if (segment == nullptr || !owns(key.topic)) return nullptr;
     // Old metadata may name this node for a copy that it has given up since, with its promises: a
     // new one would take what the old leader still sends, and acknowledge what is lost.
     const bool believes_it = is_up_to_date() || mutant_on(Mutant::kWipedDiskCounts);
@@ -45,6 +45,7 @@ void SegmentNode::update_copy(TopicId topic, const Segment& segment) {
 
 void SegmentNode::create_copy(TopicId topic, const Segment& segment) {
     const SegmentKey key{topic, segment.number};
+    WALRUS_ASSERT(owns(topic));  // A second replica would not know the promises of the first.
     RestoredReplica restored{.promised = segment.epoch};
     // The stream of writes goes on behind a removal that is under way.
     if (const auto gone = removing_.find(key); gone != removing_.end())

@@ -21,7 +21,7 @@ bool lacks_quorum(const ClusterData& data, const Segment& segment) {
 void SegmentNode::tick(std::uint64_t wall_ms) {
     ++ticks_;
     wall_ms_ = wall_ms;
-    if (ticks_ % options_.heartbeat_ticks == 0) {
+    if (options_.is_main_shard && ticks_ % options_.heartbeat_ticks == 0) {
         for (const auto& [id, node] : state_.data().nodes) {
             if (id == options_.id || node.state == NodeState::kRemoved) continue;
             send(id, NodeHeartbeat{options_.boot, options_.disk});
@@ -193,7 +193,7 @@ void SegmentNode::hurry_rollover(TopicId id) {
 
 void SegmentNode::transfer(TopicId id, NodeId to) {
     const Topic* topic = state_.topic(id);
-    if (topic != nullptr) handle(options_.id, HandOver{{id, topic->last().number}, to});
+    if (topic != nullptr) send(options_.id, HandOver{{id, topic->last().number}, to});
     settle();
 }
 

@@ -121,10 +121,13 @@ struct Output {
     std::vector<SegmentKey> retired = {};
     // Replicas of which the metadata has made more records readable.
     std::vector<SegmentKey> readable = {};
+    // Messages of this broker to itself that pass between the main shard and another shard.
+    std::vector<Message> between_shards = {};
 
     bool empty() const {
         return messages.empty() && writes.empty() && reads.empty() && proposals.empty() &&
-               appends.empty() && reads_done.empty() && retired.empty() && readable.empty();
+               appends.empty() && reads_done.empty() && retired.empty() && readable.empty() &&
+               between_shards.empty();
     }
     // Keeps the memory.
     void clear() {
@@ -136,6 +139,7 @@ struct Output {
         reads_done.clear();
         retired.clear();
         readable.clear();
+        between_shards.clear();
     }
     // Moves everything into an empty output, without allocating or freeing memory.
     void move_into(Output& other) {
@@ -147,6 +151,7 @@ struct Output {
         if (!reads_done.empty()) reads_done.swap(other.reads_done);
         if (!retired.empty()) retired.swap(other.retired);
         if (!readable.empty()) readable.swap(other.readable);
+        if (!between_shards.empty()) between_shards.swap(other.between_shards);
     }
 };
 

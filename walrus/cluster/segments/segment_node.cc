@@ -77,11 +77,31 @@ void SegmentNode::settle() {
             }
         }
         all.erase(others, all.end());
-        for (Message& message : mine)
+        for (Message& message : mine) {
+            if (options_.owns && !route_to_shards(message)) continue;
             std::visit([&](auto& body) { handle(message.from, std::move(body)); }, message.body);
+        }
         mine.clear();
         spare_messages_ = std::move(mine);
     }
+}
+
+bool SegmentNode::route_to_shards(const Message& message) {
+    const SegmentKey* const key = key_of(message);
+    if (options_.is_main_shard) {
+        if (key == nullptr || owns(key->topic)) return true;
+        out_.between_shards.push_back(message);
+        return false;
+    }
+    bool is_for_main = key == nullptr || std::holds_alternative<FenceReply>(message.body);
+    if (std::holds_alternative<AppendReply>(message.body) ||
+        std::holds_alternative<ReadReply>(message.body)) {
+        // The controller copies records between the replicas of a segment that it seals.
+        const Segment* const segment = state_.segment(*key);
+        is_for_main = segment != nullptr && segment->state == SegmentState::kSealing;
+    }
+    if (is_for_main) out_.between_shards.push_back(message);
+    return true;
 }
 
 void SegmentNode::send(NodeId to, MessageBody body) {

@@ -21,6 +21,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -61,6 +62,10 @@ struct SegmentNodeOptions {
     std::uint64_t producer_id_expiration_ms = 86'400'000;
     LeaderOptions leader = {};
     ControllerOptions controller = {};
+    // A broker with several shards has one SegmentNode for each.  This function returns true for
+    // the partitions of this one.  It is null if there is only one shard.
+    std::function<bool(TopicId)> owns = {};
+    bool is_main_shard = true;  // Only the main shard sends heartbeats and can be the controller.
 };
 
 // One thread at a time.  `state` must outlive it.
@@ -106,6 +111,8 @@ public:
     // Operators use the planner while this broker is the controller.
     RepairPlanner& repair_planner() { return controller_.repair_planner(); }
     RepairStats repair_stats() const;
+    void share_repair_rates(RepairShares shares) { repair_shares_ = shares; }
+    bool owns(TopicId topic) const { return !options_.owns || options_.owns(topic); }
 
     bool has_output() const { return !out_.empty() || !unsent_.empty(); }
     Output take_output();
@@ -168,6 +175,9 @@ private:
     void nodes_changed();
     // Steps what this node says to itself until it has nothing more to say.
     void settle();
+    // Passes a message of this broker to itself to another shard, if that shard needs it.  Returns
+    // false if this shard does not need it as well.
+    bool route_to_shards(const Message& message);
     void send(NodeId to, MessageBody body);
     SegmentLeader* find_leader(const SegmentKey& key);
     bool is_member(const Segment& segment) const;
@@ -269,6 +279,7 @@ private:
     TopicId next_look_ = 0;  // Of those where nothing happens.
     RepairReceiver copies_{options_.controller.repair, state_, repair_host()};
     RepairSender sender_{options_.controller.repair, state_, options_.id};
+    RepairShares repair_shares_;
     std::set<SegmentKey> incomplete_;
     std::set<SegmentKey> damaged_;
     std::optional<SegmentKey> next_to_check_;

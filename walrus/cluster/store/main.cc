@@ -23,6 +23,7 @@ to where they are the same.  "differ": neither is a beginning of the other.
 Examples:
   walrus-replicas data/node_1/cluster/replicas data/node_2/cluster/replicas
   walrus-replicas data/node_*/cluster/replicas
+  walrus-replicas data/node_*/cluster/replicas data/node_*/cluster/shard-*/replicas
 
 The nodes must not run; their stores are recovered as at a start.
 Exit codes: 0 all agree, 1 failure or copies that differ, 2 usage, 3 no store there.)";

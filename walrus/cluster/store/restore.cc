@@ -272,4 +272,14 @@ std::map<cluster::SegmentKey, cluster::RestoredReplica> ReplicaStore::take_resto
     return std::exchange(restored_, {});
 }
 
+std::set<cluster::TopicId> ReplicaStore::partitions() const {
+    std::set<cluster::TopicId> ids;
+    retired_.visit_from({}, [&](const cluster::SegmentKey& key, const RetiredCopy&) {
+        ids.insert(ids.end(), key.topic);
+        return true;
+    });
+    for (const auto& [key, copy] : copies_) ids.insert(key.topic);
+    return ids;
+}
+
 }  // namespace walrus::replica_store

@@ -116,6 +116,8 @@ public:
     // Returns the retired replicas that open() found, sorted by key; once.  take_restored() does
     // not contain them.  Call it before the first write() or retire().
     std::vector<cluster::RetiredReplica> take_retired();
+    // Returns the partitions of which the store has a replica.  It visits every replica.
+    std::set<cluster::TopicId> partitions() const;
     // Bytes of copies that open() read.
     std::uint64_t restored_bytes() const { return restored_bytes_; }
 

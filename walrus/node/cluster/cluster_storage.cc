@@ -54,8 +54,10 @@ ClusterStorage::~ClusterStorage() {
 
 Status ClusterStorage::open() {
     WALRUS_RETURN_IF_ERROR(listen());
+    member::MemberOptions options = make_options();
+    const auto earlier = member::ClusterMember::identify(options);
+    if (earlier && !*earlier && config_.shards == 0) options.shards.count = parts_.shards_if_new;
     WALRUS_RETURN_IF_ERROR(make_member());
-    const member::MemberOptions options = make_options();
     const auto identity = member::ClusterMember::identify(options);
     if (!identity) return identity.error();
     transport_->set_identity((*identity)->cluster, (*identity)->node);
@@ -73,6 +75,8 @@ Status ClusterStorage::open() {
     member_ = *std::move(member);
     WALRUS_RETURN_IF_ERROR(check_port());
     broker_->start(*member_);
+    if (member_->shard_count() > 0)
+        log(LogLevel::kInfo, fmt::format("the number of shards is {}", member_->shard_count()));
     admin_.emplace(*broker_, *member_, *transport_);
     if (const std::string why = unreachable_reason(config_); !why.empty())
         log(LogLevel::kWarn, why);

@@ -35,6 +35,7 @@ public:
     MemberAdmin& admin() { return *admin_; }
     // kNoSpace: writes wait or are rejected until the disk has space again.
     Status space() const { return member_->space(); }
+    std::size_t wal_count() const { return member_->wal_count(); }
     // Returns why the broker cannot serve clients yet, or "" if it can.
     std::string not_ready() const;
     // Reloads the peer certificates.  kInvalidArgument: the previous ones stay in effect.

@@ -41,6 +41,19 @@ Result<bool> listen_for_claims(const StorageParts& parts) {
     return is_wanted;
 }
 
+// An empty data_dir beside a used extra directory is a disk that is lost or not mounted.
+Status expect_no_shards(const StorageParts& parts, const member::MemberOptions& options) {
+    for (const std::string& directory : options.shards.extra_directories) {
+        const auto names = parts.disk.list(directory);
+        if (!names || names->empty()) continue;
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("{} is empty, but {} has shards of this broker; mount the disk of "
+                                 "data_dir, or replace the broker if that disk is lost",
+                                 parts.config.node_dir(), directory)};
+    }
+    return {};
+}
+
 }  // namespace
 
 // A node is a member of a cluster, of one at first: nobody has to say so.
@@ -57,6 +70,7 @@ Result<std::unique_ptr<ClusterStorage>> open_storage(StorageParts parts) {
                                  "other brokers join it, or use an empty data_dir",
                                  config.node_dir())};
     const bool is_empty = is_unused(config, parts.disk);
+    if (is_empty) WALRUS_RETURN_IF_ERROR(expect_no_shards(parts, options));
     if (!is_empty)
         WALRUS_RETURN_IF_ERROR(member::check_claimed(
             parts.disk, has_lone_data ? config.node_dir() : config.cluster_dir(),

@@ -36,6 +36,11 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
     member::MemberOptions options;
     options.directory = config.cluster_dir();
     options.id = config.node_id;
+    options.shards.count = config.shards;
+    options.shards.loops = parts.other_loops;
+    const std::vector<std::string> directories = config.node_dirs();
+    for (std::size_t i = 1; i < directories.size(); ++i)
+        options.shards.extra_directories.push_back(directories[i] + "/cluster");
     options.peer_address = peer_address;
     options.text_address = parts.text_address;
     options.kafka_address = parts.kafka_address;

@@ -13,6 +13,13 @@ std::string Config::node_dir() const {
     return fmt::format("{}/node_{}", data_dir, node_id);
 }
 
+std::vector<std::string> Config::node_dirs() const {
+    std::vector<std::string> all = {node_dir()};
+    for (const std::string& extra : extra_data_dirs)
+        all.push_back(fmt::format("{}/node_{}", extra, node_id));
+    return all;
+}
+
 std::string Config::local_dir() const {
     return node_dir() + "/user_data";
 }

@@ -32,6 +32,7 @@ using Port = std::optional<std::uint16_t>;
 struct Config {
     std::uint32_t node_id = 1;
     std::string data_dir = "./data";
+    std::vector<std::string> extra_data_dirs = {};
 
     std::string client_host = "127.0.0.1";
     Port client_port = 8080;
@@ -89,7 +90,8 @@ struct Config {
     std::uint32_t sort_percent = 10;
     std::uint64_t wal_rewrite_backlog_bytes = std::uint64_t{2} << 30;
     std::uint32_t workers = 2;
-    std::uint32_t loops = 0;  // 0: derived from the usable cores.
+    std::uint32_t loops = 0;   // 0: derived from the usable cores.
+    std::uint32_t shards = 0;  // 0: automatic.
     std::uint32_t max_topics = 10'000;
     std::vector<broker::ConfigEntry> topic_defaults;
 
@@ -117,6 +119,8 @@ struct Config {
     bool balance_replicas = true;
     bool hold_cluster_version = false;
 
+    // Returns node_dir(), followed by the same subdirectory of each of the extra_data_dirs.
+    std::vector<std::string> node_dirs() const;
     // <data_dir>/node_<id>
     std::string node_dir() const;
     std::string local_dir() const;    // Of a server that ran alone (cluster/lone_node.h).

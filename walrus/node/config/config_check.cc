@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
+#include <filesystem>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -141,11 +144,27 @@ void check_doors(const Config& config, std::vector<std::string>& problems) {
                         advertised));
 }
 
+void check_extra_data_dirs(const Config& config, std::vector<std::string>& problems) {
+    if (std::ranges::count(config.extra_data_dirs, "") > 0)
+        problems.emplace_back("extra_data_dirs: a directory name must not be empty");
+    std::set<std::filesystem::path> seen;
+    for (const std::string& directory : config.node_dirs()) {
+        std::error_code error;
+        const auto path =
+            std::filesystem::weakly_canonical(std::filesystem::absolute(directory, error), error);
+        if (!error && !seen.insert(path).second)
+            problems.push_back(
+                fmt::format("extra_data_dirs: {} is listed twice, or is the same as data_dir",
+                            path.parent_path().string()));
+    }
+}
+
 }  // namespace
 
 std::vector<std::string> problems_of(const Config& config) {
     std::vector<std::string> problems;
     if (config.data_dir.empty()) problems.emplace_back("data_dir: must not be empty");
+    check_extra_data_dirs(config, problems);
     check_cluster(config, problems);
     check_peer_tls(config, problems);
     check_client_tls(config, problems);

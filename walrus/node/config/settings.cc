@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <sstream>
 #include <utility>
 
 #include "walrus/base/amount.h"
@@ -78,6 +79,17 @@ Setting client_tls_file(std::string_view name, std::string_view help) {
 Status set_peers(Config& config, std::span<const std::string> values) {
     config.initial_peer.assign(values.begin(), values.end());
     if (config.join.empty() && !values.empty()) config.join = values.front();
+    return {};
+}
+
+// Commas separate directories, as in Kafka's log.dirs.
+Status set_extra_data_dirs(Config& config, std::span<const std::string> values) {
+    config.extra_data_dirs.clear();
+    for (const std::string& value : values) {
+        std::istringstream list(value);
+        for (std::string each; std::getline(list >> std::ws, each, ',');)
+            config.extra_data_dirs.push_back(each.substr(0, each.find_last_not_of(" \t") + 1));
+    }
     return {};
 }
 
@@ -436,9 +448,22 @@ std::vector<Setting> storage_settings() {
                                    "not in memory (Kafka: num.io.threads)."),
         number<&C::loops, 0, 64>(
             "loops",
-            "Number of event loops. The first one owns the partitions. The "
-            "others take over large socket transfers, TLS and batch checks. "
-            "With 0, the broker runs one loop per two usable cores, at most 8."),
+            "Number of event loops. The first one serves the connections and the metadata. The "
+            "others run the shards, large socket transfers, TLS and batch checks. With 0, the "
+            "broker runs one loop per two usable cores, at most 8."),
+        number<&C::shards, 0, 64>(
+            "shards",
+            "Number of shards over which new partitions are spread. Each shard has its own WAL and "
+            "runs on one event loop. With 0, the broker uses its existing shards, and at least one "
+            "per data directory. A new broker with loops set to 3 or more then gets one per "
+            "two loops."),
+        {.name = "extra_data_dirs",
+         .value_name = "DIR",
+         .help = "Further data directories, usually one per disk. The shards are spread over these "
+                 "and data_dir. Repeat the flag, or separate them with commas (Kafka: log.dirs).",
+         .is_list = true,
+         .set = set_extra_data_dirs,
+         .show = show_list<&C::extra_data_dirs>},
     };
 }
 

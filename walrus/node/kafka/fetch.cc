@@ -164,6 +164,7 @@ bool Fetches::is_worth_an_answer(const Pending& pending) const {
 
 void Fetches::end_reading(Pending& pending) {
     pending.memory.end_round();
+    pending.parallel.reads.clear();
     const bool is_over = is_worth_an_answer(pending);
     pending.next = pending.topics = 0;
     pending.stage = is_over ? Pending::Stage::kAnswering : Pending::Stage::kWatching;
@@ -314,6 +315,7 @@ void Fetches::send(Pending& pending) {
 void Fetches::release(Pending& pending) {
     pending.stage = Pending::Stage::kFree;
     pending.memory.cancel();
+    pending.parallel = {};
     pending.call = {};
     pending.source = nullptr;
     if (pending.parts.size() > kKeptParts) {

@@ -82,8 +82,14 @@ private:
     bool redirect(Pending& pending, Part& part);
     // Ends the current partition with a preferred replica.  Records that were found are sent first.
     static void send_away(Pending& pending, Part& part, broker::BrokerId replica);
-    // Starts to read the current partition, as its leader or as a follower.
+    // Starts to read the current partition, unless a parallel read already has the result.
     void start_read(Pending& pending, const Part& part, std::uint64_t max_bytes);
+    // Reads the partition as its leader or as a follower.
+    static void read_partition(const Pending& pending, const Part& part, std::uint64_t max_bytes,
+                               broker::FetchCallback done);
+    // Starts the reads in other shards for the current part and the following ones, so that each
+    // shard gets one message.  Returns true if the fetch has to wait for them.
+    bool start_parallel_reads(Pending& pending);
     static std::uint64_t room_for(const Pending& pending, const Part& part);
     void on_read(Pending& pending, broker::FetchedBatches batches);
     static void take(Pending& pending, broker::FetchedBatches batches);

@@ -101,20 +101,19 @@ void handle(const Context& context, DescribeQuorumRequest request, Call call) {
     call.answer(response);
 }
 
-// A node has one directory: a copy is there already, or cannot go where it is wanted.
+// A replica cannot move between directories, so this succeeds only if it is there already.
 void handle(const Context& context, AlterReplicaLogDirsRequest request, Call call) {
     const bool may = call.asker.may(Operation::kAlter, Resource::kCluster);
     const broker::BrokerId self = context.broker.cluster().self;
     const auto outcome = [&](const std::string& path, const broker::Partition* partition) {
-        const auto names_it = [&](const broker::ConfigEntry& config) {
-            return config.name == "log.dirs" && config.value == path;
-        };
         if (!may) return ErrorCode::kClusterAuthorizationFailed;
-        if (std::ranges::none_of(context.options.broker_configs, names_it))
-            return ErrorCode::kLogDirNotFound;
+        const std::vector<std::string>& directories = context.options.data_directories;
+        if (std::ranges::count(directories, path) == 0) return ErrorCode::kLogDirNotFound;
         const bool is_here =
             partition != nullptr && std::ranges::count(partition->info().replicas, self) > 0;
-        return is_here ? ErrorCode::kNone : ErrorCode::kReplicaNotAvailable;
+        if (!is_here) return ErrorCode::kReplicaNotAvailable;
+        return directories.at(partition->info().directory) == path ? ErrorCode::kNone
+                                                                   : ErrorCode::kPolicyViolation;
     };
     AlterReplicaLogDirsResponse response;
     for (const WantedLogDir& directory : request.directories)

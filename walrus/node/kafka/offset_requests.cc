@@ -254,18 +254,19 @@ void handle(const Context& context, DeleteRecordsRequest request, Call call) {
 namespace {
 
 // What this node has a copy of; a topic of which it has none is left out.
-void add_sizes(const broker::Broker& broker, broker::BrokerId self, LogDirTopic asked,
-               std::vector<DescribedLogDirTopic>& all) {
-    DescribedLogDirTopic topic{.name = std::move(asked.name)};
+void add_sizes(const broker::Broker& broker, broker::BrokerId self, const LogDirTopic& asked,
+               std::vector<DescribedLogDir>& directories) {
     for (const std::int32_t index : asked.partitions) {
-        const broker::Partition* const partition = broker.find(topic.name, index);
+        const broker::Partition* const partition = broker.find(asked.name, index);
         if (partition == nullptr) continue;
         const broker::PartitionInfo info = partition->info();
         if (std::ranges::find(info.replicas, self) == info.replicas.end()) continue;
-        topic.partitions.push_back(
+        std::vector<DescribedLogDirTopic>& topics = directories.at(info.directory).topics;
+        if (topics.empty() || topics.back().name != asked.name)
+            topics.push_back({.name = asked.name});
+        topics.back().partitions.push_back(
             {.index = index, .size_bytes = static_cast<std::int64_t>(info.size_bytes)});
     }
-    if (!topic.partitions.empty()) all.push_back(std::move(topic));
 }
 
 }  // namespace
@@ -274,20 +275,21 @@ void handle(const Context& context, DescribeLogDirsRequest request, Call call) {
     if (!call.asker.may(Operation::kDescribe, Resource::kCluster))
         return call.answer(
             DescribeLogDirsResponse{.error = ErrorCode::kClusterAuthorizationFailed});
-    DescribedLogDir directory;
-    for (const broker::ConfigEntry& config : context.options.broker_configs)
-        if (config.name == "log.dirs") directory.path = config.value;
-    std::error_code error;
-    const std::filesystem::space_info space = std::filesystem::space(directory.path, error);
-    if (!error) {
+    DescribeLogDirsResponse response;
+    for (const std::string& path : context.options.data_directories) {
+        DescribedLogDir& directory = response.directories.emplace_back();
+        directory.path = path;
+        std::error_code error;
+        const std::filesystem::space_info space = std::filesystem::space(path, error);
+        if (error) continue;
         directory.total_bytes = static_cast<std::int64_t>(space.capacity);
         directory.usable_bytes = static_cast<std::int64_t>(space.available);
     }
     if (!request.topics) request.topics = all_partitions(context.broker);
     const broker::BrokerId self = context.broker.cluster().self;
-    for (LogDirTopic& topic : *request.topics)
-        add_sizes(context.broker, self, std::move(topic), directory.topics);
-    call.answer(DescribeLogDirsResponse{.directories = {std::move(directory)}});
+    for (const LogDirTopic& topic : *request.topics)
+        add_sizes(context.broker, self, topic, response.directories);
+    call.answer(response);
 }
 
 }  // namespace walrus::node::kafka

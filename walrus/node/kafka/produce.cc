@@ -36,6 +36,14 @@ ErrorCode produce_error(const Context& context, Resends* resends,
     return should_refresh ? ErrorCode::kNotLeaderOrFollower : error;
 }
 
+bool starts_in_other_shard(const Context& context, const ProduceRequest& request) {
+    if (request.topics.empty() || request.topics.front().partitions.empty()) return false;
+    const auto& topic = request.topics.front();
+    const broker::Partition* const first =
+        context.broker.find(topic.name, topic.partitions.front().index);
+    return first != nullptr && first->is_in_other_shard();
+}
+
 }  // namespace
 
 struct Produces::Append {
@@ -58,6 +66,7 @@ struct Produces::Pending {
     std::size_t waiting = 0;      // Appends, and start() itself.
     std::uint64_t deadline_ms = 0;
     bool in_use = false;
+    std::shared_ptr<const void> frame;  // It is set only during start().
     // These are set only while the request is deferred.
     std::unique_ptr<DeferredRequest> request;
     std::size_t next_append = 0;
@@ -148,10 +157,14 @@ void Produces::start(Pending& pending, const ProduceRequest& request) {
         }
     }
     pending.waiting = pending.appends.size() + 1;
-    const bool checks_early = io_loops_ != nullptr && is_expensive_to_check(request);
+    const bool is_sharded = io_loops_ != nullptr && starts_in_other_shard(context_, request);
+    const bool checks_early = io_loops_ != nullptr && is_expensive_to_check(request, is_sharded);
     if (checks_early || must_defer(pending)) return defer(pending, request, checks_early);
+    if (is_sharded && pending.appends.size() > 1)
+        pending.frame = pending.call.slot.keep(span_of_batches(request));
     for (Append& one : pending.appends)
         append(one, request.topics[one.topic].partitions[one.partition], request);
+    pending.frame = nullptr;
     done_one(pending);
     if (pending.in_use && pending.wants_answer) watch_the_clock();
 }
@@ -259,6 +272,8 @@ void Produces::append(Append& append, const ProducePartition& asked,
                                           : append.pending->call.slot.keep(batch);
     };
     broker::AppendOptions options{acks, pending.call.version >= kFirstVersionThatAddsPartitions};
+    options.source = pending.resends;
+    if (pending.frame != nullptr) options.request = &pending.frame;
     if (append.deferred != nullptr && append.deferred->checked)
         options.checked = &*append.deferred->checked;
     partition->append_kept(*asked.records, keep, options, {&Produces::on_append, &append});

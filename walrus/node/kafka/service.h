@@ -39,6 +39,7 @@ struct KafkaOptions {
     broker::GroupOptions groups = {};
     // What DescribeConfigs tells about this broker.
     std::vector<broker::ConfigEntry> broker_configs = {};
+    std::vector<std::string> data_directories = {""};  // For DescribeLogDirs.
 };
 
 // Since the start.

@@ -281,6 +281,22 @@ ActiveProducer active_producer(const broker::ProducerInfo& info) {
     return producer;
 }
 
+void list_producers(const std::shared_ptr<TimestampLookup>& lookup,
+                    const std::weak_ptr<const void>& alive) {
+    lookup->partition->list_producers([=](Result<std::vector<broker::ProducerInfo>> producers) {
+        PartitionProducers& out = lookup->answer->response.topics[lookup->topic_index]
+                                      .partitions[lookup->partition_index];
+        if (!producers) {
+            out.error = read_error(producers.error());
+            return;
+        }
+        lookup->producers = *std::move(producers);
+        for (const broker::ProducerInfo& info : lookup->producers)
+            out.producers.push_back(active_producer(info));
+        read_timestamps(lookup, 0, alive);
+    });
+}
+
 // Requires ALTER or CLUSTER_ACTION on the cluster, as in Kafka.  A denial is logged only if the
 // principal has neither.
 bool may_write_markers(const Asker& asker) {
@@ -409,17 +425,14 @@ void handle(const Context& context, DescribeProducersRequest request, Call call)
             else if (partition == nullptr)
                 out.error = ErrorCode::kUnknownTopicOrPartition;
             if (out.error != ErrorCode::kNone) continue;
-            auto producers = partition->producers();
-            if (!producers) {
-                out.error = read_error(producers.error());
-                continue;
-            }
-            for (const broker::ProducerInfo& info : *producers)
-                out.producers.push_back(active_producer(info));
-            read_timestamps(std::make_shared<TimestampLookup>(TimestampLookup{
-                                context.loop, partition->shared_from_this(), *std::move(producers),
-                                topics.size() - 1, topics.back().partitions.size() - 1, answer}),
-                            0, context.alive);
+            list_producers(std::make_shared<TimestampLookup>(
+                               TimestampLookup{context.loop,
+                                               partition->shared_from_this(),
+                                               {},
+                                               topics.size() - 1,
+                                               topics.back().partitions.size() - 1,
+                                               answer}),
+                           context.alive);
         }
     }
 }

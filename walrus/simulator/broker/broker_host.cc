@@ -32,6 +32,10 @@ BrokerHost::BrokerHost(SimContext& context, PeerNetwork& network, NodeId id,
     options.clock = &context.schedule().clock();
     options.random = &random_;
     options.run_elsewhere = [this](std::function<void()> job) { run_job(std::move(job)); };
+    options.shards.loops_have_threads = false;
+    for (int i = 0; i < 2 && settings_.is_sharded; ++i)
+        options.shards.loops.push_back(&shard_loops_.emplace_back(context, [] {}));
+    if (settings_.is_sharded) options.shards.extra_directories = {"second-disk"};
     settings_.broker.clock = options.clock;
     settings_.broker.failed = [this](const Error& error) { on_failure(error); };
     settings_.broker.coordinator_changed = [this] {
@@ -55,6 +59,8 @@ Status BrokerHost::format() {
 }
 
 Status BrokerHost::start() {
+    if (settings_.is_sharded)
+        settings_.member.shards.count = static_cast<std::uint32_t>(context_.between(0, 3));
     auto broker = broker::ClusterBroker::open(settings_.broker, loop_);
     if (!broker) return broker.error();
     broker_ = *std::move(broker);
@@ -70,8 +76,38 @@ Status BrokerHost::start() {
     groups_ = std::make_unique<broker::GroupCoordinator>(loop_, random_, broker_->offsets(),
                                                          settings_.groups);
     is_running_ = true;
+    if (settings_.is_sharded) stall_shards();
     context_.trace("broker {} starts, and supports cluster version {}", id_, max_version());
     return {};
+}
+
+void BrokerHost::set_paused(bool paused) {
+    loop_.set_paused(paused);
+    for (ProcessLoop& each : shard_loops_) each.set_paused(paused);
+}
+
+void BrokerHost::clear_loops() {
+    loop_.clear();
+    for (ProcessLoop& each : shard_loops_) each.clear();
+}
+
+void BrokerHost::stall_shards() {
+    unless_ended(context_.between(100, 2'000), [this] {
+        ProcessLoop& stalled = shard_loops_[context_.between(0, shard_loops_.size() - 1)];
+        stalled.set_paused(true);
+        unless_ended(context_.between(1, context_.one_in(40) ? 3'000 : 100), [this, &stalled] {
+            stalled.set_paused(loop_.is_paused());
+            stall_shards();
+        });
+    });
+}
+
+const member::PartitionHost* BrokerHost::shard_of(std::string_view partition) {
+    const cluster::Topic* const found =
+        is_running_ ? member_->state().find_topic(partition) : nullptr;
+    if (found == nullptr) return nullptr;
+    const std::uint32_t number = member_->shard_of(found->id);
+    return number == 0 ? member_.get() : &member_->shard_link(number).host;
 }
 
 void BrokerHost::crash(testing::CrashKind kind) {
@@ -139,10 +175,10 @@ void BrokerHost::destroy_process() {
     groups_.reset();
     jobs_.clear();
     member_.reset();
-    loop_.clear();  // Pending work holds partitions, which refer to the broker.
+    clear_loops();  // Pending work holds partitions, which refer to the broker.
     broker_.reset();
     transport_.reset();
-    loop_.clear();
+    clear_loops();
 }
 
 }  // namespace walrus::broker_sim

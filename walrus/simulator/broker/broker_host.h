@@ -20,6 +20,8 @@ struct BrokerSettings {
     member::MemberOptions member;
     broker::ClusterBrokerOptions broker;
     broker::GroupOptions groups;
+    // The broker has three event loops, and draws its number of shards at each start.
+    bool is_sharded = false;
 };
 
 // The process consists of a ClusterMember, a ClusterBroker and a GroupCoordinator.  They are
@@ -55,12 +57,19 @@ public:
 
     ProcessLoop& loop() { return loop_; }
     const testing::SimEnv& disk() const { return *disk_; }
+    // Pauses or resumes all event loops.
+    void set_paused(bool paused);
+    // Returns the shard that owns the partition, or null if the broker does not know it or is down.
+    const member::PartitionHost* shard_of(std::string_view partition);
     // These require a running process.
     member::ClusterMember& member() { return *member_; }
     broker::ClusterBroker& broker() { return *broker_; }
     broker::GroupCoordinator& groups() { return *groups_; }
 
 private:
+    // Now and then pauses the loop of one shard, as a busy core would.
+    void stall_shards();
+    void clear_loops();
     // Stands in for the server's worker threads, which finish jobs after a while and in any order.
     void run_job(std::function<void()> job);
     // Runs `action` outside the process's loop after `delay_ms`, unless the process has ended.
@@ -78,6 +87,7 @@ private:
     BrokerSettings settings_;
     SeededRandom random_;
     ProcessLoop loop_;
+    std::deque<ProcessLoop> shard_loops_;
     std::unique_ptr<testing::SimEnv> disk_;
     std::unique_ptr<net::Transport> transport_;
     std::unique_ptr<broker::ClusterBroker> broker_;

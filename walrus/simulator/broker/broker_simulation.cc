@@ -26,6 +26,7 @@ BrokerSettings settings_for(const SimulationOptions& options, SimContext& contex
     settings.member.monitor_ticks = 40;
     if (options.seed / 4 % 2 == 1)
         settings.member.rack = "rack-";  // Each broker appends 0, 1 or 2.
+    settings.is_sharded = options.is_sharded;
     if (options.first_cluster_version != 0)
         settings.member.max_cluster_version = options.first_cluster_version;
     settings.broker.compaction_interval_ms = 700;
@@ -56,6 +57,18 @@ void await_progress(SimContext& context, const std::function<std::string()>& ste
         context.fail("no-progress", "{} ms after the last fault, {}", kRecoveryTimeoutMs, missing);
 }
 
+// Returns true if every shard has the same metadata of its partitions as the main loop.
+bool shards_are_current(BrokerHost& host) {
+    for (const auto& [id, partition] : host.member().state().data().topics) {
+        const cluster::Topic* const known = host.shard_of(partition.name)->state().topic(id);
+        if (known == nullptr) return false;
+        cluster::Topic completed = *known;
+        completed.cursors = partition.cursors;
+        if (completed != partition) return false;
+    }
+    return true;
+}
+
 // Returns "" once all brokers have applied the same commands, and checks that their states agree.
 std::string compare_states(BrokerCluster& cluster) {
     const cluster::ClusterState& first = cluster.host(1).member().state();
@@ -65,6 +78,9 @@ std::string compare_states(BrokerCluster& cluster) {
     for (NodeId id = 2; id <= cluster.size(); ++id)
         if (cluster.host(id).member().state().state_hash() != first.state_hash())
             cluster.context().fail("history-hash", "the states of brokers 1 and {} differ", id);
+    for (NodeId id = 1; id <= cluster.size(); ++id)
+        if (!shards_are_current(cluster.host(id)))
+            return "a shard has other metadata than its broker";
     return "";
 }
 
@@ -79,6 +95,7 @@ SimulationOptions options_for_seed(std::uint64_t seed) {
         options.first_cluster_version =
             static_cast<std::uint32_t>(1 + random.below(cluster::kMaxClusterVersion - 1));
     options.mean_fault_interval_ms = 600 + random.below(1'400);
+    options.is_sharded = random.chance(1, 2);
     return options;
 }
 

@@ -23,6 +23,7 @@ struct SimulationOptions {
     std::uint64_t seed = 0;
     WorkloadKind workload = WorkloadKind::kTransactions;
     std::size_t brokers = 3;
+    bool is_sharded = false;  // Each broker has three event loops and up to three further shards.
     // The build with which all brokers start.  If it is not the newest, they are upgraded and
     // rolled back during the run.  0 stands for the newest build.
     std::uint32_t first_cluster_version = 0;

@@ -240,13 +240,14 @@ private:
         const broker::PartitionInfo info = controller->broker().find(kExpiryTopic, 0)->info();
         if (info.leader < 0) return std::nullopt;
         BrokerHost& leader = cluster().host(static_cast<NodeId>(info.leader));
-        const broker::Partition* const partition =
-            leader.is_running() ? leader.broker().find(kExpiryTopic, 0) : nullptr;
-        if (partition == nullptr || partition->info().leader_epoch != info.leader_epoch)
+        const member::PartitionHost* const shard = leader.shard_of(kExpiryTopic);
+        const cluster::Topic* const partition =
+            shard == nullptr ? nullptr : shard->state().find_topic(kExpiryTopic);
+        if (partition == nullptr || std::cmp_not_equal(partition->last().number, info.leader_epoch))
             return std::nullopt;
-        const auto producers = partition->producers();
-        if (!producers) return std::nullopt;
-        return std::ranges::count(*producers, id_, &broker::ProducerInfo::id) > 0;
+        const cluster::ProducerTable* const table = shard->producers(partition->id);
+        if (table == nullptr) return std::nullopt;
+        return table->producers().contains(static_cast<cluster::ProducerId>(id_));
     }
 
     PartitionWriter writer_;

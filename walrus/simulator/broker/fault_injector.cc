@@ -119,7 +119,7 @@ void FaultInjector::inject_network_fault(const Fault& fault, BrokerHost& target)
     PeerNetwork& network = cluster_.network();
     std::vector<testing::SimAddress> all;
     for (NodeId id = 1; id <= cluster_.size(); ++id) all.push_back(id);
-    if (fault.kind == Kind::kPause && target.is_running()) target.loop().set_paused(true);
+    if (fault.kind == Kind::kPause && target.is_running()) target.set_paused(true);
     if (fault.kind == Kind::kBadWeather) network.set_bad_weather(true);
     if (fault.kind == Kind::kIsolation) network.links().partition(all, {target.id()});
     if (fault.kind == Kind::kOneWayPartition) {
@@ -132,7 +132,7 @@ void FaultInjector::inject_network_fault(const Fault& fault, BrokerHost& target)
         --unrepaired_;
         context_.trace("END of {}: broker {}", kFaultNames.at(static_cast<std::size_t>(kind)),
                        target.id());
-        if (kind == Kind::kPause) return target.loop().set_paused(false);
+        if (kind == Kind::kPause) return target.set_paused(false);
         if (kind == Kind::kBadWeather) return network.set_bad_weather(false);
         network.links().heal();
     });

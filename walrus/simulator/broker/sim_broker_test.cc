@@ -61,14 +61,17 @@ protected:
 
     SimulationResult replayable_run(const SimulationOptions& options) {
         replay_command = fmt::format(
-            "WALRUS_SIM_SEEDS=1 WALRUS_SEED={} walrus_sim_broker_test --gtest_filter='*EveryFault'",
-            options.seed);
+            "WALRUS_SIM_SEEDS=1 WALRUS_SEED={} WALRUS_LOOPS={} walrus_sim_broker_test "
+            "--gtest_filter='*EveryFault'",
+            options.seed, options.is_sharded ? 3 : 1);
         return simulate(options);
     }
 
     // Returns false, after reporting how to replay the seed, if the run violates an invariant.
-    bool run_seed(std::uint64_t seed) {
+    // With 0 `loops`, the seed decides whether the brokers are sharded.
+    bool run_seed(std::uint64_t seed, std::uint64_t loops = test_number("WALRUS_LOOPS", 0)) {
         SimulationOptions options = options_for_seed(seed);
+        if (loops != 0) options.is_sharded = loops > 1;
         options.only_faults = testing::test_numbers("WALRUS_SIM_FAULTS");
         options.traces = test_switch("WALRUS_SIM_TRACE");
         const SimulationResult result = replayable_run(options);
@@ -111,17 +114,22 @@ private:
 
 // In this run, a batch asks to join a transaction while the previous one still needs its marker.
 TEST_F(SimBroker, ABatchThatWaitsForTheCoordinatorDoesNotBlockAMarker) {
-    EXPECT_TRUE(run_seed(28));
+    EXPECT_TRUE(run_seed(28, 1));
 }
 
 // In this run, a paused coordinator resumes, steps down, and expires all members before its reset.
 TEST_F(SimBroker, ACoordinatorThatHasJustSteppedDownDoesNotChangeAGroup) {
-    EXPECT_TRUE(run_seed(20'283'025));
+    EXPECT_TRUE(run_seed(20'283'025, 1));
 }
 
 // In this run, a follower's replies wait behind a snapshot record, and no new entry causes a flush.
 TEST_F(SimBroker, AFollowerRepliesAfterSavingASnapshot) {
-    EXPECT_TRUE(run_seed(30'010'042));
+    EXPECT_TRUE(run_seed(30'010'042, 1));
+}
+
+// In this run, a shard handles a tick long after it was sent.
+TEST_F(SimBroker, AStalledShardDoesNotExpireProducersEarly) {
+    EXPECT_TRUE(run_seed(48'000'479, 3));
 }
 
 TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
@@ -163,7 +171,7 @@ TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
 
 // The broker's disk fails just before a graceful shutdown, so it cannot record why it drains.
 TEST_F(SimBroker, ABrokerThatCannotRecordItsShutdownDoesNotStayDrained) {
-    EXPECT_TRUE(run_seed(101'738));
+    EXPECT_TRUE(run_seed(101'738, 1));
 }
 
 TEST_F(SimBroker, TheSameSeedIsTheSameRun) {

@@ -36,6 +36,7 @@ set(programs
   compacted_topics_test
   configs_test
   containers_test
+  data_directories_test
   deploy_test
   doors_test
   early_requests_test

@@ -154,7 +154,8 @@ class OffsetsLostInAPowerCut(Served):
             self.assertEqual(append(client, topic, batch_of((b"key", b"value")))[0], 0)
         server.kill()
         # The broker now finds that the host has rebooted, and skips the rest of the segment.
-        next(server.directory.glob("data/**/replicas/running")).write_text("another boot\n")
+        for note in server.directory.glob("data/**/replicas/running"):
+            note.write_text("another boot\n")
         server.start()
         with self.wire(topic) as client:
             self.until("a new segment", lambda: list_offset(client, topic, LATEST)[1] > 1)

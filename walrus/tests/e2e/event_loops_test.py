@@ -6,13 +6,14 @@ import os
 import random
 import re
 import signal
+import struct
 import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
 from lib.certificates import Authority
-from lib.kafka_wire import FETCH, PRODUCE, Wire, batch, fetch, produce, request
+from lib.kafka_wire import FETCH, PRODUCE, Wire, batch, fetch, produce, request, text
 from lib.one_and_three import on_one_and_three, run_tests
 from lib.record_batches import GZIP, record, seal
 from lib.waiting import until
@@ -58,8 +59,10 @@ class EventLoops:
 
 
 class OneBroker(unittest.TestCase):
+    shards = 1
+
     def setUp(self):
-        self.server = Walrusd(os.environ["WALRUSD"], "--loops=3")
+        self.server = Walrusd(os.environ["WALRUSD"], "--loops=3", f"--shards={self.shards}")
         self.addCleanup(self.server.close)
         self.client = self.enterContext(Wire(self.server.kafka))
         self.assertEqual(self.client.create_topic("t"), (0, None))
@@ -75,6 +78,30 @@ class OneBroker(unittest.TestCase):
             self.assertEqual(self.client.produce(topic, records)[0], error)
         self.assertEqual(self.client.produce("t", LARGE), (0, 0))
 
+    def test_many_connections_each_get_their_responses_in_order(self):
+        clients = [self.enterContext(Wire(self.server.kafka)) for _ in range(100)]
+        self.server.send_signal(signal.SIGSTOP)  # All requests then share one flush.
+        for client in clients:
+            client.send(request(PRODUCE, 3, produce("t", batch(b"x"))) * 5)
+        self.server.send_signal(signal.SIGCONT)
+        offsets = [[struct.unpack_from(">q", client.receive(), 17)[0] for _ in range(5)]
+                   for client in clients]
+        self.assertEqual(offsets, [sorted(each) for each in offsets])
+        self.assertEqual(sorted(offset for each in offsets for offset in each), list(range(500)))
+
+    def test_a_fetch_of_many_partitions_keeps_to_its_byte_limit(self):
+        self.client.create_topic("wide", 60)
+        one = batch(VALUE[:5000])
+        parts = b"".join(struct.pack(">ii", index, len(one)) + one for index in range(60))
+        topic = struct.pack(">i", 1) + text("wide") + struct.pack(">i", 60)
+        for _ in range(3):
+            self.client.ask(PRODUCE, 3, struct.pack(">hhi", -1, -1, 30_000) + topic + parts)
+        asked = b"".join(struct.pack(">iqi", index, 0, 1 << 20) for index in range(60))
+        for batches in (180, 1, 100, 180):
+            head = struct.pack(">iiiib", -1, 100, 1, batches * len(one), 0)
+            response = self.client.ask(FETCH, 4, head + topic + asked)
+            self.assertEqual(response.count(VALUE[:5000]), batches)
+
     def test_it_stops_during_transfers_and_restarts_with_another_number_of_loops(self):
         self.assertEqual(self.client.produce("t", LARGE), (0, 0))
         for _ in range(20):
@@ -87,6 +114,10 @@ class OneBroker(unittest.TestCase):
         self.server.start()
         with Wire(self.server.kafka) as client:
             until("the stored record", lambda: VALUE in client.fetch("t", 0)[1])
+
+
+class OneShardedBroker(OneBroker):
+    shards = 3
 
 
 if __name__ == "__main__":

@@ -44,8 +44,9 @@ class AfterACrash(Served):
         server = self.servers[0]
         server.kill()
         notes = list(server.directory.glob("data/**/replicas/running"))
-        self.assertEqual(len(notes), 1)
-        notes[0].write_text("another run\n")
+        self.assertTrue(notes)
+        for note in notes:
+            note.write_text("another run\n")
         server.start()
 
     def test_topics_of_every_class_come_back(self) -> None:

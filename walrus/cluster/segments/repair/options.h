@@ -37,6 +37,12 @@ struct RepairStats {
     std::uint64_t timeouts = 0;  // Pieces that this broker had to request again.
 };
 
+// The numbers of a broker's shards that share each of its two rate limits at the moment.
+struct RepairShares {
+    std::uint32_t receiving = 1;
+    std::uint32_t sending = 1;
+};
+
 // How fast the cluster completes copies.
 struct RepairRate {
     double bytes_per_second = 0;

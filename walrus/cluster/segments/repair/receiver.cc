@@ -214,9 +214,9 @@ void RepairReceiver::update(const SegmentKey& key, Output& out) {
     start_queued(out);
 }
 
-void RepairReceiver::tick(Output& out) {
+void RepairReceiver::tick(Output& out, std::uint32_t shards) {
     ++ticks_;
-    throttle_.tick();
+    throttle_.tick(shards);
     for (const SegmentKey& key : std::exchange(waiting_for_budget_, {})) {
         Running& copy = running_.at(key);
         copy.waits_for_budget = false;

@@ -51,7 +51,7 @@ public:
     // Ends or proposes the copy of a segment that a command has changed.  tick() notices deleted
     // segments, and changes that came with a snapshot.
     void update(const SegmentKey& key, Output& out);
-    void tick(Output& out);
+    void tick(Output& out, std::uint32_t shards = 1);  // `shards` share the rate limit.
 
     RepairTraffic traffic() const;
     std::uint64_t timeouts() const { return timeouts_; }

@@ -75,9 +75,9 @@ void RepairSender::finished(const DiskRead& read, std::uint64_t size_bytes) {
     sent_bytes_ += size_bytes;
 }
 
-void RepairSender::tick() {
+void RepairSender::tick(std::uint32_t shards) {
     ++ticks_;
-    throttle_.tick();
+    throttle_.tick(shards);
     // A requester that still wants its piece has asked again within its longest timeout.
     const std::uint64_t expiry_ticks =
         std::uint64_t{2} * options_.timeout_ticks * TailCopier::kMaxBackoff;

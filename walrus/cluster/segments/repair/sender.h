@@ -28,7 +28,7 @@ public:
     std::optional<DiskRead> next();
     // Ignores reads that did not come from next().
     void finished(const DiskRead& read, std::uint64_t size_bytes);
-    void tick();
+    void tick(std::uint32_t shards = 1);  // `shards` share the rate limit.
 
     RepairTraffic traffic() const;
 

@@ -5,6 +5,7 @@
 
 #include "walrus/base/text.h"
 #include "walrus/base/wire.h"
+#include "walrus/cluster/metadata/partial_state.h"
 
 namespace walrus::cluster {
 namespace {
@@ -31,11 +32,10 @@ std::optional<std::uint64_t> stored_rate(const ClusterState& state, const std::s
     return found == configs->end() ? std::nullopt : parse_number<std::uint64_t>(found->second);
 }
 
-// Returns the partition whose configs apply.  Compaction output is named "PREFIX/PARTITION@INDEX".
+// Returns the partition whose configs apply.
 const Topic& configured_partition(const ClusterState& state, const Topic& partition) {
     if (!partition.is_companion()) return partition;
-    const std::string_view name = std::string_view(partition.name).substr(kCompanionPrefix.size());
-    const Topic* owner = state.find_topic(name.substr(0, name.rfind('@')));
+    const Topic* owner = compacted_partition(state, partition);
     return owner == nullptr ? partition : *owner;
 }
 
@@ -106,10 +106,13 @@ RepairThrottle::RepairThrottle(const RepairOptions& options, const ClusterState&
     tick();
 }
 
-void RepairThrottle::tick() {
+void RepairThrottle::tick(std::uint32_t shards) {
+    const auto share = [shards](std::optional<std::uint64_t> rate) {
+        return rate && *rate >= shards ? *rate / shards : rate;
+    };
     const std::uint64_t general = options_.rate_bytes_per_second;
-    general_.refill(general == 0 ? std::nullopt : std::optional(general), options_.tick_ms);
-    listed_.refill(throttled_rate(state_, self_, side_), options_.tick_ms);
+    general_.refill(general == 0 ? std::nullopt : share(general), options_.tick_ms);
+    listed_.refill(share(throttled_rate(state_, self_, side_)), options_.tick_ms);
 }
 
 bool RepairThrottle::is_listed(TopicId partition) const {

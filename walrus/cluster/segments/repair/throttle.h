@@ -51,8 +51,8 @@ public:
     RepairThrottle(const RepairOptions& options, const ClusterState& state, NodeId self,
                    ThrottleSide side);
 
-    // Refills the budgets, and picks up changed broker configs.
-    void tick();
+    // Refills the budgets, and picks up changed broker configs.  `shards` share the rates.
+    void tick(std::uint32_t shards = 1);
     // Returns true if the topic's config names this broker's replica of the partition.
     bool is_listed(TopicId partition) const;
     ByteBudget& budget(bool is_listed) {

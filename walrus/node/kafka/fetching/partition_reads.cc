@@ -79,6 +79,8 @@ bool Fetches::read_one(Pending& pending, std::size_t& work) {
             epoch_error(asked.current_leader_epoch, part.source->client_epoch());
         if (epoch != ErrorCode::kNone) return refuse(pending, part, epoch);
     }
+    if (room && part.source->remote_bytes(part.next) > 0 && start_parallel_reads(pending))
+        return false;
     if (!pending.request.rack_id.empty() && redirect(pending, part)) return true;
     if (room && !reserve_read(pending, part, room)) return false;
     if (!pending.may_read_from(*part.source))
@@ -96,7 +98,7 @@ bool Fetches::read_one(Pending& pending, std::size_t& work) {
             return true;
         }
     }
-    pending.read_ended = pending.stays = false;
+    pending.read_ended = pending.stays = pending.was_underestimated = false;
     const std::uint64_t found_before = pending.bytes_found;
     const bool is_in_gap = part.gap_bytes > 0 && part.found.size_bytes == 0;
     if (is_in_gap) work += kWorkOfRead;
@@ -129,18 +131,30 @@ void Fetches::send_away(Pending& pending, Part& part, broker::BrokerId replica) 
     ++pending.next;
 }
 
-void Fetches::start_read(Pending& pending, const Part& part, std::uint64_t max_bytes) {
-    const auto done = [this, &pending](broker::FetchedBatches batches) {
-        on_read(pending, std::move(batches));
-    };
+void Fetches::read_partition(const Pending& pending, const Part& part, std::uint64_t max_bytes,
+                             broker::FetchCallback done) {
     const bool is_read_committed = pending.request.isolation_level != 0;
     if (!part.source->is_led_here())
         part.source->fetch_as_follower(pending.alive, part.next, max_bytes, is_read_committed,
-                                       done);
+                                       std::move(done));
     else if (is_read_committed)
-        part.source->fetch_committed(pending.alive, part.next, max_bytes, done);
+        part.source->fetch_committed(pending.alive, part.next, max_bytes, std::move(done));
     else
-        part.source->fetch_for(pending.alive, part.next, max_bytes, done);
+        part.source->fetch_for(pending.alive, part.next, max_bytes, std::move(done));
+}
+
+void Fetches::start_read(Pending& pending, const Part& part, std::uint64_t max_bytes) {
+    if (ParallelReads::Read* const earlier = pending.parallel.at(pending.next)) {
+        ParallelReads::Read read = std::exchange(*earlier, {});
+        if (read.result && std::min(read.max_bytes, read.result->size_bytes) <= max_bytes) {
+            pending.was_underestimated =
+                read.max_bytes < max_bytes && 2 * read.result->size_bytes > read.max_bytes;
+            return on_read(pending, *std::move(read.result));
+        }
+    }
+    read_partition(pending, part, max_bytes, [this, &pending](broker::FetchedBatches batches) {
+        on_read(pending, std::move(batches));
+    });
 }
 
 bool Fetches::reserve_read(Pending& pending, const Part& part, bool& may_read) {
@@ -265,8 +279,9 @@ void Fetches::take(Pending& pending, broker::FetchedBatches batches) {
     pending.bytes_found += batches.size_bytes;
     pending.bytes_ready += batches.size_bytes;
     pending.bytes_left -= std::min(pending.bytes_left, batches.size_bytes);
-    pending.stays = room > kMostAtOnce && batches.end < batches.high_watermark &&
-                    room > batches.size_bytes && pending.bytes_left > 0;
+    pending.stays = (room > kMostAtOnce || pending.was_underestimated) &&
+                    batches.end < batches.high_watermark && room > batches.size_bytes &&
+                    pending.bytes_left > 0;
     const bool must_copy = pending.buffers >= kMostBuffers && batches.size_bytes < kFillsBuffer;
     if (!pending.memory.hold(batches, must_copy)) ++pending.buffers;
     if (found.size_bytes == 0) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <optional>
 
 #include "walrus/node/kafka/fetch.h"
 #include "walrus/node/kafka/fetch_reply.h"
@@ -23,6 +24,21 @@ struct Fetches::Part {
     std::uint64_t gap_bytes = 0;   // The cost of the reads that found no record.
     broker::BrokerId leader = -1;  // Where a follower sends the consumer if it cannot serve it.
     FetchPart found = {};
+};
+
+// Reads in other shards that were started together, for consecutive parts of a round.
+struct ParallelReads {
+    struct Read {
+        std::uint64_t max_bytes = 0;  // It is 0 if the part has no such read, or has used it.
+        std::optional<broker::FetchedBatches> result = {};
+    };
+    std::size_t first = 0;  // The position of the first read in the round.
+    std::vector<Read> reads = {};
+    std::size_t running = 0;
+
+    Read* at(std::size_t position) {
+        return position - first < reads.size() ? &reads[position - first] : nullptr;
+    }
 };
 
 struct Fetches::Pending {
@@ -60,6 +76,7 @@ struct Fetches::Pending {
     std::vector<std::uint32_t> woken;  // Parts that have more since they were read.
     std::size_t next = 0;              // Of the round; when answering, of the parts.
     std::size_t topics = 0;            // That are in the reply.
+    ParallelReads parallel;
     FetchReply reply;
     std::uint64_t bytes_left = 0;  // Of what the client wants at most.
     std::uint64_t bytes_found = 0;
@@ -73,10 +90,11 @@ struct Fetches::Pending {
     bool is_out_of_memory = false;  // The response gets no further records.
     bool has_gaps = false;          // Some partition's gap_bytes is not 0.
     bool is_gap_limit_reached = false;
-    bool is_working = false;  // go_on() runs further up; it goes on by itself.
-    bool read_ended = false;  // The read of `next` was answered.
-    bool stays = false;       // The same part is read once more.
-    bool hurry = false;       // Nobody waits any longer.
+    bool was_underestimated = false;  // A parallel read of the current part was probably too small.
+    bool is_working = false;          // go_on() runs further up; it goes on by itself.
+    bool read_ended = false;          // The read of `next` was answered.
+    bool stays = false;               // The same part is read once more.
+    bool hurry = false;               // Nobody waits any longer.
     std::uint64_t deadline_ms = 0;
     net::TimerId timer = 0;
     net::TimerId memory_timer = 0;

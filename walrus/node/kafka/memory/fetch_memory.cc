@@ -56,6 +56,7 @@ FetchMemory::FetchMemory(const std::shared_ptr<net::MemoryBudget>& budget,
       read_cache_(read_cache),
       claim_(budget, std::move(on_granted)),
       reading_(budget, MemoryKind::kCatchUpFetches),
+      parallel_(budget, MemoryKind::kCatchUpFetches),
       held_(budget, MemoryKind::kCatchUpFetches) {}
 
 void FetchMemory::begin(FetchHistory& history) {
@@ -81,6 +82,16 @@ bool FetchMemory::try_reserve_read(std::uint64_t bytes) {
     }
     if (!budget_.has_space(held_.kind()) || !may_grow()) return false;
     reading_.reset(held_.kind(), bytes);
+    return true;
+}
+
+bool FetchMemory::try_reserve_parallel_reads(std::uint64_t bytes) {
+    parallel_.resize(0);
+    const MemoryKind kind = held_.kind();
+    if (is_probing_ || !may_grow() ||
+        budget_.used_bytes(kind) + bytes > budget_.limit_bytes(kind) / 4)
+        return false;
+    parallel_.reset(kind, bytes);
     return true;
 }
 
@@ -117,6 +128,7 @@ bool FetchMemory::hold(broker::FetchedBatches& batches, bool must_copy) {
 }
 
 void FetchMemory::end_round() {
+    if (parallel_.bytes() > 0) parallel_.resize(0);
     claim_.cancel();
     if (has_lag_ || !is_empty()) return;
     is_probing_ = false;
@@ -139,6 +151,7 @@ std::shared_ptr<const void> FetchMemory::finish(std::uint64_t response_bytes) {
 }
 
 void FetchMemory::cancel() {
+    if (parallel_.bytes() > 0) parallel_.resize(0);
     claim_.cancel();
     reading_.resize(0);
     held_.resize(0);

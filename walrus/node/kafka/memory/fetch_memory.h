@@ -43,6 +43,9 @@ public:
     bool try_reserve_read(std::uint64_t bytes);
     // Reserves `bytes` for a read of an empty response.  Returns false if the fetch has to wait.
     bool wait_for_read(std::uint64_t bytes);
+    // Reserves `bytes` for reads that run in parallel, in place of the previous such reservation.
+    // Returns false if memory is short.
+    bool try_reserve_parallel_reads(std::uint64_t bytes);
     bool is_empty() const { return record_bytes_ == 0; }
     // Returns false if the result of a read is too large for a probe and must be discarded.
     bool admit(std::uint64_t size_bytes, bool reaches_end);
@@ -74,6 +77,7 @@ private:
     const Bytes read_cache_;
     net::MemoryClaim claim_;
     net::MemoryLease reading_;
+    net::MemoryLease parallel_;
     net::MemoryLease held_;  // Its kind is that of the response.
     FetchHistory* history_ = nullptr;
     std::uint64_t record_bytes_ = 0;

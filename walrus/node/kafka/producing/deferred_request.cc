@@ -14,13 +14,15 @@ constexpr std::uint64_t kMaxEarlyCheckBytes = 2 << 20;
 
 }  // namespace
 
-bool is_expensive_to_check(const protocol::kafka::ProduceRequest& request) {
+bool is_expensive_to_check(const protocol::kafka::ProduceRequest& request, bool is_sharded) {
     std::uint64_t cost = 0;
     for (const auto& topic : request.topics) {
         for (const auto& partition : topic.partitions) {
             const Bytes bytes = partition.records.value_or(Bytes());
             const auto view = records::RecordBatchView::parse_only(bytes);
             const bool is_compressed = view && view->compression() != records::Compression::kNone;
+            if (is_sharded && (!is_compressed || view->compression() == records::Compression::kLz4))
+                continue;
             cost += bytes.size() * (is_compressed ? kCompressedByteCost : 1);
             if (cost >= kHandOverCost) return true;
         }
@@ -28,20 +30,28 @@ bool is_expensive_to_check(const protocol::kafka::ProduceRequest& request) {
     return false;
 }
 
+Bytes span_of_batches(const protocol::kafka::ProduceRequest& request) {
+    Bytes all;
+    for (const auto& topic : request.topics) {
+        for (const auto& partition : topic.partitions) {
+            const Bytes bytes = partition.records.value_or(Bytes());
+            if (!bytes.empty())
+                all = all.empty() ? bytes : Bytes(all.data(), bytes.data() + bytes.size());
+        }
+    }
+    return all;
+}
+
 DeferredRequest::DeferredRequest(protocol::kafka::ProduceRequest request, const Call& call)
     : request_(std::move(request)) {
-    Bytes all;  // From the start of the first batch to the end of the last.
     for (auto& topic : request_.topics) {
         const bool is_authorized = call.asker.can_write_topic(topic.name);
         for (auto& partition : topic.partitions) {
             batches_.push_back({.partition = &partition, .is_authorized = is_authorized});
-            const Bytes bytes = partition.records.value_or(Bytes());
-            if (bytes.empty()) continue;
-            size_bytes_ += bytes.size();
-            all = all.empty() ? bytes : Bytes(all.data(), bytes.data() + bytes.size());
+            size_bytes_ += partition.records.value_or(Bytes()).size();
         }
     }
-    frame_ = call.slot.keep(all);
+    frame_ = call.slot.keep(span_of_batches(request_));
     if (frame_ == nullptr) separate_batches();
 }
 

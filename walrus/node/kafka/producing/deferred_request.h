@@ -14,7 +14,11 @@
 namespace walrus::node::kafka {
 
 // Returns true if checking the batches costs more than handing them to another event loop.
-bool is_expensive_to_check(const protocol::kafka::ProduceRequest& request);
+// If they go to other shards anyway, only the slow codecs count.
+bool is_expensive_to_check(const protocol::kafka::ProduceRequest& request, bool is_sharded);
+
+// Returns the bytes from the start of the first batch to the end of the last.
+Bytes span_of_batches(const protocol::kafka::ProduceRequest& request);
 
 // Used on the main loop.
 class DeferredRequest {

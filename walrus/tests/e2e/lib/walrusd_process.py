@@ -32,8 +32,9 @@ def skip_under_ubsan() -> None:
 
 
 def clean_environment(**more: str) -> dict[str, str]:
-    """Returns this process's environment without Walrus settings, plus `more`."""
-    kept = {name: value for name, value in os.environ.items() if not name.startswith("WALRUS_")}
+    """Returns this process's environment without Walrus settings except loops, plus `more`."""
+    kept = {name: value for name, value in os.environ.items()
+            if not name.startswith("WALRUS_") or name == "WALRUS_LOOPS"}
     return {**kept, **more}
 
 

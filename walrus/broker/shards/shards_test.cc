@@ -1,0 +1,136 @@
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "walrus/broker/testing/test_world.h"
+#include "walrus/testing/seed.h"
+
+namespace walrus::broker {
+namespace {
+
+class ShardsTest : public ::testing::Test {
+protected:
+    ShardsTest() { world_.shards = {.count = 3}; }
+
+    void restart(cluster::NodeId id, member::ShardOptions shards) {
+        world_.kill(id);
+        world_.shards = std::move(shards);
+        world_.start(id);
+    }
+    const cluster::Topic& partition(const std::string& name) {
+        return *world_.member(1).state().find_topic(name);
+    }
+    std::uint32_t shard_of(const std::string& name) {
+        return world_.member(1).shard_of(partition(name).id);
+    }
+    // Sends a batch as a connection would, and collects its outcome in `outcomes`.
+    void send(std::vector<AppendOutcome>& outcomes, const std::string& value) {
+        const auto collect = [](void* list, const AppendResult& result) {
+            static_cast<std::vector<AppendOutcome>*>(list)->push_back(result.outcome);
+        };
+        world_[1].find("t", 0)->append_kept(as_bytes(records::one_record_batch(as_bytes(value), 0)),
+                                            [](Bytes) { return nullptr; }, {.source = &outcomes},
+                                            {collect, &outcomes});
+    }
+    void run_both_loops(int steps) {
+        for (int step = 0; step < steps; ++step) {
+            other_loop_.advance_ms(10);
+            world_.run_for(10);
+        }
+    }
+
+    testing::ManualLoop other_loop_;
+    const member::ShardOptions on_other_loop_{
+        .count = 3, .loops = {&other_loop_}, .loops_have_threads = false};
+    World world_{testing::test_seed()};
+};
+
+TEST_F(ShardsTest, TheLeadersOfEachBrokerAreSpreadOverItsShards) {
+    world_.make(3);
+    ASSERT_TRUE(world_.create(1, {.name = "t", .partitions = 90}));
+    std::map<std::uint32_t, int> leaders;
+    for (const auto& [id, each] : world_.member(1).state().data().topics)
+        if (each.last().leader.node == 1) ++leaders[world_.member(1).shard_of(id)];
+    EXPECT_EQ(leaders[0], 0);
+    for (const std::uint32_t shard : {1U, 2U, 3U}) EXPECT_GE(leaders[shard], 5) << shard;
+}
+
+TEST_F(ShardsTest, APartitionStaysWithItsRecordsWhenTheNumberOfShardsChanges) {
+    world_.shards = {};
+    world_.make(1);
+    std::map<std::string, std::uint32_t> shards;
+    for (const std::uint32_t count : {1U, 2U, 5U, 1U, 3U}) {
+        restart(1, {.count = count});
+        ASSERT_TRUE(world_.wait_for_live(1));
+        const std::string name = "t" + std::to_string(shards.size());
+        ASSERT_TRUE(world_.create(1, {.name = name}));
+        ASSERT_EQ(world_.produce(1, name, {name}).outcome, AppendOutcome::kAppended);
+        shards[name] = shard_of(name);
+        EXPECT_EQ(shards[name] == 0, count == 1);
+        for (const auto& [topic, shard] : shards) {
+            EXPECT_EQ(shard_of(topic), shard);
+            EXPECT_EQ(world_.consume(topic), (std::vector<Consumed>{{0, topic}}));
+        }
+    }
+}
+
+TEST_F(ShardsTest, ABatchInTheMailboxDoesNotOvertakeARejectedBatchOfItsConnection) {
+    world_.make(1);
+    ASSERT_TRUE(world_.create(1, {.name = "t"}));
+    restart(1, on_other_loop_);
+    run_both_loops(200);
+    std::vector<AppendOutcome> first;
+    std::vector<AppendOutcome> second;
+    const auto set_min_ack = [&](std::uint32_t replicas) {
+        cluster::TopicConfig config = partition("t").config;
+        config.replication_factor = config.ack_quorum = config.min_ack = replicas;
+        world_.member(1).propose(
+            cluster::UpdateTopic{partition("t").id, partition("t").version, config},
+            [](const auto&) {});
+        ASSERT_TRUE(world_.run_until([&] { return partition("t").config.min_ack == replicas; }));
+    };
+    set_min_ack(2);
+    send(first, "rejected");
+    set_min_ack(1);
+    send(first, "too early");
+    send(second, "other");
+    run_both_loops(20);
+    send(first, "retry");
+    run_both_loops(20);
+    using enum AppendOutcome;
+    EXPECT_EQ(first, (std::vector{kFailed, kFailed, kAppended}));
+    EXPECT_EQ(second, std::vector{kAppended});
+}
+
+TEST_F(ShardsTest, OtherBrokersTakeOverFromABrokerWithAStalledShard) {
+    world_.make(3);
+    restart(1, on_other_loop_);
+    run_both_loops(300);
+    ASSERT_TRUE(world_.create(2, {.name = "t", .assignments = {{1, 2, 3}}}));
+    ASSERT_EQ(world_.leader("t"), 1U);
+    world_.run_for(6'000);
+    ASSERT_NE(world_.leader("t"), 1U);
+    EXPECT_EQ(world_.produce(world_.leader("t"), "t", {"a"}).outcome, AppendOutcome::kAppended);
+    run_both_loops(300);
+    EXPECT_EQ(world_.member(2).state().node(1)->state, cluster::NodeState::kLive);
+}
+
+TEST_F(ShardsTest, AFailedWriteOfOneShardStopsTheBrokerAndIsNotAcknowledged) {
+    bool has_failed = false;
+    world_.broker_options.failed = [&](const Error&) { has_failed = true; };
+    world_.make(1);
+    ASSERT_TRUE(world_.create(1, {.name = "t"}));
+    using Kind = testing::SimOperation::Kind;
+    for (const Kind kind : {Kind::kDurableWrite, Kind::kSync})
+        world_.disk(1).fail_when(testing::fault_on(kind, "member/shard-"), Errc::kIo);
+    std::vector<AppendOutcome> outcomes;
+    send(outcomes, "lost");
+    EXPECT_TRUE(world_.run_until([&] { return has_failed; }));
+    world_.kill(1);
+    EXPECT_EQ(outcomes, std::vector{AppendOutcome::kFailed});
+}
+
+}  // namespace
+}  // namespace walrus::broker

@@ -1,0 +1,70 @@
+#include "walrus/cluster/member/partition_host.h"
+
+#include <utility>
+
+#include "walrus/cluster/member/segment_host.h"
+#include "walrus/cluster/member/wake.h"
+
+namespace walrus::member {
+
+bool PartitionHost::owns(cluster::TopicId topic) const {
+    return parts_.segments->node().owns(topic);
+}
+
+void PartitionHost::append(cluster::TopicId topic, cluster::Batch batch, AppendCallback done) {
+    parts_.segments->append(topic, std::move(batch), std::move(done));
+    (*parts_.wake)();
+}
+
+std::optional<Offset> PartitionHost::append_now(cluster::TopicId topic,
+                                                const cluster::Batch& batch) {
+    if (!is_running()) return {};
+    return parts_.segments->append_now(topic, batch);
+}
+
+void PartitionHost::confirm_read(cluster::TopicId topic, ConfirmCallback done) {
+    parts_.segments->confirm_read(topic, std::move(done));
+    (*parts_.wake)();
+}
+
+void PartitionHost::roll_over(cluster::TopicId topic) {
+    parts_.segments->transfer(topic, self().node);
+    (*parts_.wake)();
+}
+
+const cluster::ProducerTable* PartitionHost::producers(cluster::TopicId topic) const {
+    const cluster::SegmentLeader* const leader = parts_.segments->node().leader(topic);
+    return leader == nullptr ? nullptr : &leader->producers();
+}
+
+const records::TransactionLedger* PartitionHost::replica_transactions(
+    cluster::TopicId topic) const {
+    const cluster::Replica* const replica = parts_.segments->last_replica(topic);
+    const bool is_known = replica != nullptr && replica->knows_producers() &&
+                          replica->trusted().length > 0 &&
+                          replica->trusted().length >= replica->readable_length();
+    return is_known ? &replica->producers().transactions() : nullptr;
+}
+
+std::optional<Offset> PartitionHost::replica_end(cluster::TopicId topic) const {
+    const cluster::Replica* const replica = parts_.segments->last_replica(topic);
+    if (replica == nullptr) return std::nullopt;
+    return state().topic(topic)->last().base + replica->end().length;
+}
+
+Offset PartitionHost::readable_end(cluster::TopicId topic) const {
+    return parts_.segments->readable_end(topic);
+}
+
+std::vector<TimedStretch> PartitionHost::times(cluster::TopicId topic) const {
+    return parts_.segments->times(topic);
+}
+
+Status PartitionHost::check_replica_capacity(const cluster::Topic& topic) const {
+    const SegmentHost& segments = *parts_.segments;
+    Status capacity = segments.check_capacity(topic.last().durability);
+    if (capacity || segments.store().has_replica({topic.id, topic.last().number})) return {};
+    return capacity;
+}
+
+}  // namespace walrus::member

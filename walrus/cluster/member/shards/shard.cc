@@ -1,0 +1,226 @@
+#include "walrus/cluster/member/shards/shard.h"
+
+#include <algorithm>
+
+namespace walrus::member {
+
+Shard::Shard(const MemberOptions& options, net::Loop& loop, net::Mailbox& to_shard,
+             net::Mailbox& to_main, const MainLoopServices& main)
+    : options_(options),
+      loop_(loop),
+      to_main_(to_main),
+      main_(main),
+      callbacks_(to_shard),
+      frames_(to_main, main.send_frames),
+      trace_(*options.clock),
+      wake_(Wake::make(loop, [this] { work(); })),
+      jobs_(loop, options.run_elsewhere) {
+    to_main_.before_flush([this] { send_trace(); });
+}
+
+Shard::~Shard() {
+    stop();
+}
+
+Status Shard::open(replica_store::Options store, cluster::SegmentNodeOptions node) {
+    const cluster::LeaderId self{node.id, node.boot};
+    const auto wake = [wake = wake_] { (*wake)(); };
+    store.on_progress = wake;
+    node.is_main_shard = false;
+    node.owns = [this](cluster::TopicId id) { return !foreign_.contains(id); };
+    auto segments =
+        SegmentHost::open({.store = std::move(store),
+                           .node = std::move(node),
+                           .send = [this](SegmentFrame frame) { frames_.send(std::move(frame)); },
+                           .wake = wake,
+                           .trace = &trace_},
+                          state_, jobs_);
+    if (!segments) return std::move(segments).error();
+    segments_ = *std::move(segments);
+    set_parts({self, &state_, segments_.get(), wake_.get(), &trace_});
+    return {};
+}
+
+void Shard::start(ShardUpdate metadata, cluster::DiskId disk) {
+    load_metadata(std::move(metadata));
+    segments_->start(disk);
+    driver_.emplace(loop_, *segments_, [this] { work(); });
+    if (options_.run_elsewhere) driver_->start();
+    is_running_ = true;
+    (*wake_)();
+}
+
+void Shard::stop() {
+    is_running_ = false;
+    wake_->abandon();
+    if (driver_) driver_->stop();
+    jobs_.stop();
+}
+
+Status Shard::close() {
+    work();
+    stop();
+    return segments_->close();
+}
+
+// --- messages of the main loop ---
+
+void Shard::tick(std::uint64_t wall_ms, cluster::RepairShares shares) {
+    if (!is_running_) return;
+    segments_->share_repair_rates(shares);
+    segments_->tick(wall_ms);
+    work();
+    const bool had_space = std::exchange(has_space_, !segments_->out_of_space());
+    if (had_space && !has_space_ && watcher_ != nullptr) watcher_->space_is_gone();
+}
+
+void Shard::set_facts(ClusterFacts facts) {
+    facts_ = std::move(facts);
+    if (facts_.is_tracing)
+        trace_.watch();
+    else
+        trace_.stop();
+}
+
+void Shard::load_metadata(ShardUpdate metadata) {
+    state_ = {};
+    state_.apply_update(std::move(metadata.state));
+    foreign_ = {metadata.foreign.begin(), metadata.foreign.end()};
+}
+
+void Shard::replace_metadata(ShardUpdate metadata) {
+    if (!is_running_) return;
+    load_metadata(std::move(metadata));
+    segments_->metadata_replaced();
+    work();
+    if (watcher_ != nullptr) watcher_->state_replaced();
+}
+
+void Shard::update_metadata(std::vector<ShardUpdate>& updates) {
+    if (!is_running_) return;
+    bool has_effects = false;
+    for (ShardUpdate& update : updates) {
+        const cluster::TopicId id = update.changed.topic;
+        const bool concerns_segments = id != 0 || update.state.nodes;
+        foreign_.insert(update.foreign.begin(), update.foreign.end());
+        state_.apply_update(std::move(update.state));
+        if (!concerns_segments) continue;
+        has_effects = true;
+        segments_->metadata_changed({.topic = id, .segment = update.changed.segment});
+        if (id != 0) changed_.insert(id);
+        if (state_.topic(id) == nullptr) foreign_.erase(id);
+    }
+    if (has_effects) work();  // The next message must find the partitions up to date.
+}
+
+void Shard::receive(const std::vector<ReceivedFrame>& frames) {
+    if (!is_running_) return;
+    for (const ReceivedFrame& frame : frames) {
+        const Status status = segments_->receive(frame.from, frame.bytes);
+        if (status) continue;
+        to_main_.send([&main = main_, from = frame.from, error = status.error()] {
+            main.on_bad_frame(from, error);
+        });
+    }
+    (*wake_)();
+}
+
+void Shard::step(cluster::Message message) {
+    if (!is_running_) return;
+    segments_->step(std::move(message));
+    (*wake_)();
+}
+
+// --- effects ---
+
+void Shard::work() {
+    if (!is_running_) return;
+    const bool is_inline = options_.threading == wal::Threading::kInline;
+    Status status = is_inline && segments_->unsynced() ? segments_->flush() : Status();
+    if (status) status = segments_->work(effects_);
+    if (!status) {
+        is_running_ = false;
+        driver_->pause();
+        return to_main_.send([&main = main_, error = status.error()] { main.fail(error); });
+    }
+    send_to_main(effects_);
+    for (const cluster::TopicId id : std::exchange(changed_, {}))
+        if (watcher_ != nullptr) watcher_->topic_changed(id);
+    for (const SegmentEffects::Appended& append : effects_.appended) append.done(append.result);
+    for (const auto& answer : effects_.answers) answer();
+    for (const cluster::SegmentKey& key : effects_.readable)
+        if (watcher_ != nullptr) watcher_->readable(key);
+    effects_.clear();
+    driver_->after_work();
+    if (is_inline && segments_->unsynced() && !segments_->out_of_space()) (*wake_)();
+}
+
+void Shard::send_to_main(SegmentEffects& effects) {
+    for (cluster::CommandBody& body : effects.proposals)
+        to_main_.send([&main = main_, body = std::move(body)] { main.propose_once(body); });
+    for (cluster::Message& message : effects.between_shards)
+        to_main_.send([&main = main_, message = std::move(message)] { main.step(message); });
+}
+
+void Shard::send_trace() {
+    if (!trace_.is_on()) return;
+    const auto noted = std::make_shared<Trace>(*options_.clock);
+    noted->watch();
+    noted->take_from(trace_);
+    to_main_.enqueue([&main = main_, noted] { main.host->trace().take_from(*noted); });
+}
+
+// --- PartitionHost ---
+
+cluster::NodeId Shard::controller() const {
+    return facts_.controller;
+}
+
+std::vector<cluster::NodeId> Shard::voters() const {
+    return facts_.voters;
+}
+
+bool Shard::is_unreachable(cluster::NodeId node) const {
+    return std::ranges::count(facts_.unreachable, node) > 0;
+}
+
+bool Shard::is_lagging(cluster::NodeId leader, cluster::NodeId follower) const {
+    return std::ranges::count(facts_.lagging, std::pair(leader, follower)) > 0;
+}
+
+bool Shard::knew_at_start(cluster::NodeId node) const {
+    return std::ranges::count(facts_.known_at_start, node) > 0;
+}
+
+bool Shard::out_of_space() const {
+    return facts_.is_metadata_log_full || segments_->out_of_space();
+}
+
+void Shard::propose(cluster::CommandBody body, ProposeCallback done) {
+    to_main_.send([&main = main_, body = std::move(body),
+                   reply = callbacks_.wrap(std::move(done))] { main.host->propose(body, reply); });
+}
+
+void Shard::read_barrier(std::function<void(Status)> done) {
+    to_main_.send([&main = main_, reply = callbacks_.wrap(std::move(done))] {
+        main.host->read_barrier(reply);
+    });
+}
+
+void Shard::call(cluster::NodeId to, std::string request, std::uint64_t timeout_ms,
+                 CallCallback done) {
+    to_main_.send([&main = main_, to, request = std::move(request), timeout_ms,
+                   reply = callbacks_.wrap(std::move(done))]() mutable {
+        main.host->call(to, std::move(request), timeout_ms, reply);
+    });
+}
+
+void Shard::read(cluster::TopicId topic, Offset from, std::uint64_t max_bytes, ReadCallback done) {
+    if (owns(topic)) return segments_->read(topic, from, max_bytes, std::move(done));
+    to_main_.send(
+        [&main = main_, topic, from, max_bytes, reply = callbacks_.wrap(std::move(done))] {
+            main.host->read(topic, from, max_bytes, reply);
+        });
+}
+
+}  // namespace walrus::member

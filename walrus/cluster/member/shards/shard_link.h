@@ -1,0 +1,44 @@
+// How a broker's partitions are divided into shards, and how the layer above reaches a shard.
+//
+// A shard has its own partitions, WALs and copy of their metadata, and runs on one event loop.  The
+// main shard is number 0 and runs on the main loop, beside Raft and the controller.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "walrus/cluster/member/partition_host.h"
+#include "walrus/net/mailbox.h"
+
+namespace walrus::member {
+
+struct ShardOptions {
+    // New partitions are spread over the shards from 1 to this number.  With 1, they go to the main
+    // shard instead.  With 0, all existing shards are used, and each directory gets at least one.
+    std::uint32_t count = 0;
+    // Directories for shards, in addition to the member's own directory.
+    std::vector<std::string> extra_directories = {};
+    // The loops that run the shards, in turn.  If there are none, the main loop runs them.
+    std::vector<net::Loop*> loops = {};
+    bool loops_have_threads = true;  // False if one thread runs all loops, as in a simulation.
+};
+
+// The references are valid for as long as the member exists.
+struct ShardLink {
+    net::Loop& loop;
+    PartitionHost& host;  // It may be used only on `loop`.
+    // A message reaches the shard after all metadata that the main loop had applied when sending.
+    net::Mailbox& to_shard;
+    net::Mailbox& to_main;
+    std::uint32_t directory = 0;  // 0 is the member's own directory, and the extra ones follow.
+    // On `loop`: the shard notifies the watcher from now on, and destroys it on `loop`.
+    std::function<void(std::unique_ptr<MemberWatcher>)> set_watcher = {};
+    // On the main loop: delivers the messages to the shard, runs a function on `loop`, and delivers
+    // the shard's messages.  It blocks, so it is only for starting and stopping.
+    std::function<void(const std::function<void()>&)> run_and_wait = {};
+};
+
+}  // namespace walrus::member

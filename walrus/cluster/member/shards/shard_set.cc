@@ -1,0 +1,369 @@
+#include "walrus/cluster/member/shards/shard_set.h"
+
+#include <fmt/format.h>
+
+#include <future>
+
+#include "walrus/base/log.h"
+#include "walrus/cluster/member/settings.h"
+#include "walrus/cluster/segments/message_codec.h"
+
+namespace walrus::member {
+namespace {
+
+constexpr std::uint64_t kStalledTicks = 40;
+
+// Returns 1 if the shard has used its share of a repair rate since the earlier report.
+std::uint32_t is_repairing(const cluster::RepairTraffic& before,
+                           const cluster::RepairTraffic& now) {
+    return now.running > 0 || now.queued > 0 || now.bytes != before.bytes ? 1 : 0;
+}
+
+}  // namespace
+
+struct ShardSet::Handle {
+    Handle(net::Loop& main, net::Loop& own, bool has_own_thread)
+        : loop(own),
+          has_thread(has_own_thread),
+          to_shard(std::make_shared<net::Mailbox>(main, own)),
+          to_main(std::make_shared<net::Mailbox>(own, main)) {}
+
+    // Starts `work` on the shard's loop, after the messages that were sent so far.
+    std::future<void> start(std::function<void()> work) {
+        to_shard->flush(false);
+        const auto task =
+            std::make_shared<std::packaged_task<void()>>([this, work = std::move(work)] {
+                to_shard->receive();
+                work();
+                to_main->flush();
+            });
+        std::future<void> done = task->get_future();
+        if (has_thread)
+            loop.post([task] { (*task)(); });
+        else
+            (*task)();
+        return done;
+    }
+
+    net::Loop& loop;
+    const bool has_thread;
+    const std::shared_ptr<net::Mailbox> to_shard;
+    const std::shared_ptr<net::Mailbox> to_main;
+    std::unique_ptr<Shard> shard;  // Only `loop` may use the shard.
+    net::RemoteCallbacks callbacks{*to_main};
+    net::BatchSender<ShardUpdate> updates{*to_shard,
+                                          [this](auto& items) { shard->update_metadata(items); }};
+    net::BatchSender<ReceivedFrame> frames{*to_shard,
+                                           [this](auto& items) { shard->receive(items); }};
+    std::uint32_t number = 0;
+    ShardDirectory directory;
+    // The shard's loop writes these while the main loop waits for it.
+    Status result;
+    cluster::DiskId disk = 0;
+    std::set<cluster::TopicId> stored;
+
+    StorageStatus status;
+    cluster::RepairStats earlier_repair;
+    std::uint64_t unanswered_ticks = 0;
+};
+
+ShardSet::ShardSet(Parts parts) : parts_(std::move(parts)) {
+    services_.send_frames = [this](std::vector<SegmentFrame>& frames) {
+        if (!is_connected_) return;
+        for (SegmentFrame& frame : frames) send_frame(parts_.transport, std::move(frame));
+    };
+    services_.step = [this](cluster::Message message) {
+        if (!is_connected_) return;
+        parts_.segments.step(std::move(message));
+        parts_.wake();
+    };
+    services_.propose_once = [this](cluster::CommandBody body) {
+        if (!is_connected_) return;
+        parts_.propose_once(std::move(body));
+        parts_.wake();
+    };
+    services_.on_bad_frame = parts_.on_bad_frame;
+    services_.fail = parts_.fail;
+}
+
+ShardSet::~ShardSet() {
+    for (const auto& each : shards_) {
+        each->to_shard->close_sender();
+        each->to_main->close_receiver();
+    }
+    run_on_all([](Handle& each) {
+        each.to_shard->close_receiver();
+        each.to_main->close_sender();
+        each.shard.reset();
+    });
+}
+
+void ShardSet::run_on_all(const std::function<void(Handle&)>& work) {
+    std::vector<std::future<void>> running;
+    running.reserve(shards_.size());
+    for (const auto& each : shards_)
+        running.push_back(each->start([&work, &handle = *each] { work(handle); }));
+    for (std::future<void>& each : running) each.get();
+}
+
+// --- starting and stopping ---
+
+Status ShardSet::open(const ShardLayout& layout, MemberFile& file) {
+    const ShardOptions& options = parts_.options.shards;
+    map_ = ShardMap(layout.active);
+    for (const ShardDirectory& directory : layout.directories) {
+        const bool has_loops = !options.loops.empty();
+        net::Loop& loop = has_loops ? *options.loops[size() % options.loops.size()] : parts_.loop;
+        Handle& added = *shards_.emplace_back(
+            std::make_unique<Handle>(parts_.loop, loop, has_loops && options.loops_have_threads));
+        added.number = size();
+        added.directory = directory;
+    }
+    run_on_all([&](Handle& each) {
+        replica_store::Options store = replica_store_options(parts_.options, file.cluster);
+        store.directory = each.directory.store;
+        store.adopted_directory.clear();
+        cluster::SegmentNodeOptions node = segment_options(parts_.options, shards_.size() + 1);
+        node.boot = parts_.boot;
+        each.shard = std::make_unique<Shard>(parts_.options, each.loop, *each.to_shard,
+                                             *each.to_main, services_);
+        each.result = each.shard->open(std::move(store), std::move(node));
+        if (!each.result) return;
+        each.disk = each.shard->segments().disk();
+        each.stored = each.shard->segments().store().partitions();
+    });
+    for (const auto& each : shards_) WALRUS_RETURN_IF_ERROR(each->result);
+    WALRUS_RETURN_IF_ERROR(claim_partitions(file));
+    for (const auto& [id, partition] : parts_.state.data().topics)
+        map_.add(parts_.state, partition);
+    return {};
+}
+
+Status ShardSet::claim_partitions(MemberFile& file) {
+    const std::size_t known = file.shard_disks.size();
+    for (const cluster::TopicId id : parts_.segments.store().partitions()) map_.pin(id, 0);
+    for (const auto& each : shards_) {
+        if (each->number > known && !each->stored.empty())
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("cannot create shard {}: {} already contains records; check "
+                                     "that data_dir and extra_data_dirs belong together",
+                                     each->number, each->directory.store)};
+        if (each->number > known) file.shard_disks.push_back(each->disk);
+        for (const cluster::TopicId id : std::exchange(each->stored, {})) {
+            if (map_.pin(id, each->number)) continue;
+            return Error{Errc::kCorruption,
+                         fmt::format("cannot open {}: shards {} and {} both store partition id {}; "
+                                     "replace this broker",
+                                     each->directory.store, shard_of(id), each->number, id)};
+        }
+    }
+    if (file.shard_disks.size() == known) return {};
+    return write_member_file(*parts_.options.env, parts_.options.directory, file);
+}
+
+void ShardSet::serve(PartitionHost& host) {
+    services_.host = &host;
+    host.trace().on_watch([this] { send_facts(); });
+    std::vector<ShardUpdate> metadata = divide_metadata();
+    run_on_all([&, disk = parts_.segments.disk()](Handle& each) {
+        each.shard->start(std::move(metadata[each.number - 1]), disk);
+        each.status = status_of(each.shard->segments());
+    });
+    send_facts();
+}
+
+Status ShardSet::close() {
+    disconnect();
+    for (const auto& each : shards_) each->to_main->close_receiver();
+    run_on_all([](Handle& each) {
+        each.to_shard->close_receiver();
+        each.result = each.shard->close();
+    });
+    for (const auto& each : shards_) WALRUS_RETURN_IF_ERROR(each->result);
+    return {};
+}
+
+ShardLink ShardSet::link(std::uint32_t number) {
+    Handle& each = *shards_.at(number - 1);
+    return {.loop = each.loop,
+            .host = *each.shard,
+            .to_shard = *each.to_shard,
+            .to_main = *each.to_main,
+            .directory = each.directory.parent,
+            .set_watcher =
+                [&each](std::unique_ptr<MemberWatcher> watcher) {
+                    each.shard->set_watcher(std::move(watcher));
+                },
+            .run_and_wait =
+                [&each](const std::function<void()>& work) {
+                    each.start(work).get();
+                    each.to_main->receive();
+                }};
+}
+
+void ShardSet::expect_restart() {
+    for (const auto& each : shards_)
+        each->to_shard->send([&shard = *each->shard] { shard.segments().expect_restart(); });
+}
+
+// --- ticks ---
+
+ClusterFacts ShardSet::facts() const {
+    const PartitionHost& host = *services_.host;
+    ClusterFacts facts{.controller = host.controller(),
+                       .voters = host.voters(),
+                       .lagging = parts_.segments.node().absent_followers().reports(),
+                       .is_metadata_log_full = parts_.raft.out_of_space(),
+                       .is_tracing = host.trace().is_on()};
+    for (const auto& [id, node] : parts_.state.data().nodes) {
+        if (host.is_unreachable(id)) facts.unreachable.push_back(id);
+        if (host.knew_at_start(id)) facts.known_at_start.push_back(id);
+    }
+    return facts;
+}
+
+void ShardSet::send_facts() {
+    const ClusterFacts now = facts();
+    for (const auto& each : shards_)
+        each->to_shard->send([&shard = *each->shard, now] { shard.set_facts(now); });
+}
+
+bool ShardSet::tick(std::uint64_t wall_ms) {
+    cluster::RepairShares shares{0, 0};
+    const auto count = [&](cluster::RepairStats& before, const cluster::RepairStats& now) {
+        shares.receiving += is_repairing(before.received, now.received);
+        shares.sending += is_repairing(before.sent, now.sent);
+        before = now;
+    };
+    count(main_repair_, parts_.segments.node().repair_stats());
+    for (const auto& each : shards_) {
+        each->to_main->receive();  // The reply to a tick does not wake this loop.
+        count(each->earlier_repair, each->status.repair);
+    }
+    shares = {std::max(shares.receiving, 1U), std::max(shares.sending, 1U)};
+    parts_.segments.share_repair_rates(shares);
+    const ClusterFacts now = facts();
+    bool is_responsive = true;
+    for (const auto& each : shards_) {
+        const std::uint64_t missed = each->unanswered_ticks++;
+        is_responsive = is_responsive && missed < kStalledTicks;
+        if (missed == kStalledTicks)
+            log(LogLevel::kWarn,
+                fmt::format("shard {} has not responded for {} ms, so this broker suspends its "
+                            "heartbeats; check the CPU load and the disk of {}",
+                            each->number, missed * parts_.options.tick_ms, each->directory.store));
+        if (missed > 0) continue;
+        each->to_shard->send(
+            [&handle = *each, now, wall_ms, shares, sent_ms = parts_.loop.now_ms()] {
+                handle.shard->set_facts(now);
+                // After a stall, the old time would make producers expire early.
+                handle.shard->tick(wall_ms + (handle.loop.now_ms() - sent_ms), shares);
+                handle.to_main->enqueue([&handle, status = status_of(handle.shard->segments())] {
+                    handle.status = status;
+                    handle.unanswered_ticks = 0;
+                });
+                handle.to_main->flush(false);
+            });
+    }
+    return is_responsive;
+}
+
+void ShardSet::add_status(StorageStatus& sum) const {
+    for (const auto& each : shards_) sum.add(each->status);
+}
+
+Status ShardSet::check_capacity(cluster::Durability durability) const {
+    for (const auto& each : shards_)
+        WALRUS_RETURN_IF_ERROR(each->status.capacity.at(static_cast<std::size_t>(durability)));
+    return {};
+}
+
+// --- metadata ---
+
+// Every shard gets the metadata of all compaction output.  After the number of shards has changed,
+// a partition and its older output can be in different shards.
+std::vector<ShardUpdate> ShardSet::divide_metadata() {
+    sent_nodes_ = parts_.state.data().nodes;
+    std::vector<ShardUpdate> all(shards_.size(), {.state = cluster::initial_update(parts_.state)});
+    for (const auto& [id, partition] : parts_.state.data().topics) {
+        map_.add(parts_.state, partition);
+        const std::uint32_t owner = shard_of(id);
+        for (std::uint32_t number = 1; number <= size(); ++number) {
+            if (number != owner && !partition.is_companion()) continue;
+            all[number - 1].state.partitions.push_back(cluster::whole_partition(partition));
+            if (number != owner) all[number - 1].foreign.push_back(id);
+        }
+    }
+    return all;
+}
+
+void ShardSet::metadata_replaced() {
+    std::vector<ShardUpdate> all = divide_metadata();
+    for (const auto& each : shards_)
+        each->to_shard->send(
+            [&shard = *each->shard, metadata = std::move(all[each->number - 1])]() mutable {
+                shard.replace_metadata(std::move(metadata));
+            });
+}
+
+void ShardSet::metadata_changed(const cluster::CommandBody& command,
+                                const cluster::CommandResult& result) {
+    const cluster::ClusterState& state = parts_.state;
+    for (const cluster::PartitionUpdate& each : changed_partitions(state, command, result))
+        send_partition(each, each.id == result.topic ? cluster::SegmentKey{each.id, result.segment}
+                                                     : cluster::SegmentKey());
+    ShardUpdate update{.state = cluster::empty_update(state)};
+    update.state.notes = changed_notes(state, command);
+    if (sent_nodes_ != state.data().nodes) update.state.nodes = sent_nodes_ = state.data().nodes;
+    if (!update.state.nodes && update.state.notes.empty()) return;
+    // A step of a transaction wakes no shard.  It arrives before the next request or tick.
+    for (const auto& each : shards_) each->updates.enqueue(update);
+    if (update.state.nodes) send_facts();
+}
+
+void ShardSet::send_partition(const cluster::PartitionUpdate& partition,
+                              cluster::SegmentKey changed) {
+    if (partition.partition) map_.add(parts_.state, *partition.partition);
+    const std::uint32_t owner = shard_of(partition.id);
+    const bool is_for_all = !partition.partition || partition.partition->is_companion();
+    for (const auto& each : shards_) {
+        if (each->number != owner && !is_for_all) continue;
+        ShardUpdate update{.state = cluster::empty_update(parts_.state), .changed = changed};
+        update.state.partitions.push_back(partition);
+        if (each->number != owner && partition.partition) update.foreign.push_back(partition.id);
+        each->updates.enqueue(std::move(update));
+        if (each->number == owner) each->to_shard->flush_soon();
+    }
+    if (parts_.state.was_deleted(partition.id)) map_.remove(partition.id);
+}
+
+// --- segments ---
+
+bool ShardSet::route(net::PeerId from, const Payload& frame) {
+    const auto route = cluster::peek_route(as_bytes(frame.text()));
+    const std::uint32_t number = route ? shard_of(route->key.topic) : 0;
+    if (number == 0 || route->is_fence_reply) return true;
+    Handle& owner = *shards_[number - 1];
+    // Peers repeat their messages, which must not pile up before a stalled shard.
+    if (owner.unanswered_ticks < kStalledTicks) owner.frames.send({from, frame.part(frame.text())});
+    return route->is_append_or_read_reply &&
+           parts_.segments.node().controller().coordinator(route->key) != nullptr;
+}
+
+void ShardSet::step(cluster::Message message) {
+    const cluster::TopicId id = key_of(message)->topic;
+    if (shard_of(id) == 0) return;  // The partition has been deleted in the meantime.
+    Handle& owner = owner_of(id);
+    owner.to_shard->send(
+        [&shard = *owner.shard, message = std::move(message)] { shard.step(message); });
+}
+
+void ShardSet::read(cluster::TopicId id, Offset from, std::uint64_t max_bytes, ReadCallback done) {
+    Handle& owner = owner_of(id);
+    owner.to_shard->send([&shard = *owner.shard, id, from, max_bytes,
+                          reply = owner.callbacks.wrap(std::move(done))] {
+        shard.read(id, from, max_bytes, reply);
+    });
+}
+
+}  // namespace walrus::member

@@ -1,0 +1,96 @@
+// ShardSet: the main loop's side of a broker's other shards.
+//
+// It sends them their metadata, ticks and peer messages, and serves their requests.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "walrus/cluster/member/raft_host.h"
+#include "walrus/cluster/member/shards/shard.h"
+#include "walrus/cluster/member/shards/shard_layout.h"
+#include "walrus/cluster/member/shards/shard_map.h"
+
+namespace walrus::member {
+
+// Used on the main loop.  Only open(), close() and the destructor wait for other loops.
+class ShardSet {
+public:
+    // All references must outlive the set.
+    struct Parts {
+        const MemberOptions& options;
+        net::Loop& loop;
+        net::Transport& transport;
+        const cluster::ClusterState& state;
+        SegmentHost& segments;  // It belongs to the main shard.
+        const RaftHost& raft;
+        Wake& wake;
+        cluster::BootId boot = 0;
+        std::function<void(cluster::CommandBody)> propose_once = {};
+        std::function<void(net::PeerId, const Error&)> on_bad_frame = {};
+        std::function<void(const Error&)> fail = {};
+    };
+
+    explicit ShardSet(Parts parts);
+    ~ShardSet();
+    ShardSet(const ShardSet&) = delete;
+    ShardSet& operator=(const ShardSet&) = delete;
+    ShardSet(ShardSet&&) = delete;
+    ShardSet& operator=(ShardSet&&) = delete;
+
+    // Recovers the shards, and durably adds the new ones to `file`.
+    Status open(const ShardLayout& layout, MemberFile& file);
+    // Starts the shards.  `host` serves their requests.
+    void serve(PartitionHost& host);
+    // Stops passing the shards' messages to peers and to Raft.
+    void disconnect() { is_connected_ = false; }
+    // Makes everything durable and stops the shards.
+    Status close();
+
+    std::uint32_t size() const { return static_cast<std::uint32_t>(shards_.size()); }
+    std::uint32_t shard_of(cluster::TopicId id) const { return map_.shard_of(id); }
+    ShardLink link(std::uint32_t number);
+
+    // Returns false if a shard has not responded for about two seconds.
+    bool tick(std::uint64_t wall_ms);
+    void send_facts();
+    void expect_restart();
+    // These two must be called before the main shard hears of the change.
+    void metadata_changed(const cluster::CommandBody& command,
+                          const cluster::CommandResult& result);
+    void metadata_replaced();
+    // Passes a peer's segment message to its shard.  Returns true if the main shard needs it.
+    bool route(net::PeerId from, const Payload& frame);
+    // Passes a message of the main shard to the shard of its segment.
+    void step(cluster::Message message);
+    void read(cluster::TopicId id, Offset from, std::uint64_t max_bytes, ReadCallback done);
+
+    void add_status(StorageStatus& sum) const;
+    // kNoSpace: some shard has reached the limit of segment replicas.
+    Status check_capacity(cluster::Durability durability) const;
+
+private:
+    struct Handle;
+
+    Handle& owner_of(cluster::TopicId id) { return *shards_[shard_of(id) - 1]; }
+    // Runs `work` for each shard on its loop, and waits for all of them.
+    void run_on_all(const std::function<void(Handle&)>& work);
+    // Assigns the stored partitions to their shards, and records new shards in `file`.
+    Status claim_partitions(MemberFile& file);
+    // Returns the whole metadata of each shard.
+    std::vector<ShardUpdate> divide_metadata();
+    void send_partition(const cluster::PartitionUpdate& partition, cluster::SegmentKey changed);
+    ClusterFacts facts() const;
+
+    const Parts parts_;
+    MainLoopServices services_;
+    std::vector<std::unique_ptr<Handle>> shards_;  // From shard 1 on.
+    ShardMap map_;
+    std::map<cluster::NodeId, cluster::Node> sent_nodes_;
+    cluster::RepairStats main_repair_;  // The main shard's counters at the previous tick.
+    bool is_connected_ = true;
+};
+
+}  // namespace walrus::member

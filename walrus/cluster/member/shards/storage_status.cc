@@ -1,0 +1,58 @@
+#include "walrus/cluster/member/shards/storage_status.h"
+
+#include <algorithm>
+
+namespace walrus::member {
+namespace {
+
+void add_traffic(cluster::RepairTraffic& sum, const cluster::RepairTraffic& other) {
+    sum.bytes += other.bytes;
+    sum.running += other.running;
+    sum.queued += other.queued;
+}
+
+void add_wal_stats(wal::Stats& sum, const wal::Stats& other) {
+    using S = wal::Stats;
+    for (const auto field :
+         {&S::appends, &S::records, &S::payload_bytes, &S::frame_bytes, &S::written_bytes,
+          &S::writes, &S::syncs, &S::groups, &S::ring_waits, &S::files_prepared, &S::files_recycled,
+          &S::sorted_bytes, &S::sort_waiting_bytes, &S::sort_freed_bytes, &S::recovery_us,
+          &S::recovered_bytes})
+        sum.*field += other.*field;
+}
+
+}  // namespace
+
+void StorageStatus::add(const StorageStatus& other) {
+    if (space) space = other.space;
+    if (other.usage.replicas > usage.replicas) usage = other.usage;
+    corrupt_replicas += other.corrupt_replicas;
+    add_traffic(repair.received, other.repair.received);
+    add_traffic(repair.sent, other.repair.sent);
+    repair.timeouts += other.repair.timeouts;
+    for (const auto& each : other.wals) {
+        const auto same = std::ranges::find(wals, each.first, &decltype(wals)::value_type::first);
+        if (same == wals.end())
+            wals.push_back(each);
+        else
+            add_wal_stats(same->second, each.second);
+    }
+    wal_count += other.wal_count;
+    cold_reads += other.cold_reads;
+}
+
+StorageStatus status_of(const SegmentHost& segments) {
+    StorageStatus status{.space = segments.store().space(),
+                         .usage = segments.store().usage(),
+                         .corrupt_replicas = segments.node().damaged_copies(),
+                         .repair = segments.node().repair_stats(),
+                         .wals = segments.log_stats(),
+                         .cold_reads = segments.cold_reads()};
+    status.wal_count = status.wals.size();
+    using enum cluster::Durability;
+    for (const cluster::Durability each : {kProcess, kOsInterval, kDisk})
+        status.capacity.at(static_cast<std::size_t>(each)) = segments.check_capacity(each);
+    return status;
+}
+
+}  // namespace walrus::member
