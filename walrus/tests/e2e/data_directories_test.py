@@ -130,5 +130,14 @@ class Defaults(unittest.TestCase):
             self.assertEqual(list(old.data_dir.glob("node_1/cluster/shard-*")), [])
 
 
+class Released(unittest.TestCase):
+    def test_a_stored_directory_with_shards_opens(self):
+        self.assertTrue(ARCHIVES)
+        for archive in ARCHIVES:
+            with closing(start(found=archive)) as server:
+                expect_records(server, ["old", *TOPICS])
+                write(server, ["new"])
+
+
 if __name__ == "__main__":
     make(sys.argv[2]) if sys.argv[1:2] == ["--make"] else unittest.main()
