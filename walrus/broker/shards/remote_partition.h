@@ -34,7 +34,7 @@ public:
 
     // Returns true if the partition has watches, in which case the caller must call grown().
     bool note_offsets(const ReadableOffsets& offsets);
-    // Learns the size of the partition's records from the result of a read.
+    // Learns the offsets and the size of the partition's records from the result of a read.
     void note_fetched(Offset from, const FetchedBatches& batches);
 
 private:
