@@ -42,6 +42,12 @@ class Broker(Walrusd):
         """Returns the CPU time of the event loop, which is the main thread."""
         return int(self.proc("schedstat").split()[0]) / 1e9
 
+    def thread_cpu_s(self) -> dict[str, float]:
+        """Returns the CPU time of each thread, by its id."""
+        assert self.process
+        return {task.name: int((task / "schedstat").read_text().split()[0]) / 1e9
+                for task in Path(f"/proc/{self.process.pid}/task").iterdir()}
+
     def memory_mib(self, field: str = "RssAnon") -> float:
         """Returns a memory field of /proc/PID/status.  VmHWM is the peak of resident memory."""
         lines = self.proc("status").splitlines()

@@ -8,7 +8,8 @@
 
 The clients repeat prepared requests, so they need little CPU except for TLS.  The loop counts take
 turns in each round, and every figure is a median.  MB/s is before compression.  The data is
-written to $TMPDIR in durability class process, and is removed after each measurement.
+written to $TMPDIR in durability class process, and is removed after each measurement.  From three
+loops on, the broker shards its partitions.  The variable WALRUS_SHARDS overrides their number.
 
 Examples:
     event_loops.py
@@ -100,8 +101,8 @@ def run_client(address: str, workload: Workload, ca_file: Path, deadline: float)
 
 
 def measure(options: argparse.Namespace, workload: Workload, loops: int,
-            authority: Authority) -> tuple[float, float, float]:
-    """Returns MB/s, and the CPU seconds per GB of the main loop and of the whole broker."""
+            authority: Authority) -> tuple[float, ...]:
+    """Returns MB/s, and the CPU seconds per GB of the main loop, the broker and its top thread."""
     certificate, key = authority.issue("broker")
     with multiprocessing.Pool(options.clients) as pool, cluster(
             options.walrusd, 1, f"--loops={loops}", "--durability=process", "--client-tls=allowed",
@@ -110,13 +111,16 @@ def measure(options: argparse.Namespace, workload: Workload, loops: int,
         for _ in range(FETCHED_BATCHES):
             write_all([broker], partitions, workload.batch)
         began, loop_s, cpu_s = time.monotonic(), broker.loop_cpu_s(), broker.cpu_s()
+        before_s = broker.thread_cpu_s()
         client = (broker.kafka, workload, authority.file, began + options.seconds)
         gigabytes = sum(pool.starmap(run_client, [client] * options.clients, chunksize=1)) / 1e9
         elapsed_s = time.monotonic() - began
+        busiest_s = max(seconds - before_s.get(thread, 0)
+                        for thread, seconds in broker.thread_cpu_s().items())
         pool.close()
         pool.join()
         return (gigabytes * 1000 / elapsed_s, (broker.loop_cpu_s() - loop_s) / gigabytes,
-                (broker.cpu_s() - cpu_s) / gigabytes)
+                (broker.cpu_s() - cpu_s) / gigabytes, busiest_s / gigabytes)
 
 
 def compare(options: argparse.Namespace, name: str, authority: Authority) -> list[Row]:
@@ -125,13 +129,14 @@ def compare(options: argparse.Namespace, name: str, authority: Authority) -> lis
         progress(f"{name}: round {number} of {options.rounds}")
         rounds.append([measure(options, workload, loops, authority) for loops in options.loops])
     for index, loops in enumerate(options.loops):
-        rate, loop_s, cpu_s = (statistics.median(each[index][column] for each in rounds)
-                               for column in range(3))
+        rate, loop_s, cpu_s, busiest_s = (statistics.median(each[index][column] for each in rounds)
+                                          for column in range(4))
         speedup = statistics.median(each[index][0] / each[0][0] for each in rounds)
         label = f"{name}, --loops {loops}"
         rows += [Row(f"{label}: throughput", rate, "MB/s"),
                  Row(f"{label}: against --loops {options.loops[0]}", speedup, "times"),
                  Row(f"{label}: CPU of the main loop", loop_s, "s/GB"),
+                 Row(f"{label}: CPU of the busiest thread", busiest_s, "s/GB"),
                  Row(f"{label}: CPU of the broker", cpu_s, "s/GB")]
     return rows
 
