@@ -21,7 +21,9 @@ BATCH_RECORDS = 50
 
 def read(nodes: Nodes, topic: str, fields: str = "%s") -> list[str]:
     """Returns the committed records of a topic.  A missing topic has none."""
-    return subprocess.run(["kcat", "-CEeq", "-b", nodes.bootstrap, "-t", topic, f"-f{fields}\n"],
+    # kcat stops at its first empty fetch, so a fetch must be shorter than the pauses of writing().
+    return subprocess.run(["kcat", "-CEeq", "-b", nodes.bootstrap, "-t", topic, f"-f{fields}\n",
+                           "-Xfetch.wait.max.ms=50"],
                           capture_output=True, text=True, timeout=120).stdout.splitlines()
 
 
