@@ -30,7 +30,8 @@ BrokerSettings settings_for(const SimulationOptions& options, SimContext& contex
     if (options.first_cluster_version != 0)
         settings.member.max_cluster_version = options.first_cluster_version;
     settings.broker.compaction_interval_ms = 700;
-    if (context.one_in(4)) settings.broker.compaction_key_bytes = 400;
+    // Up to three shards divide this memory.  With less, compaction would not finish in time.
+    if (context.one_in(4)) settings.broker.compaction_key_bytes = options.is_sharded ? 1200 : 400;
     settings.groups.min_session_timeout_ms = kSessionTimeoutMs;
     if (options.workload == WorkloadKind::kExpiry) ExpiryWorkload::configure(settings);
     return settings;

@@ -85,7 +85,12 @@ void PartitionReader::serve(BrokerHost& host, std::uint64_t from, std::uint64_t 
     if (route.preferred_replica >= 0)
         return respond({.preferred_replica = route.preferred_replica});
     const bool is_follower = !rack.empty() && !partition->is_led_here();
-    const auto done = [respond, from, is_follower](broker::FetchedBatches fetched) {
+    const auto done = [this, id = host.id(), respond, from,
+                       is_follower](broker::FetchedBatches fetched) {
+        context_.trace("fetch of {}-{} at offset {} from broker {}: {} bytes, high watermark {}{}",
+                       partition_.topic, partition_.partition, from, id, fetched.size_bytes,
+                       fetched.high_watermark.value,
+                       fetched.status ? "" : ", " + fetched.status.error().message);
         Response response = decode(std::move(fetched), from);
         response.is_from_follower = is_follower;
         respond(std::move(response));
