@@ -6,7 +6,7 @@ walrus_room(node_kafka
           topic_requests.cc transaction_requests.cc user_requests.cc users.cc kept_configs.cc
           layout_requests.cc quota_throttle.cc memory/fetch_memory.cc
           groups/group_admin_requests.cc groups/reply_builder.cc fetching/partition_reads.cc
-          fetching/parallel_reads.cc
+          fetching/parallel_reads.cc producing/end_txn_guard.cc
           producing/deferred_request.cc
   DEPS    walrus::base walrus::broker walrus::net walrus::node_access walrus::protocol
   PRIVATE_DEPS fmt::fmt PkgConfig::re2

@@ -39,7 +39,10 @@ public:
     bool sees(Resource resource, std::string_view name = {}) const {
         return caller_ == nullptr || caller_->may(Operation::kDescribe, resource, name);
     }
-    // Unlike may(), these two do not report a denial.
+    // Unlike may(), these three do not report a denial.
+    bool can_write_transaction(std::string_view name) const {
+        return caller_ == nullptr || caller_->may(Operation::kWrite, Resource::kTransaction, name);
+    }
     bool can_read_topic(std::string_view topic) const {
         return caller_ == nullptr || caller_->may(Operation::kRead, Resource::kTopic, topic);
     }

@@ -14,6 +14,7 @@
 #include "walrus/node/kafka/fetch.h"
 #include "walrus/node/kafka/memory/request_memory.h"
 #include "walrus/node/kafka/produce.h"
+#include "walrus/node/kafka/producing/end_txn_guard.h"
 #include "walrus/node/kafka/quota_throttle.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/sasl.h"
@@ -140,6 +141,8 @@ private:
     KafkaService& service_;
     const Context context_;
     const std::string peer_;
+    const std::uint64_t number_ = ++service_.connections_;
+    const std::shared_ptr<const void> alive_ = std::make_shared<int>();
     std::vector<Waiting> members_;
     Resends resends_;
     FetchSession fetch_session_;
@@ -161,7 +164,8 @@ KafkaService::KafkaService(Parts parts, KafkaOptions options)
       memory_(parts_.memory ? parts_.memory : std::make_shared<net::MemoryBudget>(parts_.loop)),
       request_memory_(std::make_unique<RequestMemory>()),
       produces_(std::make_unique<Produces>(context(), parts_.io_loops)),
-      fetches_(std::make_unique<Fetches>(context(), counters_, memory_, parts_.read_cache)) {}
+      fetches_(std::make_unique<Fetches>(context(), counters_, memory_, parts_.read_cache)),
+      end_txn_guard_(std::make_unique<EndTxnGuard>()) {}
 
 KafkaService::~KafkaService() = default;
 
@@ -348,6 +352,10 @@ Status KafkaService::Handler::decode_and_handle(const RequestFrame& frame, Call&
     } else if constexpr (std::is_same_v<Request, ConsumerGroupHeartbeatRequest>) {
         handle(context_, {frame.client_id.value_or(""), host_of(peer_)}, std::move(request),
                std::move(call));
+    } else if constexpr (std::is_same_v<Request, EndTxnRequest>) {
+        service_.end_txn_guard_->handle_request(
+            context_, std::move(request), std::move(call), number_,
+            [this, alive = std::weak_ptr(alive_)] { return alive.expired() || ended_; });
     } else if (needs_all_topics(request, call) && is_behind(context_)) {
         when_caught_up(context_,
                        [context = context_, kept = std::make_shared<Request>(std::move(request)),

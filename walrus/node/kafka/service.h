@@ -55,6 +55,7 @@ struct KafkaCounters {
 
 struct Context;
 class Produces;
+class EndTxnGuard;
 class Fetches;
 class RequestMemory;
 
@@ -103,6 +104,8 @@ private:
     std::unique_ptr<RequestMemory> request_memory_;
     std::unique_ptr<Produces> produces_;
     std::unique_ptr<Fetches> fetches_;
+    std::unique_ptr<EndTxnGuard> end_txn_guard_;
+    std::uint64_t connections_ = 0;  // Counts all that were ever accepted.
 };
 
 }  // namespace walrus::node::kafka

@@ -2,11 +2,12 @@
 states, the administration of hanging transactions, and the coordinator's settings."""
 
 import re
+import socket
 import struct
 import uuid
 
 from lib.committed import committed_offset, read
-from lib.kafka_wire import Answer, Wire, produce, text
+from lib.kafka_wire import Answer, Wire, produce, request, text
 from lib.one_and_three import on_one_and_three, run_tests
 from lib.record_batches import batch_at, record, seal
 from lib.waiting import until
@@ -200,6 +201,29 @@ class Rules:
         self.assertEqual(last_timestamps(self, topic), expected)
         self.restart_all()
         until("the timestamps", lambda: last_timestamps(self, topic) == expected)
+
+    def after_a_reconnect(self):
+        """Returns a producer in its second transaction, its first connection and its commit."""
+        topic, producer = self.topic(), Producer(self)
+        with Wire(self.servers[0].kafka) as wire:
+            found = Answer(wire.ask(FIND_COORDINATOR, 0, text("any"))[6:])
+        old = self.enterContext(Wire(f"{found.text()}:{found.take('i')}"))
+        self.assertEqual(producer.add_partition(topic), 0)
+        self.assertEqual(producer.end(), 0)
+        self.assertEqual(producer.add_partition(topic), 0)
+        return producer, old, text(producer.name) + producer.identity + b"\1"
+
+    def test_a_delayed_commit_on_an_abandoned_connection_does_not_end_the_next_transaction(self):
+        producer, old, commit = self.after_a_reconnect()
+        old.send(request(END_TXN, 0, commit))
+        old.socket.shutdown(socket.SHUT_WR)
+        self.assertIsNone(old.receive())
+        self.assertEqual(producer.end(commits=False), 0)
+
+    def test_a_client_with_a_pool_can_commit_on_an_older_connection(self):
+        producer, old, commit = self.after_a_reconnect()
+        self.assertEqual(old.ask(END_TXN, 0, commit)[-2:], b"\0\0")
+        self.assertEqual(producer.end(commits=False), INVALID_TXN_STATE)
 
     def test_an_admin_client_aborts_a_hanging_transaction(self):
         topics, producer = (self.topic(), self.topic()), Producer(self)
