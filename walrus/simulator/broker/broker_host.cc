@@ -95,7 +95,9 @@ void BrokerHost::stall_shards() {
     unless_ended(context_.between(100, 2'000), [this] {
         ProcessLoop& stalled = shard_loops_[context_.between(0, shard_loops_.size() - 1)];
         stalled.set_paused(true);
-        unless_ended(context_.between(1, context_.one_in(40) ? 3'000 : 100), [this, &stalled] {
+        const bool is_long =
+            context_.one_in(40) && context_.now_ms() < settings_.long_stalls_until_ms;
+        unless_ended(context_.between(1, is_long ? 3'000 : 100), [this, &stalled] {
             stalled.set_paused(loop_.is_paused());
             stall_shards();
         });

@@ -22,6 +22,8 @@ struct BrokerSettings {
     broker::GroupOptions groups;
     // The broker has three event loops, and draws its number of shards at each start.
     bool is_sharded = false;
+    // A long stall of a shard causes a failover, so none begins after the period of faults.
+    std::uint64_t long_stalls_until_ms = 0;
 };
 
 // The process consists of a ClusterMember, a ClusterBroker and a GroupCoordinator.  They are

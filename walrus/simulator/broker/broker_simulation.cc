@@ -27,6 +27,7 @@ BrokerSettings settings_for(const SimulationOptions& options, SimContext& contex
     if (options.seed / 4 % 2 == 1)
         settings.member.rack = "rack-";  // Each broker appends 0, 1 or 2.
     settings.is_sharded = options.is_sharded;
+    settings.long_stalls_until_ms = kFaultPeriodMs + 1'000;  // The cluster forms first.
     if (options.first_cluster_version != 0)
         settings.member.max_cluster_version = options.first_cluster_version;
     settings.broker.compaction_interval_ms = 700;
