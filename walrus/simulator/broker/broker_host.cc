@@ -119,6 +119,9 @@ void BrokerHost::crash(testing::CrashKind kind) {
                    kind == testing::CrashKind::kKill ? "is killed" : "loses power");
     const auto unsynced = static_cast<testing::Unsynced>(context_.between(0, 3));
     auto survivor = disk_->after_crash({kind, unsynced, context_.random().next()});
+    // Closing the broker runs the queued work of its shards.  Their writes are not in `survivor`,
+    // so their acknowledgements must not reach another broker.
+    network_.silence(id_);
     destroy_process();
     disk_ = std::move(survivor);
     settings_.member.env = disk_.get();

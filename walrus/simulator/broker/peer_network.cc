@@ -30,6 +30,9 @@ public:
     void remove_peer(net::PeerId) override {}
 
     void send(net::PeerId to, std::uint8_t channel, std::string frame) override {
+        if (is_silenced_)
+            return network_.context_.trace("dropped a frame from crashed broker {} to {}", self_,
+                                           to);
         if (network_.observer_) network_.observer_(self_, channel, frame);
         frame.push_back(static_cast<char>(channel));
         network_.links_.send(self_, to, std::move(frame));
@@ -48,6 +51,8 @@ public:
         loop_.post([done] { done(Error{Errc::kIo, "no broker listens at this address"}); });
     }
 
+    void silence() { is_silenced_ = true; }
+
     void report_exit(net::PeerId peer) {
         loop_.post([this, peer] {
             if (handlers_.lost) handlers_.lost(peer);
@@ -59,6 +64,7 @@ private:
     const net::PeerId self_;
     net::Loop& loop_;
     net::TransportHandlers handlers_;
+    bool is_silenced_ = false;
 };
 
 PeerNetwork::PeerNetwork(SimContext& context)
@@ -74,6 +80,10 @@ std::string PeerNetwork::address_of(net::PeerId broker) {
 
 std::unique_ptr<net::Transport> PeerNetwork::attach(net::PeerId self, net::Loop& loop) {
     return std::make_unique<Endpoint>(*this, self, loop);
+}
+
+void PeerNetwork::silence(net::PeerId broker) {
+    endpoints_.at(broker)->silence();
 }
 
 void PeerNetwork::report_exit(net::PeerId broker) {

@@ -25,6 +25,8 @@ public:
     static std::string address_of(net::PeerId broker);
     // Returns the transport of a broker's process.  It receives on `loop` until it is destroyed.
     std::unique_ptr<net::Transport> attach(net::PeerId self, net::Loop& loop);
+    // Drops the frames that the current process of `broker` sends from now on.
+    void silence(net::PeerId broker);
     // Notifies the brokers that can reach `broker` that its process has exited.
     void report_exit(net::PeerId broker);
 

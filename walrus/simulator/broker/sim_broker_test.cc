@@ -132,6 +132,11 @@ TEST_F(SimBroker, AStalledShardDoesNotExpireProducersEarly) {
     EXPECT_TRUE(run_seed(48'000'479, 3));
 }
 
+// In this run, a follower loses power while appends wait for one of its shards.
+TEST_F(SimBroker, ACrashedBrokerAcknowledgesNothing) {
+    EXPECT_TRUE(run_seed(48'021'884, 3));
+}
+
 TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
     const std::uint64_t first = test_number("WALRUS_SEED", 1);
     const std::uint64_t max_seeds = test_number("WALRUS_SIM_SEEDS", 300);
