@@ -19,17 +19,6 @@ constexpr std::size_t kPiece = std::size_t{64} << 10;
 // Of what cannot be unpacked in pieces.
 constexpr std::size_t kMostAtOnce = std::size_t{64} << 20;
 
-// What a piece is written to.
-class PieceBuffer {
-public:
-    std::byte* data() { return bytes_->data(); }
-    Bytes first(std::size_t count) const { return Bytes{*bytes_}.first(count); }
-
-private:
-    std::unique_ptr<std::array<std::byte, kPiece>> bytes_ =
-        std::make_unique_for_overwrite<std::array<std::byte, kPiece>>();
-};
-
 // Returns this thread's unused decompression context, which may be null.  Creating a context costs
 // more than decompressing a small batch.  Only a context that has completed its frame is kept, so
 // a corrupt batch cannot affect the next one.
@@ -38,6 +27,25 @@ Context& spare_context() {
     thread_local Context spare;
     return spare;
 }
+
+// The memory for one decompressed piece.  Each thread reuses it, because freeing a block of this
+// size makes glibc merge all its small free blocks.
+class PieceBuffer {
+public:
+    PieceBuffer() : bytes_(std::move(spare_context<Memory>())) {
+        if (bytes_ == nullptr) bytes_ = std::make_unique_for_overwrite<Memory::element_type>();
+    }
+    ~PieceBuffer() { spare_context<Memory>() = std::move(bytes_); }
+    PieceBuffer(const PieceBuffer&) = delete;
+    PieceBuffer& operator=(const PieceBuffer&) = delete;
+
+    std::byte* data() { return bytes_->data(); }
+    Bytes first(std::size_t count) const { return Bytes{*bytes_}.first(count); }
+
+private:
+    using Memory = std::unique_ptr<std::array<std::byte, kPiece>>;
+    Memory bytes_;
+};
 
 Error corrupt(const char* codec) {
     return {Errc::kCorruption,
