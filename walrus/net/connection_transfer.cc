@@ -5,35 +5,16 @@
 #include <utility>
 
 #include "walrus/net/connection.h"
+#include "walrus/net/transfer.h"
 
 namespace walrus::net {
 namespace {
-
-// A byte costs about this many times more CPU with TLS than without.
-constexpr std::uint64_t kTlsCostFactor = 4;
-// These keep a transfer short, because other jobs and Connection::close() wait for it.
-constexpr std::size_t kMaxTransferBytes = 2 << 20;
-constexpr std::size_t kMaxTransferPieces = 1024;
 
 template <class Stream>
 std::size_t read_available(Stream& stream, MutableBytes space, std::error_code& error) {
     std::size_t total = 0;
     while (!error && total < std::min(space.size(), kMaxTransferBytes))
         total += stream.read_some(space.subspan(total), error);
-    return total;
-}
-
-template <class Stream>
-std::size_t write_available(Stream& stream, std::span<Bytes> pieces, std::error_code& error) {
-    std::size_t total = 0;
-    while (!error && !pieces.empty() && total < kMaxTransferBytes) {
-        std::size_t bytes =
-            stream.write_some(pieces.first(std::min(pieces.size(), StreamSocket::kPieces)), error);
-        total += bytes;
-        for (; !pieces.empty() && bytes >= pieces.front().size(); pieces = pieces.subspan(1))
-            bytes -= pieces.front().size();
-        if (bytes > 0) pieces.front() = pieces.front().subspan(bytes);
-    }
     return total;
 }
 
@@ -68,7 +49,7 @@ bool Connection::start_read_transfer(MutableBytes space) {
 bool Connection::start_write_transfer() {
     const bool is_large = is_worth_a_transfer(out_.unsent_bytes());
     if (!is_large && !io_loops_->is_grouping()) return false;
-    std::vector<Bytes> pieces(is_large ? kMaxTransferPieces : StreamSocket::kPieces / 2);
+    std::vector<Bytes> pieces(std::min(out_.unsent_pieces(), kMaxTransferPieces));
     pieces.resize(out_.gather(pieces));
     if (pieces.empty()) return false;
     transfer_ = std::make_unique<Transfer>();

@@ -30,6 +30,8 @@ public:
     std::size_t unanswered() const { return unanswered_; }
     // Of replies that are complete, also behind one that is not.
     std::uint64_t unsent_bytes() const { return unsent_bytes_; }
+    // Returns an upper bound for the result of gather().
+    std::size_t unsent_pieces() const { return pieces_ - next_piece_; }
     std::uint64_t reserved_bytes() const { return reserved_bytes_; }
     // Returns the memory of the complete replies, except for their pieces, which have other owners.
     std::uint64_t memory_bytes() const {
@@ -50,6 +52,10 @@ private:
     RingQueue<Slot> slots_;
     std::uint64_t first_ = 0;       // Number of the first slot.
     std::uint64_t sent_bytes_ = 0;  // Of the first slot's reply.
+    // The first piece of that reply that has unsent bytes, and its position in the reply.
+    std::size_t next_piece_ = 0;
+    std::uint64_t next_piece_begin_ = 0;
+    std::size_t pieces_ = 0;  // The number of pieces in all complete replies.
     std::size_t unanswered_ = 0;
     std::uint64_t unsent_bytes_ = 0;
     std::uint64_t reserved_bytes_ = 0;

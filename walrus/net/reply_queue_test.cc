@@ -109,5 +109,17 @@ TEST_F(ReplyQueueTest, AReservationEndsWithTheAnswer) {
     EXPECT_EQ(queue_.reserved_bytes(), 0U);
 }
 
+TEST_F(ReplyQueueTest, AWriteMayEndAnywhereAmongThePiecesOfSeveralReplies) {
+    const std::string text = "abc";
+    const Bytes piece = as_bytes(text);
+    for (std::size_t step = 1; step < 10; ++step) {
+        queue_.complete(queue_.add(), Reply{.pieces = {piece, {}, {}, piece.first(1), piece, {}}});
+        queue_.complete(queue_.add(), Reply{.head = "-", .pieces = {piece}});
+        EXPECT_GE(queue_.unsent_pieces(), 5U);
+        EXPECT_EQ(send(step), "abcaabc-abc");
+        EXPECT_EQ(queue_.unsent_pieces(), 0U);
+    }
+}
+
 }  // namespace
 }  // namespace walrus::net

@@ -15,7 +15,7 @@ namespace walrus::net {
 class StreamSocket {
 public:
     // As many pieces as the system takes at once in any case.
-    static constexpr std::size_t kPieces = 64;
+    static constexpr std::size_t kPieces = 512;
 
     explicit StreamSocket(int fd) : fd_(fd) {}
     ~StreamSocket() { close(); }

@@ -22,6 +22,41 @@ namespace {
 
 // Of one TLS record.
 constexpr std::size_t kRecordBytes = 16 << 10;
+// One call of write_some() sends at most this much.
+constexpr std::size_t kMaxWriteBytes = 16 * kRecordBytes;
+
+// Divides a sequence of pieces into the contents of full TLS records, and a shorter last one.
+class RecordSplitter {
+public:
+    explicit RecordSplitter(std::span<const Bytes> pieces) : later_(pieces) { take(0); }
+
+    bool is_done() const { return current_.empty(); }
+    // Returns the next record's contents, which are valid until the next call.
+    Bytes next() {
+        if (current_.size() >= kRecordBytes || later_.empty()) return take(kRecordBytes);
+        std::size_t size = 0;
+        while (size < kRecordBytes && !is_done()) {
+            const Bytes part = take(kRecordBytes - size);
+            std::memcpy(buffer_.data() + size, part.data(), part.size());
+            size += part.size();
+        }
+        return {buffer_.data(), size};
+    }
+
+private:
+    // Removes up to `max_bytes` from the current piece, and then skips empty pieces.
+    Bytes take(std::size_t max_bytes) {
+        const Bytes part = current_.first(std::min(max_bytes, current_.size()));
+        current_ = current_.subspan(part.size());
+        for (; current_.empty() && !later_.empty(); later_ = later_.subspan(1))
+            current_ = later_.front();
+        return part;
+    }
+
+    Bytes current_;
+    std::span<const Bytes> later_;
+    std::array<std::byte, kRecordBytes> buffer_;
+};
 
 std::string subject_of(const X509* certificate) {
     if (certificate == nullptr) return "certificate";
@@ -109,21 +144,28 @@ std::size_t TlsStream::read_some(MutableBytes space, std::error_code& error) {
 }
 
 std::size_t TlsStream::write_some(std::span<const Bytes> pieces, std::error_code& error) {
-    // Together they are one record and one call of the kernel.
-    std::array<std::byte, kRecordBytes> record;  // NOLINT: filled below.
-    const bool fills_record = pieces.front().size() >= kRecordBytes;
-    const std::byte* const data = fills_record ? pieces.front().data() : record.data();
-    std::size_t size = fills_record ? kRecordBytes : 0;
-    for (const Bytes piece : pieces) {
-        if (size == kRecordBytes) break;
-        const std::size_t taken = std::min(piece.size(), kRecordBytes - size);
-        std::memcpy(record.data() + size, piece.data(), taken);
-        size += taken;
-    }
+    RecordSplitter splitter(pieces);
+    std::size_t total = 0;
+    do {
+        const Bytes record = splitter.next();
+        socket_.has_more = !splitter.is_done() && total + record.size() < kMaxWriteBytes;
+        const std::size_t bytes = write_record(record, error);
+        total += bytes;
+        if (bytes < record.size()) break;
+    } while (socket_.has_more);
+    socket_.has_more = false;
+    // The caller still has bytes to send, so its next call meets the error again.
+    if (total > 0) error.clear();
+    return total;
+}
+
+std::size_t TlsStream::write_record(Bytes record, std::error_code& error) {
     if (records_ >= records_per_key_) renew_keys();
     ERR_clear_error();
     std::size_t bytes = 0;
-    const int outcome = SSL_write_ex(ssl_.get(), data, size, &bytes);
+    if (socket_.has_more) SSL_clear_mode(ssl_.get(), SSL_MODE_RELEASE_BUFFERS);
+    const int outcome = SSL_write_ex(ssl_.get(), record.data(), record.size(), &bytes);
+    SSL_set_mode(ssl_.get(), SSL_MODE_RELEASE_BUFFERS);
     if (outcome == 1) ++records_;
     error = outcome == 1 ? std::error_code() : error_of(outcome);
     return bytes;
@@ -226,7 +268,8 @@ BIO_METHOD* TlsStream::socket_method() {
 int TlsStream::write_socket(BIO* bio, const char* data, int size) {
     auto& socket = *static_cast<Socket*>(BIO_get_data(bio));
     BIO_clear_retry_flags(bio);
-    const ssize_t bytes = ::send(socket.fd, data, static_cast<std::size_t>(size), MSG_NOSIGNAL);
+    const int flags = MSG_NOSIGNAL | (socket.has_more ? MSG_MORE : 0);
+    const ssize_t bytes = ::send(socket.fd, data, static_cast<std::size_t>(size), flags);
     if (bytes >= 0) {
         socket.written_bytes += static_cast<std::uint64_t>(bytes);
         return static_cast<int>(bytes);

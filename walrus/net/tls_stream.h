@@ -53,7 +53,8 @@ public:
     void shake_hands(std::error_code& error);
     // What was read ahead does not make the socket readable: read until it would block.
     std::size_t read_some(MutableBytes space, std::error_code& error);
-    // Begin with the same bytes again until some of them are taken.
+    // Sends the beginning of `pieces`, and returns its size.  The next call must begin with the
+    // bytes that were not taken, because some of them may already be encrypted.
     std::size_t write_some(std::span<const Bytes> pieces, std::error_code& error);
     // Tells the peer that nothing more comes.  False: the socket takes no more at present.
     bool end_sending();
@@ -74,6 +75,8 @@ private:
         std::size_t taken = 0;       // Of it.
         std::error_code error = {};  // The last that was final.
         std::uint64_t written_bytes = 0;
+        // Another record follows immediately, so the kernel may wait for it to fill a packet.
+        bool has_more = false;
     };
     struct Free {
         void operator()(ssl_st* ssl) const;
@@ -85,6 +88,8 @@ private:
     static int check_peer(int is_good, x509_store_ctx_st* chain);
     friend class TlsContext;  // It hands check_peer() to OpenSSL.
 
+    // Encrypts and sends one record.  Returns how many of its bytes were taken.
+    std::size_t write_record(Bytes record, std::error_code& error);
     void renew_keys();
     std::error_code error_of(int outcome);
     std::string explanation() const;

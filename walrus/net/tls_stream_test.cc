@@ -1,7 +1,9 @@
 #include "walrus/net/tls_stream.h"
 
 #include <gtest/gtest.h>
+#include <linux/sockios.h>
 #include <openssl/ssl.h>
+#include <sys/ioctl.h>
 
 #include <array>
 #include <asio/io_context.hpp>
@@ -10,7 +12,9 @@
 #include <optional>
 #include <string>
 
+#include "walrus/base/random.h"
 #include "walrus/net/test_certificates.h"
+#include "walrus/testing/seed.h"
 
 namespace walrus::net {
 namespace {
@@ -75,6 +79,44 @@ TEST_F(KeyTest, AConnectionThatLastsRenewsItsKeysAndLosesNothing) {
         send(*to_, *from_, std::to_string(i));
     }
     EXPECT_GE(updates_, 6);
+}
+
+TEST_F(KeyTest, PiecesOfAnySizeArriveInOrderThroughASocketThatIsOftenFull) {
+    SeededRandom random(testing::test_seed());
+    std::string sent(std::size_t{6} << 20, '\0');
+    for (char& letter : sent) letter = static_cast<char>(random.next());
+    std::vector<Bytes> pieces;
+    for (Bytes rest = as_bytes(sent); !rest.empty(); rest = rest.subspan(pieces.back().size()))
+        pieces.push_back(rest.first(std::min(rest.size(), random.below(2U << random.below(17)))));
+    dialer_.set_option(asio::socket_base::send_buffer_size(128 << 10));
+    std::string received;
+    std::vector<std::byte> space(20'000);
+    int blocked = 0;
+    for (std::span<Bytes> unsent = pieces; received.size() < sent.size();) {
+        for (error_ = {}; !unsent.empty() && !error_;) {
+            std::size_t bytes = from_->write_some(unsent, error_);
+            ASSERT_TRUE(!error_ || (TlsStream::would_block(error_) && bytes == 0)) << from_->why();
+            blocked += error_ ? 1 : 0;
+            for (; !unsent.empty() && bytes >= unsent.front().size(); unsent = unsent.subspan(1))
+                bytes -= unsent.front().size();
+            if (bytes > 0) unsent.front() = unsent.front().subspan(bytes);
+        }
+        received += as_text(Bytes(space).first(to_->read_some(space, error_)));
+        ASSERT_TRUE(!error_ || TlsStream::would_block(error_)) << to_->why();
+    }
+    EXPECT_TRUE(received == sent);
+    EXPECT_GT(blocked, 0);
+    EXPECT_GT(updates_, 0);
+}
+
+TEST_F(KeyTest, TheKernelDoesNotHoldBackTheLastRecordOfAWrite) {
+    dialer_.set_option(asio::ip::tcp::no_delay(true));
+    const std::string text(10'000, 'x');
+    const std::array pieces = {as_bytes(text), as_bytes(text), Bytes{}};
+    ASSERT_EQ(from_->write_some(pieces, error_), 2 * text.size());
+    int held_bytes = -1;
+    ASSERT_EQ(::ioctl(dialer_.native_handle(), SIOCOUTQNSD, &held_bytes), 0);
+    EXPECT_EQ(held_bytes, 0);
 }
 
 }  // namespace

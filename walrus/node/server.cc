@@ -410,7 +410,7 @@ StorageParts NodeServer::storage_parts() {
     StorageParts parts{.config = config_, .loop = loop_, .disk = *disk_, .random = random_};
     parts.memory = memory_.fixed();
     parts.read_cache = memory_.read_cache();
-    if (io_loops_ != nullptr) parts.other_loops = io_loops_->loops();
+    parts.io_loops = io_loops_.get();
     if (!config_.hold_cluster_version)  // Earlier releases cannot open a directory with shards.
         parts.shards_if_new =
             default_shards(config_.loops, static_cast<std::uint32_t>(config_.node_dirs().size()),

@@ -11,6 +11,7 @@
 #include "walrus/base/result.h"
 #include "walrus/env/env.h"
 #include "walrus/net/asio_loop.h"
+#include "walrus/net/io_loops.h"
 #include "walrus/node/config/config.h"
 #include "walrus/node/memory/memory_plan.h"
 #include "walrus/wal/options.h"
@@ -25,8 +26,8 @@ struct StorageParts {
     Random& random;
     FixedMemory memory = {};
     wal::ReadCache* read_cache = nullptr;
-    std::vector<net::Loop*> other_loops = {};
-    std::uint32_t shards_if_new = 0;  // The default of the setting shards for a new broker.
+    net::IoLoops* io_loops = nullptr;  // It is null with a single event loop.
+    std::uint32_t shards_if_new = 0;   // The default of the setting shards for a new broker.
     // Where clients find this node, "host:port"; "": nowhere.
     std::string text_address = {};
     std::string kafka_address = {};

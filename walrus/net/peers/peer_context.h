@@ -8,7 +8,6 @@
 #include "walrus/base/random.h"
 #include "walrus/net/asio_loop.h"
 #include "walrus/net/peers/peer_transport.h"
-#include "walrus/net/receive_buffer.h"
 #include "walrus/net/seldom.h"
 #include "walrus/net/tls_context.h"
 
@@ -28,7 +27,6 @@ struct PeerContext {
     TransportHandlers handlers = {};
     PeerStats stats = {};
     Seldom told_insecure = {};  // Whom TLS keeps out, and why.
-    BlockPool blocks = {};
 };
 
 using PeerContextPtr = std::shared_ptr<PeerContext>;

@@ -106,6 +106,7 @@ void PeerLink::on_welcome(std::string_view features) {
     told_insecure_.clear();
     told_unreachable_ = false;
     if (is_control()) return;
+    wire_->allow_transfers();
     if (!features.empty() && (features.front() & kOffersControlConnection) != 0) {
         control_ = std::make_shared<PeerLink>(context_, peer_, Traffic::kControl);
         control_->set_address(address_);

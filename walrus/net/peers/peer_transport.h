@@ -24,6 +24,8 @@
 
 namespace walrus::net {
 
+class IoLoops;
+
 struct PeerEvent {
     enum class Kind : std::uint8_t {
         kConnected,     // Frames can be sent to the peer.
@@ -75,6 +77,11 @@ struct PeerTransportOptions {
 
     // On the loop, not from inside of a call.
     std::function<void(const PeerEvent&)> on_event = {};
+
+    // Other loops that read and write the data connections.  They must outlive the transport.
+    IoLoops* io_loops = nullptr;
+    // Less traffic than this, or a quarter of it with TLS, stays on the main loop.
+    std::uint64_t min_transfer_bytes = 128 << 10;
 };
 
 // Counted since the start.

@@ -109,6 +109,7 @@ void PeerVisitor::welcome() {
     state_ = State::kPeer;
     since_ms_ = context_->loop.now_ms();
     wire_->set_limit(context_->options.max_frame_bytes);
+    if (!is_control_) wire_->allow_transfers();
     wire_->send(PeerFrameKind::kWelcome, 0, std::string(1, kOffersControlConnection));
 }
 

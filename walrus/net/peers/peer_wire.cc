@@ -29,7 +29,7 @@ PeerWire::PeerWire(PeerContextPtr context, asio::ip::tcp::socket socket, TlsSide
     : context_(std::move(context)),
       side_(side),
       socket_(std::move(socket)),
-      in_(context_->blocks, LengthOrder::kLittleEndian, max_frame_bytes) {}
+      in_(blocks_, LengthOrder::kLittleEndian, max_frame_bytes) {}
 
 void PeerWire::start(PeerWireUser& user) {
     user_ = &user;
@@ -57,7 +57,12 @@ void PeerWire::wait_readable() {
 }
 
 void PeerWire::on_readable() {
+    if (transfer_) {
+        transfer_->has_postponed_read = true;
+        return;
+    }
     if (is_draining_) return drain();
+    if (is_worth_a_transfer(std::exchange(last_read_bytes_, 0))) return start_read_transfer();
     if (!shake_hands()) {
         if (socket_) wait_readable();
         return;
@@ -95,19 +100,22 @@ bool PeerWire::shake_hands() {
     return false;
 }
 
+std::size_t PeerWire::receive(MutableBytes space, asio::error_code& error) {
+    if (tls_ != nullptr) return tls_->read_some(space, error);
+    return socket_->read_some(asio::mutable_buffer(space.data(), space.size()), error);
+}
+
 bool PeerWire::read_some() {
     const MutableBytes space = in_.prepare();
     asio::error_code error;
-    const std::size_t bytes =
-        tls_ != nullptr
-            ? tls_->read_some(space, error)
-            : socket_->read_some(asio::mutable_buffer(space.data(), space.size()), error);
+    const std::size_t bytes = receive(space, error);
     if (error == asio::error::would_block || error == asio::error::interrupted) return false;
     if (error) {
         on_error(error);
         return false;
     }
     in_.commit(bytes);
+    last_read_bytes_ += bytes;
     context_->stats.received_bytes += bytes;
     last_sign_ms_ = context_->loop.now_ms();
     take_frames();
@@ -200,7 +208,8 @@ void PeerWire::flush_later() {
 }
 
 void PeerWire::flush() {
-    if (is_draining_ || !shake_hands()) return;
+    if (transfer_ || is_draining_ || !shake_hands()) return;
+    if (is_worth_a_transfer(out_.bytes())) return start_write_transfer();
     std::array<Bytes, kPieces> pieces;
     while (!out_.empty()) {
         const std::size_t count = out_.gather(pieces);
@@ -216,6 +225,8 @@ void PeerWire::flush() {
 }
 
 std::size_t PeerWire::write_some(std::span<const Bytes> pieces, asio::error_code& error) {
+    // The limit also applies to TLS, so a repeated write never offers fewer bytes than the first.
+    pieces = pieces.first(std::min(pieces.size(), kPieces));
     if (tls_ != nullptr) return tls_->write_some(pieces, error);
     std::array<asio::const_buffer, kPieces> buffers;
     for (std::size_t i = 0; i < pieces.size(); ++i)
@@ -259,6 +270,7 @@ void PeerWire::broken(std::string_view why) {
 
 void PeerWire::close() {
     if (!socket_) return;
+    transfer_.reset();
     user_ = nullptr;
     asio::error_code error;
     socket_->close(error);
@@ -272,7 +284,7 @@ void PeerWire::close() {
 // A dead peer's kernel takes nothing, a stopped process's takes until its buffer is full; so only
 // one that takes and leaves more to be taken is alive by that.
 void PeerWire::sweep(std::uint64_t now_ms) {
-    if (!socket_) return;
+    if (!socket_ || transfer_) return;
     in_.forget_large();
     int in_kernel = 0;
     if (::ioctl(socket_->native_handle(), SIOCOUTQ, &in_kernel) != 0) return;

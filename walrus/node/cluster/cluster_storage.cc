@@ -101,6 +101,7 @@ Status ClusterStorage::listen() {
     net::PeerTransportOptions options = transport_options(config_);
     if (parts_.only_checks) options.port = 0;  // Whoever has it may keep it.
     options.max_unsent_bytes = parts_.memory.peer_queue_bytes;
+    options.io_loops = parts_.io_loops;
     options.on_event = [this](const net::PeerEvent& event) { on_peer_event(event); };
     auto transport = net::PeerTransport::listen(parts_.loop, parts_.random, options);
     const bool is_taken = !transport && transport.error().code == Errc::kBusy;
