@@ -190,6 +190,9 @@ struct FetchedBatches {
     std::vector<records::AbortedRange> aborted = {};
     bool is_compacted = false;  // Markers are gone, too.
     bool has_gaps = false;      // Some batch covers offsets for which it has no record.
+    // The memory that `owner` keeps alive, or 0 if that is unknown.  If it exceeds `size_bytes`,
+    // other reads can have the same owner.
+    std::uint64_t owner_bytes = 0;
 };
 using FetchCallback = std::function<void(FetchedBatches)>;
 using StatusCallback = std::function<void(Status)>;

@@ -39,7 +39,8 @@ Status drop_empty_batches(FetchedBatches& batches, Offset from, std::uint64_t ma
         }
         *kept += as_text(batch->bytes());
     }
-    batches.size_bytes = kept->size();
+    kept->shrink_to_fit();
+    batches.size_bytes = batches.owner_bytes = kept->size();
     batches.pieces = {as_bytes(*kept)};
     batches.owner = std::move(kept);
     return {};

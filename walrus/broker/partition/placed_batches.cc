@@ -22,7 +22,7 @@ std::size_t copied_bytes(std::size_t batch_bytes) {
 // The copies that were made, and what keeps the rest alive, if there is any.
 struct Placed {
     std::shared_ptr<const void> owner;
-    std::vector<std::byte> copies;
+    std::unique_ptr<std::byte[]> copies;
 };
 
 }  // namespace
@@ -38,8 +38,8 @@ Status place_batches(const std::vector<StoredBatch>& batches, std::shared_ptr<co
                                      batch.offset.value)};
         total += copied_bytes(batch.data.size());
     }
-    placed->copies.resize(total);
-    std::byte* at = placed->copies.data();
+    placed->copies = std::make_unique_for_overwrite<std::byte[]>(total);
+    std::byte* at = placed->copies.get();
     const std::byte* begin = at;  // Of the piece of copies that is being gathered.
     bool is_all_copied = true;
     for (const auto& batch : batches) {
@@ -68,6 +68,7 @@ Status place_batches(const std::vector<StoredBatch>& batches, std::shared_ptr<co
     }
     // A log reads into buffers that are far larger than a small record.
     if (!is_all_copied) placed->owner = std::move(owner);
+    to.owner_bytes = is_all_copied ? total : 0;
     to.owner = std::move(placed);
     return {};
 }

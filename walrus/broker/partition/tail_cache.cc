@@ -1,13 +1,19 @@
 #include "walrus/broker/partition/tail_cache.h"
 
+#include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "walrus/records/record_batch.h"
 
 namespace walrus::broker {
 
 void TailCache::turn_page() {
-    pages_[++last_page_ % kPages].reset();
+    Pages pages = pages_ == nullptr ? Pages{} : *std::exchange(pages_, nullptr);
+    std::shared_ptr<std::byte[]>& page = pages[++last_page_ % kPages];
+    page.reset();  // The allocator can now return the same memory.
+    page = std::make_shared_for_overwrite<std::byte[]>(kPageBytes);
+    pages_ = std::make_shared<const Pages>(std::move(pages));
     used_ = 0;
     for (; !entries_.empty() && entries_.front().page + kPages <= last_page_; ++first_entry_)
         entries_.pop_front();
@@ -15,11 +21,9 @@ void TailCache::turn_page() {
 
 void TailCache::add(Tail& tail, const StoredBatch& batch, std::uint32_t records) {
     const std::size_t size = batch.data.size();
-    if (tail.wanted_until_ < last_page_ || size > kMostBatchBytes) return;
+    if (tail.wanted_until_ <= last_page_ || size > kMostBatchBytes) return;
     if (used_ + size > kPageBytes) turn_page();
-    std::shared_ptr<std::byte[]>& page = pages_[last_page_ % kPages];
-    if (page == nullptr) page = std::make_shared_for_overwrite<std::byte[]>(kPageBytes);
-    const MutableBytes copy(page.get() + used_, size);
+    const MutableBytes copy((*pages_)[last_page_ % kPages].get() + used_, size);
     used_ += size;
     std::memcpy(copy.data(), batch.data.data(), size);
     records::place_batch(copy, static_cast<std::int64_t>(batch.offset.value), batch.leader_epoch);
@@ -39,11 +43,13 @@ std::optional<Offset> TailCache::read(const Tail& tail, Range range, std::uint64
                                       FetchedBatches& to) const {
     if (range.from < tail.begin_) return {};
     std::uint64_t number = tail.last_;
-    while (has(number) && at(number).offset > range.from) number = at(number).previous;
+    std::size_t count = 1;
+    for (; has(number) && at(number).offset > range.from; ++count) number = at(number).previous;
     if (!has(number)) return {};
     const Entry& first = at(number);
     if (first.end <= range.from || first.end > range.end) return {};
 
+    to.pieces.reserve(std::min(count, kPages));
     for (const Entry* entry = &first;;) {
         const Bytes bytes = entry->bytes;
         if (!to.pieces.empty() && std::to_address(to.pieces.back().end()) == bytes.data())
@@ -55,9 +61,10 @@ std::optional<Offset> TailCache::read(const Tail& tail, Range range, std::uint64
         if (entry->next == 0) break;
         entry = &at(entry->next);
         const bool fits = to.size_bytes + entry->bytes.size() <= max_bytes;
-        if (!fits || entry->end > range.end || entry->page != first.page) break;
+        if (!fits || entry->end > range.end) break;
     }
-    to.owner = pages_[first.page % kPages];
+    to.owner = pages_;
+    to.owner_bytes = std::min<std::uint64_t>(last_page_, kPages) * kPageBytes;
     return first.offset;
 }
 

@@ -31,7 +31,7 @@ public:
 
     private:
         friend class TailCache;
-        std::uint64_t wanted_until_ = 0;  // The last page that takes its batches.
+        std::uint64_t wanted_until_ = 0;  // Pages from this one on do not take its batches.
         std::uint64_t last_ = 0;          // Entry; 0: none.
         Offset begin_ = {};
     };
@@ -41,11 +41,11 @@ public:
     };
 
     // Somebody has read up to the end, and will ask for more.
-    void follow(Tail& tail) const { tail.wanted_until_ = last_page_ + kPages; }
+    void follow(Tail& tail) const { tail.wanted_until_ = last_page_ + kPages + 1; }
     // Keeps it, if it is small and somebody follows.
     void add(Tail& tail, const StoredBatch& batch, std::uint32_t records);
     // Fills `to` as place_batches() does: whole batches from the one that holds `range.from`, at
-    // least one, and else at most `max_bytes` of one page.  Says where they begin; nothing: that is
+    // least one, and else at most `max_bytes`.  Says where they begin; nothing: that is
     // not here.
     std::optional<Offset> read(const Tail& tail, Range range, std::uint64_t max_bytes,
                                FetchedBatches& to) const;
@@ -65,9 +65,11 @@ private:
     bool has(std::uint64_t entry) const { return entry >= first_entry_; }
     const Entry& at(std::uint64_t entry) const { return entries_[entry - first_entry_]; }
 
-    std::array<std::shared_ptr<std::byte[]>, kPages> pages_;  // Replies keep them, too.
-    std::uint64_t last_page_ = 1;
-    std::size_t used_ = 0;  // Of that.
+    // All reads share this one owner.  It is replaced, not changed, when a page is added.
+    using Pages = std::array<std::shared_ptr<std::byte[]>, kPages>;
+    std::shared_ptr<const Pages> pages_;
+    std::uint64_t last_page_ = 0;
+    std::size_t used_ = kPageBytes;  // Of that.
     RingQueue<Entry> entries_;
     std::uint64_t first_entry_ = 1;
 };

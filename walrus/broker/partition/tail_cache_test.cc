@@ -83,17 +83,14 @@ TEST_F(TailCacheTest, AReplyOutlastsItsPageAndWhoHasLeftCostsNothingMore) {
     EXPECT_EQ(read(count), std::nullopt);
 }
 
-TEST_F(TailCacheTest, WhoIsSomePagesBehindIsServedPageByPage) {
+TEST_F(TailCacheTest, OneReadServesAConsumerThatIsSeveralPagesBehind) {
     const std::uint64_t count = 2 * TailCache::kPages * TailCache::kPageBytes / 4000;
     for (std::uint64_t offset = 0; offset < count; ++offset) {
         cache_.follow(tail_);
         add(offset, 4000);
     }
     EXPECT_EQ(read(count / 4), std::nullopt);
-    std::size_t reads = 0;
-    for (std::uint64_t next = count * 3 / 4; next < count; ++reads) next = read(next).value();
-    EXPECT_GE(reads, TailCache::kPages / 2);
-    EXPECT_LE(reads, TailCache::kPages / 2 + 2);
+    EXPECT_EQ(read(count * 4 / 5), count);
 }
 
 TEST_F(TailCacheTest, ServesWhatTheLogWouldToPartitionsThatTakeTurns) {
@@ -104,7 +101,6 @@ TEST_F(TailCacheTest, ServesWhatTheLogWouldToPartitionsThatTakeTurns) {
     };
     SeededRandom random(testing::test_seed());
     std::array<Followed, 3> all;
-    int whole = 0;
     for (int round = 0; round < 5000; ++round) {
         Followed& one = all[random.below(all.size())];
         const auto records = static_cast<std::uint32_t>(1 + random.below(3));
@@ -129,11 +125,9 @@ TEST_F(TailCacheTest, ServesWhatTheLogWouldToPartitionsThatTakeTurns) {
         FetchedBatches expected;
         ASSERT_TRUE(place_batches(stored, nullptr, expected));
         ASSERT_EQ(got.size_bytes, served(got).size());
-        // The end of a page ends a read sooner.
-        ASSERT_TRUE(served(expected).starts_with(served(got))) << "round " << round;
-        whole += got.end == expected.end;
+        ASSERT_TRUE(served(expected) == served(got)) << "round " << round;
+        ASSERT_EQ(got.end, expected.end);
     }
-    EXPECT_GT(whole, 4000);
 }
 
 }  // namespace

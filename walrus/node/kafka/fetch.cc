@@ -70,6 +70,10 @@ Status Fetches::handle(const RequestFrame& frame, Call& call, Source source) {
 
 std::uint64_t Fetches::add_parts(Pending& pending, std::size_t first_topic) {
     const std::vector<FetchTopic>& topics = pending.request.topics;
+    std::size_t count = 0;
+    for (const FetchTopic& topic : std::span(topics).subspan(first_topic))
+        count += topic.partitions.size();
+    pending.parts.reserve(count);
     std::uint64_t limit_bytes = 0;
     for (auto t = static_cast<std::uint32_t>(first_topic); t < topics.size(); ++t)
         for (std::uint32_t p = 0; p < topics[t].partitions.size(); ++p) {
@@ -109,7 +113,6 @@ void Fetches::start(Pending& pending) {
                                     std::max<std::uint64_t>(1, std::min(max_bytes, most)));
     pending.bytes_left = max_bytes;
     pending.bytes_found = pending.bytes_ready = 0;
-    pending.buffers = 0;
     pending.has_error = pending.has_gaps = pending.is_gap_limit_reached = false;
     pending.hurry = pending.is_over_quota = allowance == 0;
     pending.waits_for_memory = pending.is_out_of_memory = false;
@@ -182,7 +185,7 @@ void Fetches::end_reading(Pending& pending) {
 void Fetches::keep_news(Pending& pending) {
     stop_waiting(pending);
     std::vector<FetchTopic> topics;
-    std::vector<Part> parts;
+    std::size_t kept = 0;
     for (Part& part : pending.parts) {
         const FetchTopic& topic = pending.request.topics[part.topic];
         const FetchPart& found = part.found;
@@ -196,11 +199,11 @@ void Fetches::keep_news(Pending& pending) {
         if (topics.empty() || topics.back().name != topic.name || topics.back().id != topic.id)
             topics.push_back({.name = topic.name, .id = topic.id});
         topics.back().partitions.push_back(pending.asked(part));
-        parts.push_back({.topic = static_cast<std::uint32_t>(topics.size() - 1),
-                         .found = std::move(part.found)});
+        part.topic = static_cast<std::uint32_t>(topics.size() - 1);
+        if (Part& place = pending.parts[kept++]; &place != &part) place = std::move(part);
     }
     pending.request.topics = std::move(topics);
-    pending.parts = std::move(parts);
+    pending.parts.resize(kept);
 }
 
 // --- waiting ---
@@ -319,9 +322,9 @@ void Fetches::release(Pending& pending) {
     pending.call = {};
     pending.source = nullptr;
     if (pending.parts.size() > kKeptParts) {
-        pending.parts = {};
-        pending.round = {};
-        pending.woken = {};
+        pending.parts = std::vector<Part>();
+        pending.round = std::vector<std::uint32_t>();
+        pending.woken = std::vector<std::uint32_t>();
         pending.request = {};
     }
     pending.parts.clear();

@@ -88,7 +88,9 @@ net::Reply FetchReply::finish() {
     const auto envelope = std::make_shared<const std::string>(std::move(bytes_));
     const Bytes bytes = as_bytes(*envelope);
     std::size_t sent = 0;
-    reply.pieces.reserve(2 * records_.size() + 1);
+    std::size_t pieces = 1;
+    for (const Records& records : records_) pieces += 1 + records.pieces.size();
+    reply.pieces.reserve(pieces);
     reply.owners.reserve(records_.size() + 2);  // With the envelope and the memory lease.
     for (Records& records : records_) {
         reply.pieces.push_back(bytes.subspan(sent, records.end - sent));

@@ -51,7 +51,7 @@ private:
         std::shared_ptr<const void> owner = {};
     };
     static constexpr std::size_t kFewParts = 16;
-    static constexpr std::uint64_t kSmallBytes = 16 << 10;
+    static constexpr std::uint64_t kSmallBytes = 512;
 
     protocol::kafka::Writer writer() { return {bytes_, version_, is_flexible_}; }
     void end_topic();

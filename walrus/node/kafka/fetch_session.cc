@@ -6,15 +6,51 @@ namespace walrus::node::kafka {
 
 using namespace protocol::kafka;
 
-void FetchSession::stop_watching(Known& known) {
+void FetchSession::stop_watching(Entry& known) {
     const broker::WatchId watch = std::exchange(known.watch, 0);
     if (watch == 0) return;
     if (const auto partition = known.watched.lock()) partition->unwatch(watch);
 }
 
+std::uint64_t FetchSession::number_of(const Key& key) {
+    const auto& [index, uuid, name] = key;
+    const std::string_view topic = name.empty() ? as_text(Bytes(uuid)) : name;
+    return std::hash<std::string_view>{}(topic) + static_cast<std::uint32_t>(index);
+}
+
+void FetchSession::activate(Entry& entry) {
+    stop_watching(entry);
+    if (!std::exchange(entry.is_active, true)) ++active_count_;
+    if (!std::exchange(entry.is_listed, true)) listed_.push_back(&entry);
+}
+
+void FetchSession::prune_list() {
+    for (Entry* const entry : listed_) entry->is_listed = entry->is_active;
+    std::erase_if(listed_, [](const Entry* entry) { return !entry->is_listed; });
+}
+
+void FetchSession::forget(const std::vector<FetchForgottenTopic>& topics) {
+    std::vector<Key> forgotten;
+    for (const FetchForgottenTopic& topic : topics)
+        for (const std::int32_t index : topic.partitions) {
+            Entry* const entry = find(key_of(topic, index));
+            if (entry == nullptr) continue;
+            stop_watching(*entry);
+            if (std::exchange(entry->is_active, false)) --active_count_;
+            forgotten.push_back(*entry->key);
+        }
+    prune_list();
+    for (const Key& key : forgotten) {
+        recent_.forget(number_of(key));
+        known_.erase(key);
+    }
+}
+
 void FetchSession::close() {
     for (auto& [key, known] : known_) stop_watching(known);
-    active_.clear();
+    listed_.clear();
+    active_count_ = 0;
+    recent_ = {};
     woken_.clear();
     known_.clear();
     memory_.resize(0);
@@ -31,20 +67,17 @@ bool FetchSession::update(const FetchRequest& request, std::size_t max_partition
         return false;
     for (const FetchTopic& topic : request.topics)
         for (const FetchPartition& asked : topic.partitions) {
-            Entry& entry =
-                *known_.try_emplace(key_of(topic, asked.index), Known{asked, ++last_rank_}).first;
-            entry.second.asked = asked;
-            stop_watching(entry.second);
-            active_.try_emplace(entry.second.rank, &entry);
+            Key key = key_of(topic, asked.index);
+            Entry* entry = find(key);
+            if (entry == nullptr) {
+                const auto added = known_.emplace(std::move(key), Entry{asked, ++last_rank_}).first;
+                entry = &added->second;
+                entry->key = &added->first;
+            }
+            entry->asked = asked;
+            activate(*entry);
         }
-    for (const FetchForgottenTopic& topic : request.forgotten_topics)
-        for (const std::int32_t index : topic.partitions) {
-            const auto entry = known_.find(key_of(topic, index));
-            if (entry == known_.end()) continue;
-            stop_watching(entry->second);
-            active_.erase(entry->second.rank);
-            known_.erase(entry);
-        }
+    forget(request.forgotten_topics);
     next_epoch_ = next_epoch_ % INT32_MAX + 1;
     const std::uint64_t bytes = known_.size() * kPartitionBytes;
     if (bytes > memory_.bytes() && !budget_.has_space(memory_.kind())) return false;
@@ -56,7 +89,8 @@ ErrorCode FetchSession::complete(FetchRequest& request, std::size_t max_partitio
                                  std::function<void()> on_woken) {
     ++request_count_;
     on_woken_ = std::move(on_woken);
-    active_.merge(woken_);
+    for (Entry* const entry : woken_) activate(*entry);
+    woken_.clear();
     // A full request asks for a new session (0) or none (-1).
     if (request.session_epoch <= 0) {
         close();
@@ -73,24 +107,27 @@ ErrorCode FetchSession::complete(FetchRequest& request, std::size_t max_partitio
         close();
         return is_known ? ErrorCode::kInvalidFetchSessionEpoch : ErrorCode::kFetchSessionIdNotFound;
     }
-    request.topics = to_topics(active_);
+    request.topics = to_topics(listed_);
     return ErrorCode::kNone;
 }
 
-FetchSession::Topics FetchSession::to_topics(const EntriesByRank& entries) {
+FetchSession::Topics FetchSession::to_topics(Entries& entries) {
+    const auto rank = [](const Entry* entry) { return entry->rank; };
+    if (!std::ranges::is_sorted(entries, {}, rank)) std::ranges::stable_sort(entries, {}, rank);
     Topics topics;
-    for (const auto& [rank, entry] : entries) {
-        const auto& [index, uuid, name] = entry->first;
+    for (const Entry* const entry : entries) {
+        const auto& [index, uuid, name] = *entry->key;
         if (topics.empty() || topics.back().id != uuid || topics.back().name != name)
             topics.push_back({.name = name, .id = uuid});
-        topics.back().partitions.push_back(entry->second.asked);
+        topics.back().partitions.push_back(entry->asked);
     }
     return topics;
 }
 
 FetchSession::Topics FetchSession::take_woken() {
     Topics topics = to_topics(woken_);
-    active_.merge(woken_);
+    for (Entry* const entry : woken_) activate(*entry);
+    woken_.clear();
     return topics;
 }
 
@@ -98,15 +135,13 @@ void FetchSession::recheck_idle_partitions(std::uint64_t now_ms) {
     constexpr std::uint64_t kRecheckMs = 2'000;
     if (now_ms < next_recheck_ms_) return;
     next_recheck_ms_ = now_ms + kRecheckMs;
-    for (Entry& entry : known_) {
-        if (entry.second.watch != 0) active_.emplace(entry.second.rank, &entry);
-        stop_watching(entry.second);
-    }
+    for (auto& [key, entry] : known_)
+        if (entry.watch != 0) activate(entry);
 }
 
 void FetchSession::wake(Entry& entry) {
-    entry.second.watch = 0;
-    woken_.emplace(entry.second.rank, &entry);
+    entry.watch = 0;
+    woken_.push_back(&entry);
     // The call can send a response, after which the next request replaces on_woken_.
     const std::function<void()> on_woken = on_woken_;
     on_woken();
@@ -114,19 +149,17 @@ void FetchSession::wake(Entry& entry) {
 
 bool FetchSession::record_result(const FetchTopic& topic, const FetchPart& part,
                                  broker::Partition* at_end) {
-    const auto found = known_.find(key_of(topic, part.index));
-    if (found == known_.end()) return true;
-    Known& known = found->second;
+    Entry* const found = find(key_of(topic, part.index));
+    if (found == nullptr) return true;
+    Entry& known = *found;
     const std::array now = {part.log_start_offset,
                             part.last_stable_offset.value_or(part.high_watermark),
                             part.high_watermark};
     const bool has_moved = std::exchange(known.reported, now) != now;
     if (part.size_bytes > 0) {
-        if (auto node = active_.extract(known.rank)) {
-            node.key() = known.rank = ++last_rank_;
-            active_.insert(active_.end(), std::move(node));
-        }
-    } else if (at_end != nullptr && active_.erase(known.rank) > 0) {
+        if (known.is_active) known.rank = ++last_rank_;
+    } else if (at_end != nullptr && std::exchange(known.is_active, false)) {
+        --active_count_;
         known.watched = at_end->weak_from_this();
         known.watch = at_end->watch_changes(Offset{static_cast<std::uint64_t>(part.high_watermark)},
                                             [this, &entry = *found] { wake(entry); });

@@ -15,6 +15,7 @@
 #include <tuple>
 #include <vector>
 
+#include "walrus/base/lookup_cache.h"
 #include "walrus/broker/broker.h"
 #include "walrus/node/kafka/fetch_reply.h"
 #include "walrus/node/kafka/fetching/redirections.h"
@@ -40,7 +41,7 @@ public:
                                         std::size_t max_partitions, std::function<void()> on_woken);
     // Counts the calls of complete(), so that a pipelined fetch can tell if it is the newest.
     std::uint64_t request_count() const { return request_count_; }
-    bool has_idle_partitions() const { return active_.size() + woken_.size() < known_.size(); }
+    bool has_idle_partitions() const { return active_count_ + woken_.size() < known_.size(); }
     // Returns the idle partitions that have changed since complete() or the previous call.
     Topics take_woken();
 
@@ -61,22 +62,34 @@ public:
 
 private:
     using Key = std::tuple<std::int32_t, protocol::kafka::Uuid, std::string>;
-    struct Known {
+    struct Entry {
         protocol::kafka::FetchPartition asked;
         std::uint64_t rank = 0;  // Partitions with a lower rank are read first.
         // The log start offset, last stable offset and high watermark that the client knows.
         std::array<std::int64_t, 3> reported = {-1, -1, -1};
         broker::WatchId watch = 0;  // Not 0 while the partition is idle.
         std::weak_ptr<broker::Partition> watched = {};
+        const Key* key = nullptr;
+        bool is_active = false;
+        bool is_listed = false;
     };
-    using Entry = std::pair<const Key, Known>;
-    using EntriesByRank = std::map<std::uint64_t, Entry*>;
+    using Entries = std::vector<Entry*>;
 
     static Key key_of(const auto& topic, std::int32_t index) {
         return {index, topic.id, topic.id == protocol::kafka::Uuid{} ? topic.name : ""};
     }
-    static Topics to_topics(const EntriesByRank& entries);
-    static void stop_watching(Known& known);
+    // Returns the key's number for `recent_`.
+    static std::uint64_t number_of(const Key& key);
+    // Sorts `entries` by rank, and returns their partitions in that order.
+    static Topics to_topics(Entries& entries);
+    Entry* find(const Key& key) { return recent_.find(known_, key, number_of(key)); }
+    // Stops watching a partition and makes it active.
+    void activate(Entry& entry);
+    // Removes the partitions that are no longer active from listed_.
+    void prune_list();
+    // Removes the partitions that the client no longer wants.  `woken_` must be empty.
+    void forget(const std::vector<protocol::kafka::FetchForgottenTopic>& topics);
+    static void stop_watching(Entry& known);
     // Applies the request's changes.  Returns false if the session would be too large.
     bool update(const protocol::kafka::FetchRequest& request, std::size_t max_partitions);
     // Moves an idle partition that has changed to woken_.
@@ -88,9 +101,11 @@ private:
     FetchHistory history_;
     Redirections redirections_;
     std::uint64_t next_recheck_ms_ = 0;
-    std::map<Key, Known> known_;  // Each entry is either idle, in active_ or in woken_.
-    EntriesByRank active_;
-    EntriesByRank woken_;
+    std::map<Key, Entry> known_;  // Each entry is either active, idle or in woken_.
+    LookupCache<Key, Entry> recent_;
+    Entries listed_;  // The active entries, and those that were active since the last request.
+    Entries woken_;
+    std::size_t active_count_ = 0;
     std::function<void()> on_woken_;
     std::int32_t last_id_ = 0;
     std::int32_t next_epoch_ = 0;

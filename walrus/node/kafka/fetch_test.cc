@@ -4,9 +4,11 @@
 #include <array>
 #include <functional>
 
+#include "walrus/base/random.h"
 #include "walrus/node/kafka/fetch_reply.h"
 #include "walrus/node/kafka/test_kafka.h"
 #include "walrus/records/record_reader.h"
+#include "walrus/testing/seed.h"
 
 namespace walrus::node::kafka {
 namespace {
@@ -458,6 +460,42 @@ TEST(FetchSessions, RequestsAndAnswersNameOnlyWhatHasMoved) {
     EXPECT_EQ(served(), "");
     EXPECT_EQ(kafka.call<FetchResponse>(12, next).error, ErrorCode::kInvalidFetchSessionEpoch);
     EXPECT_EQ(kafka.call<FetchResponse>(12, next).error, ErrorCode::kFetchSessionIdNotFound);
+}
+
+TEST(FetchSessions, ExactlyTheSubscribedPartitionsWithNewRecordsAreServed) {
+    struct Model {
+        std::int64_t end = 0;
+        std::optional<std::int64_t> position;  // It is set while the session has the partition.
+    };
+    KafkaFixture kafka;
+    std::array<Model, 12> topics;
+    for (std::size_t i = 0; i < topics.size(); ++i) kafka.create(std::to_string(i));
+    SeededRandom random(testing::test_seed());
+    const std::int32_t id =
+        kafka.call<FetchResponse>(12, FetchRequest{.session_epoch = 0}).session_id;
+    for (std::int32_t epoch = 1; epoch < 500; ++epoch) {
+        FetchRequest request{.session_id = id, .session_epoch = epoch};
+        std::vector<std::string> expected;
+        for (std::size_t i = 0; i < topics.size(); ++i) {
+            const std::string name = std::to_string(i);
+            Model& topic = topics[i];
+            if (random.chance(1, 3)) {
+                topic.position = topic.end;
+                request.topics.push_back(kafka.fetch_request(name, topic.end).topics[0]);
+            }
+            if (random.chance(1, 8)) {
+                topic.position.reset();
+                request.forgotten_topics.push_back({name, {0, 0}});
+            }
+            for (; random.chance(1, 5); ++topic.end) kafka.produce(name, {"x"});
+            if (topic.position && *topic.position < topic.end) expected.push_back(name);
+        }
+        kafka.loop.advance_ms(random.below(400));
+        std::vector<std::string> served;
+        for (const auto& topic : kafka.call<FetchResponse>(12, request).topics)
+            if (!topic.partitions.at(0).records->empty()) served.push_back(topic.name);
+        ASSERT_TRUE(std::ranges::is_permutation(served, expected)) << "epoch " << epoch;
+    }
 }
 
 }  // namespace

@@ -22,11 +22,6 @@ constexpr std::uint64_t kMostAtOnce = FetchMemory::kReadBytes;
 // response, well before the client's request timeout would close the connection.
 constexpr std::uint64_t kMemoryWaitMs = 5'000;
 
-// What was read lies in a buffer that is far larger than a few records.  So many partitions keep
-// theirs; of the others records are copied, unless they fill it.
-constexpr std::size_t kMostBuffers = 16;
-constexpr std::uint64_t kFillsBuffer = 128 << 10;
-
 // Kafka's replica id for debugging tools.  Such a fetch returns the batches as they are stored.
 constexpr std::int32_t kDebuggingReplicaId = -2;
 // One fetch skips at most this many bytes of empty batches in a partition, which is billions of
@@ -282,8 +277,7 @@ void Fetches::take(Pending& pending, broker::FetchedBatches batches) {
     pending.stays = (room > kMostAtOnce || pending.was_underestimated) &&
                     batches.end < batches.high_watermark && room > batches.size_bytes &&
                     pending.bytes_left > 0;
-    const bool must_copy = pending.buffers >= kMostBuffers && batches.size_bytes < kFillsBuffer;
-    if (!pending.memory.hold(batches, must_copy)) ++pending.buffers;
+    pending.memory.hold(batches);
     if (found.size_bytes == 0) {
         found.pieces = std::move(batches.pieces);
         found.owner = std::move(batches.owner);

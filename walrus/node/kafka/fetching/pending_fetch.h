@@ -83,7 +83,6 @@ struct Fetches::Pending {
     // Ready for this client; more than was found where a partition's part is full.
     std::uint64_t bytes_ready = 0;
     std::uint64_t bytes_wanted = 0;  // That many are worth an answer.
-    std::size_t buffers = 0;         // That parts keep.
     bool has_error = false;
     bool is_over_quota = false;  // The response has no records.
     bool waits_for_memory = false;

@@ -15,14 +15,16 @@ constexpr std::uint64_t kMinResponseBytes = 512 << 10;
 constexpr std::uint64_t kMaxProbeBytes = 256 << 10;
 // A consumer at the tail falls behind now and then, for example during a burst.
 constexpr std::uint8_t kTailResponses = 8;
+// A read's buffer can be far larger than its records.  A response keeps this many such buffers
+// alive, and then copies the records unless they fill a good part of their buffer.
+constexpr std::size_t kMaxOwners = 16;
+constexpr std::uint64_t kFillsBufferBytes = 128 << 10;
 
 // Estimates the memory that the owner of `batches` keeps alive.  Large pieces lie in the WAL's read
-// buffers, and pieces that are close together share one.  Small pieces are copies, or lie in one
-// page of the tail cache.
+// buffers, and pieces that are close together share one.  Small pieces are copies.
 std::uint64_t estimate_pinned_bytes(const broker::FetchedBatches& batches, Bytes read_cache) {
     const auto cache_begin = reinterpret_cast<std::uintptr_t>(read_cache.data());
     constexpr std::uint64_t kReadBufferBytes = 1 << 20;
-    constexpr std::uint64_t kTailPageBytes = 256 << 10;
     constexpr std::uint64_t kLargePieceBytes = 4 << 10;
     std::uint64_t buffer_bytes = 0;
     std::uint64_t copied_bytes = 0;
@@ -36,7 +38,7 @@ std::uint64_t estimate_pinned_bytes(const broker::FetchedBatches& batches, Bytes
             buffer_bytes += std::max<std::uint64_t>(kReadBufferBytes, piece.size());
         }
     }
-    return copied_bytes + std::max(buffer_bytes, kTailPageBytes);
+    return copied_bytes + buffer_bytes;
 }
 
 void copy_out_of_buffers(broker::FetchedBatches& batches) {
@@ -62,6 +64,7 @@ FetchMemory::FetchMemory(const std::shared_ptr<net::MemoryBudget>& budget,
 void FetchMemory::begin(FetchHistory& history) {
     history_ = &history;
     record_bytes_ = 0;
+    owners_.clear();
     is_probing_ = has_lag_ = false;
     const bool is_at_tail = history.tail_responses_left > 0;
     held_.reset(is_at_tail ? MemoryKind::kTailFetches : MemoryKind::kCatchUpFetches, 0);
@@ -115,16 +118,24 @@ bool FetchMemory::admit(std::uint64_t size_bytes, bool reaches_end) {
     return false;
 }
 
-bool FetchMemory::hold(broker::FetchedBatches& batches, bool must_copy) {
+void FetchMemory::hold(broker::FetchedBatches& batches) {
     const std::uint64_t size_bytes = batches.size_bytes;
-    const std::uint64_t pinned_bytes = must_copy ? 0 : estimate_pinned_bytes(batches, read_cache_);
+    record_bytes_ += size_bytes;
+    if (batches.owner_bytes == size_bytes) return held_.resize(held_.bytes() + size_bytes);
+    const bool is_shared = batches.owner_bytes > 0;
+    if (is_shared && std::ranges::find(owners_, batches.owner.get()) != owners_.end()) return;
+    const std::uint64_t pinned_bytes =
+        is_shared ? batches.owner_bytes : estimate_pinned_bytes(batches, read_cache_);
     const bool is_scarce =
         budget_.used_bytes(held_.kind()) + pinned_bytes > budget_.limit_bytes(held_.kind()) / 4;
-    const bool copies = must_copy || (is_scarce && pinned_bytes > size_bytes + size_bytes / 4);
-    if (copies) copy_out_of_buffers(batches);
-    record_bytes_ += size_bytes;
-    held_.resize(held_.bytes() + (copies ? size_bytes : std::max(size_bytes, pinned_bytes)));
-    return copies;
+    const bool has_many_owners = owners_.size() == kMaxOwners;
+    if ((is_scarce || (has_many_owners && size_bytes < kFillsBufferBytes)) &&
+        pinned_bytes > size_bytes + size_bytes / 4) {
+        copy_out_of_buffers(batches);
+        return held_.resize(held_.bytes() + size_bytes);
+    }
+    if (!has_many_owners) owners_.push_back(is_shared ? batches.owner.get() : nullptr);
+    held_.resize(held_.bytes() + std::max(size_bytes, pinned_bytes));
 }
 
 void FetchMemory::end_round() {

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <vector>
 
 #include "walrus/broker/types.h"
 #include "walrus/net/memory_budget.h"
@@ -49,9 +50,9 @@ public:
     bool is_empty() const { return record_bytes_ == 0; }
     // Returns false if the result of a read is too large for a probe and must be discarded.
     bool admit(std::uint64_t size_bytes, bool reaches_end);
-    // Counts batches that join the response.  They are copied if `must_copy` is true, or if memory
-    // is scarce and they keep much more than their own size alive.  Returns true if they were.
-    bool hold(broker::FetchedBatches& batches, bool must_copy);
+    // Counts batches that join the response, and counts a shared owner only once.  Batches that
+    // keep much more than their size alive are copied if memory is scarce or there are many.
+    void hold(broker::FetchedBatches& batches);
     // Releases the reservation of a read.
     void end_read() { reading_.resize(0); }
 
@@ -78,7 +79,8 @@ private:
     net::MemoryClaim claim_;
     net::MemoryLease reading_;
     net::MemoryLease parallel_;
-    net::MemoryLease held_;  // Its kind is that of the response.
+    net::MemoryLease held_;            // Its kind is that of the response.
+    std::vector<const void*> owners_;  // The counted owners.  An unshared one appears as null.
     FetchHistory* history_ = nullptr;
     std::uint64_t record_bytes_ = 0;
     bool is_probing_ = false;

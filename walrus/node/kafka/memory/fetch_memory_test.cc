@@ -1,4 +1,6 @@
 // How the Kafka handlers draw on the memory budget.
+#include "walrus/node/kafka/memory/fetch_memory.h"
+
 #include <gtest/gtest.h>
 
 #include "walrus/node/kafka/memory/request_memory.h"
@@ -137,6 +139,30 @@ TEST(RequestMemoryTest, OnlyAnApiWithLargeRecentResponsesReservesMemory) {
     EXPECT_EQ(requests.need_of(as_bytes(heartbeat)).bytes, 0U);
     for (int i = 0; i < 40; ++i) requests.note_response(3, 100);
     EXPECT_EQ(requests.need_of(as_bytes(metadata)).bytes, 0U);
+}
+
+TEST_F(KafkaMemoryTest, ReadsThatShareABufferAreCountedOnceAndCopiedOnlyIfMemoryIsScarce) {
+    constexpr std::uint64_t kReadBytes = 1000;
+    const auto buffer = std::make_shared<const std::string>(2 << 20, 'x');
+    const Bytes records = as_bytes(*buffer).first(kReadBytes);
+    for (const bool is_scarce : {false, true}) {
+        memory->set_limit(MemoryKind::kCatchUpFetches, (is_scarce ? 2 : 8) * buffer->size());
+        FetchHistory history;
+        FetchMemory response(memory, [] {});
+        response.begin(history);
+        for (int i = 0; i < 100; ++i) {
+            broker::FetchedBatches read;
+            read.pieces = {records};
+            read.size_bytes = kReadBytes;
+            read.owner = buffer;
+            read.owner_bytes = buffer->size();
+            response.hold(read);
+            ASSERT_EQ(read.owner != buffer, is_scarce);
+            ASSERT_EQ(as_text(read.pieces.at(0)), as_text(records));
+        }
+        EXPECT_EQ(memory->used_bytes(MemoryKind::kCatchUpFetches),
+                  is_scarce ? 100 * kReadBytes : buffer->size());
+    }
 }
 
 }  // namespace
