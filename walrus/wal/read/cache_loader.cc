@@ -17,10 +17,6 @@ constexpr std::uint64_t kHotCostBytes = kCacheChunkBytes / 4;
 constexpr std::uint64_t kReadAheadChunks = 16;
 constexpr std::size_t kQueuedChunks = 64;
 constexpr std::size_t kRememberedChunks = 4096;
-// Unlimited copying cost producers 13% of their throughput on two cores.  So speculative copies get
-// one part in this many of the time.  They can save up their share over kSpeculationWindowNs.
-constexpr std::uint64_t kSpeculationTimeDivisor = 50;
-constexpr std::uint64_t kSpeculationWindowNs = 100'000'000;
 constexpr std::uint64_t kDemandLastsNs = 3'600'000'000'000;
 
 }  // namespace
@@ -158,14 +154,14 @@ void CacheLoader::note_written(Lsn end) {
     complete_end_ = chunk_begin(end);
     open_chunk_end_ = chunk_end(complete_end_);
     // Waking the thread only to skip a chunk would cost the writer a system call for each.
-    if (was_idle && !has_new_demand_ && !may_copy(cache_.clock_.monotonic_ns()))
-        next_copy_ = complete_end_;
-    else
-        has_work_.notify_one();
+    const std::uint64_t now_ns = cache_.clock_.monotonic_ns();
+    if (!was_idle || has_new_demand_ || may_copy(now_ns)) return has_work_.notify_one();
+    for (; next_copy_ < complete_end_; next_copy_ = chunk_end(next_copy_))
+        speculation_.note_skip(now_ns);
 }
 
 bool CacheLoader::may_copy(std::uint64_t now_ns) const {
-    return now_ns < in_demand_until_ns_ || next_speculation_ns_ <= now_ns + kSpeculationWindowNs;
+    return now_ns < in_demand_until_ns_ || speculation_.allows_copy(now_ns);
 }
 
 void CacheLoader::copy_from_ring(Lsn begin) {
@@ -215,9 +211,7 @@ void CacheLoader::cache_next_written(MutexLock& lock, bool is_in_ring) {
         is_in_ring ? copy_from_ring(begin) : load(begin);
         const std::uint64_t spent_ns = cache_.clock_.monotonic_ns() - now_ns;
         lock.lock();
-        if (is_speculative)
-            next_speculation_ns_ =
-                std::max(next_speculation_ns_, now_ns) + spent_ns * kSpeculationTimeDivisor;
+        if (is_speculative) speculation_.note_copy(now_ns, spent_ns);
     }
     next_copy_ = chunk_end(begin);
 }

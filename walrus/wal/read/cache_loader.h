@@ -19,6 +19,7 @@
 
 #include "walrus/base/mutex.h"
 #include "walrus/wal/log_files.h"
+#include "walrus/wal/read/speculation_budget.h"
 #include "walrus/wal/read_cache.h"
 #include "walrus/wal/write/log_writer.h"
 
@@ -98,7 +99,7 @@ private:
     Lsn next_copy_;
     bool has_new_demand_ = false;  // A reader has come since the last written chunk.
     std::uint64_t in_demand_until_ns_ = 0;
-    std::uint64_t next_speculation_ns_ = 0;
+    SpeculationBudget speculation_;
     std::map<Lsn, Demand> demands_;
     std::deque<Lsn> demand_order_;  // The keys of demands_, oldest first.
     std::deque<Lsn> queued_;
