@@ -76,6 +76,17 @@ TEST_F(DepartureTest, OnlyTheNextRunEndsTheDraining) {
     EXPECT_TRUE(members_.wait_for_live(3));
 }
 
+// Without the note, the next run would take the draining for an operator's and never end it.
+TEST_F(DepartureTest, ABrokerThatCannotRecordItsShutdownDoesNotDrain) {
+    ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
+    members_.run_for(1'000);
+    members_.node(3).disk->fail_when(testing::fault_on(testing::SimOperation::Kind::kRename),
+                                     Errc::kIo);
+    EXPECT_FALSE(step_aside(3));
+    members_.run_for(100);
+    EXPECT_EQ(members_[1].state().node(3)->state, cluster::NodeState::kLive);
+}
+
 TEST_F(DepartureTest, ALoneMemberJustStops) {
     ASSERT_TRUE(members_.bootstrap(1));
     ASSERT_TRUE(members_.start(1));

@@ -174,11 +174,6 @@ TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
         EXPECT_GT(counts()[event], 0U) << event;
 }
 
-// The broker's disk fails just before a graceful shutdown, so it cannot record why it drains.
-TEST_F(SimBroker, ABrokerThatCannotRecordItsShutdownDoesNotStayDrained) {
-    EXPECT_TRUE(run_seed(101'738, 1));
-}
-
 TEST_F(SimBroker, TheSameSeedIsTheSameRun) {
     const std::uint64_t first = testing::test_seed();
     std::uint64_t previous = 0;

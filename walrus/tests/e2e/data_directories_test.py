@@ -22,6 +22,7 @@ from lib.walrusd_process import ANY_PORTS, Walrusd, clean_environment, run_walru
 ARCHIVES = sorted(Path(__file__).parents[1].glob("released/*/shards.txz"))
 TOPICS = [f"t{number}" for number in range(8)]
 DESCRIBE_LOG_DIRS = 35
+KAFKA_STORAGE_ERROR = 56
 
 
 def start(*flags, **options):
@@ -119,6 +120,36 @@ class TwoDirectories(unittest.TestCase):
     def test_a_directory_that_is_listed_twice_is_rejected(self):
         for value in (f"{self.extra}, {self.extra}/.", self.server.data_dir):
             self.expect_refusal("is listed twice", "--check-config", f"--extra-data-dirs={value}")
+
+
+class OneFullDisk(unittest.TestCase):
+    def test_only_its_partitions_reject_writes_and_they_recover_without_loss(self):
+        disk = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=96m", "tmpfs", disk]).returncode:
+            self.skipTest("SKIPPED: a small disk needs the permission to mount")
+        self.addCleanup(subprocess.run, ["umount", "--lazy", disk], check=True)
+        (disk / "ballast").write_bytes(bytes(48 << 20))
+        flags = (f"--extra-data-dirs={disk}", "--loops=3")
+        server = self.enterContext(closing(start(*flags)))
+        write(server, TOPICS)
+        placed = topics_by_directory(server)
+        full, other = (placed[f"{path}/node_1"][0] for path in (disk, server.data_dir))
+        value = b"x" * 50_000
+        large, offsets = batch(value), []
+        with Wire(server.kafka) as client:
+            while (response := client.produce(full, large))[0] == 0:
+                offsets.append(response[1])
+            # The outcome of the write that was in flight is unknown, so it has another error.
+            until("a rejection", lambda: client.produce(full, large)[0] == KAFKA_STORAGE_ERROR)
+            for _ in range(200):
+                self.assertEqual(client.produce(other, large)[0], 0)
+            (disk / "ballast").unlink()
+            until("a write to the freed disk", lambda: client.produce(full, large)[0] == 0)
+        restart(server, *flags)
+        expect_records(server, TOPICS)
+        with Wire(server.kafka) as client:
+            for offset in offsets:
+                self.assertIn(value, client.fetch(full, offset)[1])
 
 
 class Defaults(unittest.TestCase):
