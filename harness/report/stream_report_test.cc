@@ -286,5 +286,16 @@ TEST(StreamCompare, PairsOnlyEqualWorkloadsAndReplicationFactors) {
     EXPECT_THAT(unlike.error().message, HasSubstr("replication factor 1, was 3"));
 }
 
+TEST(WinnerChart, ASafetyViolationNamesItsSystem) {
+    RunResult result = sample_result(6);
+    result.rows[0].systems[1].repetitions[0].read_back.verdict.anomalies[0].count = 1;
+    const std::vector<Line> lines = summarise(result);
+    // The chart wraps its notes over several elements.
+    const std::string text =
+        std::regex_replace(winner_svg({&result, 1}), std::regex("(<[^>]*>|\\s)+"), " ");
+    EXPECT_THAT(text, HasSubstr("SAFETY VIOLATION in " + lines[1].system));
+    EXPECT_THAT(text, Not(HasSubstr("SAFETY VIOLATION in " + lines[0].system)));
+}
+
 }  // namespace
 }  // namespace walrus::harness

@@ -249,13 +249,15 @@ std::string provenance(const RunResult& result) {
         const auto found = result.host.find(name);
         return found == result.host.end() ? std::string("unknown") : found->second;
     };
-    const bool has_anomalies =
-        std::ranges::any_of(summarise(result), [](const Line& line) { return line.anomalies > 0; });
+    std::set<std::string> unsafe;
+    for (const Line& line : summarise(result))
+        if (line.anomalies > 0) unsafe.insert(line.system);
+    std::string violations;
+    for (const std::string& system : unsafe) violations += ", SAFETY VIOLATION in " + system;
     return fmt::format("{}: {} rounds on {} CPUs ({}), revision {}{}{}{}", result.scenario.name,
                        result.scenario.repetitions, fact("cpu_count"), fact("cpu_model"),
                        result.revision, result.quick ? ", --quick (indicative only)" : "",
-                       result.complete ? "" : ", INCOMPLETE",
-                       has_anomalies ? ", SAFETY VIOLATION" : "");
+                       result.complete ? "" : ", INCOMPLETE", violations);
 }
 
 }  // namespace
