@@ -55,6 +55,7 @@ MAY_INCLUDE = {
         *("walrus/base", "walrus/env", "walrus/wal", "walrus/client", "harness"),
     ],
     "compare/command": ["walrus/base", "walrus/protocol", "harness"],
+    "compare/cpu": ["walrus/base", "walrus/client", "walrus/protocol", "walrus/records"],
     "compare/rocksdb": ["walrus/base", "harness"],
     "compare/upstream": ["walrus/base", "harness"],
     "compare/kafka": ["walrus/base", "walrus/client", "harness"],

@@ -15,7 +15,6 @@ import base64
 import json
 import os
 import re
-import socket
 import statistics
 import subprocess
 import sys
@@ -26,17 +25,16 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 
 import e2e_path  # noqa: F401
-from lib.ports import free_port
+from discarding_broker import discarding_broker
 from lib.walrusd_process import Walrusd
+from scale.kafka_brokers import DEFAULT_LIBS, KafkaBroker
 
-ROOT = Path(__file__).resolve().parents[2]
 CLIENT = ["acks=all", "linger.ms=5", "batch.size=65536"]
-START_TIMEOUT_S = 120
 Figures = dict[str, float]
 
 
 class Tools:
-    """Kafka's command-line tools and its broker, from a directory of jars."""
+    """Kafka's command-line tools, from a directory of jars."""
 
     def __init__(self, options: argparse.Namespace, work: Path) -> None:
         self.options = options
@@ -55,34 +53,6 @@ class Tools:
         if done.returncode != 0:
             sys.exit(f"kafka_tools.py: {tool} failed:\n{done.stdout}{done.stderr}")
         return done.stdout.strip().rpartition("\n")[2]
-
-    @contextmanager
-    def kafka(self) -> Iterator[str]:
-        """Runs a broker with Kafka's defaults and the system's socket buffers."""
-        port, controller = free_port(), free_port()
-        properties = self.work / "server.properties"
-        properties.write_text(f"""process.roles=broker,controller
-node.id=1
-controller.quorum.voters=1@127.0.0.1:{controller}
-listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}
-controller.listener.names=CONTROLLER
-log.dirs={self.work}/kafka
-offsets.topic.replication.factor=1
-group.initial.rebalance.delay.ms=0
-socket.send.buffer.bytes=-1
-socket.receive.buffer.bytes=-1
-log.segment.delete.delay.ms=0
-""")
-        subprocess.run([*self.java, "kafka.tools.StorageTool", "format", "-c", properties, "-t",
-                        "AAAAAAAAAAAAAAAAAAAAAg"], check=True, capture_output=True)
-        with subprocess.Popen([*self.java, "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "kafka.Kafka",
-                               properties], stdout=subprocess.DEVNULL) as broker:
-            try:
-                wait_for_port(port, broker)
-                self.pids[f"127.0.0.1:{port}"] = broker.pid
-                yield f"127.0.0.1:{port}"
-            finally:
-                broker.kill()
 
     @contextmanager
     def topic(self, address: str) -> Iterator[str]:
@@ -107,7 +77,7 @@ log.segment.delete.delay.ms=0
             produced = self.produce(address, topic, "--num-records", records, "--throughput", -1)
             if self.options.cold:
                 os.sync()
-                for path in (self.work / "kafka").glob(f"{topic}-*/*.log"):
+                for path in self.work.glob(f"kafka-*/{topic}-*/*.log"):
                     with path.open() as file:
                         os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
             fields = self.run("ConsumerPerformance", address, "--topic", topic, "--num-records",
@@ -119,6 +89,12 @@ log.segment.delete.delay.ms=0
                 "read MB/s": float(fields[9]) * size / 1e6,
                 "broker CPU s": cpu_s - cpu_before_s,
                 "written/byte": (written - written_before) / (records * size)}
+
+    def client_limit(self) -> Figures:
+        with discarding_broker(self.options.walrusd) as address, self.topic(address) as topic:
+            produced = self.produce(address, topic, "--num-records", self.options.records,
+                                    "--throughput", -1)
+        return {"produce MB/s": produced["records/s"] * self.options.bytes / 1e6}
 
     def at_fixed_rate(self, address: str) -> dict[str, Figures]:
         rate, seconds, warm_up_s = self.options.rate, self.options.seconds, 5
@@ -147,16 +123,6 @@ def usage(pid: int) -> tuple[float, int]:
     return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK"), int(written)
 
 
-def wait_for_port(port: int, broker: "subprocess.Popen[bytes]") -> None:
-    deadline = time.monotonic() + START_TIMEOUT_S
-    while time.monotonic() < deadline and broker.poll() is None:
-        with socket.socket() as probe:
-            if probe.connect_ex(("127.0.0.1", port)) == 0:
-                return
-        time.sleep(0.2)
-    sys.exit("kafka_tools.py: Kafka did not start")
-
-
 def quantile_ms(histogram: dict[str, object], share: float) -> float:
     """Returns the lower end of the bucket that holds the quantile (results/schema.md)."""
     left = share * int(str(histogram["count"]))
@@ -178,9 +144,12 @@ def print_table(rows: dict[str, Figures]) -> None:
 
 def compare_brokers(tools: Tools, brokers: dict[str, str]) -> dict[str, Figures]:
     turns: dict[str, list[Figures]] = {name: [] for name in brokers}
+    if tools.options.client_limit:
+        turns["client limit"] = []
     for number in range(tools.options.rounds):
-        for name in sorted(brokers, reverse=number % 2 == 1):
-            turns[name].append(tools.produce_and_read(brokers[name]))
+        for name in sorted(turns, reverse=number % 2 == 1):
+            turns[name].append(tools.produce_and_read(brokers[name]) if name in brokers
+                               else tools.client_limit())
             figures = ", ".join(f"{key} {value:.4g}" for key, value in turns[name][-1].items())
             print(f"round {number + 1}, {name}: {figures}", file=sys.stderr)
     return {f"{name} (median)": {key: statistics.median(one[key] for one in own) for key in own[0]}
@@ -191,7 +160,7 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("walrusd", help="path of the Walrus broker")
-    parser.add_argument("--libs", type=Path, default=ROOT / "build/kafka/libs",
+    parser.add_argument("--libs", type=Path, default=DEFAULT_LIBS,
                         help="jars of Kafka 4.2 or newer (default: those of setup.sh --with-kafka)")
     for name, default, meaning in (("partitions", 16, "partitions of each topic"),
                                    ("records", 3_000_000, "records in each turn"),
@@ -204,6 +173,8 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--cold", action="store_true",
                         help="read from the disk: drop Kafka's files from the page cache, and give "
                              "walrusd only 128 MiB of cache for reading ahead")
+    parser.add_argument("--client-limit", action="store_true",
+                        help="also produce to a listener that discards the records")
     parser.add_argument("--harness", help="path of walrus-harness, to check it against the tools")
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
     options = parser.parse_args()
@@ -221,8 +192,9 @@ def main() -> int:
                           *(["--read-cache-bytes=128MiB"] if options.cold else []))
         assert walrusd.process is not None
         tools.pids[walrusd.kafka] = walrusd.process.pid
-        with closing(walrusd), tools.kafka() as kafka:
-            brokers = {"walrusd": walrusd.kafka, "kafka": kafka}
+        with closing(walrusd), closing(KafkaBroker(options.libs, tools.work)) as kafka:
+            brokers = {"walrusd": walrusd.kafka, "kafka": f"127.0.0.1:{kafka.port}"}
+            tools.pids[brokers["kafka"]] = kafka.process.pid
             rows = {} if options.harness else compare_brokers(tools, brokers)
             for name, address in brokers.items() if options.harness else ():
                 results = tools.at_fixed_rate(address)

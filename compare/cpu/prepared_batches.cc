@@ -1,0 +1,94 @@
+#include "compare/cpu/prepared_batches.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <numbers>
+
+#include "walrus/base/big_endian.h"
+#include "walrus/base/clock.h"
+#include "walrus/base/crc32c.h"
+#include "walrus/base/random.h"
+#include "walrus/records/batch_layout.h"
+#include "walrus/records/record_batch.h"
+
+namespace walrus::cpu_load {
+namespace {
+
+namespace layout = records::batch_layout;
+
+template <class Number>
+void store_field(std::string& batch, std::size_t position, Number value) {
+    store_be(reinterpret_cast<std::byte*>(batch.data()) + position, value);
+}
+
+// Draws from a log-normal distribution, by the Box-Muller transform.
+std::size_t event_size(Random& random) {
+    const auto uniform = [&] { return static_cast<double>(1 + random.below(1'000'000)) / 1e6; };
+    const double radius = std::sqrt(-2 * std::log(uniform()));
+    const double normal = radius * std::cos(2 * std::numbers::pi * uniform());
+    return static_cast<std::size_t>(std::clamp(std::exp(6 + 0.8 * normal), 100.0, 8000.0));
+}
+
+std::string make_event(Random& random) {
+    static constexpr std::array kWords = {
+        "created", "paid",    "shipped", "returned", "mobile",  "desktop",  "north", "south",
+        "garden",  "kitchen", "books",   "tools",    "express", "standard", "gift",  "outlet"};
+    const auto word = [&] { return kWords[random.below(kWords.size())]; };
+    const std::size_t size = event_size(random);
+    std::string event =
+        fmt::format(R"({{"id":"{}","time":{},"type":"{}","customer":{},"items":[)", random.next(),
+                    1'790'000'000'000 + random.below(100'000), word(), random.below(1'000'000));
+    while (event.size() < size)
+        event += fmt::format(R"({{"sku":"{}-{}","quantity":{},"price":{}.99,"tags":["{}","{}"]}},)",
+                             word(), random.below(100'000), random.below(9), random.below(500),
+                             word(), word());
+    return event + "{}]}";
+}
+
+PreparedBatch prepare_batch(const LoadOptions& options, Random& random) {
+    const auto now_ms = static_cast<std::int64_t>(system_clock().wall_ms());
+    records::RecordBatchBuilder builder;
+    PreparedBatch batch;
+    for (; builder.size_bytes() < records::kBatchHeaderBytes + options.batch_bytes;
+         ++batch.records) {
+        const std::string key = fmt::format("user{}", random.below(1'000'000));
+        const std::string value = make_event(random);
+        builder.add({.timestamp_ms = now_ms, .key = as_bytes(key), .value = as_bytes(value)});
+    }
+    const std::string whole = std::move(builder).finish();
+    const Bytes body = as_bytes(whole).subspan(records::kBatchHeaderBytes);
+    batch.uncompressed_bytes = body.size();
+    batch.bytes =
+        whole.substr(0, records::kBatchHeaderBytes) + records::compress(options.compression, body);
+    auto attributes = static_cast<std::uint16_t>(options.compression);
+    if (options.work == "transact") attributes |= layout::kTransactionalBit;
+    store_field(batch.bytes, layout::kAttributes, attributes);
+    store_field(batch.bytes, layout::kLength,
+                static_cast<std::uint32_t>(batch.bytes.size() - layout::kLengthCountsFrom));
+    return batch;
+}
+
+}  // namespace
+
+void PreparedBatch::stamp(const records::BatchProducer& producer) {
+    store_field(bytes, layout::kProducerId, producer.id);
+    store_field(bytes, layout::kProducerEpoch, producer.epoch);
+    store_field(bytes, layout::kBaseSequence, producer.base_sequence);
+    store_field(bytes, layout::kCrc, crc32c(as_bytes(bytes).subspan(layout::kCrcCoversFrom)));
+}
+
+std::vector<PreparedBatch> prepare_batches(const LoadOptions& options) {
+    const std::size_t count =
+        std::max(std::clamp<std::size_t>(4'000'000 / options.batch_bytes, 16, 4000),
+                 static_cast<std::size_t>(options.request_partitions));
+    // An odd number keeps a partition from getting the same few batches again and again.
+    std::vector<PreparedBatch> batches(count | 1);
+    SeededRandom random(1);
+    for (PreparedBatch& batch : batches) batch = prepare_batch(options, random);
+    return batches;
+}
+
+}  // namespace walrus::cpu_load
