@@ -14,7 +14,7 @@ walrus_room(wal
   TESTS   file_zeros_test.cc format_test.cc frame_test.cc write/group_gate_test.cc log_files_test.cc
           read/log_index_test.cc read/log_reader_test.cc read/mixed_read_test.cc options_test.cc
           rewrite/sort_plan_test.cc rewrite/sorting_test.cc write/staging_test.cc
-          topic_table_test.cc verify_test.cc wal_test.cc
+          topic_table_test.cc verify_test.cc wal_test.cc read/failed_read_test.cc
   TEST_DEPS walrus::testing
   FUZZERS frame_fuzz.cc recovery/recovery_fuzz.cc
 )

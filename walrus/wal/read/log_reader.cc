@@ -58,6 +58,7 @@ FrameStatus LogReader::parse_file(Frame& frame, Status& trouble) {
         if (needed <= had) return FrameStatus::kInvalid;
         // The file ends before the frame does.
         const Result<Bytes> more = window_.fetch(cursor_.lsn(), needed);
+        if (!more) trouble = more.error();
         if (!more || more->size() < needed) return FrameStatus::kInvalid;
     }
 }

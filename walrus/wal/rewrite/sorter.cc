@@ -55,6 +55,8 @@ Result<bool> Sorter::step() {
 
 Status Sorter::read_some() {
     const std::uint64_t number = job_.to_read[source_];
+    // Retention can delete the file between two steps, which the reader would take for its end.
+    if (const auto file = files_.open_file(number); !file) return file.error();
     if (!entered_) reader_.seek_file(number);
     entered_ = true;
     const std::uint64_t enough = reader_.bytes_read() + kStep;

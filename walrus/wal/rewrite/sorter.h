@@ -48,6 +48,7 @@ public:
     std::uint64_t read_bytes() const { return reader_.bytes_read(); }
     // Reads or writes about a MiB.  True: the file is whole and durable.
     // kCorruption: a source is damaged.  kTooLarge: what is kept does not fit into one file.
+    // kNotFound: retention has deleted a source.
     Result<bool> step();
     // After the last step.
     std::shared_ptr<const FileIndex> index() const { return index_; }
