@@ -26,8 +26,8 @@ from pathlib import Path
 
 import e2e_path  # noqa: F401
 from discarding_broker import discarding_broker
+from lib.kafka_brokers import DEFAULT_LIBS, KafkaBroker
 from lib.walrusd_process import Walrusd
-from scale.kafka_brokers import DEFAULT_LIBS, KafkaBroker
 
 CLIENT = ["acks=all", "linger.ms=5", "batch.size=65536"]
 Figures = dict[str, float]

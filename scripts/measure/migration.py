@@ -19,10 +19,10 @@ from confluent_kafka import Consumer, Producer, TopicPartition  # type: ignore[i
 from confluent_kafka.admin import AdminClient, NewTopic  # type: ignore[import]
 
 import e2e_path  # noqa: F401
+from lib.kafka_brokers import ROOT, wait_for_port
 from lib.one_and_three import start_cluster
 from lib.ports import free_port
 from lib.waiting import until
-from scale.kafka_brokers import ROOT, wait_for_port
 
 sys.path.append(str(ROOT / "scripts" / "clients"))
 import flink_job  # noqa: E402

@@ -8,7 +8,7 @@ requests count, without garbage collection, JIT and the kernel's write-back.
 
 Walrus syncs every write, except in the load one-partition, and Kafka syncs none.  The data goes to
 $TMPDIR.  Use a tmpfs there to leave the disk out, so that neither system makes anything durable.
-All loads on four systems need about 15 GB.
+All loads on four systems took 16 minutes on a machine with 2 CPUs and 24 GiB of memory.
 
 Examples:
     cpu_loads.py usual 'tail-*' --loops 1 8
@@ -28,8 +28,8 @@ from fnmatch import fnmatch
 from pathlib import Path
 
 from brokers import Broker, argument_parser, cluster
-from kafka_brokers import DEFAULT_LIBS, ROOT, KafkaBroker
 from lib.certificates import Authority
+from lib.kafka_brokers import DEFAULT_LIBS, ROOT, KafkaBroker
 from report import Row, progress, report
 
 KAFKA_REQUEST_THREADS = "data-plane|group-coord|TxnMarker|AddPartitions|ReplicaFetcher"

@@ -6,11 +6,9 @@ import sys
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[3]
-sys.path.append(str(ROOT / "walrus" / "tests" / "e2e"))
+from lib.ports import free_port
 
-from lib.ports import free_port  # noqa: E402
-
+ROOT = Path(__file__).resolve().parents[4]
 DEFAULT_LIBS = ROOT / "build/kafka/libs"
 START_TIMEOUT_S = 120
 
