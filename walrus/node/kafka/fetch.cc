@@ -321,7 +321,7 @@ void Fetches::release(Pending& pending) {
     pending.parallel = {};
     pending.call = {};
     pending.source = nullptr;
-    if (pending.parts.size() > kKeptParts) {
+    if (pending.parts.capacity() > kKeptParts) {
         pending.parts = std::vector<Part>();
         pending.round = std::vector<std::uint32_t>();
         pending.woken = std::vector<std::uint32_t>();
