@@ -1,6 +1,6 @@
 walrus_room(harness_metrics
   HEADERS block_device.h build_facts.h device_floor.h histogram.h host_cost.h machine.h
-          paced_clock.h plain_read.h process_cost.h quiet.h survey.h sync_calls.h
+          paced_clock.h plain_read.h process_cost.h quiet.h survey.h sync_calls.h warm_broker.h
   SOURCES block_device.cc build_facts.cc device_floor.cc histogram.cc host_cost.cc machine.cc
           paced_clock.cc plain_read.cc process_cost.cc process_times.cc quiet.cc survey.cc
           sync_calls.cc

@@ -31,6 +31,36 @@ std::uint64_t cpu_ns_of(pid_t pid) {
     return total;
 }
 
+// Returns the user and system time in the text of a process's or thread's `stat` file, or 0.
+std::uint64_t cpu_ns_in_stat(const std::string& stat) {
+    constexpr std::size_t kUserTimeField = 11;  // Counted from the field after the command name.
+    const auto tick_ns = static_cast<std::uint64_t>(1'000'000'000 / ::sysconf(_SC_CLK_TCK));
+    const std::vector<std::string> fields = split_words(stat.substr(stat.rfind(')') + 1));
+    if (fields.size() <= kUserTimeField + 1) return 0;
+    return tick_ns *
+           (leading_number(fields[kUserTimeField]) + leading_number(fields[kUserTimeField + 1]));
+}
+
+// Returns the CPU time of HotSpot's compiler threads.  Linux cuts their names to 15 characters.
+std::uint64_t compiler_cpu_ns_of(pid_t pid) {
+    std::uint64_t total = 0;
+    std::error_code error;
+    for (fs::directory_iterator thread(fmt::format("/proc/{}/task", pid), error);
+         !error && thread != fs::directory_iterator(); thread.increment(error)) {
+        const std::string stat = read_whole_file(thread->path() / "stat").value_or("");
+        if (stat.find("(C1 CompilerThre)") != std::string::npos ||
+            stat.find("(C2 CompilerThre)") != std::string::npos) {
+            total += cpu_ns_in_stat(stat);
+        }
+    }
+    return total;
+}
+
+std::uint64_t number_after(const std::string& text, std::string_view key) {
+    const std::size_t at = text.find(key);
+    return at == std::string::npos ? 0 : leading_number(text.substr(at + key.size()));
+}
+
 }  // namespace
 
 Result<ProcessCost> observe_process_cost(std::span<const pid_t> pids) {
@@ -49,20 +79,14 @@ Result<ProcessCost> observe_process_cost(std::span<const pid_t> pids) {
 }
 
 ProcessTotals observe_process_totals(std::span<const pid_t> pids) {
-    constexpr std::size_t kUserTimeField = 11;  // Counted from the field after the command name.
-    constexpr std::string_view kWritten = "\nwrite_bytes: ";
-    const auto tick_ns = static_cast<std::uint64_t>(1'000'000'000 / ::sysconf(_SC_CLK_TCK));
     ProcessTotals totals;
     for (const pid_t pid : pids) {
-        const std::string stat = read_whole_file(fmt::format("/proc/{}/stat", pid)).value_or("");
-        const std::vector<std::string> fields = split_words(stat.substr(stat.rfind(')') + 1));
-        if (fields.size() <= kUserTimeField + 1) continue;
-        totals.cpu_ns += tick_ns * (leading_number(fields[kUserTimeField]) +
-                                    leading_number(fields[kUserTimeField + 1]));
+        totals.cpu_ns +=
+            cpu_ns_in_stat(read_whole_file(fmt::format("/proc/{}/stat", pid)).value_or(""));
+        totals.compiler_cpu_ns += compiler_cpu_ns_of(pid);
         const std::string io = read_whole_file(fmt::format("/proc/{}/io", pid)).value_or("");
-        if (const std::size_t at = io.find(kWritten); at != std::string::npos) {
-            totals.written_bytes += leading_number(io.substr(at + kWritten.size()));
-        }
+        totals.written_bytes += number_after(io, "\nwrite_bytes: ");
+        totals.read_bytes += number_after(io, "\nread_bytes: ");
     }
     return totals;
 }

@@ -22,6 +22,10 @@ Result<ProcessCost> observe_process_cost(std::span<const pid_t> pids);
 struct ProcessTotals {
     std::uint64_t cpu_ns = 0;         // With a resolution of one clock tick, usually 10 ms.
     std::uint64_t written_bytes = 0;  // Sent to storage, directly or through the page cache.
+    std::uint64_t read_bytes = 0;     // Fetched from storage.  Page cache hits do not count.
+    // The part of `cpu_ns` that a JVM's JIT compiler threads used.  Only live threads count, so it
+    // can shrink unless the JVM runs with -XX:-UseDynamicNumberOfCompilerThreads.
+    std::uint64_t compiler_cpu_ns = 0;
 };
 
 // Returns the sum over `pids`.  A process that has ended or is not readable counts as zero.

@@ -45,9 +45,18 @@ WALRUS_JSON_KEYS(FootprintFigures) {
     io("resident_bytes", v.resident_bytes);
 }
 
-WALRUS_JSON_KEYS(BrokerCost) {
-    io("cpu_ns", v.cpu_ns);
-    io("written_bytes", v.written_bytes);
+void to_json(nlohmann::json& document, const BrokerCost& cost) {
+    document = {{"cpu_ns", cost.cpu_ns}, {"written_bytes", cost.written_bytes}};
+    if (cost.read_bytes) document["read_bytes"] = *cost.read_bytes;
+    if (cost.compiler_cpu_ns > 0) document["compiler_cpu_ns"] = cost.compiler_cpu_ns;
+}
+
+void from_json(const nlohmann::json& document, BrokerCost& cost) {
+    JsonIn in{document};
+    in("cpu_ns", cost.cpu_ns);
+    in("written_bytes", cost.written_bytes);
+    if (in.has("read_bytes")) in("read_bytes", cost.read_bytes.emplace());
+    in.later("compiler_cpu_ns", cost.compiler_cpu_ns);
 }
 
 WALRUS_JSON_KEYS(Repetition) {
@@ -241,6 +250,9 @@ WALRUS_JSON_KEYS(WriteFigures) {
     io.later("sustained_rate_per_s", v.sustained_rate_per_s, !v.search.empty());
     io.later("footprint", v.footprint, v.footprint.first_ack_ns > 0);
     io.later("bytes", v.bytes, v.bytes > 0);
+    io.later("client_errors", v.client_errors, v.client_errors > 0);
+    io.later("first_client_error", v.first_client_error, v.client_errors > 0);
+    io.later("cut_short", v.cut_short, !v.cut_short.empty());
     io.later("broker", v.broker, v.broker.cpu_ns > 0);
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,8 @@ struct StreamSummary {
     std::uint64_t replication = 0;  // 0 if the driver did not report it.
     std::uint64_t rebalances = 0;   // The sum over the repetitions, like `redelivered`.
     std::uint64_t redelivered = 0;
+    std::uint64_t ack_quorum = 0;  // Replicas that an acknowledgement waits for; 0 if not reported.
+    std::string client = {};       // The client library; "" if the driver did not report it.
 };
 
 // One line of a table: a system in a row.
@@ -71,9 +74,20 @@ struct Line {
 
     // The median throughput in payload bytes, for rows whose figure is in records per second.
     double bytes_per_s = 0;
-    // Medians of the repetitions of a Kafka workload.  They are 0 where they are not known.
+    // Medians of the repetitions, for local servers.  They are 0 where they are not known.
     double broker_cpu_s_per_gb = 0;  // Per GB produced, or per GB consumed from a backlog.
     double broker_write_factor = 0;  // Bytes written to storage per payload byte produced.
+    // Bytes read from storage per payload byte produced, or per payload byte of a backlog.
+    std::optional<double> broker_read_factor;
+    double compiler_share = 0;  // The JIT compiler threads' share of the brokers' CPU time.
+
+    // The evidence that the system was not in a steady state, or "" (steady_state.h).
+    std::string warming_up;
+    std::string saturated;  // Only where is_judged_by_latency().
+
+    std::uint64_t client_errors = 0;  // The sum over the repetitions.
+    std::string first_client_error;
+    std::string cut_short;  // Why a measurement ended early, or "".
 
     StreamSummary stream;
 
@@ -99,6 +113,9 @@ struct Line {
     Ratio p50_ratio;
     Judgement p50_judgement = Judgement::kNone;
     std::string no_verdict;  // Why `judgement` says nothing; "" when it does, or for a baseline.
+    // The reason, in a few words, why the ratios were withheld, or "".  `no_verdict` explains it.
+    std::string no_ratio;
+    std::string quorum_difference;  // How the acknowledgement quorum differs from the baseline's.
 
     // The class the observed flushes allow; weaker than `durability`: the row is not to be trusted.
     std::string derived_class;

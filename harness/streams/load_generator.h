@@ -51,7 +51,9 @@ struct GeneratorStatus {
     std::uint64_t busy_producers = 0;      // They are sending or waiting for delivery reports.
     std::uint64_t assigned_consumers = 0;  // They are not in a rebalance.
     std::uint64_t assigned_partitions = 0;
-    std::string error;  // The first error of any client.
+    std::string error;                // The first error that stopped a client.
+    std::uint64_t client_errors = 0;  // Failed records and polls, after which the load continued.
+    std::string first_client_error;
 
     void add(const GeneratorStatus& other);
 };

@@ -21,11 +21,7 @@ constexpr std::uint64_t kMaxIntervals = 600;
 constexpr std::uint64_t kUntimedWindowNs = 86'400 * kOneSecondNs;
 
 BrokerCost cost_between(const PhaseMoment& begin, const PhaseMoment& end) {
-    // The totals shrink if a broker has ended meanwhile.
-    if (end.brokers.cpu_ns < begin.brokers.cpu_ns) return {};
-    const std::uint64_t written = end.brokers.written_bytes;
-    return {.cpu_ns = end.brokers.cpu_ns - begin.brokers.cpu_ns,
-            .written_bytes = written - std::min(written, begin.brokers.written_bytes)};
+    return broker_cost_between(begin.brokers, end.brokers);
 }
 
 }  // namespace

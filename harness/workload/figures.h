@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -35,11 +36,17 @@ struct FootprintFigures {
 };
 
 // What the brokers' processes spent during a measurement.  It is known only for brokers on this
-// machine, and only in Kafka workloads.
+// machine.
 struct BrokerCost {
     std::uint64_t cpu_ns = 0;  // 0 if it is not known.
     std::uint64_t written_bytes = 0;
+    std::optional<std::uint64_t> read_bytes = {};  // From storage.  Older bundles lack it.
+    std::uint64_t compiler_cpu_ns = 0;  // The part of `cpu_ns` that JIT compiler threads used.
 };
+
+struct ProcessTotals;
+// Returns the cost between two observations.  It is unknown if a broker has ended meanwhile.
+BrokerCost broker_cost_between(const ProcessTotals& begin, const ProcessTotals& end);
 
 // What the writers saw.
 struct WriteFigures {
@@ -77,8 +84,12 @@ struct WriteFigures {
     std::uint64_t sustained_rate_per_s = 0;
 
     // Kafka workloads only.
-    std::uint64_t bytes = 0;  // Keys and values of `records`, before compression.
-    BrokerCost broker;        // During the window.
+    std::uint64_t bytes = 0;          // Keys and values of `records`, before compression.
+    std::uint64_t client_errors = 0;  // Failed records and failed polls, warm-up included.
+    std::string first_client_error;
+    std::string cut_short;  // Why the measurement ended early, or "" if it ran to its end.
+
+    BrokerCost broker;  // During the window.
 
     FootprintFigures footprint;  // Rows that measure it only.
 
