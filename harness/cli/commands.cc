@@ -97,7 +97,7 @@ ExitCode verdict_of(const RunResult& result, const std::vector<Line>& lines) {
     if (anomalies_in(result) > 0) return ExitCode::kSafetyViolation;
     if (!result.complete) return ExitCode::kSetupFailed;
     const auto any = [&](auto predicate) { return std::ranges::any_of(lines, predicate); };
-    if (any([](const Line& line) { return line.failed > 0; })) return ExitCode::kFailure;
+    if (any(has_errors)) return ExitCode::kFailure;
     if (any([](const Line& line) { return line.class_mismatch; })) return ExitCode::kFailure;
     if (any_without_verdict(result)) return ExitCode::kInconclusive;
     if (std::ranges::all_of(lines, [](const Line& line) { return line.repetitions == 0; })) {
@@ -105,7 +105,8 @@ ExitCode verdict_of(const RunResult& result, const std::vector<Line>& lines) {
     }
     const bool is_met =
         std::ranges::all_of(check_expectations(result, lines), &ExpectationOutcome::met);
-    return is_met ? ExitCode::kOk : ExitCode::kExpectationMissed;
+    if (!is_met) return ExitCode::kExpectationMissed;
+    return any(&Line::is_unverified) ? ExitCode::kInconclusive : ExitCode::kOk;
 }
 
 // The first system without a verdict and how many more there are; the tables name them all.

@@ -61,6 +61,7 @@ public:
                   fmt::format("has {} intervals, its latencies {}", write.series.size(),
                               quantiles->size()));
         }
+        check_histogram(write.after_window_ns, at + "/write/after_window_ns");
         check_histogram(write.delay_ns, at + "/write/delay_ns");
         check_histogram(write.service_ns, at + "/write/service_ns");
         check_histogram(repetition.read.latency_ns, at + "/read/latency_ns");
@@ -73,8 +74,10 @@ public:
     void check_plan(const Row& row, const Repetition& repetition, const std::string& at) {
         const bool by_time = row.measure == Measure::kAppend || row.measure == Measure::kTail;
         const std::uint64_t planned_ns = row.workload.duration_ns;
-        check(!by_time || row.workload.max_bytes > 0 || repetition.write.window_ns == planned_ns,
-              at + "/write/window_ns",
+        const bool is_as_planned = repetition.write.cut_short.empty()
+                                       ? repetition.write.window_ns == planned_ns
+                                       : repetition.write.window_ns <= planned_ns;
+        check(!by_time || row.workload.max_bytes > 0 || is_as_planned, at + "/write/window_ns",
               fmt::format("{}, but the row says {}", repetition.write.window_ns, planned_ns));
         const bool reads = row.measure == Measure::kScan || row.measure == Measure::kRestart;
         const bool silent = repetition.disturbance.empty() && repetition.rejected.empty();

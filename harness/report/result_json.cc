@@ -252,6 +252,7 @@ WALRUS_JSON_KEYS(WriteFigures) {
     io.later("bytes", v.bytes, v.bytes > 0);
     io.later("client_errors", v.client_errors, v.client_errors > 0);
     io.later("first_client_error", v.first_client_error, v.client_errors > 0);
+    io.later("after_window_ns", v.after_window_ns, v.after_window_ns.count() > 0);
     io.later("cut_short", v.cut_short, !v.cut_short.empty());
     io.later("broker", v.broker, v.broker.cpu_ns > 0);
 }

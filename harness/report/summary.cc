@@ -21,11 +21,17 @@ double per_second(std::uint64_t amount, std::uint64_t ns) {
     return ns == 0 ? 0 : static_cast<double>(amount) * kNsPerSecond / static_cast<double>(ns);
 }
 
+Histogram produce_latency(const Repetition& repetition) {
+    Histogram latency = repetition.write.latency_ns;
+    latency.merge(repetition.write.after_window_ns);
+    return latency;
+}
+
 // Of the latency that the row is judged by.
 double latency_of(const Row& row, const Repetition& repetition, double q) {
     const bool reads = row.measure == Measure::kTail && repetition.read.latency_ns.count() > 0;
-    const Histogram& latency = reads ? repetition.read.latency_ns : repetition.write.latency_ns;
-    return static_cast<double>(latency.quantile(q));
+    return static_cast<double>(reads ? repetition.read.latency_ns.quantile(q)
+                                     : produce_latency(repetition).quantile(q));
 }
 
 // Larger is better, so that a ratio of two goodnesses is "times better".  `q`: the quantile, where
@@ -151,6 +157,10 @@ void add_latency(const RunResult& result, const SystemResult& system, Line& line
 
 void add_checks(const SystemResult& system, Line& line) {
     for (const Repetition& repetition : system.repetitions) {
+        const WriteFigures& write = repetition.write;
+        line.client_errors += write.client_errors;
+        if (line.first_client_error.empty()) line.first_client_error = write.first_client_error;
+        if (line.cut_short.empty()) line.cut_short = write.cut_short;
         if (!repetition.error.empty()) {
             ++line.failed;
             if (line.first_error.empty()) line.first_error = repetition.error;
@@ -163,6 +173,7 @@ void add_checks(const SystemResult& system, Line& line) {
         } else {
             ++line.rejected;
         }
+        if (!repetition.checked && line.stream.enabled) line.is_unverified = true;
         if (!repetition.checked) continue;
         const Verdict& verdict = repetition.read_back.verdict;
         line.records_checked += verdict.acknowledged;
@@ -489,7 +500,7 @@ double figure_of(const Row& row, const Repetition& repetition) {
 Histogram merged_latency(const SystemResult& system) {
     Histogram merged;
     for (const Repetition& repetition : system.repetitions) {
-        if (repetition.measured()) merged.merge(repetition.write.latency_ns);
+        if (repetition.measured()) merged.merge(produce_latency(repetition));
     }
     return merged;
 }
@@ -502,15 +513,19 @@ Histogram merged_end_to_end_latency(const SystemResult& system) {
     return merged;
 }
 
-std::vector<double> goodnesses(const Row& row, const SystemResult& system) {
+std::vector<double> goodnesses(const Row& row, const SystemResult& system, double q) {
     std::vector<double> values;
     for (const Repetition& repetition : system.repetitions) {
-        if (repetition.measured()) values.push_back(goodness(row, repetition));
+        if (repetition.measured()) values.push_back(goodness(row, repetition, q));
     }
     return values;
 }
 
 std::vector<Line> summarise(const RunResult& result) {
+    return summarise_with_all_ratios(result);
+}
+
+std::vector<Line> summarise_with_all_ratios(const RunResult& result) {
     std::vector<Line> lines;
     for (std::size_t row = 0; row < result.rows.size(); ++row) {
         for (std::size_t system = 0; system < result.rows[row].systems.size(); ++system) {

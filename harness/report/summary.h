@@ -122,12 +122,16 @@ struct Line {
     bool class_mismatch = false;
 
     std::uint64_t records_checked = 0;
+    bool is_unverified = false;  // A repetition of a Kafka workload has no read-back verdict.
     std::uint64_t anomalies = 0;
     std::string anomaly_summary;
     std::string first_error;
 };
 
+// Returns one line per row and system.  Unfair ratios are withheld (fair_ratios.h).
 std::vector<Line> summarise(const RunResult& result);
+// Returns the same lines with every ratio, as the bundles of older releases have them.
+std::vector<Line> summarise_with_all_ratios(const RunResult& result);
 
 // The measure's own figures come with the latency of its appends.
 bool has_append_latency(Measure measure);
@@ -144,6 +148,10 @@ bool differ_only_in_rate(const Row& a, const Row& b);
 inline bool has_results(const Line& line) {
     return line.repetitions > 0 && !line.class_mismatch;
 }
+// Returns true if some repetition failed, did not finish, or could not deliver a record.
+inline bool has_errors(const Line& line) {
+    return line.failed > 0 || line.client_errors > 0 || !line.cut_short.empty();
+}
 // The figure of one repetition, as in Line::figure.
 double figure_of(const Row& row, const Repetition& repetition);
 // The append latencies of all repetitions that count.
@@ -151,6 +159,7 @@ Histogram merged_latency(const SystemResult& system);
 // Returns the end-to-end latencies of all repetitions that count.
 Histogram merged_end_to_end_latency(const SystemResult& system);
 // What all repetitions that count are judged by, larger is better: a time is turned into 1/time.
-std::vector<double> goodnesses(const Row& row, const SystemResult& system);
+// `q` is the quantile of a row that is judged by latency.
+std::vector<double> goodnesses(const Row& row, const SystemResult& system, double q = 0.99);
 
 }  // namespace walrus::harness

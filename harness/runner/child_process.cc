@@ -22,6 +22,7 @@ namespace walrus::harness {
 namespace {
 
 constexpr std::uint64_t kPollMs = 50;  // How soon a signal is noticed.
+constexpr std::uint64_t kForwardedSignalTimeoutMs = 30'000;
 
 volatile sig_atomic_t g_signal = 0;
 // The process groups of the children that run, for the handler of a second signal; 0: a free place.
@@ -138,6 +139,7 @@ Result<ChildProcess> ChildProcess::start(const std::string& executable,
 ChildProcess::ChildProcess(ChildProcess&& other) noexcept
     : pid_(std::exchange(other.pid_, -1)),
       exit_status_(other.exit_status_),
+      forwarded_ms_(other.forwarded_ms_),
       input_(std::move(other.input_)),
       answer_(std::move(other.answer_)),
       received_(std::move(other.received_)) {}
@@ -167,6 +169,15 @@ Result<std::string> ChildProcess::read_line(std::uint64_t timeout_ms, OnSignal o
         }
         if (noted_signal() != 0 && on_signal == OnSignal::kStopWaiting) {
             return Error{Errc::kFenced, "interrupted"};
+        }
+        if (noted_signal() != 0 && on_signal == OnSignal::kForward) {
+            if (forwarded_ms_ == 0 && pid_ > 0) {
+                forwarded_ms_ = now_ms();
+                ::kill(pid_, noted_signal());
+            }
+            if (now_ms() >= forwarded_ms_ + kForwardedSignalTimeoutMs) {
+                return Error{Errc::kFenced, "interrupted"};
+            }
         }
         if (now_ms() >= deadline) {
             return Error{

@@ -13,7 +13,11 @@
 namespace walrus::harness {
 
 // What a wait does when SIGINT or SIGTERM has asked this program to end.
-enum class OnSignal { kStopWaiting, kKeepWaiting };
+enum class OnSignal {
+    kStopWaiting,
+    kKeepWaiting,
+    kForward,  // Sends the signal to the child, and gives the child a limited time to respond.
+};
 
 // Used by one thread.  The destructor kills the whole group and reaps it: no orphan survives, and
 // the kernel kills the child when the parent dies first.
@@ -44,7 +48,8 @@ private:
 
     pid_t pid_ = -1;
     int exit_status_ = 0;
-    FileDescriptor input_;  // The child's standard input.
+    std::uint64_t forwarded_ms_ = 0;  // When a signal was forwarded, or 0.
+    FileDescriptor input_;            // The child's standard input.
     FileDescriptor answer_;
     std::string received_;  // Bytes after the last whole line.
 };

@@ -50,6 +50,17 @@ private:
     const BlockDevice& device_;
 };
 
+// Makes a failed or interrupted Kafka workload count with the part that it did measure.
+void keep_measured_part(const Row& row, Repetition& repetition) {
+    if (repetition.error.empty() || !row.workload.stream.enabled()) return;
+    const bool has_figures = reads_backlog(row.measure) || row.measure == Measure::kMaxRate
+                                 ? figure_of(row, repetition) > 0
+                                 : repetition.write.records > 0;
+    if (!has_figures) return;
+    repetition.write.cut_short = noted_signal() != 0 ? "interrupted" : repetition.error;
+    repetition.error.clear();
+}
+
 // What run_scenario was given.
 struct Request {
     const Scenario& scenario;
@@ -193,10 +204,12 @@ private:
             repetition.seed = scenario_.seed + round;
             const std::uint64_t begin_ns = machine_clock().monotonic_ns();
             WALRUS_RETURN_IF_ERROR(attempt(row, system.system, repetition));
-            const Ruling ruling = repetition.error.empty()
-                                      ? gate_.judge(repetition.disturbance, repetition.attempt,
-                                                    machine_clock().monotonic_ns() - begin_ns)
-                                      : Ruling::kKeep;
+            // Another attempt would hide the errors of this one.
+            const bool is_clean = repetition.error.empty() && repetition.write.cut_short.empty() &&
+                                  repetition.write.client_errors == 0;
+            const Ruling ruling = is_clean ? gate_.judge(repetition.disturbance, repetition.attempt,
+                                                         machine_clock().monotonic_ns() - begin_ns)
+                                           : Ruling::kKeep;
             if (ruling != Ruling::kKeep) repetition.rejected = repetition.disturbance;
             if (ruling != Ruling::kRetake) ++progress_.done;
             report_progress(repetition.measured() ? describe_figure(row, repetition)
@@ -225,7 +238,8 @@ private:
             fmt::format("r{}-{}", repetition.round, as_file_name(row.name + "-" + system));
         if (repetition.attempt > 0) label += fmt::format("-again{}", repetition.attempt);
         taker_.take(std::move(job), label, repetition);
-        if (noted_signal() != 0) return interrupted();
+        keep_measured_part(row, repetition);
+        if (noted_signal() != 0 && !repetition.error.empty()) return interrupted();
         std::ranges::copy(repetition_warnings(row, repetition, ceiling_per_s),
                           std::back_inserter(repetition.warnings));
         judge_surroundings(row.measure, repetition);
@@ -237,7 +251,8 @@ private:
     void judge_surroundings(Measure measure, Repetition& repetition) {
         const ActivityDelta& activity = surroundings_of(measure, repetition);
         QuietLimits limits{.host_cost = host_cost_of(result_.floor.host)};
-        const bool can_ask = options_.gate.enabled && workspace_.device().valid();
+        const bool can_ask =
+            options_.gate.enabled && workspace_.device().valid() && noted_signal() == 0;
         if (can_ask && !limits.host_cost.known && steal_matters(activity)) {
             // Without an answer nothing is allowed for.
             const auto windows =

@@ -7,6 +7,7 @@
 
 #include "harness/driver/settings.h"
 #include "harness/runner/child.h"
+#include "harness/runner/child_process.h"
 #include "harness/streams/broker_warm_up.h"
 #include "harness/worker/worker.h"
 
@@ -23,7 +24,8 @@ Result<std::unique_ptr<StreamSession>> open_stream_session(System& system, const
                                                            const LoadRequest& request,
                                                            const LiveProgress& progress) {
     raise_open_file_limit();
-    StreamOptions options{.progress = progress};
+    StreamOptions options{.progress = progress,
+                          .is_interrupted = [] { return noted_signal() != 0; }};
     if (!job.workers.addresses.empty() && system.streams() != nullptr) {
         auto workers = connect_workers(job.workers.addresses, job.workers.token,
                                        system.streams()->client_settings(), kernel_clock());
@@ -37,6 +39,7 @@ Result<LoadReport> run_stream_load(System& system, const Job& job, const LoadReq
                                    const LiveProgress& progress, Answer& answer) {
     const auto session = open_stream_session(system, job, request, progress);
     if (!session) return session.error();
+    note_signals_instead_of_dying();
     auto phase = (*session)->run_measure();
     if (!phase) return std::move(phase).error();
     auto evidence = (*session)->finish(phase->write);

@@ -52,7 +52,7 @@ struct GeneratorStatus {
     std::uint64_t assigned_consumers = 0;  // They are not in a rebalance.
     std::uint64_t assigned_partitions = 0;
     std::string error;                // The first error that stopped a client.
-    std::uint64_t client_errors = 0;  // Failed records and polls, after which the load continued.
+    std::uint64_t client_errors = 0;  // Failed deliveries, after which the load continued.
     std::string first_client_error;
 
     void add(const GeneratorStatus& other);
@@ -70,6 +70,7 @@ struct PhaseTally {
     std::vector<Histogram> produce_ns;  // By interval of the window, from the due time.
     Histogram delay_ns;                 // From the due time to the send.
     Histogram service_ns;               // From the send to the acknowledgement.
+    Histogram after_window_ns;          // As `produce_ns`, for acknowledgements after the window.
     std::uint64_t bytes = 0;            // Acknowledged within the window.
     std::uint64_t acknowledged_before = 0;
     std::uint64_t acknowledged_after = 0;
@@ -116,7 +117,7 @@ public:
     // Returns the current status.  The producers send nothing while `throttles` is true.
     virtual Result<GeneratorStatus> status(bool throttles) = 0;
     virtual Result<GeneratorPositions> positions() = 0;
-    // Stops the producers, waits for their delivery reports, and returns the phase's measurements.
+    // Stops the producers, abandons their records in flight, and returns the phase's measurements.
     virtual Result<PhaseTally> end_phase() = 0;
     // Stops all clients.  The consumers commit and leave their groups.
     virtual Result<GeneratorRecord> finish() = 0;

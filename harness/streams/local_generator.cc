@@ -105,6 +105,8 @@ void GeneratorStatus::add(const GeneratorStatus& other) {
     assigned_consumers += other.assigned_consumers;
     assigned_partitions += other.assigned_partitions;
     if (error.empty()) error = other.error;
+    client_errors += other.client_errors;
+    if (first_client_error.empty()) first_client_error = other.first_client_error;
 }
 
 void PhaseTally::add(const PhaseTally& other) {
@@ -114,6 +116,7 @@ void PhaseTally::add(const PhaseTally& other) {
     }
     delay_ns.merge(other.delay_ns);
     service_ns.merge(other.service_ns);
+    after_window_ns.merge(other.after_window_ns);
     bytes += other.bytes;
     acknowledged_before += other.acknowledged_before;
     acknowledged_after += other.acknowledged_after;

@@ -62,13 +62,29 @@ private:
                                               : Activity{};
     }
 
+    // Returns why the phase must end now, or "".
+    std::string reason_to_stop() const {
+        const GeneratorStatus& clients = now_.clients;
+        if (!clients.error.empty()) return clients.error;
+        if (tools_.is_interrupted && tools_.is_interrupted()) return "interrupted";
+        // Failures before the first acknowledgement point to the setup, such as a missing ACL.
+        const bool never_worked = clients.acknowledged == 0;
+        // A phase without a time limit must not wait for a dead broker forever.
+        const bool is_stuck = phase_.max_bytes > 0 && now_.at_ns >= acknowledged_ns_ + kStallNs;
+        return !tools_.tolerates_errors || never_worked || is_stuck ? clients.first_client_error
+                                                                    : "";
+    }
+
     Status sample() {
         const std::uint64_t max_lag = workload_.stream.max_lag * workload_.readers;
         auto status = tools_.generator.status(max_lag > 0 && lag() > max_lag);
         if (!status) return std::move(status).error();
         const std::uint64_t previous_ns = now_.at_ns;
+        const bool has_progress = status->acknowledged > now_.clients.acknowledged;
         now_ = {tools_.clock.monotonic_ns(), std::move(*status), {}};
-        if (seen_.error.empty()) seen_.error = now_.clients.error;
+        if (has_progress || previous_ns == 0) acknowledged_ns_ = now_.at_ns;
+        seen_.last_status = now_.clients;
+        if (seen_.error.empty()) seen_.error = reason_to_stop();
         const Window& window = phase_.window;
         if (now_.at_ns < window.begin_ns || previous_ns >= window.end_ns) return {};
         // On an overloaded machine a sample can be late.  It then stands for the intervals that
@@ -160,6 +176,7 @@ private:
                                               : rate(is.consumed - was.consumed,
                                                      is.consumed_bytes - was.consumed_bytes));
         if (workload_.readers > 0) line += ", lag " + format_count(lag() / workload_.readers);
+        if (is.client_errors > 0) line += ", errors " + format_count(is.client_errors);
         tools_.progress(line);
     }
 
@@ -168,6 +185,7 @@ private:
     const Workload& workload_;
     PhaseMoment now_;
     PhaseMoment last_progress_;
+    std::uint64_t acknowledged_ns_ = 0;  // When the latest acknowledgement was seen.
     std::vector<std::int64_t> targets_;  // By partition, the offset that the groups must reach.
     PhaseObservation seen_;
 };

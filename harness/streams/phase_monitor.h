@@ -27,7 +27,9 @@ struct MonitorTools {
     const LoadRequest& request;
     PacedClock& clock;
     const std::vector<pid_t>& brokers;
-    const LiveProgress& progress;  // May be empty.
+    const LiveProgress& progress;                 // May be empty.
+    const std::function<bool()>& is_interrupted;  // May be empty.
+    bool tolerates_errors;                        // A failed delivery does not end the phase.
 };
 
 // A snapshot of the clients and of the brokers' processes.
@@ -45,7 +47,8 @@ struct PhaseObservation {
     std::vector<std::uint64_t> lag;  // Summed over the groups, at the end of each interval.
     Activity begin_activity;
     Activity end_activity;
-    std::string error;  // The first error of a client, or that the groups stopped making progress.
+    GeneratorStatus last_status;
+    std::string error;  // Why the phase ended early, or "".
 };
 
 // Watches the phase that the generator has begun.  It returns when the producers are done and, if

@@ -54,6 +54,7 @@ void ProducerClient::begin_phase(const StreamPhase& phase, LatencySeries& latenc
 
 void ProducerClient::end_phase(PhaseTally& total) {
     if (!thread_.joinable()) return;
+    if (is_busy_) producer_->abandon();
     thread_.join();
     latency_.reset();
     total.add(tally_);
@@ -64,6 +65,9 @@ void ProducerClient::add_status(GeneratorStatus& status) const {
     status.busy_producers += is_busy_ ? 1 : 0;
     status.acknowledged += acknowledged_;
     status.acknowledged_bytes += acknowledged_bytes_;
+    const std::lock_guard lock(failures_mutex_);
+    status.client_errors += failures_.size();
+    if (status.first_client_error.empty()) status.first_client_error = first_failure_;
 }
 
 WriterJournal ProducerClient::journal() const {
@@ -131,7 +135,8 @@ void ProducerClient::send_at_full_speed() {
     while (max_bytes == 0 || sent_bytes_in_phase_ < max_bytes) {
         const std::uint64_t now_ns = context_.clock.monotonic_ns();
         if (now_ns >= end_ns || is_stopping_) return;
-        if (context_.is_throttled.load(std::memory_order_relaxed)) {
+        if (context_.is_throttled.load(std::memory_order_relaxed) || backs_off_) {
+            backs_off_ = false;
             context_.clock.wait_until(now_ns + kBufferFullWaitNs);
         } else if (!send(0)) {
             return;
@@ -186,10 +191,11 @@ void ProducerClient::wait_until_in_flight_at_most(std::uint64_t limit) {
 }
 
 void ProducerClient::note_failure(std::uint64_t sequence, const Error& error) {
-    context_.fail(error.message);
-    is_stopping_ = true;
+    backs_off_ = true;
     const std::lock_guard lock(failures_mutex_);
-    failures_.emplace_back(sequence, outcome_of_error(error));
+    if (failures_.empty()) first_failure_ = error.message;
+    // An abandoned record may already have reached the broker.
+    failures_.emplace_back(sequence, is_stopping_ ? Outcome::kUnknown : outcome_of_error(error));
 }
 
 void ProducerClient::delivered(const DeliveryReport& report, const Status& status) {
@@ -202,9 +208,11 @@ void ProducerClient::delivered(const DeliveryReport& report, const Status& statu
             latency_->record(now_ns, latency_ns);
             if (phase_.rate_per_s > 0) tally_.service_ns.record(elapsed(report.token, now_ns));
             tally_.bytes += report.bytes;
+        } else if (now_ns < phase_.window.begin_ns) {
+            ++tally_.acknowledged_before;
         } else {
-            ++(now_ns < phase_.window.begin_ns ? tally_.acknowledged_before
-                                               : tally_.acknowledged_after);
+            ++tally_.acknowledged_after;
+            tally_.after_window_ns.record(latency_ns);
         }
         tally_.last_acknowledged_ns = now_ns;
         last_latency_ns_.store(elapsed(report.token, now_ns), std::memory_order_relaxed);

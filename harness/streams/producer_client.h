@@ -6,6 +6,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -15,7 +16,7 @@
 
 namespace walrus::harness {
 
-// The methods are called by one thread.  After its first failed record, the producer stops sending.
+// The methods are called by one thread.  The producer continues after a failed delivery.
 class ProducerClient final : private DeliveryListener {
 public:
     ProducerClient(ClientContext& context, std::uint32_t number);
@@ -26,7 +27,7 @@ public:
     void begin_phase(const StreamPhase& phase, LatencySeries& latency);
     // Makes the producer stop sending, without waiting for it.
     void request_stop() { is_stopping_ = true; }
-    // Waits until the producer has stopped and has all delivery reports, then adds to `total`.
+    // Abandons the records in flight, waits until the producer has stopped, then adds to `total`.
     void end_phase(PhaseTally& total);
     void add_status(GeneratorStatus& status) const;
     // Valid between phases.
@@ -60,7 +61,9 @@ private:
     std::atomic<std::uint64_t> last_latency_ns_{0};
     std::atomic<bool> is_busy_{false};
     std::atomic<bool> is_stopping_{false};
+    std::atomic<bool> backs_off_{false};  // A delivery has failed since the last pause.
     mutable std::mutex failures_mutex_;
+    std::string first_failure_;
     std::vector<std::pair<std::uint64_t, Outcome>> failures_;  // By sequence number, unsorted.
 
     std::unique_ptr<StreamProducer> producer_;

@@ -59,15 +59,34 @@ std::string place_of(const TopicSet& topics, const IncomingRecord& record) {
                        record.partition % topics.partitions);
 }
 
+std::uint64_t anomaly_count(const Verdict& verdict) {
+    std::uint64_t count = 0;
+    for (const Anomaly& anomaly : verdict.anomalies) count += anomaly.count;
+    return count;
+}
+
 std::string why_unverifiable(const Verdict& verdict, const TopicSet& topics, bool is_truncated) {
     const std::uint64_t lost = verdict[AnomalyKind::kLostWrite].count;
-    std::uint64_t anomalies = 0;
-    for (const Anomaly& anomaly : verdict.anomalies) anomalies += anomaly.count;
-    if (lost == 0 || anomalies > lost || (!topics.compacted && !is_truncated)) return "";
+    if (lost == 0 || anomaly_count(verdict) > lost || (!topics.compacted && !is_truncated))
+        return "";
     return fmt::format(
         "not verified: {} of {} acknowledged records are missing, but {}", format_count(lost),
         format_count(verdict.acknowledged),
         is_truncated ? "the topic's retention has deleted records" : "the topic is compacted");
+}
+
+// After a failed delivery, an idempotent producer starts a new epoch and sends its other records
+// again.  The broker cannot recognise these, so it is not to blame for duplicates or their order.
+std::string why_client_is_suspect(const Verdict& verdict, const Journal& journal) {
+    const std::uint64_t resent =
+        verdict[AnomalyKind::kDuplicate].count + verdict[AnomalyKind::kNonmonotonicPoll].count;
+    const bool has_failures = std::ranges::any_of(
+        journal, [](const WriterJournal& producer) { return !producer.exceptions.empty(); });
+    if (!has_failures || resent == 0 || anomaly_count(verdict) > resent) return "";
+    return fmt::format(
+        "not verified: no record was lost, but {} are duplicated or out of order, which the client "
+        "can cause after a failed delivery",
+        format_count(resent));
 }
 
 }  // namespace
@@ -99,6 +118,9 @@ Result<StreamVerdict> check_streams(Streams& streams, std::uint64_t run_id,
     StreamVerdict result{.verdict = checker.finish(), .unverifiable = ""};
     result.unverifiable =
         why_unverifiable(result.verdict, topics, outcome->truncated && topics.has_retention);
+    if (result.unverifiable.empty()) {
+        result.unverifiable = why_client_is_suspect(result.verdict, evidence.journal);
+    }
     return result;
 }
 

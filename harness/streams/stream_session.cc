@@ -33,6 +33,16 @@ struct StreamSession::PhaseResult {
 
     bool is_timed() const { return phase.produces && phase.max_bytes == 0; }
 
+    // Moves the end of the window to the moment at which the load stopped, if that was earlier.
+    void shorten_window() {
+        Window& window = phase.window;
+        const std::uint64_t stopped_ns =
+            std::max({window.begin_ns, seen.end.at_ns, tally.last_acknowledged_ns}) + 1;
+        if (stopped_ns >= window.end_ns) return;
+        window.end_ns = stopped_ns;
+        tally.unsent = 0;  // The producers counted up to the planned end.
+    }
+
     std::size_t intervals() const {
         const Window& window = phase.window;
         if (!is_timed()) return std::max(tally.produce_ns.size(), tally.consumed.size());
@@ -57,6 +67,9 @@ struct StreamSession::PhaseResult {
         write.appends = write.records = write.latency_ns.count();
         write.bytes = tally.bytes;
         write.in_flight_at_end = tally.acknowledged_after;
+        write.after_window_ns = tally.after_window_ns;
+        write.client_errors = seen.last_status.client_errors;
+        write.first_client_error = seen.last_status.first_client_error;
         write.broker = cost_between(seen.begin, seen.end);
         write.activity = activity_between(seen.begin_activity, seen.end_activity);
         if (phase.rate_per_s == 0) return write;
@@ -213,12 +226,16 @@ Result<StreamSession::PhaseResult> StreamSession::run_phase(const StreamPhase& p
                                .request = request_,
                                .clock = clock_,
                                .brokers = brokers_,
-                               .progress = options_.progress},
+                               .progress = options_.progress,
+                               .is_interrupted = options_.is_interrupted,
+                               .tolerates_errors = tolerates_errors_},
                               phase);
     if (!seen) return std::move(seen).error();
     auto tally = generator.end_phase();
     if (!tally) return std::move(tally).error();
-    return PhaseResult{.phase = phase, .seen = std::move(*seen), .tally = std::move(*tally)};
+    PhaseResult result{.phase = phase, .seen = std::move(*seen), .tally = std::move(*tally)};
+    if (!result.seen.error.empty()) result.shorten_window();
+    return result;
 }
 
 Result<PhaseReport> StreamSession::run_window(std::uint64_t warmup_ns, std::uint64_t duration_ns) {
@@ -297,6 +314,7 @@ Result<PhaseReport> StreamSession::search_max_rate() {
 }
 
 Result<PhaseReport> StreamSession::run_measure() {
+    tolerates_errors_ = request_.row.measure != Measure::kMaxRate;
     switch (request_.row.measure) {
         case Measure::kMaxRate: return search_max_rate();
         case Measure::kCatchUp:

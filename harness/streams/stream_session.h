@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -17,6 +18,8 @@ namespace walrus::harness {
 struct StreamOptions {
     std::unique_ptr<LoadGenerator> generator = {};  // Null runs the clients in this process.
     LiveProgress progress = {};
+    // If this returns true, the load ends with the error "interrupted".  It may be empty.
+    std::function<bool()> is_interrupted = {};
 };
 
 // Used by one thread.  `system`, `request` and `clock` must outlive the session.
@@ -26,9 +29,11 @@ public:
     static Result<std::unique_ptr<StreamSession>> open(System& system, const LoadRequest& request,
                                                        PacedClock& clock, StreamOptions options);
 
-    // Runs the row's measure.  A client's failure is the report's first_error, not an error.
+    // Runs the row's measure.  Failed deliveries are counted and the load continues, except in a
+    // search for the highest rate.  If the load ends early, the report has the reason in
+    // first_error, and the figures up to that moment.
     Result<PhaseReport> run_measure();
-    // Runs one window of the row's load.  The gate calls this once for each turn.
+    // Runs one window of the row's load.  The first failed delivery ends it.
     Result<PhaseReport> run_window(std::uint64_t warmup_ns, std::uint64_t duration_ns);
     // Stops the clients, fills in the totals of `write`, and returns what check_streams() needs.
     Result<StreamEvidence> finish(WriteFigures& write);
@@ -57,6 +62,7 @@ private:
     TopicSet topics_;
     StreamOptions options_;
     std::uint32_t phases_ = 0;
+    bool tolerates_errors_ = false;
 };
 
 }  // namespace walrus::harness

@@ -92,6 +92,8 @@ WALRUS_JSON_KEYS(GeneratorStatus) {
     io("assigned_consumers", v.assigned_consumers);
     io("assigned_partitions", v.assigned_partitions);
     io("error", v.error);
+    io.later("client_errors", v.client_errors);
+    io.later("first_client_error", v.first_client_error);
 }
 
 WALRUS_JSON_KEYS(GeneratorPositions) {
@@ -103,6 +105,7 @@ WALRUS_JSON_KEYS(PhaseTally) {
     io("produce_ns", v.produce_ns);
     io("delay_ns", v.delay_ns);
     io("service_ns", v.service_ns);
+    io.later("after_window_ns", v.after_window_ns);
     io("bytes", v.bytes);
     io("acknowledged_before", v.acknowledged_before);
     io("acknowledged_after", v.acknowledged_after);

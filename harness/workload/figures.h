@@ -85,9 +85,12 @@ struct WriteFigures {
 
     // Kafka workloads only.
     std::uint64_t bytes = 0;          // Keys and values of `records`, before compression.
-    std::uint64_t client_errors = 0;  // Failed records and failed polls, warm-up included.
+    std::uint64_t client_errors = 0;  // Records whose delivery failed, warm-up included.
     std::string first_client_error;
-    std::string cut_short;  // Why the measurement ended early, or "" if it ran to its end.
+    std::string cut_short;  // Why the measurement or its read-back did not finish, or "".
+    // The latency of the records in `in_flight_at_end`.  Without them, a stall that outlasts the
+    // window would not show in any percentile.
+    Histogram after_window_ns;
 
     BrokerCost broker;  // During the window.
 
