@@ -1,8 +1,11 @@
 #include "compare/kafka/kafka_admin.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <set>
+#include <span>
 #include <string_view>
 #include <utility>
 
@@ -18,6 +21,7 @@ using harness::Settings;
 constexpr std::uint64_t kRetryNs = 2'000'000;
 constexpr std::uint64_t kLeadersNs = 30'000'000'000;
 constexpr std::uint64_t kSessionEndNs = 60'000'000'000;
+constexpr int kPartitionProbeMs = 10'000;
 // Told even where they are Kafka's defaults.
 constexpr std::array<std::string_view, 10> kNotable = {
     "num.io.threads",    "num.network.threads",   "log.flush.interval.messages",
@@ -56,6 +60,26 @@ Status remove_group(rd_kafka_t& client, rd_kafka_queue_t& queue, const std::stri
     return rd_error(code, "delete consumer group " + group);
 }
 
+// Sends one ListOffsets request to each leader of `partitions`, and returns the first error.
+rd_kafka_resp_err_t probe_partitions(rd_kafka_t& client,
+                                     const rd_kafka_topic_partition_list_t& partitions) {
+    const client::RdPartitions list(rd_kafka_topic_partition_list_copy(&partitions));
+    const auto code = rd_kafka_offsets_for_times(&client, list.get(), kPartitionProbeMs);
+    if (code != RD_KAFKA_RESP_ERR_NO_ERROR) return code;
+    for (const auto& partition : std::span(list->elems, list->elems + list->cnt)) {
+        if (partition.err != RD_KAFKA_RESP_ERR_NO_ERROR) return partition.err;
+        if (partition.offset < 0) return RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;
+    }
+    return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+// Replaces the client's cached metadata, which may come from a broker that lacked the new topics.
+void refresh_leaders(rd_kafka_t& client) {
+    const rd_kafka_metadata_t* metadata = nullptr;
+    const auto code = rd_kafka_metadata(&client, 1, nullptr, &metadata, kPartitionProbeMs);
+    if (code == RD_KAFKA_RESP_ERR_NO_ERROR) rd_kafka_metadata_destroy(metadata);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<KafkaAdmin>> open_admin(const Settings& properties,
@@ -66,8 +90,8 @@ Result<std::unique_ptr<KafkaAdmin>> open_admin(const Settings& properties,
                              .waits_for_server = true});
 }
 
-Status make_topics(KafkaAdmin& admin, const std::vector<std::string>& names,
-                   const TopicShape& shape) {
+Status make_topics(KafkaAdmin& admin, const KafkaOptions& options,
+                   const std::vector<std::string>& names, const TopicShape& shape) {
     // Kafka's controller rejects a request for more than 10,000 partitions.
     const std::size_t per_request = std::max<std::size_t>(1, 2'000 / shape.partitions);
     std::vector<client::NewTopic> topics;
@@ -90,11 +114,46 @@ Status make_topics(KafkaAdmin& admin, const std::vector<std::string>& names,
             if (topic.partitions.size() == shape.partitions &&
                 std::ranges::all_of(topic.partitions, has_leader))
                 waiting.erase(topic.name);
-        if (waiting.empty()) return {};
+        if (waiting.empty()) break;
         if (clock.monotonic_ns() >= deadline_ns)
             return Error{Errc::kTimeout, "topic " + *waiting.begin() + " has no leader after 30 s"};
         clock.wait_until(clock.monotonic_ns() + kRetryNs);
     }
+    return options.wait_for_partitions ? wait_for_partitions(options, names, shape.partitions)
+                                       : Status();
+}
+
+Status wait_for_partitions(const KafkaOptions& options, const std::vector<std::string>& names,
+                           std::uint32_t partitions) {
+    // librdkafka takes quadratic time to match a response to its request.
+    constexpr std::size_t kPartitionsPerRequest = 1'000;
+    Settings properties = admin_properties(options);
+    properties["allow.auto.create.topics"] = "false";
+    const auto client = make_rd_handle(RD_KAFKA_PRODUCER, properties);
+    if (!client) return client.error();
+    const std::size_t total = names.size() * partitions;
+    for (std::size_t first = 0; first < total; first += kPartitionsPerRequest) {
+        const client::RdPartitions list(rd_kafka_topic_partition_list_new(kPartitionsPerRequest));
+        for (std::size_t i = first; i < std::min(total, first + kPartitionsPerRequest); ++i) {
+            rd_kafka_topic_partition_list_add(list.get(), names[i / partitions].c_str(),
+                                              static_cast<std::int32_t>(i % partitions))
+                ->offset = RD_KAFKA_OFFSET_END;
+        }
+        rd_kafka_resp_err_t code = RD_KAFKA_RESP_ERR_NO_ERROR;
+        const bool is_settled = wait_until(options.start_timeout_ms * 1'000'000, [&] {
+            if (code != RD_KAFKA_RESP_ERR_NO_ERROR) refresh_leaders(**client);
+            code = probe_partitions(**client, *list);
+            return code == RD_KAFKA_RESP_ERR_NO_ERROR ||
+                   code == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED;
+        });
+        if (code == RD_KAFKA_RESP_ERR_NO_ERROR) continue;
+        if (is_settled) return rd_error(code, "list the offsets of the new topics");
+        return Error{Errc::kTimeout,
+                     fmt::format("not all {} new partitions responded to ListOffsets within {} s "
+                                 "({}); check the brokers, or increase the setting start_timeout",
+                                 total, options.start_timeout_ms / 1000, rd_kafka_err2str(code))};
+    }
+    return {};
 }
 
 Result<client::TopicInfo> wait_for_topic(KafkaAdmin& admin, const std::string& name) {

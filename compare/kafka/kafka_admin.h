@@ -1,6 +1,7 @@
 // What the driver asks a server about topics and configurations, by way of walrus/client.
 #pragma once
 
+#include "compare/kafka/kafka_options.h"
 #include "harness/driver/driver.h"
 #include "walrus/client/kafka_admin.h"
 
@@ -18,9 +19,15 @@ struct TopicShape {
     harness::Settings config = {};
 };
 
-// Creates the topics and returns when all partitions have a leader.  An existing topic is an error.
-Status make_topics(KafkaAdmin& admin, const std::vector<std::string>& names,
-                   const TopicShape& shape);
+// Creates the topics and waits until all partitions have a leader.  It then calls
+// wait_for_partitions(), unless `options` turn that off.  An existing topic is an error.
+Status make_topics(KafkaAdmin& admin, const KafkaOptions& options,
+                   const std::vector<std::string>& names, const TopicShape& shape);
+// Waits until the leader of every partition has responded to ListOffsets without an error.  Fails
+// after `options.start_timeout_ms` without progress.  Kafka names a leader before that broker has
+// created the log, and records that are sent in between can be lost (scenarios/known/README.md).
+Status wait_for_partitions(const KafkaOptions& options, const std::vector<std::string>& names,
+                           std::uint32_t partitions);
 // Describes a new topic, and waits until the broker that responds has heard of it.
 Result<client::TopicInfo> wait_for_topic(KafkaAdmin& admin, const std::string& name);
 // Deletes consumer groups, and skips those that do not exist.  If a killed client is still a

@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "compare/kafka/kafka_admin.h"
 #include "compare/kafka/kafka_options.h"
 #include "compare/kafka/kafka_producer.h"
 #include "compare/kafka/kafka_reader.h"
@@ -113,6 +114,28 @@ TEST_F(MockClusterTest, WhatWasAcknowledgedIsReadBackInOrder) {
     append(*writer, {"b", "", "c"});
     EXPECT_EQ(read_to_end(*reader()), (Texts{"a", "b", "", "c"}));
     EXPECT_EQ(read_to_end(*reader()), (Texts{"a", "b", "", "c"}));  // Nothing is left behind.
+}
+
+TEST_F(MockClusterTest, APartitionWithALeaderIsNotReadyUntilListOffsetsSucceeds) {
+    constexpr std::int16_t kListOffsets = 2;
+    const auto reject_requests = [&](std::size_t count) {
+        const std::vector errors(count, RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION);
+        rd_kafka_mock_push_request_errors_array(cluster_.get(), kListOffsets, count, errors.data());
+    };
+    reject_requests(3);
+    EXPECT_TRUE(wait_for_partitions(options_, topics_, 1));
+    reject_requests(100);
+    options_.start_timeout_ms = 0;
+    const Status ready = wait_for_partitions(options_, topics_, 1);
+    ASSERT_FALSE(ready);
+    EXPECT_EQ(ready.error().code, Errc::kTimeout);
+}
+
+TEST_F(MockClusterTest, TheLastOfThousandsOfPartitionsIsAwaitedToo) {
+    rd_kafka_mock_topic_create(cluster_.get(), "wide", 2'500, 1);
+    EXPECT_TRUE(wait_for_partitions(options_, {"wide"}, 2'500));
+    options_.start_timeout_ms = 0;
+    EXPECT_FALSE(wait_for_partitions(options_, {"wide"}, 2'501));
 }
 
 TEST_F(MockClusterTest, TopicsDoNotMix) {

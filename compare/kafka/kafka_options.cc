@@ -112,6 +112,7 @@ Status read_overrides(harness::SettingsReader& reader, KafkaOptions& options) {
     options.broker_overrides = reader.with_prefix("broker.");
     options.topic_overrides = reader.with_prefix("topic.");
     options.name_prefix = reader.text("name_prefix", "bench-");
+    options.wait_for_partitions = reader.flag("wait_for_partitions", true);
     options.tls = reader.flag("tls", false);
     options.tls_directory = reader.text("tls_directory", "");
     auto client = read_client_properties(reader);

@@ -45,6 +45,7 @@ struct KafkaOptions {
     // Topics.
     std::string name_prefix;            // For the topics and groups that the driver creates.
     harness::Settings topic_overrides;  // The settings topic.*, without that prefix.
+    bool wait_for_partitions = true;    // See make_topics().
 
     // The client.
     ClientProperties client;

@@ -64,7 +64,7 @@ Status RunTopics::create(std::uint32_t count, const TopicShape& shape) {
     std::vector<std::string> all = *earlier;
     all.insert(all.end(), added.begin(), added.end());
     WALRUS_RETURN_IF_ERROR(harness::record_topics(directory_, all));
-    Status created = make_topics(admin_, added, shape);
+    Status created = make_topics(admin_, options_, added, shape);
     if (created) count_ = count;
     if (!created && created.error().code == Errc::kAlreadyExists) {
         // Another client was faster.  Leaving a topic behind is safer than deleting its topic.

@@ -21,8 +21,8 @@ public:
     // Returns the names of the topics that create() has made.
     std::vector<std::string> names() const;
 
-    // Creates those of the topics [0, count) that this object has not created yet, and waits for
-    // their leaders.  Fails with kAlreadyExists if one exists, and does not record that topic.
+    // Creates those of the topics [0, count) that this object has not created yet, and waits until
+    // they are ready.  Fails with kAlreadyExists if one exists, and does not record that topic.
     Status create(std::uint32_t count, const TopicShape& shape);
     // Records `count` new consumer group ids and returns them.
     Result<std::vector<std::string>> reserve_groups(std::uint32_t count);

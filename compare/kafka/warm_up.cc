@@ -101,7 +101,7 @@ private:
                                                               : Durability::kDisk};
         for (std::size_t i = 0; i < classes.size(); ++i) {
             WALRUS_RETURN_IF_ERROR(
-                make_topics(*admin_, {topics_[i]},
+                make_topics(*admin_, options_, {topics_[i]},
                             {.replication = options_.replication,
                              .config = topic_config(brand_, classes[i], options_)}));
         }

@@ -30,7 +30,7 @@ Status KafkaTransientClients::read_committed(
 Status KafkaTransientClients::create_topic(const std::string& name, std::uint32_t partitions) {
     WALRUS_RETURN_IF_ERROR(connect());
     return make_topics(
-        *admin_, {name},
+        *admin_, options_, {name},
         {.partitions = partitions, .replication = options_.replication, .config = topic_config_});
 }
 
