@@ -18,6 +18,15 @@ namespace {
 
 using RedisReply = std::unique_ptr<redisReply, decltype(&freeReplyObject)>;
 
+// Appends a command to `commands`, in the Redis protocol.
+void encode_redis_command(std::initializer_list<std::string_view> words, std::string& commands) {
+    fmt::format_to(std::back_inserter(commands), "*{}\r\n", words.size());
+    for (const std::string_view word : words) {
+        fmt::format_to(std::back_inserter(commands), "${}\r\n", word.size());
+        commands.append(word).append("\r\n");
+    }
+}
+
 // One thread may send while another one receives.
 class RedisConnection {
 public:
@@ -37,25 +46,15 @@ public:
         return connection;
     }
 
-    // Adds a command to those that flush() sends.
-    void add(std::initializer_list<std::string_view> words) {
-        fmt::format_to(std::back_inserter(unsent_), "*{}\r\n", words.size());
-        for (const std::string_view word : words) {
-            fmt::format_to(std::back_inserter(unsent_), "${}\r\n", word.size());
-            unsent_.append(word).append("\r\n");
-        }
-    }
-
     // Writes to the socket directly, because the hiredis context belongs to the receiving thread.
     // After a failure, receive() fails too.
-    void flush() {
-        for (std::string_view rest = unsent_; !rest.empty();) {
+    void send(std::string_view commands) {
+        for (std::string_view rest = commands; !rest.empty();) {
             const ssize_t sent = ::send(context_->fd, rest.data(), rest.size(), MSG_NOSIGNAL);
             if (sent < 0 && errno == EINTR) continue;
             if (sent < 0) shut_down();
             rest.remove_prefix(sent < 0 ? rest.size() : static_cast<std::size_t>(sent));
         }
-        unsent_.clear();
     }
 
     // Fails with kFenced if Redis replied with an error, and with kIo if the connection is broken.
@@ -70,8 +69,9 @@ public:
     }
 
     Result<RedisReply> call(std::initializer_list<std::string_view> words) {
-        add(words);
-        flush();
+        std::string command;
+        encode_redis_command(words, command);
+        send(command);
         return receive();
     }
 
@@ -81,7 +81,6 @@ private:
     explicit RedisConnection(redisContext* context) : context_(context, redisFree) {}
 
     std::unique_ptr<redisContext, decltype(&redisFree)> context_;
-    std::string unsent_;
 };
 
 std::uint64_t offset_of_id(const redisReply& id) {
@@ -90,6 +89,8 @@ std::uint64_t offset_of_id(const redisReply& id) {
 }
 
 // Pipelines XADD commands on one connection.  A writer uses either append() or append_async().
+// While appends are in flight, a thread sends all commands that have accumulated in one system
+// call.
 class RedisProducer final : public harness::Producer {
 public:
     RedisProducer(RedisConnection connection, std::vector<std::string> topics)
@@ -99,13 +100,15 @@ public:
         std::unique_lock lock(mutex_);
         is_broken_ = true;
         changed_.notify_all();
+        has_unsent_.notify_one();
         lock.unlock();
+        if (sender_.joinable()) sender_.join();
         if (receiver_.joinable()) receiver_.join();
     }
 
     Status append(std::uint32_t topic, std::span<const Bytes> records) override {
         if (receiver_.joinable()) return append_and_wait(*this, topic, records);
-        send(topic, records);
+        connection_.send(encode(topic, records));
         Status outcome;
         for (std::size_t i = 0; i < records.size(); ++i) {
             const auto reply = connection_.receive();
@@ -116,14 +119,25 @@ public:
 
     Status append_async(std::uint32_t topic, std::span<const Bytes> records,
                         harness::Completion& completion) override {
+        const std::string_view commands = encode(topic, records);
         std::unique_lock lock(mutex_);
         if (is_broken_) return Error{Errc::kPoisoned, "the connection to Redis is broken"};
-        if (!receiver_.joinable()) receiver_ = std::thread([this] { receive_replies(); });
+        if (!receiver_.joinable()) {
+            receiver_ = std::thread([this] { receive_replies(); });
+            sender_ = std::thread([this] { send_commands(); });
+        }
+        // On an idle connection, a hand-off to the sending thread would only add latency.
+        const bool is_idle = waiting_.empty();
+        if (!is_idle) unsent_.append(commands);
         waiting_.emplace_back(completion, records.size());
         sizes_.push_back(records.size());
-        changed_.notify_all();
         lock.unlock();
-        send(topic, records);
+        if (is_idle) {
+            changed_.notify_all();
+            connection_.send(commands);
+        } else {
+            has_unsent_.notify_one();
+        }
         return {};
     }
 
@@ -134,15 +148,25 @@ public:
     }
 
 private:
-    void send(std::uint32_t topic, std::span<const Bytes> records) {
+    // Returns the XADD commands for the records.  They are valid until the next call.
+    std::string_view encode(std::uint32_t topic, std::span<const Bytes> records) {
+        encoded_.clear();
         for (const Bytes record : records) {
-            connection_.add({"XADD",
-                             topics_[topic],
-                             "0-*",
-                             "v",
-                             {reinterpret_cast<const char*>(record.data()), record.size()}});
+            encode_redis_command({"XADD", topics_[topic], "0-*", "v", as_text(record)}, encoded_);
         }
-        connection_.flush();
+        return encoded_;
+    }
+
+    // Sends the accumulated commands, until the connection is broken.
+    void send_commands() {
+        for (std::string commands;; commands.clear()) {
+            std::unique_lock lock(mutex_);
+            has_unsent_.wait(lock, [&] { return is_broken_ || !unsent_.empty(); });
+            if (is_broken_) return;
+            commands.swap(unsent_);
+            lock.unlock();
+            connection_.send(commands);
+        }
     }
 
     // Completes the appends in order, until the connection is broken and none is left.
@@ -171,11 +195,15 @@ private:
 
     RedisConnection connection_;
     const std::vector<std::string> topics_;
+    std::string encoded_;  // Only the caller's thread uses it.
     std::mutex mutex_;
+    std::string unsent_;
+    std::condition_variable has_unsent_;
     std::condition_variable changed_;
     std::deque<BatchCompletion> waiting_;
     std::deque<std::size_t> sizes_;  // The number of records of each waiting append.
     bool is_broken_ = false;
+    std::thread sender_;
     std::thread receiver_;
 };
 
