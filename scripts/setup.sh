@@ -1,19 +1,22 @@
 #!/usr/bin/env bash
 # Installs what building and checking Walrus needs, on Debian 12 or a child of it.
 # Safe to run again: when everything is there it changes nothing and asks no network.
-#   setup.sh [--with-kafka] [--without-checks] [--without-rust]
+#   setup.sh [--with-kafka] [--with-nats] [--without-checks] [--without-rust]
 #     --with-kafka      also Java, Maven and a Kafka broker, to be measured against
+#     --with-nats       also build a current NATS server for scenarios/known (needs Go 1.26)
 #     --without-checks  not what only the tests need: enough for scripts/compare.sh
 #     --without-rust    not what the original crate needs, to be measured against
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 with_kafka=false
+with_nats=false
 with_checks=true
 with_rust=true
 for argument in "$@"; do
     case $argument in
         --with-kafka) with_kafka=true ;;
+        --with-nats) with_nats=true ;;
         --without-checks) with_checks=false ;;
         --without-rust) with_rust=false ;;
         --help)
@@ -229,7 +232,20 @@ fetch_other_servers() {
     )
 }
 
+# Builds a current nats-server into build/tools.  Debian 12 has NATS 2.9, which cannot sync before
+# it acknowledges.
+build_current_nats() {
+    local version=v2.15.3
+    [[ $(build/tools/nats-server --version 2>/dev/null) == *"$version" ]] && return
+    echo "setup.sh: building nats-server $version"
+    GOBIN=$PWD/build/tools CGO_ENABLED=0 go install "github.com/nats-io/nats-server/v2@$version"
+}
+
 install_packages
+if $with_nats && ! build_current_nats; then
+    die "cannot build nats-server: --with-nats needs Go 1.26 or newer on PATH. You can also put a
+released nats-server into build/tools."
+fi
 if $with_checks && ! fetch_other_servers; then
     echo "setup.sh: WARNING: nats-server is missing, so the tests of its driver are skipped.
 Everything else is complete." >&2

@@ -1,5 +1,9 @@
 #include "compare/command/command_driver.h"
 
+#include <fmt/format.h>
+
+#include <cstring>
+
 #include "compare/command/command_system.h"
 #include "compare/command/native/native_clients.h"
 #include "harness/driver/command_template.h"
@@ -42,6 +46,9 @@ public:
         if (!options->native_client.empty()) {
             WALRUS_RETURN_IF_ERROR(check_native_client(options->native_client));
         }
+        if (!options->min_version.empty() && options->addresses.empty()) {
+            WALRUS_RETURN_IF_ERROR(check_version(*options, version(settings)));
+        }
         return offered;
     }
 
@@ -66,6 +73,17 @@ public:
     }
 
 private:
+    // Fails with kUnsupported unless `installed` is a version number of at least `min_version`.
+    static Status check_version(const CommandOptions& options, const std::string& installed) {
+        const bool is_number = installed.find_first_of("0123456789") == 0;
+        if (is_number && ::strverscmp(installed.c_str(), options.min_version.c_str()) >= 0)
+            return {};
+        return Error{Errc::kUnsupported,
+                     fmt::format("these settings need version {} or newer, but '{}' reports {}; "
+                                 "put a newer version first on PATH",
+                                 options.min_version, options.version_command, installed)};
+    }
+
     // Returns the first number with a dot in it, such as "2.9.10", or else the first line.
     static std::string version_in(std::string_view output) {
         constexpr std::string_view kDigits = "0123456789";

@@ -256,6 +256,14 @@ class ShippedDrivers(HarnessCase):
         if not shutil.which(program, path=os.environ["PATH"] + ":/usr/sbin"):
             self.skipTest(f"{program} is not installed")
 
+    def test_a_system_below_min_version_is_rejected_with_both_versions(self):
+        old = self.driver(version="echo v2.9.10", min_version="2.10")
+        code, output = self.harness("check-driver", old)
+        self.assertNotEqual(code, 0)
+        self.assertRegex(output, "need version 2.10 or newer, but .* reports 2.9.10")
+        new = self.driver(version="echo v2.10.0", min_version="2.10")
+        self.expect(0, "The driver works", "check-driver", new)
+
     def test_the_example_drivers_pass_the_check(self):
         for name in ("redis", "redis-sentinel", "nats", "nats-cluster"):
             with self.subTest(name):

@@ -59,6 +59,12 @@ Status check_options(const CommandOptions& options) {
     if (options.client_command.empty() && options.native_client.empty()) {
         return bad_setting("client", "is required; it is the command that runs the client program");
     }
+    if (options.min_version.find_first_not_of("0123456789.") != std::string::npos) {
+        return bad_setting("min_version", "must be numbers with dots, such as \"2.10\"");
+    }
+    if (!options.min_version.empty() && options.version_command.empty()) {
+        return bad_setting("min_version", "requires the setting version");
+    }
     for (const auto& [name, content] : options.config_files) {
         if (name.find('/') == std::string::npos && name != "data" && name != "server.log") continue;
         return bad_setting("config." + name,
@@ -79,6 +85,7 @@ Result<CommandOptions> parse_command_options(const harness::Settings& settings) 
     std::error_code error;
     options.driver_directory = std::filesystem::absolute(reader.text("driver_dir", "."), error);
     options.version_command = reader.text("version", "");
+    options.min_version = reader.text("min_version", "");
     options.addresses = split_list(reader.text("address", ""));
     for (const std::string& pid : split_list(reader.text("pid", ""))) {
         const auto number = parse_number<pid_t>(pid);

@@ -14,6 +14,7 @@ namespace walrus::compare {
 struct CommandOptions {
     std::string driver_directory;  // An absolute path.
     std::string version_command;
+    std::string min_version;  // Empty if any version will do.
 
     // The nodes that the harness starts.  They are unused if `addresses` is not empty.
     std::vector<std::string> start_commands;  // One for each node.
