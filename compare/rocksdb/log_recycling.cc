@@ -4,6 +4,7 @@
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
+#include <filesystem>
 
 #include "compare/rocksdb/rocksdb_options.h"
 #include "harness/driver/file_descriptor.h"
@@ -23,15 +24,33 @@ Status fill_log(rocksdb::DB& db, std::uint64_t size_bytes) {
         const rocksdb::Status status = db.Write(rocksdb::WriteOptions(), &batch);
         if (!status.ok()) return to_error("fill a log", status);
     }
-    const rocksdb::Status synced = db.SyncWAL();
+    const rocksdb::Status synced = db.FlushWAL(/*sync=*/true);
     return synced.ok() ? Status() : to_error("sync a log", synced);
 }
 
 // An empty database has nothing to flush, so it gets a key first.
-Status change_log(rocksdb::DB& db) {
+Status change_log(rocksdb::DB& db, const rocksdb::FlushOptions& options = {}) {
     rocksdb::Status status = db.Put(rocksdb::WriteOptions(), "change of log", "");
-    if (status.ok()) status = db.Flush(rocksdb::FlushOptions());
+    if (status.ok()) status = db.Flush(options);
     return status.ok() ? Status() : to_error("flush", status);
+}
+
+// Fills `count` log files and puts them on the recycle list.  Flushes are paused meanwhile, because
+// RocksDB would otherwise alternate between two files.
+Status fill_spare_logs(rocksdb::DB& db, std::uint64_t count, std::uint64_t size_bytes) {
+    rocksdb::FlushOptions deferred;
+    deferred.wait = false;
+    deferred.allow_write_stall = true;
+    rocksdb::Status status = db.PauseBackgroundWork();
+    for (std::uint64_t file = 0; file < count && status.ok(); ++file) {
+        WALRUS_RETURN_IF_ERROR(fill_log(db, size_bytes));
+        WALRUS_RETURN_IF_ERROR(change_log(db, deferred));
+    }
+    if (status.ok()) status = db.ContinueBackgroundWork();
+    // Pausing again waits until the flushes have finished and released their files.
+    if (status.ok()) status = db.PauseBackgroundWork();
+    if (status.ok()) status = db.ContinueBackgroundWork();
+    return status.ok() ? Status() : to_error("pause or resume flushes", status);
 }
 
 // "reusing log 4 from recycle list"; "" when the database has not said so.
@@ -48,7 +67,16 @@ Result<std::string> words_of_reuse(rocksdb::DB& db, const std::string& directory
 }  // namespace
 
 Result<std::string> recycle_log(rocksdb::DB& db, const std::string& directory,
-                                std::uint64_t size_bytes) {
+                                const ProfileSettings& settings) {
+    std::uint64_t size_bytes = settings.recycled_log_bytes;
+    const rocksdb::Options options = db.GetOptions();
+    if (settings.profile == Profile::kTuned && size_bytes > options.write_buffer_size) {
+        const auto spares = std::min<std::uint64_t>(size_bytes / options.write_buffer_size,
+                                                    options.recycle_log_file_num);
+        // The log has more overhead per record than the memtable.
+        size_bytes = options.write_buffer_size + options.write_buffer_size / 16;
+        WALRUS_RETURN_IF_ERROR(fill_spare_logs(db, spares, size_bytes));
+    }
     WALRUS_RETURN_IF_ERROR(fill_log(db, size_bytes));
     for (int flush = 0; flush < kMostFlushes; ++flush) {
         WALRUS_RETURN_IF_ERROR(change_log(db));
@@ -58,6 +86,16 @@ Result<std::string> recycle_log(rocksdb::DB& db, const std::string& directory,
     return Error{
         Errc::kUnsupported,
         "rocksdb: no log file was recycled: the LOG file does not contain \"reusing log\""};
+}
+
+std::uint64_t log_file_bytes(const std::string& directory) {
+    std::uint64_t total = 0;
+    std::error_code error;
+    for (const auto& entry : std::filesystem::directory_iterator(directory, error)) {
+        const std::uintmax_t size = entry.file_size(error);
+        if (!error && entry.path().extension() == ".log") total += size;
+    }
+    return total;
 }
 
 }  // namespace walrus::compare

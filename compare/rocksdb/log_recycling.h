@@ -7,14 +7,20 @@
 #include <cstdint>
 #include <string>
 
+#include "compare/rocksdb/rocksdb_options.h"
 #include "walrus/base/result.h"
 
 namespace walrus::compare {
 
-// Writes and flushes until the new database in `directory` says in its LOG that it reuses a file,
-// which then has `size_bytes` or a little more.  Returns those words of the LOG.
-// kUnsupported: it never does, since its options forbid it.
+// Fills log files of the new database in `directory`, and flushes until its LOG file says that it
+// reuses one.  Returns those words.  Fails with kUnsupported if the options forbid recycling.
+//
+// The profile wal-only never leaves its log file, so it gets one file of `recycled_log_bytes`.  The
+// profile tuned changes files with each memtable, so it gets at most one file per memtable.
 Result<std::string> recycle_log(rocksdb::DB& db, const std::string& directory,
-                                std::uint64_t size_bytes);
+                                const ProfileSettings& settings);
+
+// Returns the total size of the log files in `directory`.
+std::uint64_t log_file_bytes(const std::string& directory);
 
 }  // namespace walrus::compare

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "compare/rocksdb/log_recycling.h"
+#include "compare/rocksdb/log_sizing.h"
 #include "compare/rocksdb/rocksdb_options.h"
 #include "compare/rocksdb/rocksdb_reader.h"
 
@@ -27,8 +28,12 @@ rocksdb::Slice as_slice(Bytes bytes) {
 class RocksProducer final : public harness::Producer {
 public:
     RocksProducer(rocksdb::DB& db, Profile profile, bool sync, std::uint32_t writer)
-        : db_(db), profile_(profile), writer_(writer) {
-        options_.sync = sync;
+        : db_(db),
+          profile_(profile),
+          writer_(writer),
+          sync_(sync),
+          flushes_manually_(db.GetDBOptions().manual_wal_flush) {
+        options_.sync = sync && !flushes_manually_;
     }
 
     Status append(std::uint32_t topic, std::span<const Bytes> records) override {
@@ -39,7 +44,8 @@ public:
                                               : batch_.Put(next_key(topic), as_slice(record));
             if (!added.ok()) return to_error("add to a batch", added);
         }
-        const rocksdb::Status status = db_.Write(options_, &batch_);
+        rocksdb::Status status = db_.Write(options_, &batch_);
+        if (status.ok() && flushes_manually_) status = db_.FlushWAL(sync_);
         if (!status.ok()) return to_error("write", status);
         return {};
     }
@@ -62,6 +68,8 @@ private:
     rocksdb::DB& db_;
     const Profile profile_;
     const std::uint32_t writer_;
+    const bool sync_;
+    const bool flushes_manually_;
     rocksdb::WriteOptions options_;
     rocksdb::WriteBatch batch_;
     std::array<char, kKeyBytes> key_{};
@@ -76,11 +84,15 @@ public:
           settings_(settings),
           reuse_(std::move(reuse)),
           sync_(request.durability == Durability::kDisk),
-          writers_(std::max(1u, request.writers)) {}
+          writers_(std::max(1u, request.writers)),
+          initial_log_bytes_(log_file_bytes(request.directory)) {}
 
     Settings effective_config() override {
-        Settings live = live_options(*db_, settings_, reuse_);
-        live["write_options.sync"] = sync_ ? "true" : "false";
+        const std::uint64_t log_bytes =
+            std::max(log_file_bytes(db_->GetName()), initial_log_bytes_);
+        Settings live = live_options(*db_, settings_, reuse_, log_bytes - initial_log_bytes_);
+        live["write_options.sync"] =
+            sync_ && !db_->GetDBOptions().manual_wal_flush ? "true" : "false";
         if (settings_.profile == Profile::kWalOnly) live["rollover_bytes"] = "never";
         return live;
     }
@@ -88,7 +100,8 @@ public:
     Settings counters() override {
         std::uint64_t table_bytes = 0;
         db_->GetIntProperty(rocksdb::DB::Properties::kTotalSstFilesSize, &table_bytes);
-        return {{"sst_bytes", fmt::format("{}", table_bytes)}};
+        return {{"sst_bytes", fmt::format("{}", table_bytes)},
+                {"recycled_log_bytes", fmt::format("{}", reuse_.empty() ? 0 : initial_log_bytes_)}};
     }
 
     Status create_topics(std::uint32_t) override { return {}; }  // A prefix of the key.
@@ -115,9 +128,10 @@ private:
     const std::string reuse_;  // What its LOG says about the file that it writes to.
     const bool sync_;
     const std::uint32_t writers_;
+    const std::uint64_t initial_log_bytes_;
 };
 
-class RocksDriver final : public harness::Driver {
+class RocksDriver final : public harness::PreallocatingDriver {
 public:
     harness::Description describe() const override {
         return {.name = "rocksdb",
@@ -138,6 +152,18 @@ public:
             .durabilities = {Durability::kProcess, Durability::kDisk}};
     }
 
+    Result<Settings> settings_for(const harness::OpenRequest& request,
+                                  const harness::PlannedLoad& load) const override {
+        Settings settings = request.settings;
+        const auto parsed = parse_profile(settings);
+        if (!parsed) return parsed.error();
+        if (parsed->recycled_log_bytes == 0 || settings.contains("recycled_log")) return settings;
+        const auto bytes = estimate_log_bytes(*this, request, load);
+        if (!bytes) return bytes.error();
+        settings["recycled_log"] = std::to_string(std::max(*bytes, parsed->recycled_log_bytes));
+        return settings;
+    }
+
     Result<std::unique_ptr<harness::System>> open(
         const harness::OpenRequest& request) const override {
         const auto settings = parse_profile(request.settings);
@@ -150,7 +176,7 @@ public:
         std::unique_ptr<rocksdb::DB> db(raw);
         std::string reuse;
         if (is_new && settings->recycled_log_bytes > 0) {
-            auto words = recycle_log(*db, request.directory, settings->recycled_log_bytes);
+            auto words = recycle_log(*db, request.directory, *settings);
             if (!words) return std::move(words).error();
             reuse = std::move(*words);
         }

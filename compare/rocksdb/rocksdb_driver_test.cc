@@ -7,7 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "compare/rocksdb/log_recycling.h"
 #include "harness/driver/in_short.h"
+#include "harness/driver/preallocation.h"
 #include "harness/driver/scratch_directory.h"
 
 namespace walrus::compare {
@@ -164,6 +166,64 @@ TEST(RocksDriver, TheRecycledLogHasRoomForTheLoadAndBothAreSettings) {
     EXPECT_EQ(config.at("recycle_log_file_num"), "0");
     EXPECT_EQ(config.at("enable_write_thread_adaptive_yield"), "false");
     EXPECT_EQ(config.at("max_write_batch_group_size_bytes"), "1048576");
+}
+
+TEST(RocksDriver, TheRecycledLogIsSizedForTheLoadUnlessTheUserSetsItsSize) {
+    const auto driver = make_rocksdb_driver();
+    const harness::ScratchDirectory directory;
+    harness::OpenRequest request{.directory = directory.path(),
+                                 .settings = {{"profile", "wal-only"}}};
+    const auto size_for = [&](std::uint64_t seconds, std::uint64_t rate_per_s) {
+        const harness::PlannedLoad load{
+            .record_bytes = 800, .duration_ns = seconds * 1'000'000'000, .rate_per_s = rate_per_s};
+        const auto& sizing = dynamic_cast<const harness::PreallocatingDriver&>(*driver);
+        return std::stoull(sizing.settings_for(request, load)->at("recycled_log"));
+    };
+    EXPECT_EQ(size_for(1, 10'000), 128u << 20);
+    EXPECT_GT(size_for(30, 10'000), 30u * 10'000 * 800);
+    EXPECT_GE(size_for(1, 0), 128u << 20);
+    EXPECT_TRUE(std::filesystem::is_empty(directory.path()));
+    request.settings["recycled_log"] = "4096";
+    EXPECT_EQ(size_for(30, 10'000), 4096u);
+}
+
+// Appends about 10 MB to a new database, and returns true if it then reports a grown log.
+bool outgrows_its_log(const Settings& settings) {
+    const harness::ScratchDirectory directory;
+    const auto system = make_rocksdb_driver()->open(
+        {.directory = directory.path(), .durability = Durability::kProcess, .settings = settings});
+    const auto producer = (*system)->producer(0);
+    const std::string record(1'000, 'r');
+    const std::vector<Bytes> batch(10, walrus::as_bytes(record));
+    for (int i = 0; i < 1'000; ++i) EXPECT_TRUE((*producer)->append(0, batch));
+    const Settings config = (*system)->effective_config();
+    const bool has_grown = config.contains(harness::kPreallocationWarning);
+    EXPECT_EQ(config.at(harness::kInShort).find("a recycled log") == std::string::npos, has_grown);
+    return has_grown;
+}
+
+TEST(RocksDriver, ALogIsCalledRecycledOnlyIfItHeldTheWholeLoad) {
+    for (const char* profile : {"wal-only", "tuned"}) {
+        Settings settings = {{"profile", profile}, {"write_buffer_size", "4MiB"}};
+        settings["recycled_log"] = "2MiB";
+        EXPECT_TRUE(outgrows_its_log(settings)) << profile;
+        settings["recycled_log"] = "16MiB";
+        EXPECT_FALSE(outgrows_its_log(settings)) << profile;
+    }
+}
+
+TEST(RocksDriver, WithManualWalFlushAnAcknowledgedRecordIsInTheFile) {
+    const harness::ScratchDirectory directory;
+    const auto system = make_rocksdb_driver()->open(
+        {.directory = directory.path(),
+         .durability = Durability::kProcess,
+         .settings = {
+             {"profile", "wal-only"}, {"recycled_log", "0"}, {"manual_wal_flush", "true"}}});
+    ASSERT_TRUE(system);
+    EXPECT_EQ((*system)->effective_config().at("manual_wal_flush"), "true");
+    const std::string record(100, 'r');
+    ASSERT_TRUE((*(*system)->producer(0))->append(0, std::vector{walrus::as_bytes(record)}));
+    EXPECT_GT(log_file_bytes(directory.path()), record.size());
 }
 
 TEST(RocksDriver, RefusesUnknownProfilesAndWhatALogWithoutTopicsCannotDo) {

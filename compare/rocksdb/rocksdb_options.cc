@@ -8,6 +8,7 @@
 
 #include "compare/rocksdb/rocksdb_crc32c.h"
 #include "harness/driver/in_short.h"
+#include "harness/driver/preallocation.h"
 #include "harness/driver/settings.h"
 
 namespace walrus::compare {
@@ -57,21 +58,22 @@ void tune_log(const ProfileSettings& settings, rocksdb::Options& options) {
     options.wal_recovery_mode = rocksdb::WALRecoveryMode::kSkipAnyCorruptedRecords;
     options.max_write_batch_group_size_bytes = settings.write_group_bytes;
     options.enable_write_thread_adaptive_yield = settings.adaptive_yield;
+    options.manual_wal_flush = settings.manual_wal_flush;
 }
 
 // Why its figures are what they are, in a line.
 std::string in_short(const rocksdb::Options& live, const ProfileSettings& settings,
-                     const std::string& reuse) {
+                     std::string_view log) {
     std::string text = settings.profile == Profile::kWalOnly ? "PutLogData (write-ahead log only)"
                                                              : "Put with a 16 B key";
     if (settings.profile == Profile::kDefault) {
         text += ", default options";
     } else {
         text +=
-            fmt::format(", {}, write groups up to {}, adaptive yield {}",
-                        reuse.empty() ? "a growing log file" : "a recycled log file",
+            fmt::format(", {}, write groups up to {}, adaptive yield {}", log,
                         harness::format_bytes(live.max_write_batch_group_size_bytes / kGroupShare),
                         live.enable_write_thread_adaptive_yield ? "on" : "off");
+        if (live.manual_wal_flush) text += ", manual_wal_flush with FlushWAL after each write";
     }
     return text + (replaces_rocksdb_crc32c() ? ", CRC-32C by ISA-L as Walrus's" : "");
 }
@@ -86,6 +88,7 @@ Result<ProfileSettings> parse_profile(const harness::Settings& settings) {
     parsed.recycled_log_bytes = reader.bytes("recycled_log", kRecycledLogBytes);
     parsed.write_group_bytes = reader.bytes("write_group", kWriteGroupBytes);
     parsed.adaptive_yield = reader.flag("adaptive_yield", true);
+    parsed.manual_wal_flush = reader.flag("manual_wal_flush", false);
     WALRUS_RETURN_IF_ERROR(reader.finish());
     for (std::size_t i = 0; i < kProfiles.size(); ++i) {
         if (kProfiles[i] != name) continue;
@@ -115,7 +118,7 @@ rocksdb::Options make_options(const ProfileSettings& settings, bool is_new) {
 }
 
 harness::Settings live_options(rocksdb::DB& db, const ProfileSettings& settings,
-                               const std::string& reuse) {
+                               const std::string& reuse, std::uint64_t growth_bytes) {
     harness::Settings live;
     std::string text;
     if (rocksdb::GetStringFromDBOptions(&text, db.GetDBOptions(), ";").ok()) {
@@ -131,7 +134,16 @@ harness::Settings live_options(rocksdb::DB& db, const ProfileSettings& settings,
                                 ? "log files with fallocate (unwritten extents), keep-size"
                                 : "the log file is recycled: " + reuse;
     live["crc32c"] = replaces_rocksdb_crc32c() ? "ISA-L, as Walrus's" : "RocksDB's own";
-    live[harness::kInShort] = in_short(options, settings, reuse);
+    std::string_view log = reuse.empty() ? "a growing log file" : "a recycled log file";
+    if (!reuse.empty() && growth_bytes > 0) {
+        log = "a log file that was recycled at first and then grew";
+        live[harness::kPreallocationWarning] = fmt::format(
+            "recycled log too small: the load outgrew RocksDB's {} by {}, so RocksDB may be faster "
+            "than reported; increase the setting recycled_log or shorten the window",
+            harness::format_bytes(settings.recycled_log_bytes),
+            harness::format_bytes(growth_bytes));
+    }
+    live[harness::kInShort] = in_short(options, settings, log);
     return live;
 }
 

@@ -25,15 +25,17 @@ struct ProfileSettings {
     std::uint64_t recycled_log_bytes = 0;  // Size of the log file that a new database reuses.
     std::uint64_t write_group_bytes = 0;   // max_write_batch_group_size_bytes.
     bool adaptive_yield = true;            // enable_write_thread_adaptive_yield.
+    bool manual_wal_flush = false;         // Each append calls FlushWAL() after its write.
 };
 
 Result<ProfileSettings> parse_profile(const harness::Settings& settings);
 // `is_new`: it will be written.  Otherwise it was, by another process, and is to be read.
 rocksdb::Options make_options(const ProfileSettings& settings, bool is_new);
 // What the open database says its options are, plus what they mean for a comparison.  `reuse`: what
-// its LOG says about the file that it writes to; "" for a fresh one.
+// its LOG says about the file that it writes to; "" for a fresh one.  `growth_bytes` is how
+// much the log files have grown since the database was opened.
 harness::Settings live_options(rocksdb::DB& db, const ProfileSettings& settings,
-                               const std::string& reuse);
+                               const std::string& reuse, std::uint64_t growth_bytes);
 
 // An error of ours for a status that is not ok.
 Error to_error(std::string_view what, const rocksdb::Status& status);

@@ -136,7 +136,8 @@ Result<std::unique_ptr<harness::Reader>> make_key_reader(rocksdb::DB& db, std::u
 }
 
 Result<std::unique_ptr<harness::Reader>> make_log_reader(rocksdb::DB& db) {
-    const rocksdb::Status written = db.Put(rocksdb::WriteOptions(), "end of log", "");
+    rocksdb::Status written = db.Put(rocksdb::WriteOptions(), "end of log", "");
+    if (written.ok()) written = db.FlushWAL(/*sync=*/false);
     if (!written.ok()) return to_error("mark the end of the log", written);
     std::unique_ptr<rocksdb::TransactionLogIterator> iterator;
     const rocksdb::Status status = db.GetUpdatesSince(0, &iterator);

@@ -13,6 +13,7 @@
 
 #include "harness/check/checker.h"
 #include "harness/driver/external_cluster.h"
+#include "harness/driver/preallocation.h"
 #include "harness/driver/settings.h"
 #include "harness/metrics/device_floor.h"
 #include "harness/metrics/plain_read.h"
@@ -31,6 +32,18 @@ Settings settings_of(const Job& job) {
 
 bool is_external(const Job& job) {
     return !external_address(scenario_settings(job)).empty();
+}
+
+PlannedLoad planned_load(const Row& row) {
+    const Workload& workload = row.workload;
+    const bool is_timed =
+        workload.max_bytes == 0 || row.measure == Measure::kCatchUp || workload.under_load;
+    const bool has_fixed_rate = workload.load == Load::kOpen && row.measure != Measure::kMaxRate;
+    return {.record_bytes = mean_payload_bytes(workload),
+            .batch = workload.batch,
+            .fixed_bytes = workload.max_bytes,
+            .duration_ns = is_timed ? longest_load_ns(row) : 0,
+            .rate_per_s = has_fixed_rate ? workload.rate_per_s : 0};
 }
 
 bool send_line(const std::string& text) {
@@ -262,11 +275,19 @@ Result<std::unique_ptr<System>> open_system(const Registry& registry, const Job&
                                             std::vector<NodePlace> places) {
     const auto driver = registry.find(job.system.driver);
     if (!driver) return driver.error();
-    return (*driver)->open({.directory = job.directory,
-                            .durability = job.row.durability,
-                            .settings = settings_of(job),
-                            .writers = job.row.workload.writers,
-                            .places = std::move(places)});
+    OpenRequest request{.directory = job.directory,
+                        .durability = job.row.durability,
+                        .settings = settings_of(job),
+                        .writers = job.row.workload.writers,
+                        .places = std::move(places)};
+    const auto* preallocating = dynamic_cast<const PreallocatingDriver*>(*driver);
+    if (preallocating != nullptr && job.kind == JobKind::kWrite &&
+        job.row.measure != Measure::kFootprint) {
+        auto settings = preallocating->settings_for(request, planned_load(job.row));
+        if (!settings) return std::move(settings).error();
+        request.settings = std::move(*settings);
+    }
+    return (*driver)->open(request);
 }
 
 std::string version_of(const Registry& registry, const Job& job) {

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <system_error>
 
+#include "harness/driver/preallocation.h"
 #include "harness/driver/settings.h"
 #include "harness/metrics/build_facts.h"
 #include "harness/report/summary.h"
@@ -141,6 +142,9 @@ std::vector<std::string> repetition_warnings(const Row& row, const Repetition& r
     add(warnings, client_bound_warning(records_per_s(write), ceiling_per_s));
     add(warnings,
         rollover_warning(write.effective_config, write.records * mean_payload_bytes(row.workload)));
+    if (write.effective_config.contains(kPreallocationWarning)) {
+        add(warnings, write.effective_config.at(kPreallocationWarning));
+    }
     add(warnings, short_window_warning(row.workload, write));
     return warnings;
 }
