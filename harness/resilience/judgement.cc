@@ -195,6 +195,25 @@ void add_workload_json(const HistoryHeader& header, const HistoryVerdict& verdic
     }
 }
 
+// Returns a line about lost records that were acknowledged without an offset, or "".  Such records
+// are notable only if the system reports offsets for other records.
+std::string missing_offsets_text(const History& history, const HistoryVerdict& verdict) {
+    bool reports_offsets = false;
+    std::uint64_t count = 0;
+    for (std::size_t i = 0; i < verdict.fates.size(); ++i) {
+        const AppendOp& append = history.appends[i];
+        reports_offsets = reports_offsets || append.offset;
+        if (verdict.fates[i] == RecordFate::kLost && append.outcome == Outcome::kAcknowledged &&
+            append.records == 1 && !append.offset)
+            ++count;
+    }
+    if (count == 0 || !reports_offsets) return "";
+    return fmt::format(
+        "  the client reported {} of the lost records as delivered without an offset, so it may "
+        "have inferred an acknowledgement that the broker never sent\n",
+        format_count(count));
+}
+
 // Returns one line for each consumer group.
 std::string groups_text(const HistoryVerdict& verdict) {
     std::string text;
@@ -366,6 +385,7 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
             fmt::format("  {}: {}{}{}: {}\n", anomaly_name(kind), format_count(verdict[kind].count),
                         total, expected ? " (expected)" : "", anomaly_meaning(kind));
     }
+    text += missing_offsets_text(history, verdict);
     if (verdict.found().empty()) text += "  anomalies: none\n";
     if (!history.slow_client.empty()) {
         text += fmt::format(

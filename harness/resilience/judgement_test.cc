@@ -41,6 +41,16 @@ TEST(Judgement, AnAnomalyIsASafetyViolationUnlessTheScenarioAllowsIt) {
                 HasSubstr("(expected): acknowledged records are missing"));
 }
 
+TEST(Judgement, ALostRecordWithoutAnOffsetIsPointedOutIfOtherRecordsHaveOne) {
+    History history = killed(true).done();
+    const auto text = [&] { return judgement_text(history, judge(history, {})); };
+    EXPECT_THAT(text(), ::testing::Not(HasSubstr("without an offset")));
+    history.appends.back().offset.reset();
+    EXPECT_THAT(text(), HasSubstr("1 of the lost records as delivered without an offset"));
+    history.appends.front().offset.reset();
+    EXPECT_THAT(text(), ::testing::Not(HasSubstr("without an offset")));
+}
+
 TEST(Judgement, AnExpectedAnomalyThatIsNotFoundProvesNothing) {
     HandWritten written = killed();
     const ProofJudgement judgement = judge(written.done(), {.expect = {"lost-write"}});
