@@ -13,39 +13,20 @@
 namespace walrus::harness {
 namespace {
 
-struct LossRow {
-    std::string system;
-    std::string durability;
-    std::string version;
-    std::vector<const LossCell*> cells;  // One for each column.  Null means that it was not run.
+// The systems that ran under one fault.
+struct LossPanel {
+    std::string fault;
+    std::vector<LossCell> cells;
 };
 
-struct LossGrid {
-    std::vector<std::string> faults;
-    std::vector<LossRow> rows;
-};
-
-LossGrid arrange(const std::vector<LossCell>& cells) {
-    LossGrid grid;
+std::vector<LossPanel> group_by_fault(const std::vector<LossCell>& cells) {
+    std::vector<LossPanel> panels;
     for (const LossCell& cell : cells) {
-        if (std::ranges::count(grid.faults, cell.fault) == 0) grid.faults.push_back(cell.fault);
+        auto panel = std::ranges::find(panels, cell.fault, &LossPanel::fault);
+        if (panel == panels.end()) panel = panels.insert(panel, {cell.fault, {}});
+        panel->cells.push_back(cell);
     }
-    for (const LossCell& cell : cells) {
-        const auto column = std::ranges::find(grid.faults, cell.fault) - grid.faults.begin();
-        // A second result for the same system and fault gets a row of its own.
-        auto row = std::ranges::find_if(grid.rows, [&](const LossRow& each) {
-            return each.system == cell.system && each.durability == cell.durability &&
-                   each.cells[column] == nullptr;
-        });
-        if (row == grid.rows.end()) {
-            row = grid.rows.insert(
-                row, {cell.system, cell.durability, "", {grid.faults.size(), nullptr}});
-        }
-        if (row->version.empty()) row->version = cell.version;
-        row->cells[column] = &cell;
-    }
-    std::ranges::stable_sort(grid.rows, {}, &LossRow::system);
-    return grid;
+    return panels;
 }
 
 std::string cell_text(const LossCell& cell) {
@@ -64,23 +45,65 @@ std::string svg_label(int x, int y, std::string_view attributes, std::string_vie
                        escape_xml(text));
 }
 
+// Returns what a reader of the picture must know to interpret its counts.
+std::string loss_caveats(const std::vector<LossCell>& cells) {
+    constexpr std::uint64_t kShortRunRecords = 100'000;
+    const bool are_short = std::ranges::all_of(
+        cells, [](const LossCell& cell) { return cell.acknowledged < kShortRunRecords; });
+    return fmt::format(
+        "Each count comes from one {}run, so the counts do not rank the systems. The simulated "
+        "disk has no write-back: a power cut discards everything that was not synced, while Linux "
+        "writes data back after about 30 seconds. {}",
+        are_short ? "short " : "", expectation_sentence(cells));
+}
+
 constexpr int kLossMargin = 16;
-constexpr int kLossColumnWidth = 168;
-constexpr int kLossRowHeight = 44;
+constexpr int kLossLabelWidth = 290;
+constexpr int kLossCountWidth = 170;
+constexpr int kLossPanelWidth = kLossLabelWidth + kLossCountWidth;
 constexpr int kLossLineHeight = 16;
 
-std::string svg_cell(int x, int y, const LossCell* cell) {
-    const int middle = x + kLossColumnWidth / 2;
-    if (cell == nullptr)
-        return svg_label(middle, y + 26, R"(text-anchor="middle" fill="#8c959f")", "not run");
-    const char* fill = !cell->is_counted ? "#eaeef2" : cell->lost > 0 ? "#b42318" : "#d3f1dc";
-    return fmt::format(R"(<rect x="{}" y="{}" width="{}" height="{}" rx="4" fill="{}"/>)", x + 2,
-                       y + 2, kLossColumnWidth - 4, kLossRowHeight - 4, fill) +
-           svg_label(middle, y + 26,
-                     cell->is_counted && cell->lost > 0
-                         ? R"(text-anchor="middle" fill="#fff" font-weight="bold")"
-                         : R"(text-anchor="middle")",
-                     cell_text(*cell));
+// A piece of the picture that grows downwards.
+struct LossColumn {
+    int x = 0;
+    int y = 0;
+    std::string svg = {};
+
+    // Adds text below `y`, wrapped after `columns` characters.
+    void add_text(const std::string& text, std::size_t columns, std::string_view attributes) {
+        for (const std::string& line : wrap_words(text, columns)) {
+            y += kLossLineHeight;
+            svg += svg_label(x, y, attributes, line);
+        }
+    }
+};
+
+void draw_loss_row(const LossCell& cell, LossColumn& column) {
+    const int top = column.y;
+    column.add_text(cell.system, 40, "");
+    column.add_text(
+        fmt::format("{}, class {}", cell.version.empty() ? "unknown version" : cell.version,
+                    cell.durability),
+        44, R"(font-size="11" fill="#57606a")");
+    const bool has_lost = cell.is_counted && cell.lost > 0;
+    const int left = column.x + kLossLabelWidth;
+    LossColumn count{.x = left + kLossCountWidth / 2, .y = top + 8};
+    count.add_text(cell_text(cell), 20,
+                   has_lost ? R"(text-anchor="middle" fill="#fff" font-weight="bold")"
+                            : R"(text-anchor="middle")");
+    column.y = std::max(column.y, count.y) + 7;
+    const char* fill = has_lost ? "#b42318" : cell.is_counted ? "#d3f1dc" : "#eaeef2";
+    column.svg += fmt::format(R"(<rect x="{}" y="{}" width="{}" height="{}" rx="4" fill="{}"/>{})",
+                              left, top + 2, kLossCountWidth, column.y - top - 4, fill, count.svg);
+}
+
+void draw_loss_panel(const LossPanel& panel, LossColumn& column) {
+    column.y += kLossMargin;
+    column.add_text(panel.fault, 52, R"(font-size="14" font-weight="bold")");
+    column.svg += fmt::format(R"(<path d="M{} {}h{}" stroke="#d0d7de"/>)", column.x, column.y + 7,
+                              kLossPanelWidth);
+    column.y += 10;
+    for (const LossCell& cell : panel.cells) draw_loss_row(cell, column);
 }
 
 }  // namespace
@@ -111,16 +134,15 @@ std::vector<LossCell> loss_cells(const ResilienceScenario& scenario, const Proof
 }
 
 std::string loss_table_text(const std::vector<LossCell>& cells) {
-    const LossGrid grid = arrange(cells);
-    std::vector<std::vector<std::string>> lines = {{"system", "version", "durability class"}};
-    lines[0].insert(lines[0].end(), grid.faults.begin(), grid.faults.end());
-    for (const LossRow& row : grid.rows) {
-        lines.push_back({row.system, row.version, row.durability});
-        for (const LossCell* cell : row.cells) {
-            lines.back().push_back(cell == nullptr ? "-" : cell_text(*cell));
+    std::string text;
+    for (const LossPanel& panel : group_by_fault(cells)) {
+        std::vector<std::vector<std::string>> lines = {
+            {"system", "version", "durability class", "acknowledged records"}};
+        for (const LossCell& cell : panel.cells) {
+            lines.push_back({cell.system, cell.version, cell.durability, cell_text(cell)});
         }
+        text += fmt::format("\n{}:\n{}", panel.fault, align_columns(lines, 3));
     }
-    std::string text = "\nAcknowledged records lost:\n" + align_columns(lines, 3);
     for (const LossCell& cell : cells) {
         if (cell.is_expected) continue;
         text += fmt::format("  ! {}, {}: {}\n", cell.system, cell.fault, cell.outcome);
@@ -133,46 +155,22 @@ std::string loss_table_text(const std::vector<LossCell>& cells) {
 }
 
 std::string loss_table_svg(const std::vector<LossCell>& cells) {
-    constexpr int kCharacterWidth = 8;
-    constexpr std::size_t kHeaderColumns = 19;
-    const LossGrid grid = arrange(cells);
-    std::size_t label_columns = 46;
-    for (const LossRow& row : grid.rows) label_columns = std::max(label_columns, row.system.size());
-    const int left = kLossMargin + static_cast<int>(label_columns) * kCharacterWidth;
-    std::string body = svg_label(kLossMargin, 28, R"(font-size="17" font-weight="bold")",
-                                 "Acknowledged records lost");
-    int y = 48;
-    int x = left;
-    for (const std::string& fault : grid.faults) {
-        int line_y = 12;
-        for (const std::string& line : wrap_words(fault, kHeaderColumns)) {
-            body += svg_label(x + kLossColumnWidth / 2, line_y += kLossLineHeight,
-                              R"(text-anchor="middle" font-weight="bold")", line);
-        }
-        y = std::max(y, line_y + 10);
-        x += kLossColumnWidth;
+    LossColumn left{.x = kLossMargin, .y = 12};
+    left.add_text("Acknowledged records lost", 40, R"(font-size="17" font-weight="bold")");
+    LossColumn right{.x = kLossPanelWidth + 3 * kLossMargin, .y = left.y};
+    for (const LossPanel& panel : group_by_fault(cells)) {
+        draw_loss_panel(panel, left.y <= right.y ? left : right);
     }
-    const int width = x + kLossMargin;
-    for (const LossRow& row : grid.rows) {
-        body += svg_label(kLossMargin, y + 19, R"(font-weight="bold")", row.system);
-        body +=
-            svg_label(kLossMargin, y + 35, R"(font-size="11" fill="#57606a")",
-                      fmt::format("version {}, durability class {}",
-                                  row.version.empty() ? "unknown" : row.version, row.durability));
-        x = left;
-        for (const LossCell* cell : row.cells)
-            body += svg_cell(std::exchange(x, x + kLossColumnWidth), y, cell);
-        y += kLossRowHeight;
-    }
-    body += svg_label(kLossMargin, y + 22, R"(font-size="12" fill="#57606a")",
-                      expectation_sentence(cells));
+    const int width = right.x + kLossPanelWidth + kLossMargin;
+    left.y = std::max(left.y, right.y) + kLossMargin;
+    left.add_text(loss_caveats(cells), 140, R"(font-size="12" fill="#57606a")");
     return fmt::format(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {0} {1}\" width=\"{0}\" "
         "height=\"{1}\" role=\"img\" font-family=\"sans-serif\" font-size=\"13\" "
         "fill=\"#1f2328\">\n"
         "<title>Acknowledged records lost, by system and fault</title>\n"
         "<rect width=\"{0}\" height=\"{1}\" fill=\"#fff\"/>\n{2}</svg>\n",
-        width, y + 36, body);
+        width, left.y + kLossMargin, left.svg + right.svg);
 }
 
 nlohmann::json loss_table_json(const std::vector<LossCell>& cells) {

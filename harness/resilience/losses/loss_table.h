@@ -13,7 +13,7 @@ namespace walrus::harness {
 // Returns one cell for each system of the scenario, or none if it has no `fault_title`.
 std::vector<LossCell> loss_cells(const ResilienceScenario& scenario, const ProofResult& result);
 
-// Rows and columns appear in the order of their first cells.
+// Each fault has its own section, which lists the systems that ran under it in the order given.
 std::string loss_table_text(const std::vector<LossCell>& cells);
 // Returns a complete SVG document that needs no style sheet.
 std::string loss_table_svg(const std::vector<LossCell>& cells);
