@@ -19,6 +19,7 @@ constexpr double kIoAllowanceBytes = 4 << 20;
 constexpr double kUnexplainedLimit = 0.10;
 constexpr double kSampleS = 0.004;
 constexpr double kSigmas = 4;
+constexpr double kMinMentionedShare = 0.01;  // Messages show whole percentages.
 
 double seconds_of(const ActivityDelta& delta) {
     return std::max(1e-3, static_cast<double>(delta.elapsed_ns) / 1e9);
@@ -53,7 +54,8 @@ std::vector<std::string> reasons_of(const ActivityDelta& delta, const QuietLimit
     const double explained = explained_share(delta, limits.host_cost);
     if (delta.steal_share - explained > tolerated_steal(delta, limits)) {
         share(delta.steal_share, "the hypervisor took {:.0f} % of a CPU (steal time)");
-        if (explained > 0) share(explained, "the benchmark's own disk I/O explains {:.0f} % of it");
+        if (explained >= kMinMentionedShare)
+            share(explained, "the benchmark's own disk I/O explains {:.0f} % of it");
     }
     const auto others_bytes = static_cast<double>(delta.total.others_io_bytes);
     if (others_bytes > limits.other_io_bytes_per_s * seconds + kIoAllowanceBytes) {
@@ -75,7 +77,10 @@ bool steal_matters(const ActivityDelta& delta, const QuietLimits& limits) {
 
 std::string steal_explained(const ActivityDelta& delta, const QuietLimits& limits) {
     const double explained = explained_share(delta, limits.host_cost);
-    if (explained == 0 || !steal_matters(delta, limits)) return "";
+    // Steal that the I/O does not explain is a disturbance, and is reported as one.
+    const bool is_explained = delta.steal_share - explained <= tolerated_steal(delta, limits);
+    if (!is_explained || explained < delta.steal_share / 2 || !steal_matters(delta, limits))
+        return "";
     return fmt::format(
         "CPU steal caused by the benchmark's own disk I/O: the hypervisor took {:.0f} % of a CPU, "
         "and that I/O accounts for {:.0f} % of a CPU",

@@ -65,6 +65,14 @@ TEST(Quiet, StealBeyondThePriceOfOurTrafficIsStillSomebodyElses) {
               "the hypervisor took 20 % of a CPU (steal time)");
 }
 
+TEST(Quiet, StealIsNotBlamedOnDiskTrafficThatExplainsLittleOfIt) {
+    ActivityDelta delta = quiet_second();
+    delta.steal_share = 0.30;
+    delta.total.device.written_bytes = 100'000;
+    EXPECT_EQ(steal_explained(delta, kPricedDisk), "");
+    EXPECT_EQ(disturbance(delta, kPricedDisk), "the hypervisor took 30 % of a CPU (steal time)");
+}
+
 TEST(Quiet, AnAllowanceThatWasNotNeededIsNotMentioned) {
     EXPECT_FALSE(steal_matters(writing_second(0.03)));
     EXPECT_EQ(steal_explained(writing_second(0.03), kPricedDisk), "");
