@@ -1,11 +1,13 @@
 #include "harness/metrics/process_cost.h"
 
 #include <gtest/gtest.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <array>
 #include <cstddef>
+#include <thread>
 #include <vector>
 
 namespace walrus::harness {
@@ -23,6 +25,21 @@ TEST(ProcessCost, CountsTheWorkAndTheMemoryOfAProcess) {
     // The kernel counts a running thread's time when it looks; so does this.
     while (after->cpu_ns < before->cpu_ns + 10'000'000) after = observe_process_cost(pids);
     EXPECT_EQ(touched.back(), std::byte{1});
+}
+
+TEST(ProcessTotals, OnlyThreadsWithTheNameOfAJitCompilerCountAsCompilerTime) {
+    const std::array pids = {::getpid()};
+    const auto compiler_ns_of_busy_thread = [&](const char* name) {
+        ProcessTotals totals = observe_process_totals(pids);
+        std::thread([&] {
+            ::prctl(PR_SET_NAME, name);
+            const std::uint64_t enough_ns = totals.cpu_ns + 60'000'000;
+            while (totals.cpu_ns < enough_ns) totals = observe_process_totals(pids);
+        }).join();
+        return totals.compiler_cpu_ns;
+    };
+    EXPECT_EQ(compiler_ns_of_busy_thread("GC Thread#0"), 0U);
+    EXPECT_GT(compiler_ns_of_busy_thread("C2 CompilerThread0"), 0U);
 }
 
 TEST(ProcessCost, AddsUpSeveralProcesses) {

@@ -1,8 +1,8 @@
 walrus_room(harness_workload
   HEADERS figures.h journal.h latency_series.h load.h payload.h rate_search.h scan.h schedule.h
           session.h window.h writer.h
-  SOURCES figures.cc footprint.cc journal.cc latency_series.cc load.cc payload.cc rate_search.cc reader.cc
-          scan.cc schedule.cc session.cc slowed_producer.cc writer.cc
+  SOURCES figures.cc footprint.cc journal.cc latency_series.cc load.cc payload.cc rate_search.cc
+          reader.cc scan.cc schedule.cc session.cc slowed_producer.cc writer.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_metrics walrus::harness_scenario
   PRIVATE_DEPS fmt::fmt
   TESTS        footprint_test.cc load_test.cc payload_test.cc rate_search_test.cc reader_test.cc

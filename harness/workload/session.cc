@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "harness/driver/in_short.h"
+#include "harness/metrics/process_cost.h"
 #include "harness/workload/reader.h"
 #include "harness/workload/recorder.h"
 #include "harness/workload/slowed_producer.h"
@@ -58,6 +59,16 @@ double share_read(const Workload& workload) {
 void add(const std::vector<std::uint64_t>& from, std::vector<std::uint64_t>& to) {
     to.resize(std::max(to.size(), from.size()));
     for (std::size_t i = 0; i < from.size(); ++i) to[i] += from[i];
+}
+
+struct Observation {
+    Activity activity;
+    ProcessTotals servers;
+};
+
+Observation observe_load(const SessionPlan& plan, const std::vector<pid_t>& servers) {
+    if (!plan.watches_machine) return {};
+    return {observe_activity(plan.device), observe_process_totals(servers)};
 }
 
 }  // namespace
@@ -210,10 +221,9 @@ Result<PhaseReport> LoadSession::run(const PhasePlan& phase) {
     const std::uint64_t acked_before_phase = acknowledged_in(topics);
     ReadTarget target = phase.write ? kTargetUnknown : acked_before_phase;
     LatencySeries latency;
-    const auto observe = [&] {
-        return plan_.watches_machine ? observe_activity(plan_.device) : Activity{};
-    };
-    Activity begin = observe();
+    const std::vector<pid_t> servers =
+        plan_.watches_machine ? system_.processes() : std::vector<pid_t>();
+    Observation begin = observe_load(plan_, servers);
     const std::uint64_t start_ns = clock_.monotonic_ns() + kStartDelayNs;
     const Window window = window_for(phase, start_ns);
     std::vector<std::thread> writer_threads;
@@ -247,21 +257,22 @@ Result<PhaseReport> LoadSession::run(const PhasePlan& phase) {
                 run_reader({.topics = one.topics, .clock = clock_, .target = target}, reader_plan);
         });
     }
-    Activity end;
+    Observation end;
     if (is_timed(phase)) {
         clock_.wait_until(window.begin_ns);
-        begin = observe();
+        begin = observe_load(plan_, servers);
         clock_.wait_until(window.end_ns);
-        end = observe();
+        end = observe_load(plan_, servers);
     }
     for (std::thread& thread : writer_threads) thread.join();
     target.store(acknowledged_in(topics), std::memory_order_release);
     for (std::thread& thread : reader_threads) thread.join();
-    if (!is_timed(phase)) end = observe();
+    if (!is_timed(phase)) end = observe_load(plan_, servers);
     ++phases_;
 
     PhaseReport report;
-    report.write.activity = activity_between(begin, end);
+    report.write.activity = activity_between(begin.activity, end.activity);
+    report.write.broker = broker_cost_between(begin.servers, end.servers);
     std::uint64_t acked_before = acked_before_phase;
     if (phase.write) {
         collect_writes(phase, window, latency, report);
