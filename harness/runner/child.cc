@@ -94,7 +94,7 @@ Status do_write(const Registry& registry, const Job& job, Answer& answer,
     WriteFigures& figures = answer.write;
     figures = std::move(load->write);
     figures.open_ns = open_ns;
-    figures.effective_config = system->effective_config();
+    if (figures.effective_config.empty()) figures.effective_config = system->effective_config();
     figures.counters = system->counters();
     figures.version = version_of(registry, job);
     answer.read = std::move(load->read);

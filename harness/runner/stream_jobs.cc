@@ -39,9 +39,12 @@ Result<LoadReport> run_stream_load(System& system, const Job& job, const LoadReq
                                    const LiveProgress& progress, Answer& answer) {
     const auto session = open_stream_session(system, job, request, progress);
     if (!session) return session.error();
+    // After an error or an interrupt, the brokers may no longer respond to this request.
+    Settings config = system.effective_config();
     note_signals_instead_of_dying();
     auto phase = (*session)->run_measure();
     if (!phase) return std::move(phase).error();
+    if (!phase->first_error.empty()) phase->write.effective_config = std::move(config);
     auto evidence = (*session)->finish(phase->write);
     if (!evidence) return std::move(evidence).error();
     answer.streams = std::move(*evidence);

@@ -52,6 +52,15 @@ TEST_F(StreamCheckTest, FindsLostDuplicatedAndDamagedRecords) {
               "(writer 0 record 0)");
 }
 
+TEST_F(StreamCheckTest, AFailedDeliveryExcusesADuplicateButNotALoss) {
+    streams.append(kRunId, 1, 0, 9);
+    EXPECT_EQ(check().unverifiable, "");
+    evidence.journal[0].add(10, 1, Outcome::kUnknown);
+    EXPECT_NE(check().unverifiable, "");
+    streams.partitions[0].pop_back();
+    EXPECT_EQ(check().unverifiable, "");
+}
+
 TEST_F(StreamCheckTest, FindsAnOffsetThatOneGroupSkipped) {
     evidence.consumed.insert(evidence.consumed.end(), {{1, 0, 0, 10}, {1, 1, 5, 10}, {1, 1, 0, 4}});
     EXPECT_EQ(anomalies(), "poll-skip: 1 (group 1 skipped offset 4 of t-1)");
