@@ -6,5 +6,5 @@ walrus_room(harness_cli COLD
   DEPS         walrus::base walrus::harness_driver walrus::harness_metrics
                walrus::harness_report walrus::harness_runner walrus::harness_scenario
   PRIVATE_DEPS walrus::harness_gate walrus::harness_trend walrus::harness_worker CLI11::CLI11
-               nlohmann_json::nlohmann_json fmt::fmt
+               walrus::harness_streams nlohmann_json::nlohmann_json fmt::fmt
 )

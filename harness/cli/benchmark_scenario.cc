@@ -5,12 +5,14 @@
 #include <algorithm>
 #include <cmath>
 #include <filesystem>
+#include <fstream>
 #include <set>
 #include <utility>
 
 #include "harness/driver/settings.h"
 #include "harness/scenario/expectation.h"
 #include "harness/scenario/toml_text.h"
+#include "harness/streams/record_source.h"
 
 namespace walrus::harness {
 namespace {
@@ -53,6 +55,40 @@ Result<std::string> payload_keys(const BenchArguments& arguments) {
         text += fmt::format("payload_bytes_max = {}\n", *largest);
     }
     return text + fmt::format("compressible_percent = {}\n", arguments.compressible_percent);
+}
+
+// Returns the size of the largest value.  An invalid option gives 0, and is reported later.
+std::uint64_t largest_value_bytes(const BenchArguments& arguments) {
+    if (arguments.payload_file.empty()) {
+        const std::string& range = arguments.payload_bytes;
+        return parse_bytes(range.substr(range.find('-') + 1)).value_or(0);
+    }
+    std::error_code error;
+    const std::uint64_t file_bytes = std::filesystem::file_size(arguments.payload_file, error);
+    if (error || file_bytes > kMaxPayloadFileBytes) return 0;
+    if (arguments.payload_format == "whole") return file_bytes;
+    std::ifstream file(arguments.payload_file);
+    std::size_t longest = 0;
+    for (std::string line; std::getline(file, line);) longest = std::max(longest, line.size());
+    return longest;
+}
+
+// Raises the size limits of the producer and of a new topic if the largest record needs it.  A
+// limit that was given with -X or --topic-config stays as it is.
+void allow_large_records(const BenchArguments& arguments, Settings& settings) {
+    constexpr std::uint64_t kDefaultLimitBytes = 1'000'000;  // librdkafka's, just below Kafka's.
+    constexpr std::uint64_t kOverheadBytes = 4'096;  // The key, the stamp and the batch header.
+    const std::uint64_t value_bytes = largest_value_bytes(arguments);
+    // A codec makes random bytes slightly larger.
+    const std::uint64_t needed = value_bytes + value_bytes / 100 + kOverheadBytes;
+    if (needed <= kDefaultLimitBytes) return;
+    const bool has_client_limit = std::ranges::any_of(settings, [](const auto& setting) {
+        return setting.first.ends_with("client.message.max.bytes") ||
+               setting.first.ends_with(".max.request.size");
+    });
+    if (!has_client_limit) settings.emplace("producer.message.max.bytes", std::to_string(needed));
+    if (arguments.topic.empty())
+        settings.emplace("topic.max.message.bytes", std::to_string(needed));
 }
 
 Result<std::string> workload_table(const BenchArguments& arguments, const TopicFacts& topic) {
@@ -140,6 +176,7 @@ Result<std::vector<SystemSpec>> bench_systems(const BenchArguments& arguments) {
     WALRUS_RETURN_IF_ERROR(add_assignments("-X", arguments.properties, "client.", common));
     WALRUS_RETURN_IF_ERROR(
         add_assignments("--topic-config", arguments.topic_configs, "topic.", common));
+    allow_large_records(arguments, common);
     std::vector<SystemSpec> systems;
     std::set<std::string> names;
     for (const std::string& address : arguments.addresses) {
