@@ -82,6 +82,7 @@ class ClusterCase(unittest.TestCase):
         log = Path(directory, f"{node_id}.log")
         with log.open("w") as output:
             broker = subprocess.Popen(command + flags, stdout=output, stderr=output)
+        cls.last_broker = broker
         cls.addClassCleanup(broker.wait)
         cls.addClassCleanup(broker.kill)
         ready = f"kafka=127.0.0.1:{ports['kafka']}"

@@ -157,6 +157,36 @@ class OnACluster(external.ClusterCase, HarnessCase):
         self.assertEqual(self.topics(), USER_TOPICS)
         self.assertNotIn("bench-", self.groups())
 
+    def test_the_load_continues_through_an_outage_and_an_interrupt_keeps_the_results(self):
+        self.bundle, log = self.work / "outage", self.work / "progress"
+        with log.open("w") as output:
+            run = subprocess.Popen([HARNESS, "bench", self.address, "--rate", "50", "--groups", "0",
+                                    "--duration", "10m", "--warmup", "0s", "--partitions", "1",
+                                    "-X", "producer.message.timeout.ms=3000", "--out", self.bundle],
+                                   stdout=output, stderr=output)
+        self.addCleanup(run.kill)
+        wait_until("no load", lambda: re.search(r"left: [1-9]", log.read_text()))
+        self.addCleanup(self.last_broker.send_signal, signal.SIGCONT)
+        self.last_broker.send_signal(signal.SIGSTOP)
+        wait_until("no errors", lambda: "errors" in log.read_text())
+        self.last_broker.send_signal(signal.SIGCONT)
+        wait_until("the load ended", lambda: re.search(r"left: [1-9].*errors", log.read_text()))
+        run.send_signal(signal.SIGINT)
+        self.assertEqual(run.wait(TIMEOUT_S), 130)
+        write = self.repetition()["write"]
+        self.assertEqual(write["cut_short"], "interrupted")
+        self.assertGreater(write["client_errors"], 0)
+        self.assertLess(write["window_ns"], 600e9)
+        self.assertRegex(log.read_text(), r"(?m)errors .*\n +50 +\d")
+        subprocess.run([HARNESS, "verify", self.bundle], check=True, stdout=subprocess.DEVNULL)
+
+    def test_a_record_of_one_mebibyte_needs_no_other_option(self):
+        large = ["--payload-bytes", "1048576", "--rate", "5", "--duration", "2s"]
+        self.bench(*large)
+        self.assert_verified()
+        self.assertIn("Durability: not verified",
+                      self.bench(*large, "--topic-config", "max.message.bytes=2000", code=1))
+
     def test_wrong_options_are_rejected_before_anything_is_created(self):
         for wrong in (["--rate", "fast"], ["--expect", "p99"], ["-X", "lingr.ms=5"],
                       ["--duration", "5"], ["--topic", "orders", "--partitions", "2"],

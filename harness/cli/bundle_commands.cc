@@ -45,7 +45,8 @@ Examples:
   walrus-harness compare --threshold 10% --format md OLD_BUNDLE NEW_BUNDLE >comment.md
   walrus-harness -o json compare --allow-unlike-machines OLD_BUNDLE NEW_BUNDLE
 
-Exit codes: 0 no regression, 10 regression, 11 inconclusive (too noisy), 20 records were lost.)";
+Exit codes: 0 no regression, 10 regression, 11 inconclusive (noisy or missing results),
+20 records were lost.)";
 
 // A format of `report` that is one text.
 struct TextFormat {

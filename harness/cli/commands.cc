@@ -23,6 +23,7 @@
 #include "harness/report/bundle.h"
 #include "harness/report/expectations.h"
 #include "harness/report/result_json.h"
+#include "harness/report/run_summary.h"
 #include "harness/report/summary.h"
 #include "harness/report/tables.h"
 #include "harness/runner/capacity.h"
@@ -69,21 +70,6 @@ std::string bundle_directory(const RunArguments& arguments, const std::string& n
     return fmt::format("{}/{:%Y%m%d-%H%M%S}-{}-{}", base, fmt::gmtime(seconds), name, seed);
 }
 
-std::uint64_t anomalies_in(const RunResult& result) {
-    std::uint64_t count = 0;
-    for (const RowResult& row : result.rows) {
-        for (const SystemResult& system : row.systems) {
-            for (const Repetition& repetition : system.repetitions) {
-                // Whatever else went wrong in it: a lost record is lost.
-                for (const Anomaly& anomaly : repetition.read_back.verdict.anomalies) {
-                    count += anomaly.count;
-                }
-            }
-        }
-    }
-    return count;
-}
-
 bool any_without_verdict(const RunResult& result) {
     return std::ranges::any_of(result.rows, [](const RowResult& row) {
         return std::ranges::any_of(row.systems,
@@ -94,9 +80,9 @@ bool any_without_verdict(const RunResult& result) {
 // The worst thing that happened decides.
 ExitCode verdict_of(const RunResult& result, const std::vector<Line>& lines) {
     if (exit_code_of_signal() != ExitCode::kOk) return exit_code_of_signal();
-    if (anomalies_in(result) > 0) return ExitCode::kSafetyViolation;
-    if (!result.complete) return ExitCode::kSetupFailed;
     const auto any = [&](auto predicate) { return std::ranges::any_of(lines, predicate); };
+    if (any([](const Line& line) { return line.anomalies > 0; })) return ExitCode::kSafetyViolation;
+    if (!result.complete) return ExitCode::kSetupFailed;
     if (any(has_errors)) return ExitCode::kFailure;
     if (any([](const Line& line) { return line.class_mismatch; })) return ExitCode::kFailure;
     if (any_without_verdict(result)) return ExitCode::kInconclusive;
@@ -189,8 +175,9 @@ Status check_workers_can_run(const Scenario& scenario) {
     return {};
 }
 
+// Runs and reports one benchmark, and stores its result and its report's path in `finished`.
 ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const Registry& registry,
-                 const Terminal& terminal) {
+                 const Terminal& terminal, FinishedRun& finished) {
     const auto options = options_of(arguments, scenario.name, scenario.seed);
     Status usable = options ? Status() : options.error();
     if (usable && !arguments.workers.empty()) usable = check_workers_can_run(scenario);
@@ -221,8 +208,10 @@ ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const 
         fmt::print("{}", render_tables(*result, lines));
     }
     const Status reported = write_report(options->bundle_directory);
+    finished.result = *result;
+    if (reported) finished.report_path = options->bundle_directory + "/report.html";
     if (reported && terminal.output == Output::kText) {
-        fmt::print("report: {}/report.html\n", options->bundle_directory);
+        fmt::print("report: {}\n", finished.report_path);
     }
     std::fflush(stdout);
     if (!reported) complain(reported.error());
@@ -347,8 +336,14 @@ const std::string& name_of(const Task& task) {
 }
 
 ProofEnd run_task(const RunArguments& arguments, const Task& task, const Registry& registry,
-                  Prover* prover, const Terminal& terminal) {
-    if (task.measure) return {.code = run_one(arguments, *task.measure, registry, terminal)};
+                  Prover* prover, const Terminal& terminal, std::vector<FinishedRun>& benchmarks) {
+    if (task.measure) {
+        // Benchmarks never run in parallel, so the list needs no lock.
+        FinishedRun& finished = benchmarks.emplace_back(FinishedRun{.name = name_of(task)});
+        const ExitCode code = run_one(arguments, *task.measure, registry, terminal, finished);
+        finished.exit_code = static_cast<int>(code);
+        return {.code = code};
+    }
     const auto options = options_of(arguments, name_of(task), task.proof->scenario.seed);
     if (options) return prover->run(*task.proof, registry, *options, terminal);
     complain(options.error());
@@ -359,12 +354,13 @@ ProofEnd run_task(const RunArguments& arguments, const Task& task, const Registr
 std::vector<std::optional<ProofEnd>> run_tasks(const RunArguments& arguments,
                                                const std::vector<Task>& tasks,
                                                const Registry& registry, Prover* prover,
-                                               Terminal terminal) {
+                                               Terminal terminal,
+                                               std::vector<FinishedRun>& benchmarks) {
     std::vector<std::optional<ProofEnd>> ends(tasks.size());
     std::atomic<std::size_t> next{0};
     const auto work = [&] {
         for (std::size_t i = next++; i < tasks.size() && noted_signal() == 0; i = next++) {
-            ends[i] = run_task(arguments, tasks[i], registry, prover, terminal);
+            ends[i] = run_task(arguments, tasks[i], registry, prover, terminal, benchmarks);
         }
     };
     terminal.progress = terminal.progress && arguments.jobs == 1;  // One line is for one scenario.
@@ -466,7 +462,8 @@ ExitCode exit_code_of_signal() {
 
 ExitCode run_benchmark(const RunArguments& arguments, const Scenario& scenario,
                        const Registry& registry, const Terminal& terminal) {
-    return run_one(arguments, scenario, registry, terminal);
+    FinishedRun finished;
+    return run_one(arguments, scenario, registry, terminal, finished);
 }
 
 Error no_prover() {
@@ -513,9 +510,14 @@ ExitCode run_command(const RunArguments& given, const Registry& registry, Prover
         return ExitCode::kUsage;
     }
     note_signals_instead_of_dying();
-    const auto ends = run_tasks(arguments, *tasks, registry, prover, terminal);
-    const ExitCode worst = worst_of(ends);
-    if (ends.size() > 1 && terminal.output == Output::kText) print_summary(*tasks, ends);
+    std::vector<FinishedRun> benchmarks;
+    const auto ends = run_tasks(arguments, *tasks, registry, prover, terminal, benchmarks);
+    // A signal between two scenarios is in neither one's exit code.
+    const ExitCode worst = worse(worst_of(ends), exit_code_of_signal());
+    if (ends.size() > 1 && terminal.output == Output::kText) {
+        if (std::ranges::any_of(*tasks, proves)) print_summary(*tasks, ends);
+        if (!benchmarks.empty()) fmt::print("{}", render_run_summary(benchmarks));
+    }
     if (prover == nullptr) return worst;
     const std::string directory = arguments.out.empty() ? "bundles" : arguments.out;
     const Status told = report_together(*prover, given.scenarios, ends, directory, terminal.output);

@@ -7,11 +7,12 @@ configure_file(schema.cc.in schema.cc @ONLY)
 walrus_room(harness_report COLD
   HEADERS bundle.h chart_common.h charts.h compare.h escape.h expectations.h exports.h figures.h
           html.h page_parts.h page_style.h result.h result_json.h schema.h summary.h svg.h
-          table_model.h tables.h
+          table_model.h tables.h run_summary.h
   SOURCES bundle.cc chart_common.cc charts/dot_charts.cc charts/latency_chart.cc
           charts/load_chart.cc charts/time_charts.cc charts/winner_chart.cc compare.cc
           compare_text.cc consistency.cc escape.cc expectations.cc export_formats.cc exports.cc
           figures.cc html.cc page_overview.cc page_parts.cc page_style.cc result_json.cc
+          fair_ratios.cc run_summary.cc steady_state.cc
           stream_table.cc summary.cc svg.cc table_model.cc tables.cc
           ${CMAKE_CURRENT_BINARY_DIR}/schema.cc
   DEPS         walrus::base walrus::harness_check walrus::harness_driver walrus::harness_metrics
@@ -19,7 +20,8 @@ walrus_room(harness_report COLD
                nlohmann_json::nlohmann_json
   PRIVATE_DEPS fmt::fmt OpenSSL::Crypto
   TESTS        bundle_test.cc compare_test.cc escape_test.cc exports_test.cc page_test.cc
-               report_test.cc sample_result.cc stream_report_test.cc
+               report_test.cc sample_result.cc stream_report_test.cc fair_ratios_test.cc
+               run_summary_test.cc
   TEST_DEPS    walrus::testing
 )
 if(WALRUS_BUILD_TESTS)

@@ -28,6 +28,7 @@ constexpr const char* kMarkdown = "report.md";
 constexpr const char* kPage = "report.html";
 constexpr const char* kManifest = "manifest.json";
 constexpr std::size_t kShownProblems = 10;  // Per file.
+constexpr int kLastFormatWithAllRatios = 6;
 
 constexpr const char* kRewrite = "write it again with `walrus-harness report --write BUNDLE`";
 
@@ -93,7 +94,8 @@ public:
         for (const std::string& what : contradictions(*result)) problem(kResult, what);
         check_scenario(json::parse(*text).at("scenario"));
         const std::vector<Line> lines = summarise(*result);
-        check_figures(figures_json(*result, lines));
+        check_figures(
+            figures_json(*result, has_all_ratios() ? summarise_with_all_ratios(*result) : lines));
         check_text(kMarkdown, render_markdown(*result, lines));
         check_text(kPage, render_html(*result, lines));
         return found_;
@@ -176,6 +178,8 @@ private:
 
     bool is_older() const { return page_format_ > 0 && page_format_ < kPageFormat; }
 
+    bool has_all_ratios() const { return is_older() && page_format_ <= kLastFormatWithAllRatios; }
+
     // Figures have been added since, and what follows from them is judged anew; the old ones are as
     // they were.
     static json as_then(json computed, const json& stored) {
@@ -187,7 +191,8 @@ private:
             const json& old = stored.contains(at) ? stored.at(at) : none;
             const bool by_latency = line.value("/figures/p50_ratio"_json_pointer, none) != none;
             for (const char* judged :
-                 {"verdict", "p50_verdict", "no_verdict", "derived_class", "withheld"}) {
+                 {"verdict", "p50_verdict", "no_verdict", "derived_class", "withheld", "anomalies",
+                  "expectations", "warming_up", "saturated"}) {
                 line.erase(judged);
                 if (old.contains(judged)) line[judged] = old.at(judged);
             }
@@ -196,6 +201,11 @@ private:
             for (const char* added : {"slowest_ns", "p50_ratio", "p50_ratio_low", "p50_ratio_high",
                                       "bytes_per_s", "window_ns"}) {
                 if (!old_figures.contains(added)) figures.erase(added);
+            }
+            // The anomalies of failed repetitions were not counted.
+            if (figures.contains("failed") && figures.at("failed").at("value") != 0 &&
+                old_figures.contains("anomalies")) {
+                figures["anomalies"] = old_figures.at("anomalies");
             }
             for (const char* ratio : {"ratio", "ratio_low", "ratio_high"}) {
                 if (by_latency && old_figures.contains(ratio))

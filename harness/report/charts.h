@@ -12,7 +12,7 @@ namespace walrus::harness {
 
 // A <figure> each; "" when there is nothing to draw.
 
-// Which system was faster: a bar for the first system of each row that has a ratio to its baseline.
+// Which system was faster: a bar for the first system of each row that has a clear verdict.
 std::string winner_chart(const RunResult& result);
 // The same chart for one or more runs, as a complete SVG document instead of a <figure>.
 std::string winner_svg(std::span<const RunResult> results);

@@ -39,6 +39,17 @@ std::vector<double> p99s(const Line& line, const SystemResult& system) {
     return values;
 }
 
+// Returns why the line's results cannot show or rule out a regression, or "".
+std::string why_not_comparable(const Line& line, const SystemResult& system, const char* run) {
+    if (line.client_errors > 0 || !line.cut_short.empty()) {
+        return fmt::format("the {} run had errors or ended early", run);
+    }
+    if (!line.warming_up.empty())
+        return fmt::format("still warming up in the {} run: {}", run, line.warming_up);
+    return system.no_verdict.empty() ? ""
+                                     : fmt::format("in the {} run, {}", run, system.no_verdict);
+}
+
 // Two lines of the same name, one of each run.
 struct Match {
     const Line* before = nullptr;
@@ -97,6 +108,12 @@ private:
         }
     }
 
+    // Notes something about `line` that keeps the comparison from ruling out a regression.
+    void leave_unchecked(const Line& line, const char* why) {
+        comparison_.remarks.push_back(fmt::format("{} / {}: {}", line.row, line.system, why));
+        comparison_.gate = std::max(comparison_.gate, Gate::kInconclusive);
+    }
+
     std::vector<Match> match_lines() {
         std::vector<Match> matches;
         const auto same_as = [](const Line& line) {
@@ -109,18 +126,22 @@ private:
         };
         for (const Line& line : after_lines_) {
             const auto old = std::ranges::find_if(before_lines_, same_as(line));
+            comparison_.anomalies += line.anomalies;
+            if (line.failed > 0) leave_unchecked(line, "has failed repetitions in the new run");
             if (old == before_lines_.end()) {
                 remark(line, "only in the new run");
+            } else if (!old->skipped.empty()) {
+                remark(line, "was skipped in the old run");
             } else if (line.repetitions == 0 || old->repetitions == 0) {
-                remark(line, line.repetitions == 0 ? "has no results in the new run"
-                                                   : "has no results in the old run");
+                leave_unchecked(line, line.repetitions == 0 ? "has no results in the new run"
+                                                            : "has no results in the old run");
             } else {
                 matches.push_back({&*old, &line});
             }
         }
         for (const Line& line : before_lines_) {
-            if (std::ranges::none_of(after_lines_, same_as(line))) {
-                remark(line, "only in the old run");
+            if (line.skipped.empty() && std::ranges::none_of(after_lines_, same_as(line))) {
+                leave_unchecked(line, "only in the old run");
             }
         }
         return matches;
@@ -211,7 +232,15 @@ private:
         line.p99_after = median(p99s(now, new_system));
         line.judgement = judge(line.ratio);
         if (now.is_baseline) line.gate = Gate::kReference;
-        comparison_.anomalies += now.anomalies;
+        line.why = why_not_comparable(now, new_system, "new");
+        if (line.why.empty()) line.why = why_not_comparable(old, old_system, "old");
+        if (!line.why.empty()) {
+            line.ratio = {};
+            line.judgement = Judgement::kNone;
+        }
+        if (!now.is_baseline && now.missed_rate && !old.missed_rate) {
+            leave_unchecked(now, "no longer reaches the offered rate");
+        }
         comparison_.lines.push_back(std::move(line));
     }
 
@@ -225,7 +254,7 @@ private:
             for (ComparedLine& line : lines) line.gate = Gate::kOk;
         }
         for (const ComparedLine& line : lines) {
-            if (!is_reference(line)) continue;
+            if (!is_reference(line) || !line.ratio.valid()) continue;
             double& moved = comparison_.machine_moved[line.durability];
             const bool shown = line.ratio.low > 1 || line.ratio.high < 1;
             if (shown) moved = std::max(moved, std::abs(line.ratio.value - 1));
@@ -235,7 +264,7 @@ private:
             if (is_reference(line)) continue;
             judge_line(line);
             comparison_.gate = std::max(comparison_.gate, line.gate);
-            ratios.push_back(line.ratio.value);
+            if (line.ratio.valid()) ratios.push_back(line.ratio.value);
         }
         comparison_.judged = ratios.size();
         comparison_.geometric_mean = geometric_mean(ratios);
@@ -250,7 +279,7 @@ private:
             line.why = std::move(why);
         };
         if (line.judgement == Judgement::kNone) {
-            inconclusive(why_no_judgement(line.ratio));
+            inconclusive(line.why.empty() ? why_no_judgement(line.ratio) : line.why);
         } else if (line.ratio.high < 1 - std::max(bar, moved)) {
             line.gate = Gate::kRegression;
             line.why = fmt::format("slower by {:.0f} % to {:.0f} %", (1 - line.ratio.high) * 100,

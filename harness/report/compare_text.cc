@@ -36,7 +36,7 @@ std::vector<std::string> cells_of(const ComparedLine& line) {
             line.system,
             figure_text(line.measure, line.before),
             figure_text(line.measure, line.after),
-            ratio_text(line.ratio),
+            line.ratio.valid() ? ratio_text(line.ratio) : "",
             latency_text(line, line.p99_before),
             latency_text(line, line.p99_after),
             fmt::format("{:.3f}", line.rank_p),

@@ -51,16 +51,56 @@ std::optional<MeasuredValue> measured_value(const Row& row, const Line& line,
     return std::nullopt;
 }
 
-ExpectationOutcome check_expectation(const Row& row, const Line& line, const std::string& text) {
+// Returns true if the limit is on a latency, and the records that were still waiting at the end of
+// a window had already exceeded it.  Records that were never sent are in no histogram.
+bool is_missed_by_waiting_records(const RowResult& row, const Line& line,
+                                  const Expectation& expectation) {
+    if (!line.missed_rate || !expectation.is_upper_limit) return false;
+    double exempt_share = 0;
+    switch (expectation.metric) {
+        case ExpectedMetric::kProduceP50:
+        case ExpectedMetric::kEndToEndP50: exempt_share = 0.5; break;
+        case ExpectedMetric::kProduceP99:
+        case ExpectedMetric::kEndToEndP99: exempt_share = 0.01; break;
+        case ExpectedMetric::kProduceP999:
+        case ExpectedMetric::kEndToEndP999: exempt_share = 0.001; break;
+        case ExpectedMetric::kProduceMax: break;
+        default: return false;
+    }
+    // This many records can have become due within the limit.
+    const double recent =
+        static_cast<double>(line.offered_per_s) * expectation.limit / kNsPerSecond +
+        static_cast<double>(producer_count(row.row.workload) * row.row.workload.batch);
+    double overdue = 0;
+    double total = 0;
+    for (const Repetition& repetition : row.systems[line.system_index].repetitions) {
+        if (!repetition.measured()) continue;
+        const WriteFigures& write = repetition.write;
+        const auto waiting = static_cast<double>(write.unsent_at_end + write.in_flight_at_end);
+        overdue += std::max(0.0, waiting - recent);
+        total += waiting + static_cast<double>(write.records);
+    }
+    return overdue > exempt_share * total;
+}
+
+ExpectationOutcome check_expectation(const RowResult& row, const Line& line,
+                                     const std::string& text) {
     ExpectationOutcome outcome{
         .row = line.row, .system = line.system, .expectation = text, .measured = "no result"};
     const auto expectation = parse_expectation(text);
     if (!expectation) {
         outcome.measured = expectation.error().message;
     } else if (has_results(line)) {
-        const auto measured = measured_value(row, line, expectation->metric);
+        const auto measured = measured_value(row.row, line, expectation->metric);
         outcome.measured = measured ? measured->text : "not measured";
         outcome.met = measured && expectation->is_met_by(measured->value);
+    }
+    if (outcome.met && has_errors(line)) {
+        outcome.met = false;
+        outcome.measured += ", but with errors or partial results";
+    } else if (outcome.met && is_missed_by_waiting_records(row, line, *expectation)) {
+        outcome.met = false;
+        outcome.measured += ", but unacknowledged records waited longer";
     }
     return outcome;
 }
@@ -71,8 +111,8 @@ std::vector<ExpectationOutcome> check_expectations(const RunResult& result,
                                                    const std::vector<Line>& lines) {
     std::vector<ExpectationOutcome> outcomes;
     for (const Line& line : lines) {
-        const Row& row = result.rows[line.row_index].row;
-        for (const std::string& text : row.expect) {
+        const RowResult& row = result.rows[line.row_index];
+        for (const std::string& text : row.row.expect) {
             outcomes.push_back(check_expectation(row, line, text));
         }
     }

@@ -17,5 +17,7 @@ const SystemResult& system_of(const RunResult& result, const Line& line);
 std::string export_open_messaging(const RunResult& result, const Line& line);
 std::string export_google_benchmark(const RunResult& result, const std::vector<Line>& lines);
 std::string export_hdr(const Histogram& latency_ns);
+// Returns what to append to a description of the line, such as ", saturated", or "".
+std::string export_caveats(const Line& line);
 
 }  // namespace walrus::harness

@@ -138,7 +138,8 @@ json benchmark_entry(const Line& line, const Row& row, const Repetition& repetit
                   {"threads", producer_count(row.workload)},
                   {"iterations", write.records},
                   {"time_unit", "ns"},
-                  {"label", fmt::format("class {}", durability_name(line.durability))}};
+                  {"label", fmt::format("class {}{}", durability_name(line.durability),
+                                        export_caveats(line))}};
     const auto set_time = [&](double real_ns, double cpu_ns) {
         entry["real_time"] = real_ns;
         entry["cpu_time"] = cpu_ns;
@@ -163,6 +164,12 @@ json benchmark_entry(const Line& line, const Row& row, const Repetition& repetit
                                     ? static_cast<double>(write.bytes) / records
                                     : static_cast<double>(mean_payload_bytes(row.workload));
     entry["bytes_per_second"] = figure * record_bytes;
+    // These three are the medians of all repetitions.
+    if (line.broker_cpu_s_per_gb > 0) {
+        entry["broker_cpu_s_per_gb"] = line.broker_cpu_s_per_gb;
+        entry["broker_write_factor"] = line.broker_write_factor;
+    }
+    if (line.broker_read_factor) entry["broker_read_factor"] = *line.broker_read_factor;
     if (line.stream.enabled && repetition.read.latency_ns.count() > 0) {
         entry["end_to_end_p50_ns"] = repetition.read.latency_ns.quantile(0.5);
         entry["end_to_end_p99_ns"] = repetition.read.latency_ns.quantile(0.99);

@@ -21,8 +21,8 @@ std::string range_text(const Line& line) {
 }
 
 std::string extra_text(const Line& line) {
-    return fmt::format("class {}, {}, {} repetitions", durability_name(line.durability),
-                       line.workload, line.repetitions);
+    return fmt::format("class {}, {}, {} repetitions{}", durability_name(line.durability),
+                       line.workload, line.repetitions, export_caveats(line));
 }
 
 json github_entry(const std::string& name, const char* unit, double value, const Line& line) {
@@ -57,15 +57,18 @@ json github_smaller(const std::vector<Line>& lines) {
             entries.push_back(github_entry(name + " p99", "ns", double(line.p99_ns), line));
             entries.push_back(github_entry(name + " p99.9", "ns", double(line.p999_ns), line));
         }
-        if (!line.stream.enabled) continue;
         const auto add_known = [&](const char* what, const char* unit, auto value) {
             if (value == 0) return;
             entries.push_back(github_entry(name + what, unit, static_cast<double>(value), line));
         };
-        add_known(" end-to-end p50", "ns", line.read_p50_ns);
-        add_known(" end-to-end p99", "ns", line.read_p99_ns);
-        add_known(" end-to-end p99.9", "ns", line.read_p999_ns);
+        if (line.stream.enabled) {
+            add_known(" end-to-end p50", "ns", line.read_p50_ns);
+            add_known(" end-to-end p99", "ns", line.read_p99_ns);
+            add_known(" end-to-end p99.9", "ns", line.read_p999_ns);
+        }
         add_known(" broker CPU", "s/GB", line.broker_cpu_s_per_gb);
+        add_known(" broker writes", "B/B", line.broker_write_factor);
+        add_known(" broker reads", "B/B", line.broker_read_factor.value_or(0));
     }
     return entries;
 }
@@ -88,15 +91,20 @@ json bencher(const std::vector<Line>& lines) {
             entry["latency"] = {{"value", double(line.p50_ns)}};
             entry["latency-p99"] = {{"value", double(line.p99_ns)}};
         }
+        if (line.broker_cpu_s_per_gb > 0) {
+            entry["broker-cpu-seconds-per-gb"] = {{"value", line.broker_cpu_s_per_gb}};
+            entry["broker-bytes-written-per-byte"] = {{"value", line.broker_write_factor}};
+        }
+        if (line.broker_read_factor) {
+            entry["broker-bytes-read-per-byte"] = {{"value", *line.broker_read_factor}};
+        }
+        if (line.client_errors > 0) entry["errors"] = {{"value", line.client_errors}};
         if (!line.stream.enabled) continue;
         entry["bytes-per-second"] = {{"value", line.bytes_per_s}};
         if (line.stream.groups > 0) entry["consumer-lag"] = {{"value", line.max_lag}};
         if (line.read_p99_ns > 0) {
             entry["end-to-end-latency"] = {{"value", line.read_p50_ns}};
             entry["end-to-end-latency-p99"] = {{"value", line.read_p99_ns}};
-        }
-        if (line.broker_cpu_s_per_gb > 0) {
-            entry["broker-cpu-seconds-per-gb"] = {{"value", line.broker_cpu_s_per_gb}};
         }
     }
     return document;
@@ -117,7 +125,8 @@ std::string csv(const std::vector<Line>& lines) {
     for (const Line& line : lines) {
         if (!has_results(line)) continue;
         text += fmt::format("{},{},{},{},{}", durability_name(line.durability), csv_text(line.row),
-                            csv_text(line.system), measure_name(line.measure), verdict_text(line));
+                            csv_text(line.system), measure_name(line.measure),
+                            csv_text(verdict_text(line)));
         const std::vector<Figure> figures = figures_of(line);
         for (const std::string& name : names) {
             const auto found = std::ranges::find(figures, name, &Figure::name);
@@ -132,6 +141,15 @@ std::string csv(const std::vector<Line>& lines) {
 
 std::string export_line_name(const Line& line) {
     return fmt::format("{}/{}/{}", durability_name(line.durability), line.row, line.system);
+}
+
+std::string export_caveats(const Line& line) {
+    std::string text;
+    if (line.client_errors > 0) text += fmt::format(", {} errors", line.client_errors);
+    if (!line.cut_short.empty()) text += ", partial results";
+    if (!line.warming_up.empty()) text += ", still warming up";
+    if (!line.saturated.empty()) text += ", saturated";
+    return text;
 }
 
 std::string export_file_name(const Line& line, std::string_view extension) {

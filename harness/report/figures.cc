@@ -68,6 +68,14 @@ json line_json(const RunResult& result, const Line& line) {
                      {"warnings", line.warnings},
                      {"figures", to_json_object(figures_of(line))},
                      {"each_repetition", each}};
+    const auto add_if_set = [&](const char* key, const std::string& text) {
+        if (!text.empty()) document[key] = text;
+    };
+    add_if_set("warming_up", line.warming_up);
+    add_if_set("saturated", line.saturated);
+    add_if_set("no_ratio", line.no_ratio);
+    add_if_set("quorum_difference", line.quorum_difference);
+    add_if_set("cut_short", line.cut_short);
     for (const ExpectationOutcome& outcome : check_expectations(result, {line})) {
         document["expectations"].push_back({{"expectation", outcome.expectation},
                                             {"measured", outcome.measured},
@@ -156,13 +164,25 @@ void add_stream_figures(const Line& line, const std::string& each, std::vector<F
         add("rebalances", stream.rebalances, "", each + "/read");
         add("redelivered", stream.redelivered, "records", each + "/read");
     }
+}
+
+// Appends what the brokers spent, as far as it is known.  `each` is as in add_disk_figures().
+void add_broker_figures(const Line& line, const std::string& each, std::vector<Figure>& figures) {
+    const std::string cost = each + (reads_backlog(line.measure) ? "/read" : "/write") + "/broker";
     if (line.broker_cpu_s_per_gb > 0) {
-        add("broker_cpu_s_per_gb", line.broker_cpu_s_per_gb, "s/GB",
-            each + (reads_backlog(line.measure) ? "/read" : "/write") + "/broker/cpu_ns");
+        figures.push_back(
+            {"broker_cpu_s_per_gb", line.broker_cpu_s_per_gb, "s/GB", cost + "/cpu_ns"});
     }
     if (line.broker_write_factor > 0) {
-        add("broker_write_factor", line.broker_write_factor, "",
-            each + "/write/broker/written_bytes");
+        figures.push_back({"broker_write_factor", line.broker_write_factor, "",
+                           each + "/write/broker/written_bytes"});
+    }
+    if (line.broker_read_factor) {
+        figures.push_back(
+            {"broker_read_factor", *line.broker_read_factor, "", cost + "/read_bytes"});
+    }
+    if (line.compiler_share > 0) {
+        figures.push_back({"compiler_share", line.compiler_share, "", cost + "/compiler_cpu_ns"});
     }
 }
 
@@ -173,6 +193,15 @@ void add_volume_figures(const Line& line, const std::string& each, std::vector<F
     figures.push_back({"window_ns", static_cast<double>(line.window_ns), "ns",
                        each + (reads_backlog(line.measure) ? "/read/ns" : "/write/window_ns")});
     if (line.stream.enabled) add_stream_figures(line, each, figures);
+    add_broker_figures(line, each, figures);
+    if (line.stream.ack_quorum > 0) {
+        figures.push_back({"ack_quorum", static_cast<double>(line.stream.ack_quorum), "",
+                           each + "/write/effective_config/ack_quorum"});
+    }
+    if (line.client_errors > 0) {
+        figures.push_back({"client_errors", static_cast<double>(line.client_errors), "records",
+                           each + "/write/client_errors"});
+    }
 }
 
 }  // namespace

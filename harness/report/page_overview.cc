@@ -36,6 +36,11 @@ std::string overview_notices(const RunResult& result, const std::vector<Line>& l
                                    without_results, lines.size()),
                        false);
     }
+    if (std::ranges::any_of(
+            lines, [](const Line& line) { return has_results(line) && has_errors(line); })) {
+        text += notice(
+            "Some measurements had errors or ended early; see the notes below the tables.", true);
+    }
     if (result.quick) {
         text += notice("--quick: short windows; the results are indicative only.", false);
     }

@@ -173,11 +173,9 @@ svg .point { font-size: 11px; paint-order: stroke; stroke: var(--card); stroke-w
 // The chart of who won, on the page and as a file of its own.
 constexpr std::string_view kWinnerStyle = R"css(
 svg .pair { font-size: 15px; font-weight: 650; }
-svg .side { font-size: 12px; font-weight: 600; }
 svg .note { fill: var(--muted); font-size: 11.5px; }
 svg .outcome { font-size: 13px; font-weight: 650; }
 svg path.bar { stroke-width: 20; stroke-linecap: butt; }
-svg path.unjudged { opacity: 0.45; }
 svg path.win { stroke: var(--good); } svg text.win { fill: var(--good); }
 svg path.loss { stroke: var(--bad); } svg text.loss { fill: var(--bad); }
 svg path.tie { stroke: var(--muted); opacity: 0.45; } svg text.tie { fill: var(--muted); }

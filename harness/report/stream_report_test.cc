@@ -62,7 +62,7 @@ std::size_t widest_line(const std::string& text) {
 TEST(StreamTable, OneClusterGetsOneLinePerRateAndNoTalkOfVerdicts) {
     const std::string text = terminal_of(sample_stream_result(1, false));
     EXPECT_THAT(text, ContainsRegex(" 5,000 +5,000 +5.00 +2.00 ms +8.00 ms +8.00 ms +4.01 ms "
-                                    "+16.0 ms +16.0 ms +70 +4.00 s +2.00 GB\n"));
+                                    "+16.0 ms +16.0 ms +70 +4.00 s +2.00 GB +-\n"));
     EXPECT_THAT(text, ContainsRegex(" max +9,000 +9.00 "));
     EXPECT_THAT(text, HasSubstr("ours, replication factor 3, measurement window 1.00 s"));
     EXPECT_THAT(text, HasSubstr("16 partitions, 1 producer, 1 group of 2 consumers"));
@@ -73,11 +73,11 @@ TEST(StreamTable, OneClusterGetsOneLinePerRateAndNoTalkOfVerdicts) {
 }
 
 TEST(StreamTable, FitsTheTerminalEvenWithALongAddress) {
-    EXPECT_LE(widest_line(terminal_of(sample_stream_result(1, false))), 110U);
+    EXPECT_LE(widest_line(terminal_of(sample_stream_result(1, false))), 120U);
     RunResult result = sample_stream_result(6, true);
-    EXPECT_LE(widest_line(terminal_of(result)), 110U);
+    EXPECT_LE(widest_line(terminal_of(result)), 120U);
     rename_first_system(result, "broker-1.staging.example.com:9093");
-    EXPECT_LE(widest_line(terminal_of(result)), 110U);
+    EXPECT_LE(widest_line(terminal_of(result)), 120U);
 }
 
 TEST(StreamTable, ARemoteBrokerHasUnknownCostsAndIsNotWithheld) {
@@ -90,7 +90,7 @@ TEST(StreamTable, ARemoteBrokerHasUnknownCostsAndIsNotWithheld) {
         });
         const std::string text = terminal_of(result);
         EXPECT_THAT(text, HasSubstr("Durability: not verifiable from here"));
-        EXPECT_THAT(text, ContainsRegex(" 70 +- +-\n"));
+        EXPECT_THAT(text, ContainsRegex(" 70 +- +- +-\n"));
         EXPECT_THAT(text, Not(HasSubstr("withheld")));
         EXPECT_THAT(text, Not(HasSubstr("survives")));
         EXPECT_THAT(text, Not(HasSubstr("  ! ")));
@@ -160,6 +160,77 @@ TEST(Expectations, AreMissedWithoutAMeasuredValue) {
     EXPECT_EQ(expectations_summary(outcomes), "2 of 2 expectations were missed");
 }
 
+TEST(Expectations, AStallThatOutlastsTheWindowMissesALatencyLimit) {
+    RunResult result = sample_stream_result(1, false);
+    result.rows[0].row.expect = result.rows[1].row.expect = {"p99<20ms", "p50<20ms"};
+    Histogram& late = result.rows[0].systems[0].repetitions[0].write.after_window_ns;
+    for (int i = 0; i < 30; ++i) late.record(5'000'000'000);
+    WriteFigures& blocked = result.rows[1].systems[0].repetitions[0].write;
+    blocked.records = 4'000;
+    blocked.unsent_at_end = 1'000;
+    for (const ExpectationOutcome& outcome : check_expectations(result, summarise(result))) {
+        EXPECT_EQ(outcome.met, outcome.expectation == "p50<20ms") << outcome.row;
+    }
+}
+
+TEST(StreamTable, ErrorsGetAColumnAndMeetNoExpectation) {
+    RunResult result = sample_stream_result(1, false);
+    result.rows[0].row.expect = {"p99<1s"};
+    result.rows[0].systems[0].repetitions[0].write.client_errors = 12;
+    EXPECT_THAT(terminal_of(result), ContainsRegex("lag +errors .* 70 +12 +4.00 s.*MISSED"));
+}
+
+TEST(StreamTable, AFailedRunClaimsNoDurabilityClass) {
+    RunResult result = sample_stream_result(1, false);
+    for_each_repetition(result, [](Repetition& repetition) { repetition.error = "refused"; });
+    EXPECT_THAT(terminal_of(result), HasSubstr("Durability: not verified"));
+    EXPECT_THAT(html_of(result), Not(HasSubstr("survives kill")));
+}
+
+TEST(StreamTable, CountsTheLossesOfEveryRoundIncludingAFailedOne) {
+    RunResult result = sample_stream_result(5, false);
+    std::vector<Repetition>& rounds = result.rows[0].systems[0].repetitions;
+    rounds[0].read_back.verdict.anomalies[0].count = 1;
+    rounds[3].read_back.verdict.anomalies[0].count = 2;
+    rounds[3].error = "crashed";
+    EXPECT_THAT(terminal_of(result),
+                ContainsRegex("3 anomalies in 2 repetitions; round 1: .*round 4: lost-write: 2"));
+}
+
+TEST(StreamTable, StorageReadsOfABacklogAreDividedByItsSize) {
+    RunResult result = sample_stream_result(1, false);
+    result.rows[2].row.measure = Measure::kDrain;
+    ReadFigures& read = result.rows[2].systems[0].repetitions[0].read;
+    read.backlog_bytes = 1'000;
+    read.broker = {.cpu_ns = 1'000'000, .read_bytes = 13'000};
+    result = *parse_result(json(result).dump());
+    EXPECT_THAT(terminal_of(result), HasSubstr("13.0 GB\n"));
+    for (const ExportFormat format :
+         {ExportFormat::kCsv, ExportFormat::kBencher, ExportFormat::kGithubSmaller,
+          ExportFormat::kGoogleBenchmark}) {
+        EXPECT_THAT(export_result(format, result, summarise(result)).at(0).text,
+                    ContainsRegex("broker.(bytes-)?read"));
+    }
+}
+
+TEST(StreamCompare, AMissingFailedOrColdRowIsInconclusiveAndItsLossesCount) {
+    const RunResult before = sample_stream_result(6, false);
+    std::vector<RunResult> after(4, before);
+    after[0].rows.pop_back();
+    after[1].rows[0].systems[0].repetitions[0].write.client_errors = 1;
+    for_each_repetition(after[2], [](Repetition& repetition) {
+        repetition.write.broker.compiler_cpu_ns = repetition.write.broker.cpu_ns;
+    });
+    for (Repetition& repetition : after[3].rows[0].systems[0].repetitions) {
+        repetition.error = "crashed";
+        repetition.read_back.verdict.anomalies[0].count = 1;
+    }
+    for (const RunResult& each : after) {
+        EXPECT_EQ(compare_results(before, each, {})->gate, Gate::kInconclusive);
+    }
+    EXPECT_EQ(compare_results(before, after[3], {})->anomalies, 6U);
+}
+
 TEST(Expectations, AreInEveryReportAndAboveTheFirstChart) {
     RunResult result = sample_stream_result(1, false);
     result.rows[0].row.expect = {"p50<1ms", "rate>500"};
@@ -189,7 +260,7 @@ TEST(StreamPage, ALossIsAsLongAsAWinOfTheSameSize) {
         const std::regex pattern("bar " + outcome + "\" d=\"M([0-9.]+) [0-9.]+L([0-9.]+)");
         return std::regex_search(chart, bar, pattern) ? std::stod(bar[2]) - std::stod(bar[1]) : 0;
     };
-    EXPECT_GT(length_of("win"), 100);
+    EXPECT_GT(length_of("win"), 300);
     EXPECT_NEAR(length_of("loss"), -length_of("win"), 0.2);
 }
 
@@ -237,6 +308,7 @@ TEST(StreamPage, EveryNumberInATableIsAFigureWithASource) {
     for (const Table& table : make_tables(result, lines)) {
         const std::vector<Cell>& cells = table.lines[0].cells;
         for (std::size_t i = 1; i + 1 < cells.size(); ++i) {
+            if (cells[i].text == "-") continue;
             EXPECT_TRUE(figures.at("/lines/0/figures"_json_pointer).contains(cells[i].figure))
                 << table.columns[i].full_title();
         }

@@ -17,16 +17,13 @@ struct StreamCell {
 };
 
 // Returns every column after the first one, each with its cell of `line`.
-std::vector<StreamCell> stream_cells(const Line& line) {
+std::vector<StreamCell> stream_cells(const Line& line, bool shows_errors) {
     std::vector<StreamCell> cells;
     const auto add = [&](const char* group, const char* title, Cell cell) {
         cells.push_back({{.title = title, .group = group}, std::move(cell)});
     };
     const auto latency = [](std::uint64_t ns, const char* figure) {
         return ns == 0 ? Cell{"-", ""} : Cell{format_duration(ns), figure};
-    };
-    const auto cost = [](double value, const char* unit, const char* figure) {
-        return value == 0 ? Cell{"-", ""} : Cell{short_number(value) + unit, figure};
     };
     const bool is_backlog = reads_backlog(line.measure);
     const char* rate_group = is_backlog ? "consumed" : "";
@@ -49,11 +46,13 @@ std::vector<StreamCell> stream_cells(const Line& line) {
     } else if (!is_backlog) {
         add("produce latency", "max", latency(line.slowest_ns, "slowest_ns"));
     }
-    add("broker, per GB", "CPU", cost(line.broker_cpu_s_per_gb, " s", "broker_cpu_s_per_gb"));
-    if (!is_backlog) {
-        add("broker, per GB", "written",
-            cost(line.broker_write_factor, " GB", "broker_write_factor"));
+    if (shows_errors) {
+        add("", "errors",
+            {format_count(line.client_errors), line.client_errors > 0 ? "client_errors" : ""});
     }
+    add("broker, per GB", "CPU", broker_cpu_cell(line));
+    add("broker, per GB", "written", broker_written_cell(line));
+    add("broker, per GB", "read", broker_read_cell(line));
     return cells;
 }
 
@@ -93,12 +92,14 @@ std::string durability_text(const Table& table) {
     for (const TableLine& entry : table.lines) {
         if (entry.line->derived_class == kClassNotVerifiable) {
             external.insert(entry.line->system);
-        } else if (entry.line->repetitions > 0) {
+        } else if (has_results(*entry.line)) {
             has_local = true;
         }
     }
     const std::string_view name = durability_name(table.durability);
-    if (!external.empty() && !has_local) {
+    if (external.empty() && !has_local)
+        return "Durability: not verified, because there are no results";
+    if (!has_local) {
         return "Durability: not verifiable from here, because the brokers' disks are not visible";
     }
     std::string text = fmt::format("Durability: {} (durability class {})",
@@ -116,6 +117,11 @@ std::vector<std::string> stream_facts(const RunResult& result, const Table& tabl
     std::vector<const Line*> lines;
     lines.reserve(table.lines.size());
     for (const TableLine& entry : table.lines) lines.push_back(entry.line);
+    std::set<std::string> clients;
+    for (const Line* line : lines) {
+        if (!line->stream.client.empty()) clients.insert(line->stream.client);
+    }
+    if (!clients.empty()) setup += fmt::format(", client {}", fmt::join(clients, " and "));
     if (reads_backlog(table.measure)) {
         setup += ", backlog of " + format_bytes(shape.max_bytes);
     } else if (const std::string window = window_text(lines); !window.empty()) {
@@ -146,7 +152,9 @@ void fill_stream_table(const RunResult& result, Table& table) {
     const bool is_sweep = is_rate_sweep(result, table);
     table.facts = stream_facts(result, table);
     table.columns = {{.title = is_sweep ? "offered" : "system", .left = !is_sweep}};
-    for (StreamCell& each : stream_cells(*table.lines.front().line)) {
+    const bool shows_errors = std::ranges::any_of(
+        table.lines, [](const TableLine& entry) { return entry.line->client_errors > 0; });
+    for (StreamCell& each : stream_cells(*table.lines.front().line, shows_errors)) {
         table.columns.push_back(std::move(each.column));
     }
     for (TableLine& entry : table.lines) {
@@ -156,18 +164,19 @@ void fill_stream_table(const RunResult& result, Table& table) {
         const std::string offered = rate == 0 ? "max" : format_count(rate);
         entry.cells = {{is_sweep ? offered : line.system, ""}};
         if (has_results(line)) {
-            for (StreamCell& each : stream_cells(line)) entry.cells.push_back(std::move(each.cell));
-        } else if (line.class_mismatch) {
-            entry.cells.push_back({"withheld", ""});
-        } else if (!line.skipped.empty()) {
-            entry.cells.push_back({"skipped", ""});
+            for (StreamCell& each : stream_cells(line, shows_errors))
+                entry.cells.push_back(std::move(each.cell));
         } else {
-            entry.cells.push_back({line.rejected > 0 ? "rejected" : "failed", ""});
+            entry.cells.push_back({why_no_results(line), ""});
         }
     }
 }
 
 std::string stream_comparison(const Line& line) {
+    if (!line.no_ratio.empty()) {
+        return fmt::format("{} against {}: no ratio: {}", line.system, line.baseline,
+                           line.no_ratio);
+    }
     if (!line.ratio.valid() || line.class_mismatch) return "";
     const auto judged = [](const Ratio& ratio, Judgement judgement) {
         if (judgement == Judgement::kNone) return ratio_text(ratio);
@@ -202,7 +211,7 @@ std::vector<std::string> stream_definitions(const std::vector<Line>& lines) {
             "group, in records.");
     }
     sentences.emplace_back(
-        "The broker columns give CPU time and disk writes per GB of records. They are \"-\" for "
+        "The broker columns give CPU time and disk traffic per GB of records. They are \"-\" for "
         "remote brokers.");
     return sentences;
 }

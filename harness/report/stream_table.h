@@ -16,7 +16,7 @@ std::string_view stream_title(Measure measure);
 // system and distinct rates has the offered rate as its first column, and no row headings.
 void fill_stream_table(const RunResult& result, Table& table);
 
-// Returns how the line compares with its baseline, in one sentence, or "" if it has no ratio.
+// Returns how the line compares with its baseline, in one sentence, or "" if it is not compared.
 std::string stream_comparison(const Line& line);
 
 // Returns the sentences that define the columns, or none if no line is a Kafka workload.

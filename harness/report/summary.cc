@@ -7,6 +7,8 @@
 #include <map>
 
 #include "harness/driver/in_short.h"
+#include "harness/report/fair_ratios.h"
+#include "harness/report/steady_state.h"
 #include "walrus/base/text.h"
 
 namespace walrus::harness {
@@ -166,7 +168,6 @@ void add_checks(const SystemResult& system, Line& line) {
             if (line.first_error.empty()) line.first_error = repetition.error;
             continue;
         }
-        // A lost record is lost whatever else the machine did: only the figures do not count.
         if (repetition.measured()) {
             ++line.repetitions;
             if (!repetition.disturbance.empty()) ++line.disturbed;
@@ -174,12 +175,24 @@ void add_checks(const SystemResult& system, Line& line) {
             ++line.rejected;
         }
         if (!repetition.checked && line.stream.enabled) line.is_unverified = true;
-        if (!repetition.checked) continue;
-        const Verdict& verdict = repetition.read_back.verdict;
-        line.records_checked += verdict.acknowledged;
-        for (const Anomaly& anomaly : verdict.anomalies) line.anomalies += anomaly.count;
-        if (line.anomaly_summary.empty()) line.anomaly_summary = verdict.summary();
+        if (repetition.checked) line.records_checked += repetition.read_back.verdict.acknowledged;
     }
+}
+
+// Adds the anomalies of all repetitions.  A lost record is lost even if its repetition failed or
+// was discarded.
+void add_anomalies(const SystemResult& system, Line& line) {
+    std::vector<std::string> rounds;
+    for (const Repetition& repetition : system.repetitions) {
+        const Verdict& verdict = repetition.read_back.verdict;
+        if (!repetition.checked || verdict.summary().empty()) continue;
+        for (const Anomaly& anomaly : verdict.anomalies) line.anomalies += anomaly.count;
+        line.anomaly_summary = verdict.summary();
+        rounds.push_back(fmt::format("round {}: {}", repetition.round + 1, verdict.summary()));
+    }
+    if (rounds.size() < 2) return;
+    line.anomaly_summary = fmt::format("{} anomalies in {} repetitions; {}", line.anomalies,
+                                       rounds.size(), fmt::join(rounds, "; "));
 }
 
 // What only open loops and rows with readers have.
@@ -215,6 +228,8 @@ void add_volume(const Row& row, const SystemResult& system, Line& line) {
     std::vector<double> bytes_per_s;
     std::vector<double> cpu;
     std::vector<double> write_factors;
+    std::vector<double> read_factors;
+    std::vector<double> compiler_shares;
     for (const Repetition& repetition : system.repetitions) {
         if (!repetition.measured()) continue;
         const WriteFigures& write = repetition.write;
@@ -223,10 +238,18 @@ void add_volume(const Row& row, const SystemResult& system, Line& line) {
                                         ? quotient(write.bytes, write.records)
                                         : static_cast<double>(mean_payload_bytes(row.workload));
         bytes_per_s.push_back(figure_of(row, repetition) * record_bytes);
+        const std::uint64_t produced =
+            write.bytes > 0 ? write.bytes : write.records * mean_payload_bytes(row.workload);
+        const bool is_backlog = reads_backlog(row.measure);
+        const BrokerCost& cost = is_backlog ? read.broker : write.broker;
         // Nanoseconds per byte are seconds per GB.
-        cpu.push_back(reads_backlog(row.measure) ? quotient(read.broker.cpu_ns, read.bytes)
-                                                 : quotient(write.broker.cpu_ns, write.bytes));
-        write_factors.push_back(quotient(write.broker.written_bytes, write.bytes));
+        cpu.push_back(quotient(cost.cpu_ns, is_backlog ? read.bytes : produced));
+        write_factors.push_back(quotient(write.broker.written_bytes, produced));
+        compiler_shares.push_back(quotient(cost.compiler_cpu_ns, cost.cpu_ns));
+        if (cost.cpu_ns > 0 && cost.read_bytes) {
+            read_factors.push_back(
+                quotient(*cost.read_bytes, is_backlog ? read.backlog_bytes : produced));
+        }
         for (const std::uint64_t lag : read.backlog) {
             line.max_lag = std::max(line.max_lag, lag / std::max(1u, read.readers));
         }
@@ -234,6 +257,8 @@ void add_volume(const Row& row, const SystemResult& system, Line& line) {
     line.bytes_per_s = median(bytes_per_s);
     line.broker_cpu_s_per_gb = median(cpu);
     line.broker_write_factor = median(write_factors);
+    if (!read_factors.empty()) line.broker_read_factor = median(read_factors);
+    line.compiler_share = median(compiler_shares);
 }
 
 // Adds the length of the window, and whether the offered rate was reached within it.
@@ -267,6 +292,9 @@ StreamSummary summarise_stream(const Workload& workload, const SystemResult& sys
         const Settings& config = repetition.write.effective_config;
         const auto replication = config.find("replication");
         if (replication != config.end()) stream.replication = leading_number(replication->second);
+        if (config.contains("ack_quorum"))
+            stream.ack_quorum = leading_number(config.at("ack_quorum"));
+        if (config.contains("client")) stream.client = config.at("client");
         stream.rebalances += repetition.read.rebalances;
         stream.redelivered += repetition.read.redelivered;
     }
@@ -416,6 +444,7 @@ Line summarise_system(const RunResult& result, std::size_t row_index, std::size_
     line.stream = summarise_stream(row.row.workload, system);
     if (!system.skipped.empty()) return line;
     add_checks(system, line);
+    add_anomalies(system, line);
 
     std::vector<double> figures;
     for (const Repetition& repetition : system.repetitions) {
@@ -431,6 +460,8 @@ Line summarise_system(const RunResult& result, std::size_t row_index, std::size_
     add_window(row.row, system, line);
     if (row.row.measure == Measure::kFootprint) add_footprint(system, line);
     if (row.row.measure == Measure::kScan) line.device_reads = device_reads_of(system);
+    line.warming_up = warm_up_evidence(result, line);
+    line.saturated = saturation_evidence(result, line);
     add_warnings(system, line);
     add_ratio(result, row, system, line);
     return line;
@@ -522,7 +553,9 @@ std::vector<double> goodnesses(const Row& row, const SystemResult& system, doubl
 }
 
 std::vector<Line> summarise(const RunResult& result) {
-    return summarise_with_all_ratios(result);
+    std::vector<Line> lines = summarise_with_all_ratios(result);
+    withhold_unfair_ratios(result, lines);
+    return lines;
 }
 
 std::vector<Line> summarise_with_all_ratios(const RunResult& result) {

@@ -68,6 +68,11 @@ std::string interval_name(const std::vector<TableLine>& lines) {
     return ranges == ratios ? "[range]" : "[95 % or range]";
 }
 
+bool has_server_cost(const Table& table) {
+    return std::ranges::any_of(
+        table.lines, [](const TableLine& entry) { return entry.line->broker_cpu_s_per_gb > 0; });
+}
+
 std::vector<Column> columns_of(const Table& table) {
     const Measure measure = table.measure;
     const char* figure = measure == Measure::kScan        ? "GB/s"
@@ -99,6 +104,9 @@ std::vector<Column> columns_of(const Table& table) {
     if (reads_backlog(measure)) add("caught up");
     if (measure == Measure::kFootprint) {
         for (const char* title : {"memory (RSS)", "idle CPU", "installed size"}) add(title);
+    }
+    if (has_server_cost(table)) {
+        for (const char* title : {"CPU/GB", "written/GB", "read/GB"}) add(title);
     }
     return columns;
 }
@@ -148,10 +156,7 @@ void add_latency_cells(const Line& line, const Table& table, std::vector<Cell>& 
 
 std::vector<Cell> cells_of(const Line& line, const Table& table) {
     const auto word = [](const std::string& text) { return Cell{text, ""}; };
-    if (!line.skipped.empty()) return {word(line.system), word("skipped")};
-    if (line.repetitions == 0) {
-        return {word(line.system), word(line.rejected > 0 ? "rejected" : "failed")};
-    }
+    if (line.repetitions == 0) return {word(line.system), word(why_no_results(line))};
     const bool withheld = line.class_mismatch;
     std::vector<Cell> cells = {word(line.system)};
     if (table.open_loop) {
@@ -165,6 +170,10 @@ std::vector<Cell> cells_of(const Line& line, const Table& table) {
     }
     cells.push_back(withheld ? word("") : Cell{spread_text(line), "lowest"});
     add_latency_cells(line, table, cells);
+    if (has_server_cost(table)) {
+        cells.insert(cells.end(),
+                     {broker_cpu_cell(line), broker_written_cell(line), broker_read_cell(line)});
+    }
     return cells;
 }
 
@@ -236,6 +245,7 @@ std::vector<std::string> verdict_remarks(const std::vector<TableLine>& lines) {
     std::map<std::string, std::vector<std::string>> by_reason;
     for (const TableLine& table_line : lines) {
         const Line& line = *table_line.line;
+        if (!line.no_ratio.empty()) continue;  // The verdict itself has the reason.
         if (!line.no_verdict.empty() && line.repetitions > 0 && !line.baseline.empty()) {
             by_reason[line.no_verdict].push_back(line.row + " / " + line.system);
         }
@@ -295,6 +305,15 @@ std::vector<std::string> remarks_of(const std::vector<TableLine>& lines) {
         if (line.failed > 0) {
             remark(fmt::format("{} repetitions failed: {}", line.failed, line.first_error));
         }
+        if (line.client_errors > 0) {
+            remark(fmt::format("{} records were not acknowledged; the first error: {}",
+                               format_count(line.client_errors), line.first_client_error));
+        }
+        if (!line.cut_short.empty()) remark("partial results: " + line.cut_short);
+        if (!line.warming_up.empty()) remark("still warming up: " + line.warming_up);
+        if (!line.saturated.empty() && !line.missed_rate) remark("saturated: " + line.saturated);
+        if (!line.quorum_difference.empty())
+            remark("unequal acknowledgement quorums: " + line.quorum_difference);
         if (line.anomalies > 0) remark("SAFETY VIOLATION: " + line.anomaly_summary);
         // The table of a Kafka workload says this once, among its facts.
         if (line.derived_class == kClassNotVerifiable && line.durability >= Durability::kDisk &&
@@ -438,8 +457,33 @@ std::string flush_text(double flushes_per_append) {
     return fmt::format("{:.{}f}", flushes_per_append, decimals);
 }
 
+std::string why_no_results(const Line& line) {
+    if (line.class_mismatch) return "withheld";
+    if (!line.skipped.empty()) return "skipped";
+    if (line.rejected > 0) return "rejected";
+    return line.failed > 0 ? "failed" : "not run";
+}
+
+Cell broker_cpu_cell(const Line& line) {
+    if (line.broker_cpu_s_per_gb == 0) return {"-", ""};
+    return {short_number(line.broker_cpu_s_per_gb) + " s", "broker_cpu_s_per_gb"};
+}
+
+Cell broker_written_cell(const Line& line) {
+    if (line.broker_write_factor == 0) return {"-", ""};
+    return {short_number(line.broker_write_factor) + " GB", "broker_write_factor"};
+}
+
+Cell broker_read_cell(const Line& line) {
+    if (!line.broker_read_factor) return {"-", ""};
+    // A few stray reads would otherwise be shown with many decimals.
+    return {short_number(std::round(*line.broker_read_factor * 100) / 100) + " GB",
+            "broker_read_factor"};
+}
+
 std::string verdict_text(const Line& line) {
     if (line.is_baseline || line.baseline.empty()) return "";
+    if (!line.no_ratio.empty()) return "no verdict: " + line.no_ratio;
     const std::string_view name = judgement_name(line.judgement);
     if (!line.p50_ratio.valid() || line.p50_judgement == line.judgement) return std::string(name);
     return fmt::format("p50 {}, p99 {}", judgement_name(line.p50_judgement), name);
@@ -481,6 +525,10 @@ std::string Table::banner() const {
     if (is_stream) {
         const bool names_row = lines.size() == 1 && lines.front().heading.empty();
         return std::string(title()) + (names_row ? ": " + lines.front().line->row : "");
+    }
+    if (std::ranges::all_of(lines,
+                            [](const TableLine& entry) { return entry.line->repetitions == 0; })) {
+        return fmt::format("{}: nothing was measured", title());
     }
     // Engines are what a table is about unless it says otherwise.
     return fmt::format("{}{}, durability class {}: {}", level == Level::kServer ? "Brokers: " : "",
@@ -526,14 +574,20 @@ std::vector<std::string> headlines(const std::vector<Line>& lines) {
     struct Duel {
         std::string systems;
         std::map<std::string, std::vector<double>> ratios;  // By verdict.
+        std::map<std::string, std::size_t> withheld = {};   // The number of rows, by reason.
     };
     std::vector<Duel> duels;
     for (const Line& line : lines) {
-        if (!line.ratio.valid() || line.class_mismatch || line.baseline == "plain reads") continue;
+        if (!line.ratio.valid() && line.no_ratio.empty()) continue;
+        if (line.class_mismatch || line.baseline == "plain reads") continue;
         const std::string baseline = line.baseline.substr(0, line.baseline.find(" in "));
         const std::string systems = fmt::format("{} against {}", line.system, baseline);
         auto duel = std::ranges::find(duels, systems, &Duel::systems);
         if (duel == duels.end()) duel = duels.insert(duel, {systems, {}});
+        if (!line.no_ratio.empty()) {
+            ++duel->withheld[line.no_ratio];
+            continue;
+        }
         // A shorter tail and a longer median are neither.
         const bool mixed = line.p50_ratio.valid() && line.p50_judgement != line.judgement;
         const std::string verdict(mixed ? "mixed" : judgement_name(line.judgement));
@@ -551,6 +605,10 @@ std::vector<std::string> headlines(const std::vector<Line>& lines) {
             parts.push_back(fmt::format("{} in {} row{} ({}{})", verdict, rows,
                                         rows == 1 ? "" : "s", times_text(low),
                                         rows == 1 ? "" : " to " + times_text(high)));
+        }
+        for (const auto& [reason, rows] : duel.withheld) {
+            parts.push_back(
+                fmt::format("no ratio in {} row{} ({})", rows, rows == 1 ? "" : "s", reason));
         }
         texts.push_back(fmt::format("{}: {}", duel.systems, fmt::join(parts, ", ")));
     }

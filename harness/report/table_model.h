@@ -81,6 +81,12 @@ std::vector<const Line*> pointers_to(const std::vector<Line>& lines);
 std::string ratio_text(const Ratio& ratio);
 // "0.11", "0.0031", "0".
 std::string flush_text(double flushes_per_append);
+// Returns what a table shows for a line without results, such as "skipped" or "failed".
+std::string why_no_results(const Line& line);
+// Return the brokers' CPU time, storage writes and storage reads per GB, or "-" if not known.
+Cell broker_cpu_cell(const Line& line);
+Cell broker_written_cell(const Line& line);
+Cell broker_read_cell(const Line& line);
 // What a verdict is called in a table: "faster", "p50 slower, p99 faster", "" for a baseline.
 std::string verdict_text(const Line& line);
 

@@ -62,7 +62,7 @@ std::string markdown_table(const Table& table) {
     return text;
 }
 
-constexpr std::size_t kTerminalColumns = 110;
+constexpr std::size_t kTerminalColumns = 120;
 
 // Returns `text` as lines that fit the terminal.  The first line starts with `prefix`.
 std::string paragraph(std::string prefix, const std::string& text) {
@@ -215,7 +215,7 @@ std::string align_columns(const std::vector<std::vector<std::string>>& rows,
 
 std::string render_tables(const RunResult& result, const std::vector<Line>& lines) {
     std::string text = fmt::format("\n{}\n", result.scenario.title);
-    for (const std::string& headline : headlines(lines)) text += "  " + headline + "\n";
+    for (const std::string& headline : headlines(lines)) text += paragraph("  ", headline);
     for (const Table& table : make_tables(result, lines)) {
         const std::string banner = table.banner();
         text += fmt::format("\n{}\n{}\n", banner, std::string(banner.size(), '='));

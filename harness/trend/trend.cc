@@ -87,6 +87,7 @@ std::string why_not(const Line& line) {
     if (!line.skipped.empty()) return line.skipped;
     if (line.anomalies > 0) return "records were lost or corrupted";
     if (line.repetitions == 0) return "no repetition is usable";
+    if (line.client_errors > 0 || !line.cut_short.empty()) return "it had errors or ended early";
     if (line.class_mismatch) return "too few disk flushes for the declared durability class";
     return "";
 }

@@ -7,6 +7,7 @@
 
 #include "harness/driver/settings.h"
 #include "harness/report/chart_common.h"
+#include "harness/report/fair_ratios.h"
 #include "harness/report/page_style.h"
 #include "harness/report/tables.h"
 
@@ -22,7 +23,12 @@ struct WinnerBar {
     std::string conditions;  // The window, the durability and the replication factor.
     Ratio ratio;
     Judgement judgement = Judgement::kNone;
+    std::string no_verdict;
     Mark mark;
+
+    bool is_drawn() const {
+        return judgement != Judgement::kNone && judgement != Judgement::kUnclear;
+    }
 };
 
 struct WinnerLayout {
@@ -30,27 +36,13 @@ struct WinnerLayout {
     double width;
     std::size_t name_bytes;  // The lengths at which the texts wrap.
     std::size_t detail_bytes;
-    double centre;       // The position of the ratio 1.
-    double longest_bar;  // Its label needs 100 more.
-    bool is_stacked;     // Each bar is below its text instead of beside it.
 };
-constexpr WinnerLayout kWinnerBroad = {"broad", 900, 48, 60, 655, 140, false};
-constexpr WinnerLayout kWinnerNarrow = {"narrow", 350, 41, 50, 175, 76, true};
+constexpr WinnerLayout kWinnerBroad = {"broad", 800, 96, 116};
+constexpr WinnerLayout kWinnerNarrow = {"narrow", 350, 41, 50};
 
-constexpr double kWinnerTextLine = 15;
-constexpr double kWinnerBarHeight = 30;
-
-// Returns the line that `line` is compared with, or null if the baseline is not a system.
-const Line* baseline_line(const RunResult& result, const std::vector<Line>& lines,
-                          const Line& line) {
-    if (line.measure == Measure::kScan) return nullptr;
-    const Row& row = result.rows[line.row_index].row;
-    const std::string& row_name = row.baseline_row.empty() ? row.name : row.baseline_row;
-    const auto found = std::ranges::find_if(lines, [&](const Line& other) {
-        return other.row == row_name && other.system == row.baseline;
-    });
-    return found == lines.end() ? nullptr : &*found;
-}
+constexpr double kWinnerTextLine = 16;
+constexpr double kWinnerBarHeight = 26;
+constexpr double kWinnerLabelWidth = 112;
 
 std::string winner_conditions(const std::vector<Line>& lines, const Line& line, const Line* base) {
     std::vector<std::string> parts;
@@ -63,6 +55,8 @@ std::string winner_conditions(const std::vector<Line>& lines, const Line& line, 
     } else if (replication > 0) {
         parts.push_back(fmt::format("replication factor {}", replication));
     }
+    if (!line.stream.client.empty()) parts.push_back("client " + line.stream.client);
+    if (!line.quorum_difference.empty()) parts.push_back(line.quorum_difference);
     const Line* best = &line;
     for (const Line& other : lines) {
         const bool is_in_row = other.row_index == line.row_index;
@@ -102,18 +96,24 @@ void add_winner_bars(const RunResult& result, const std::vector<Line>& lines, co
                         .conditions = winner_conditions(lines, line, base),
                         .ratio = ratio,
                         .judgement = is_median ? line.p50_judgement : line.judgement,
+                        .no_verdict = line.no_verdict,
                         .mark = mark_of(result, line, is_median ? "p50_ratio" : "ratio", title)});
     };
-    if (!line.p50_ratio.valid() || base == nullptr)
+    if (!is_judged_by_latency(result.rows[line.row_index].row) || base == nullptr)
         return add("", winner_values(line, base), false);
     const bool is_end_to_end = line.measure == Measure::kTail;
     const auto latencies = [&](std::uint64_t Line::*ns) {
-        return fmt::format("{} vs {} {} at {} MB/s", format_duration(line.*ns),
-                           format_duration(base->*ns), is_end_to_end ? "end to end" : "to the ack",
-                           short_number(line.bytes_per_s / 1e6));
+        return fmt::format("{} vs {}", format_duration(line.*ns), format_duration(base->*ns));
     };
-    add(": p50 latency", latencies(is_end_to_end ? &Line::read_p50_ns : &Line::p50_ns), true);
-    add(": p99 latency", latencies(is_end_to_end ? &Line::read_p99_ns : &Line::p99_ns), false);
+    const std::string p50 = latencies(is_end_to_end ? &Line::read_p50_ns : &Line::p50_ns);
+    const std::string p99 = latencies(is_end_to_end ? &Line::read_p99_ns : &Line::p99_ns);
+    const std::string load =
+        fmt::format(" {} at {} MB/s", is_end_to_end ? "end to end" : "to the ack",
+                    short_number(line.bytes_per_s / 1e6));
+    if (!line.p50_ratio.valid())
+        return add("", fmt::format("p50 {}, p99 {}{}", p50, p99, load), false);
+    add(": p50 latency", p50 + load, true);
+    add(": p99 latency", p99 + load, false);
 }
 
 // Returns the bars grouped by the pair of systems, in the order in which the pairs first appear.
@@ -123,7 +123,7 @@ std::vector<WinnerBar> winner_bars(std::span<const RunResult> results) {
         const std::vector<Line> lines = summarise(result);
         std::set<std::size_t> rows;
         for (const Line& line : lines) {
-            if (!line.ratio.valid() || line.class_mismatch) continue;
+            if ((!line.ratio.valid() && line.no_ratio.empty()) || line.class_mismatch) continue;
             if (rows.insert(line.row_index).second) add_winner_bars(result, lines, line, bars);
         }
     }
@@ -142,14 +142,18 @@ public:
     WinnerDrawing(const std::vector<WinnerBar>& bars, const WinnerLayout& layout, Svg& svg)
         : bars_(bars), layout_(layout), svg_(svg) {
         // Wins and losses share one scale, so that 3x slower is as long as 3x faster.
-        double largest = 2;
+        double low = 1;
+        double high = 1;
         for (const WinnerBar& bar : bars) {
-            largest = std::max({largest, bar.ratio.high, 1 / bar.ratio.low});
+            if (!bar.is_drawn()) continue;
+            low = std::min(low, bar.ratio.low);
+            high = std::max(high, bar.ratio.high);
         }
-        x_ = {.low = 1 / largest,
-              .high = largest,
-              .from = layout.centre - layout.longest_bar,
-              .to = layout.centre + layout.longest_bar,
+        // The scale spans at least a factor of two, so that a small difference looks small.
+        x_ = {.low = low,
+              .high = std::max(high, 2 * low),
+              .from = 1,
+              .to = layout.width - kWinnerLabelWidth,
               .logarithmic = true};
     }
 
@@ -162,10 +166,11 @@ public:
                 y_ += previous == nullptr ? 0 : kWinnerTextLine;
                 draw_heading(bar);
             }
-            draw_bar(bar);
+            draw_row(bar);
             previous = &bar;
         }
-        for (const std::string& note : notes) write(note, 2 * layout_.detail_bytes, "note");
+        if (!notes.empty()) svg_.line({0, y_}, {layout_.width, y_}, "grid");
+        for (const std::string& note : notes) write(note, layout_.detail_bytes, "note");
         return y_ + 6;
     }
 
@@ -178,51 +183,54 @@ private:
         }
     }
 
-    // Writes the names of both systems and the meaning of each direction.
     void draw_heading(const WinnerBar& bar) {
         write(bar.subject + " vs " + bar.baseline, layout_.name_bytes * 5 / 6, "pair");
-        if (layout_.is_stacked) y_ += kWinnerTextLine + 4;
-        constexpr std::size_t kLongestName = 14;
-        const std::string name = bar.subject.size() <= kLongestName ? bar.subject + " " : "";
-        svg_.text({layout_.centre - 8, y_}, "end", "side loss", "\u2190 " + name + "slower");
-        svg_.text({layout_.centre + 8, y_}, "start", "side win", name + "faster \u2192");
         y_ += 8;
     }
 
-    // Draws the texts of one comparison and its bar.
-    void draw_bar(const WinnerBar& bar) {
-        const double top = y_;
-        svg_.line({0, top}, {layout_.width, top}, "grid");
-        y_ += 2;
+    // Draws the texts of one comparison, and its bar or the reason why it has none.
+    void draw_row(const WinnerBar& bar) {
+        svg_.line({0, y_}, {layout_.width, y_}, "grid");
+        y_ += 3;
         write(bar.name, layout_.name_bytes, "row-name");
-        write(bar.values, layout_.detail_bytes, "value");
+        if (bar.name.size() + bar.values.size() <= layout_.name_bytes) {
+            svg_.text({layout_.width, y_}, "end", "value", bar.values);
+        } else {
+            write(bar.values, layout_.detail_bytes, "value");
+        }
+        if (bar.is_drawn()) {
+            draw_bar(bar);
+        } else if (bar.judgement == Judgement::kUnclear) {
+            write("No clear difference: " + with_signs(ratio_text(bar.ratio)), layout_.detail_bytes,
+                  "value");
+        } else {
+            write("No verdict: " + bar.no_verdict, layout_.detail_bytes, "value");
+        }
         write(bar.conditions, layout_.detail_bytes, "note");
-        const double bar_top = layout_.is_stacked ? y_ + 6 : top;
-        y_ += layout_.is_stacked ? kWinnerBarHeight + 12 : 8;
-        const double middle = (bar_top + y_) / 2;
+        y_ += 9;
+    }
+
+    // Draws a bar with its interval.  The label is always on the right, where there is space.
+    void draw_bar(const WinnerBar& bar) {
+        const double top = y_ + 5;
+        y_ = top + kWinnerBarHeight;
+        const double middle = (top + y_) / 2;
         const bool is_ahead = bar.ratio.value >= 1;
-        const bool is_decided =
-            bar.judgement == Judgement::kFaster || bar.judgement == Judgement::kSlower;
-        const bool is_unjudged = bar.judgement == Judgement::kNone;
-        std::string colour = is_ahead ? "win" : "loss";
-        if (!is_decided && !is_unjudged) colour = "tie";
-        const double end = x_.at(bar.ratio.value);
-        svg_.line({layout_.centre, middle}, {end, middle},
-                  "bar " + colour + (is_unjudged ? " unjudged" : ""));
-        svg_.line({layout_.centre, bar_top}, {layout_.centre, y_}, "zero");
+        const bool is_tie = bar.judgement == Judgement::kNoDifference;
+        const std::string colour = is_tie ? "tie" : is_ahead ? "win" : "loss";
+        const double origin = x_.at(1);
+        svg_.line({origin, middle}, {x_.at(bar.ratio.value), middle}, "bar " + colour);
+        svg_.line({origin, top}, {origin, y_}, "zero");
         const double low = x_.at(bar.ratio.low);
         const double high = x_.at(bar.ratio.high);
         if (high > low) svg_.line({low, middle}, {high, middle}, "whisker");
-        const double label_x = is_ahead ? high + 6 : low - 6;
-        const std::string_view anchor = is_ahead ? "start" : "end";
         const double times = is_ahead ? bar.ratio.value : 1 / bar.ratio.value;
         const int decimals = times >= 9.95 ? 0 : times >= 1.095 ? 1 : 2;
-        svg_.text({label_x, middle + (is_decided ? 4 : -2)}, anchor, "outcome " + colour,
-                  fmt::format("{:.{}f}\u00d7 {}", times, decimals, is_ahead ? "faster" : "slower"),
+        std::string label(judgement_name(bar.judgement));
+        if (!is_tie) label = fmt::format("{:.{}f}\u00d7 {}", times, decimals, label);
+        svg_.text({std::max(origin, high) + 6, middle + 4}, "start", "outcome " + colour, label,
                   bar.mark);
-        if (is_decided) return;
-        svg_.text({label_x, middle + 11}, anchor, "note",
-                  std::string(judgement_name(bar.judgement)));
+        y_ -= 3;
     }
 
     const std::vector<WinnerBar>& bars_;

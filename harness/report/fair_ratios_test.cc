@@ -1,0 +1,116 @@
+#include "harness/report/fair_ratios.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <nlohmann/json.hpp>
+
+#include "harness/report/charts.h"
+#include "harness/report/exports.h"
+#include "harness/report/figures.h"
+#include "harness/report/html.h"
+#include "harness/report/sample_result.h"
+#include "harness/report/tables.h"
+
+namespace walrus::harness {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+class FairRatiosTest : public ::testing::Test {
+public:
+    static constexpr std::size_t kReachedRate = 0;
+    static constexpr std::size_t kMissedRate = 1;
+    static constexpr std::size_t kMaximumRate = 2;
+
+    void use_row(std::size_t index) {
+        result = sample_stream_result(5, true);
+        result.rows = {result.rows[index]};
+        result.rows[0].row.ending = Ending::kKeep;
+    }
+    std::vector<Repetition>& ours() { return result.rows[0].systems[0].repetitions; }
+    std::vector<Repetition>& theirs() { return result.rows[0].systems[1].repetitions; }
+    Line compared() const { return summarise(result)[0]; }
+
+    std::vector<std::string> reports() const {
+        const std::vector<Line> lines = summarise(result);
+        return {render_tables(result, lines), render_markdown(result, lines),
+                render_html(result, lines), figures_json(result, lines).dump(),
+                winner_svg({&result, 1})};
+    }
+
+    RunResult result;
+};
+
+TEST_F(FairRatiosTest, ABusyCompilerRemovesTheRatioAndEveryReportSaysWhy) {
+    use_row(kMaximumRate);
+    for (std::size_t round = 0; round < 3; ++round) {
+        EXPECT_EQ(compared().judgement, Judgement::kFaster);
+        BrokerCost& cost = theirs()[round].write.broker;
+        cost.compiler_cpu_ns = cost.cpu_ns / 5;
+    }
+    EXPECT_FALSE(compared().ratio.valid());
+    for (const std::string& report : reports()) {
+        EXPECT_THAT(report, HasSubstr("theirs still warming up"));
+        EXPECT_THAT(report, HasSubstr("JIT compilers used 20 %"));
+        EXPECT_THAT(report, ::testing::ContainsRegex("9,?000"));
+        EXPECT_THAT(report, Not(HasSubstr("class=\"bar ")));
+    }
+    EXPECT_THAT(export_result(ExportFormat::kCsv, result, summarise(result)).at(0).text,
+                HasSubstr("theirs still warming up"));
+}
+
+TEST_F(FairRatiosTest, SteadyImprovementIsAWarmUpButNoiseIsNot) {
+    use_row(kMaximumRate);
+    const auto reason_for = [&](const std::vector<std::uint64_t>& records) {
+        for (std::size_t i = 0; i < records.size(); ++i) theirs()[i].write.records = records[i];
+        return compared().no_ratio;
+    };
+    EXPECT_EQ(reason_for({180, 260, 310, 295, 310}), "theirs still warming up");
+    EXPECT_EQ(reason_for({300, 303, 306, 309, 312}), "");
+    EXPECT_EQ(reason_for({120, 300, 290, 250, 310}), "");
+    result.rows[0].row.ending = Ending::kKill;
+    EXPECT_EQ(reason_for({180, 260, 310, 295, 310}), "");
+}
+
+TEST_F(FairRatiosTest, AMissedRateRemovesBothLatencyRatios) {
+    use_row(kMissedRate);
+    EXPECT_FALSE(compared().ratio.valid() || compared().p50_ratio.valid());
+    for (const std::string& report : reports()) EXPECT_THAT(report, HasSubstr("theirs saturated"));
+}
+
+TEST_F(FairRatiosTest, AGrowingQueueIsSaturationButASpikeIsNot) {
+    use_row(kReachedRate);
+    for (Repetition& round : ours()) round.read.backlog = {5, 5, 900, 400, 5, 5};
+    EXPECT_EQ(compared().no_ratio, "");
+    for (Repetition& round : ours()) round.read.backlog = {40, 80, 120, 160, 200, 240};
+    EXPECT_EQ(compared().no_ratio, "ours saturated");
+    for (Repetition& round : theirs()) {
+        for (std::uint64_t i = 1; i <= 6; ++i) round.write.series_p50_ns.push_back(i * 20'000'000);
+    }
+    EXPECT_EQ(compared().no_ratio, "both saturated");
+}
+
+TEST_F(FairRatiosTest, FullCpusRemoveALatencyRatioButNotAThroughputRatio) {
+    for (const std::size_t row : {kReachedRate, kMaximumRate}) {
+        use_row(row);
+        for (Repetition& round : theirs()) round.write.activity.total.busy_us = 1'800'000;
+        EXPECT_EQ(compared().ratio.valid(), row == kMaximumRate);
+    }
+}
+
+TEST_F(FairRatiosTest, UnequalQuorumsAreNamedBesideTheRatio) {
+    use_row(kMaximumRate);
+    for (Repetition& round : theirs()) round.write.effective_config["ack_quorum"] = "3";
+    for (Repetition& round : ours()) round.write.effective_config["ack_quorum"] = "3";
+    EXPECT_EQ(compared().quorum_difference, "");
+    for (Repetition& round : ours()) round.write.effective_config["ack_quorum"] = "2";
+    EXPECT_TRUE(compared().ratio.valid());
+    for (const std::string& report : reports()) {
+        EXPECT_THAT(report, HasSubstr("ours waits for 2 of 3 replicas, theirs for 3 of 3"));
+    }
+}
+
+}  // namespace
+}  // namespace walrus::harness
