@@ -13,7 +13,7 @@ walrus_room(harness_report COLD
           compare_text.cc consistency.cc escape.cc expectations.cc export_formats.cc exports.cc
           figures.cc html.cc page_overview.cc page_parts.cc page_style.cc result_json.cc
           fair_ratios.cc run_summary.cc steady_state.cc
-          stream_table.cc summary.cc svg.cc table_model.cc tables.cc
+          stream_table.cc summary.cc svg.cc table_model.cc table_remarks.cc tables.cc
           ${CMAKE_CURRENT_BINARY_DIR}/schema.cc
   DEPS         walrus::base walrus::harness_check walrus::harness_driver walrus::harness_metrics
                walrus::harness_scenario walrus::harness_stats walrus::harness_workload
