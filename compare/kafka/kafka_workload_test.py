@@ -177,6 +177,7 @@ class OnACluster(external.ClusterCase, HarnessCase):
         self.assertEqual(write["cut_short"], "interrupted")
         self.assertGreater(write["client_errors"], 0)
         self.assertLess(write["window_ns"], 600e9)
+        self.assertNotRegex(log.read_text(), r"writes stalled.* of 600 s")
         self.assertRegex(log.read_text(), r"(?m)errors .*\n +50 +\d")
         subprocess.run([HARNESS, "verify", self.bundle], check=True, stdout=subprocess.DEVNULL)
 

@@ -75,11 +75,12 @@ std::string short_window_warning(const Workload& workload, const WriteFigures& w
     std::size_t used = write.series.size();
     while (used > 0 && write.series[used - 1] == 0) --used;
     const std::uint64_t covered_ns = used * write.series_interval_ns;
+    const std::uint64_t window_ns =
+        write.cut_short.empty() ? workload.duration_ns : write.window_ns;
     // The last interval may be a partial one.
-    if (covered_ns + write.series_interval_ns >= workload.duration_ns) return "";
+    if (covered_ns + write.series_interval_ns >= window_ns) return "";
     return fmt::format("writes stalled: nothing was acknowledged in the last {} of {}",
-                       format_duration(workload.duration_ns - covered_ns),
-                       format_duration(workload.duration_ns));
+                       format_duration(window_ns - covered_ns), format_duration(window_ns));
 }
 
 std::string memory_pressure_warning(const ActivityDelta& activity) {
