@@ -99,6 +99,9 @@ Result<CommandOptions> parse_command_options(const harness::Settings& settings) 
     options.ready_port = reader.text("ready.port", "client");
     options.ready_log = reader.text("ready.log", "");
     options.ready_command = reader.text("ready.command", "");
+    for (const auto& [name, text] : reader.with_prefix("crash_log.")) {
+        if (!text.empty()) options.crash_patterns.push_back(text);
+    }
     options.start_timeout_ms = milliseconds("start_timeout", 60'000);
     options.client_command = reader.text("client", "");
     options.native_client = reader.text("native_client", "");

@@ -23,6 +23,7 @@ struct CommandOptions {
     std::string ready_port;
     std::string ready_log;
     std::string ready_command;
+    std::vector<std::string> crash_patterns;
     std::uint64_t start_timeout_ms = 0;
     // The text of the placeholder {durability} for each durability class that the system offers.
     std::map<harness::Durability, std::string> durabilities;

@@ -176,7 +176,8 @@ private:
                 .pid = group_->pid(node),
                 .data = plan_.nodes[node].data,
                 .log = group_->log_path(node),
-                .address = plan_.addresses[node]};
+                .address = plan_.addresses[node],
+                .crash_patterns = options_.crash_patterns};
     }
     Status start(std::uint32_t node) override {
         const std::lock_guard lock(group_mutex_);

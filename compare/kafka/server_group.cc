@@ -231,7 +231,10 @@ harness::NodeFacts ServerGroup::facts(std::uint32_t node) const {
             .pid = process == nullptr ? 0 : process->pid(),
             .data = spec.data,
             .log = spec.directory + "/server.log",
-            .address = spec.address()};
+            .address = spec.address(),
+            .crash_patterns = {"Assertion", "assertion failed", "AddressSanitizer",
+                               "runtime error:", "ThreadSanitizer", "terminate called",
+                               "OutOfMemoryError", "FATAL"}};
 }
 
 Status ServerGroup::restart(std::uint32_t node) {

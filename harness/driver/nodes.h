@@ -32,6 +32,8 @@ struct NodeFacts {
     std::string data;     // Directory of everything it keeps; nothing else is in there.
     std::string log;      // What it says, of all its lives.
     std::string address;  // Where clients find it; the same in all its lives.
+    // A line of the log that contains one of these strings reports a bug in the node.
+    std::vector<std::string> crash_patterns = {};
 };
 
 // What a comparison of the nodes' data found.

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <filesystem>
 #include <memory>
@@ -37,10 +36,6 @@ constexpr std::uint64_t kReadAgainNs = 1'000'000'000;
 // Final reads mostly wait for the broker, up to 10 s each if their topic is gone.
 constexpr std::uint32_t kParallelReads = 32;
 constexpr std::uint64_t kMostLogBytes = 16 << 20;
-// How servers say that they hit a bug of their own.
-constexpr std::array<std::string_view, 8> kCrashWords = {
-    "Assertion",       "assertion failed", "AddressSanitizer", "runtime error:",
-    "ThreadSanitizer", "terminate called", "OutOfMemoryError", "FATAL"};
 
 class Proving {
 public:
@@ -388,7 +383,7 @@ private:
                     fmt::format("{} (pid {}) exited unexpectedly", facts.name, facts.pid));
             }
             const std::string log = read_whole_file(facts.log).value_or("");
-            search(facts.name, log);
+            search(facts, log);
             const std::string kept =
                 log.size() > kMostLogBytes ? log.substr(log.size() - kMostLogBytes) : log;
             const Status written = write_whole_file(
@@ -410,13 +405,13 @@ private:
         }
     }
 
-    void search(const std::string& node, std::string_view log) {
-        for (const std::string_view word : kCrashWords) {
+    void search(const NodeFacts& node, std::string_view log) {
+        for (const std::string_view word : node.crash_patterns) {
             const auto at = log.find(word);
             if (at == std::string_view::npos) continue;
             const auto line = at == 0 ? 0 : log.rfind('\n', at) + 1;
-            history_->crash(
-                fmt::format("{} logged: {}", node, log.substr(line, log.find('\n', at) - line)));
+            history_->crash(fmt::format("{} logged: {}", node.name,
+                                        log.substr(line, log.find('\n', at) - line)));
         }
     }
 
