@@ -168,6 +168,11 @@ class BrokenDrivers(HarnessCase):
             with self.subTest(message):
                 self.expect(code, message, "check-driver", self.driver(**settings))
 
+    def test_a_missing_durability_class_is_answered_with_those_of_the_driver_file(self):
+        self.driver(**{"durability.none": ""})
+        self.expect(2, "the system offers: none, process", "run", self.scenario(),
+                    "--set", "load.durability=disk")
+
     def test_start_timeout_also_applies_to_a_restart(self):
         self.write("server.py", "import os, signal\nif os.path.exists('ran'): signal.pause()\n"
                    "open('ran', 'w')\n" + SERVER)

@@ -94,10 +94,12 @@ Status check_supported(const Capabilities& capabilities, Durability durability,
                        std::uint32_t topics, bool async, bool live_read) {
     if (std::ranges::find(capabilities.durabilities, durability) ==
         capabilities.durabilities.end()) {
+        std::vector<std::string_view> offered(capabilities.durabilities.size());
+        std::ranges::transform(capabilities.durabilities, offered.begin(), durability_name);
         return Error{Errc::kUnsupported,
-                     fmt::format("durability class {} is not supported with these settings (for "
-                                 "brokers, disk needs replication = 1 and quorum-disk needs more)",
-                                 durability_name(durability))};
+                     fmt::format("durability class {} is not supported with these settings; choose "
+                                 "one that the system offers: {}",
+                                 durability_name(durability), fmt::join(offered, ", "))};
     }
     if (topics > capabilities.max_topics) {
         return Error{Errc::kUnsupported,
