@@ -4,9 +4,9 @@
 
 #include <filesystem>
 
-#include "harness/driver/settings.h"
 #include "harness/resilience/fault/command_fault.h"
 #include "harness/resilience/history/curves.h"
+#include "harness/resilience/timeouts.h"
 
 namespace walrus::harness {
 namespace {
@@ -176,15 +176,7 @@ void FaultRunner::record(const FaultPlan& plan, const ActiveFault& fault, std::s
 }
 
 std::uint64_t FaultRunner::start_timeout_ms() const {
-    const ResilienceScenario& scenario = parts_.request.scenario;
-    std::uint64_t timeout_ms = kStartTimeoutMs;
-    for (const SystemSpec& system : scenario.systems) {
-        if (system.name != parts_.request.system) continue;
-        const std::uint64_t configured_ns =
-            SettingsReader(system.settings).duration_ns("start_timeout", 0);
-        timeout_ms = std::max(timeout_ms, configured_ns / 1'000'000);
-    }
-    return timeout_ms * scenario.check.timeout_multiplier;
+    return restart_timeout_ms(parts_.request.scenario, parts_.request.system);
 }
 
 }  // namespace walrus::harness

@@ -14,6 +14,7 @@
 #include "harness/resilience/fault/command_fault.h"
 #include "harness/resilience/faultfs/fault_disk.h"
 #include "harness/resilience/faultfs/private_mounts.h"
+#include "harness/resilience/timeouts.h"
 #include "harness/runner/child_jobs.h"
 #include "harness/runner/run_identity.h"
 #include "harness/runner/topic_cleanup.h"
@@ -29,21 +30,6 @@ namespace {
 using nlohmann::json;
 
 constexpr std::uint64_t kRunIdBits = 48;  // JSON numbers of others are exact up to 2^53.
-// A rolling restart waits for the cluster, so it can fall behind its schedule.
-constexpr std::uint64_t kRollingRestartSlackNs = 60'000'000'000;
-
-// How long the child may take: what is planned, and what faults and consumers may need on top.
-std::uint64_t longest_ms(const ResilienceScenario& scenario, std::uint64_t slack_ms) {
-    const ResiliencePhases& phases = scenario.phases;
-    std::uint64_t ns = phases.warm_up_ns + phases.steady_ns + phases.fault_ns + phases.healed_ns +
-                       scenario.load.settle_ns;
-    for (const DueFault& due : due_faults(scenario)) {
-        ns += 2 * due.plan->command_timeout_ns;
-        ns += due.plan->duration_ns + (due.plan->await_may_stop ? kRollingRestartSlackNs : 0);
-    }
-    return ns / 1'000'000 +
-           slack_ms * scenario.check.timeout_multiplier * (1 + scenario.faults.size());
-}
 
 class ProofRunner {
 public:
@@ -133,8 +119,9 @@ private:
                      .seed = task_.scenario.seed,
                      .history = history,
                      .logs = workspace_.bundle() + "/logs"};
-        const auto answer = jobs_.ask(job, workspace_.log_path(as_file_name(system.name) + ".log"),
-                                      longest_ms(task_.scenario, options_.child_slack_ms));
+        const auto answer =
+            jobs_.ask(job, workspace_.log_path(as_file_name(system.name) + ".log"),
+                      worker_timeout_ms(task_.scenario, system, options_.child_slack_ms));
         for (const std::string& message : heal_remaining_faults(*directory)) {
             fmt::print(stderr, "walrus-harness: {}\n", message);
         }

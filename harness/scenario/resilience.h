@@ -185,6 +185,9 @@ struct ResilienceCheck {
     std::uint64_t size_tolerance_percent = 5;
     std::uint64_t time_tolerance_percent = 25;
     std::map<std::string, SystemAnomalies> by_system = {};
+    // The time after which a node that is not ready, or a partition that accepts no append, counts
+    // as not recovering.  It does not include `timeout_multiplier`.
+    std::uint64_t recovery_timeout_ns = 60'000'000'000;
 };
 
 // Returns the check with the anomalies that are expected of and allowed for one system.

@@ -251,6 +251,10 @@ void read_check(const toml::table* node, ResilienceCheck& check, Problems& probl
     }
     check.first_ack_within_ns = check.timeout_multiplier * table.duration_ns("first_ack_within", 0);
     check.recovered_within_ns = check.timeout_multiplier * table.duration_ns("recovered_within", 0);
+    check.recovery_timeout_ns = table.duration_ns("recovery_timeout", check.recovery_timeout_ns);
+    if (check.recovery_timeout_ns < 1'000'000'000) {
+        table.problem("recovery_timeout", "must be at least 1s");
+    }
     read_flatness(table, check);
     table.finish();
 }

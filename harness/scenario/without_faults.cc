@@ -1,5 +1,6 @@
 #include "harness/scenario/without_faults.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <sstream>
 
@@ -30,10 +31,15 @@ Result<std::string> scenario_without_faults(const ProofTask& task, const SystemS
     const ResilienceCheck check = check_of(scenario.check, system.name);
     toml::array allowed;
     if (check.expect.empty()) allowed.insert(allowed.end(), check.allow.begin(), check.allow.end());
-    root->insert_or_assign(
-        "check",
-        toml::table{{"allow", std::move(allowed)},
-                    {"timeout_multiplier", static_cast<std::int64_t>(check.timeout_multiplier)}});
+    toml::table kept{{"allow", std::move(allowed)},
+                     {"timeout_multiplier", static_cast<std::int64_t>(check.timeout_multiplier)}};
+    if (const auto timeout = (*root)["check"]["recovery_timeout"])
+        kept.insert("recovery_timeout", timeout);
+    // In the file, may_refuse concerns the original faults.  As an override, it concerns the new
+    // ones.
+    if (std::ranges::count(task.overrides, "check.may_refuse=true") > 0)
+        kept.insert("may_refuse", true);
+    root->insert_or_assign("check", std::move(kept));
     SystemSpec located = system;
     if (system.driver == kCommandDriver) {
         std::string& directory = located.settings["driver_dir"];

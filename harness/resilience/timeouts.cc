@@ -1,0 +1,51 @@
+#include "harness/resilience/timeouts.h"
+
+#include <algorithm>
+
+#include "harness/driver/settings.h"
+
+namespace walrus::harness {
+
+std::uint64_t restart_timeout_ms(const ResilienceScenario& scenario, const std::string& system) {
+    std::uint64_t timeout_ns = scenario.check.recovery_timeout_ns;
+    const auto spec = std::ranges::find(scenario.systems, system, &SystemSpec::name);
+    if (spec != scenario.systems.end()) {
+        timeout_ns =
+            std::max(timeout_ns, SettingsReader(spec->settings).duration_ns("start_timeout", 0));
+    }
+    return std::max(timeout_ns * scenario.check.timeout_multiplier,
+                    scenario.check.recovered_within_ns) /
+           1'000'000;
+}
+
+std::uint64_t write_timeout_ns(const ResilienceCheck& check) {
+    return std::max({check.recovery_timeout_ns * check.timeout_multiplier,
+                     check.first_ack_within_ns, check.recovered_within_ns});
+}
+
+std::uint64_t worker_timeout_ms(const ResilienceScenario& scenario, const SystemSpec& system,
+                                std::uint64_t slack_ms) {
+    const ResiliencePhases& phases = scenario.phases;
+    const std::uint64_t nodes = nodes_of(system);
+    std::uint64_t total_ns = phases.warm_up_ns + phases.steady_ns + phases.fault_ns +
+                             phases.healed_ns + scenario.load.settle_ns +
+                             write_timeout_ns(scenario.check);
+    // The final read through each node can time out, and so can the consumers.
+    total_ns += (nodes + 1) * SettingsReader(system.settings).duration_ns("client_timeout", 0);
+    std::uint64_t starts = nodes + 1;  // Creating the topics has the same timeout as a start.
+    std::uint64_t last_due_ns = 0;
+    for (const DueFault& due : due_faults(scenario)) {
+        const FaultPlan& plan = *due.plan;
+        const std::uint64_t targets = std::max<std::uint64_t>(nodes, plan.nodes.size());
+        last_due_ns = std::max(last_due_ns, due.at_ns);
+        total_ns +=
+            2 * targets * plan.command_timeout_ns + (plan.in_turn ? targets : 1) * plan.duration_ns;
+        if (plan.after_acks > 0) total_ns += write_timeout_ns(scenario.check);
+        starts += plan.await_may_stop ? 2 * nodes : nodes;
+    }
+    return (total_ns + last_due_ns) / 1'000'000 +
+           starts * restart_timeout_ms(scenario, system.name) +
+           slack_ms * scenario.check.timeout_multiplier * (1 + scenario.faults.size());
+}
+
+}  // namespace walrus::harness
