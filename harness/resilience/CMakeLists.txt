@@ -8,7 +8,8 @@ walrus_room(harness_resilience COLD
   HEADERS subcommands/prover.h
   SOURCES group_member.cc judgement.cc matrix.cc page_frame.cc proof_bundle.cc proof_consumer.cc
           proof_runner.cc proof_writer.cc prove.cc prove_job.cc subcommands/prover.cc
-          run_headline.cc timeouts.cc
+          run_headline.cc node_health.cc timeouts.cc clients/recovery_wait.cc
+          clients/write_progress.cc
           run_page.cc suite_page.cc time_charts.cc time_plot.cc ageing_findings.cc ageing_report.cc
           curve_charts.cc resource_sampler.cc clients/producer_churn.cc clients/run_builder.cc
           clients/side_load.cc clients/topic_churn.cc clients/writer_records.cc fault_runner.cc
@@ -21,7 +22,7 @@ walrus_room(harness_resilience COLD
                walrus::harness_fault walrus::harness_faultfs walrus::harness_streams
   TESTS        group_member_test.cc judgement_test.cc matrix_test.cc prove_test.cc
                clients/writer_records_test.cc run_page_test.cc ageing_findings_test.cc
-               timeouts_test.cc
+               timeouts_test.cc clients/recovery_wait_test.cc
                clients/churn_test.cc resource_sampler_test.cc explore/fault_schedule_test.cc
                losses/loss_table_test.cc
   TEST_DEPS    walrus::harness_streams walrus::testing

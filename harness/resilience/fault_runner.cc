@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
 
 #include "harness/resilience/fault/command_fault.h"
@@ -12,7 +13,6 @@ namespace walrus::harness {
 namespace {
 
 constexpr std::uint64_t kAckPollNs = 5'000'000;
-constexpr std::uint64_t kAckTimeoutNs = 30'000'000'000;
 
 }  // namespace
 
@@ -21,22 +21,39 @@ void FaultRunner::run(std::uint64_t begin_ns) {
     for (const DueFault& due : due_faults(scenario)) {
         parts_.clock.wait_until(begin_ns + due.at_ns);
         wait_for_acks(due.plan->after_acks);
-        if (!parts_.system.check_client()) has_stalled_ = true;
-        if (!has_stalled_) run_plan(*due.plan);
-        if (has_stalled_) break;
+        if (!must_stop()) run_plan(*due.plan);
+        if (must_stop()) break;
     }
-    for (auto& [plan, active] : lasting_) heal(*plan, active);
-    if (!has_stalled_) parts_.clock.wait_until(begin_ns + scenario.phases.fault_ns);
+    while (!lasting_.empty()) {
+        auto [plan, active] = std::move(lasting_.front());
+        lasting_.erase(lasting_.begin());
+        heal(*plan, active);
+    }
+    if (!must_stop()) parts_.clock.wait_until(begin_ns + scenario.phases.fault_ns);
+}
+
+bool FaultRunner::must_stop() {
+    if (!is_obstructed()) parts_.health.check_exits();
+    return has_stalled_ || parts_.health.has_failure() || !parts_.system.check_client();
+}
+
+bool FaultRunner::is_obstructed() const {
+    return std::ranges::any_of(lasting_, [](const auto& lasting) {
+        const FaultKind kind = lasting.first->kind;
+        return kind != FaultKind::kSlowDisk && kind != FaultKind::kSlow;
+    });
 }
 
 void FaultRunner::wait_for_acks(std::uint64_t count) {
     PacedClock& clock = parts_.clock;
     const std::uint64_t target = parts_.acknowledged() + count;
-    const std::uint64_t deadline_ns = clock.monotonic_ns() + kAckTimeoutNs;
-    while (parts_.acknowledged() < target && parts_.system.check_client()) {
+    const std::uint64_t deadline_ns =
+        clock.monotonic_ns() + write_timeout_ns(parts_.request.scenario.check);
+    while (parts_.acknowledged() < target && !must_stop()) {
         if (clock.monotonic_ns() >= deadline_ns) {
             parts_.history.note(
                 fmt::format("after_acks = {}: timed out waiting for the acknowledgements", count));
+            has_stalled_ = true;
             return;
         }
         clock.wait_until(clock.monotonic_ns() + kAckPollNs);
@@ -81,7 +98,9 @@ void FaultRunner::run_plan(const FaultPlan& plan) {
         return;
     }
     if (!plan.in_turn) return inject(plan, *targets);
-    for (const Target& target : *targets) inject(plan, std::span(&target, 1));
+    for (const Target& target : *targets) {
+        if (!must_stop()) inject(plan, std::span(&target, 1));
+    }
 }
 
 bool FaultRunner::await_may_stop(std::span<const Target> targets) {
@@ -147,13 +166,25 @@ void FaultRunner::inject(const FaultPlan& plan, std::span<const Target> targets)
 }
 
 void FaultRunner::heal(const FaultPlan& plan, std::vector<ActiveFault>& active) {
+    // Healing a slow disk restarts a node that has exited, which would hide its crash.
+    if (plan.kind == FaultKind::kSlowDisk && !is_obstructed()) parts_.health.check_exits();
     for (ActiveFault& each : active) {
         record(plan, each, "healing", std::string());
         each.healing_ns = parts_.clock.monotonic_ns();
-        record(plan, each, "undone", each.fault->heal());
+        const auto undone = each.fault->heal();
+        record(plan, each, "undone", undone);
+        each.is_undone = undone.has_value();
+        if (undone) continue;
+        parts_.history.note(fmt::format("fault {} ({} of {}) could not be undone: {}", each.id,
+                                        fault_name(plan.kind), each.target.name,
+                                        undone.error().message));
     }
     for (ActiveFault& each : active) {
         const auto healed = each.fault->await_healed();
+        healed_ns_ = parts_.clock.monotonic_ns();
+        if (!healed && each.is_undone && each.target.node && !is_obstructed()) {
+            parts_.health.restart_failed(*each.target.node, healed.error());
+        }
         // The judgement quotes the last step of a fault, so that step repeats why it had no effect.
         const bool repeats_error = healed && !each.injection_error.empty();
         record(plan, each, "healed", repeats_error ? each.injection_error : healed);
@@ -165,8 +196,13 @@ void FaultRunner::heal(const FaultPlan& plan, std::vector<ActiveFault>& active) 
 
 void FaultRunner::record(const FaultPlan& plan, const ActiveFault& fault, std::string_view state,
                          const Result<std::string>& seen) {
-    if (!seen && state != "witnessed") unhealed_.insert(fault.target.name);
-    if (seen && state == "healed") unhealed_.erase(fault.target.name);
+    if (!seen && state != "witnessed") parts_.health.mark_down(fault.target.name);
+    if (seen && state == "healed") parts_.health.mark_up(fault.target.name);
+    // A storm restarts the node while it is injected, and fails if it finds no process to kill.
+    if (!seen && state == "witnessed" && plan.kind == FaultKind::kRestartStorm &&
+        seen.error().code == Errc::kNotFound && !is_obstructed()) {
+        parts_.health.restart_failed(*fault.target.node, seen.error());
+    }
     parts_.history.fault({.id = fault.id,
                           .kind = fault_name(plan.kind),
                           .node = fault.target.name,

@@ -5,7 +5,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -13,6 +12,7 @@
 
 #include "harness/resilience/fault/fault.h"
 #include "harness/resilience/history/history_writer.h"
+#include "harness/resilience/node_health.h"
 #include "harness/resilience/prove.h"
 #include "harness/resilience/resource_sampler.h"
 
@@ -26,6 +26,7 @@ public:
         const ProveRequest& request;
         PacedClock& clock;
         HistoryWriter& history;
+        NodeHealth& health;
         ResourceSampler* sampler;                     // Null if the run is not sampled.
         std::function<std::uint64_t()> acknowledged;  // Returns the number of records so far.
         std::function<std::optional<RecordBytes>()> some_record;  // Returns an acknowledged one.
@@ -36,8 +37,8 @@ public:
 
     // Runs the fault phase that began at `begin_ns`, and returns when every fault is healed.
     void run(std::uint64_t begin_ns);
-    // Returns the names of the nodes that could not be brought back.
-    const std::set<std::string>& unhealed_nodes() const { return unhealed_; }
+    // Returns the time at which the last fault was healed, or 0 if there was none.
+    std::uint64_t healed_ns() const { return healed_ns_; }
 
 private:
     struct Target {
@@ -50,8 +51,13 @@ private:
         std::unique_ptr<Fault> fault;
         std::uint64_t healing_ns = 0;
         std::string injection_error = {};
+        bool is_undone = false;
     };
 
+    // Returns true if no further fault may be injected, because a restart could hide a failure.
+    bool must_stop();
+    // Returns true if a lasting fault is active that can stop a node or keep it from starting.
+    bool is_obstructed() const;
     void wait_for_acks(std::uint64_t count);
     // Returns the nodes that the plan names, or those that have its role now.
     Result<std::vector<Target>> find_targets(const FaultPlan& plan);
@@ -72,7 +78,7 @@ private:
     bool has_stalled_ = false;
     std::uint32_t next_id_ = 0;
     std::vector<std::pair<const FaultPlan*, std::vector<ActiveFault>>> lasting_;
-    std::set<std::string> unhealed_;
+    std::uint64_t healed_ns_ = 0;
 };
 
 }  // namespace walrus::harness

@@ -315,7 +315,15 @@ ProofJudgement judge(const History& history, const ResilienceCheck& check) {
     for (const std::string& reason : reasons_for_invalidity(history, check.may_refuse)) {
         reasons.add(ProofOutcome::kInvalid, reason);
     }
+    // An allowed loss of the whole log can include the topics, which the load does not create
+    // again.
+    const bool has_outage = history.outage && !(contains(judgement.expected, "lost-write") &&
+                                                judgement.verdict.in_log == 0);
+    if (has_outage && !history.outage->is_rejecting)
+        reasons.add(ProofOutcome::kLiveness, history.outage->what);
     reasons.excuse_lateness(history.busy, history.slow_client);
+    if (has_outage && history.outage->is_rejecting)
+        reasons.add(ProofOutcome::kLiveness, history.outage->what);
     reasons.give_to(judgement);
     return judgement;
 }

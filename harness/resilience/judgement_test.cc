@@ -134,6 +134,17 @@ TEST(Judgement, EveryNodeThatIsBackMustLeadToAllThereIs) {
     EXPECT_THAT(judgement.reasons, Contains(HasSubstr("through n2: no leader")));
 }
 
+TEST(Judgement, ABusyHostExcusesSilenceButNotRejections) {
+    HandWritten written = killed();
+    History& history = written.done();
+    history.outage = {.what = "topic 0 acknowledged no append"};
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kLiveness);
+    history.busy = {"other processes used 170 % of a CPU"};
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kTooBusy);
+    history.outage->is_rejecting = true;
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kLiveness);
+}
+
 TEST(Judgement, CopiesThatDifferAreASafetyViolation) {
     HandWritten written = killed();
     written.history().copies = {.compared = 4, .differ = {}};

@@ -122,7 +122,8 @@ void ProofWriter::end_transaction(const std::vector<Pending*>& parts, bool commi
     poisoned_ = !ended || !are_stored;
     for (Pending* part : parts) {
         part->append.ending_ns = ending_ns;
-        finished(*part, commits ? ended : Error{Errc::kFenced, "its transaction was aborted"});
+        finished(*part, commits ? ended : Error{Errc::kFenced, "its transaction was aborted"},
+                 !commits && !poisoned_);
     }
 }
 
@@ -159,6 +160,7 @@ void ProofWriter::send(Pending& slot, std::uint64_t due_ns) {
                    .due_ns = due_ns,
                    .sent_ns = clock_.monotonic_ns()};
     history_.append_sent(slot.append);
+    plan_.progress.sent(slot.append);
     const Status sent =
         record.key.empty()
             ? producer_->append_async(record.partition, std::span(&record.value, 1), slot)
@@ -167,12 +169,13 @@ void ProofWriter::send(Pending& slot, std::uint64_t due_ns) {
 }
 
 // On any thread.  The line is written before the slot may be used again.
-void ProofWriter::finished(Pending& slot, const Status& status) {
+void ProofWriter::finished(Pending& slot, const Status& status, bool is_planned_abort) {
     AppendOp& append = slot.append;
     append.done_ns = clock_.monotonic_ns();
     append.outcome = status ? Outcome::kAcknowledged : outcome_of_error(status.error());
     if (!status) append.why = status.error().message;
     history_.append_done(append);
+    plan_.progress.finished(append, status || is_planned_abort);
     if (status) {
         ++acknowledged_;
         recent_ = append.sequence + 1;
@@ -198,7 +201,9 @@ void ProofWriter::renew_producer() {
     poisoned_ = false;
     const std::lock_guard lock(mutex_);
     for (Pending& slot : slots_) {
-        if (std::exchange(slot.in_flight, false)) free_.push_back(&slot);
+        if (!std::exchange(slot.in_flight, false)) continue;
+        plan_.progress.finished(slot.append, false);
+        free_.push_back(&slot);
     }
 }
 

@@ -14,6 +14,7 @@
 
 #include "harness/driver/driver.h"
 #include "harness/metrics/paced_clock.h"
+#include "harness/resilience/clients/write_progress.h"
 #include "harness/resilience/clients/writer_records.h"
 #include "harness/resilience/history/history_writer.h"
 #include "harness/scenario/resilience.h"
@@ -25,6 +26,7 @@ struct ProofWriterPlan {
     std::uint32_t writer = 0;
     ResilienceLoad load;
     const ValuePool& payloads;  // From read_load_payloads().
+    WriteProgress& progress;
     std::uint64_t seed = 0;
     std::uint64_t run_id = 0;
     std::uint64_t begin_ns = 0;
@@ -59,7 +61,7 @@ private:
     // Null: stopped meanwhile.
     Pending* take_slot();
     void send(Pending& slot, std::uint64_t due_ns);
-    void finished(Pending& slot, const Status& status);
+    void finished(Pending& slot, const Status& status, bool is_planned_abort = false);
     void renew_producer();
     void run_transactions(Schedule& schedule);
     void end_transaction(const std::vector<Pending*>& parts, bool commits);

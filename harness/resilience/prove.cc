@@ -16,16 +16,18 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/nodes.h"
 #include "harness/driver/streams.h"
+#include "harness/resilience/clients/recovery_wait.h"
 #include "harness/resilience/clients/run_builder.h"
 #include "harness/resilience/clients/side_load.h"
-#include "harness/resilience/fault/process_control.h"
 #include "harness/resilience/fault_runner.h"
 #include "harness/resilience/group_member.h"
 #include "harness/resilience/history/history_writer.h"
 #include "harness/resilience/neighbours.h"
+#include "harness/resilience/node_health.h"
 #include "harness/resilience/proof_consumer.h"
 #include "harness/resilience/proof_writer.h"
 #include "harness/resilience/resource_sampler.h"
+#include "harness/resilience/timeouts.h"
 
 namespace walrus::harness {
 namespace {
@@ -58,9 +60,10 @@ public:
         // Faults make every client wait, so its speed is judged before the first one.
         const ClientBottleneck bottleneck = system_.client_bottleneck();
         if (bottleneck.is_saturated) history_->slow_client(bottleneck.evidence);
-        fault_phase();
+        const std::uint64_t healed_ns = fault_phase();
         WALRUS_RETURN_IF_ERROR(system_.check_client());
         begin_phase("healed", phases.healed_ns);
+        await_recovery(healed_ns);
         // Short-lived groups need records, so they stop before the writers do.
         if (side_load_) side_load_->stop();
         sampling_.reset();
@@ -134,25 +137,26 @@ private:
 
     Status open_history() {
         const ResilienceLoad& load = scenario_.load;
-        auto history = HistoryWriter::create(request_.history,
-                                             {.run_id = request_.run_id,
-                                              .scenario = scenario_.name,
-                                              .system = request_.system,
-                                              .version = request_.version,
-                                              .topics = load.partition_count(),
-                                              .writers = load.writers + load.churn.writers(),
-                                              .consumers = load.groups > 0 ? 0 : load.consumers,
-                                              .network = request_.network_text,
-                                              .begin_ns = clock_.monotonic_ns(),
-                                              .wall_ms = clock_.wall_ms(),
-                                              .partitions = load.partitions,
-                                              .keys = load.keys,
-                                              .groups = load.groups,
-                                              .members = load.groups > 0 ? load.consumers : 0,
-                                              .retention_ns = load.retention_ns,
-                                              .churn_writers = load.churn.writers()});
+        header_ = {.run_id = request_.run_id,
+                   .scenario = scenario_.name,
+                   .system = request_.system,
+                   .version = request_.version,
+                   .topics = load.partition_count(),
+                   .writers = load.writers + load.churn.writers(),
+                   .consumers = load.groups > 0 ? 0 : load.consumers,
+                   .network = request_.network_text,
+                   .begin_ns = clock_.monotonic_ns(),
+                   .wall_ms = clock_.wall_ms(),
+                   .partitions = load.partitions,
+                   .keys = load.keys,
+                   .groups = load.groups,
+                   .members = load.groups > 0 ? load.consumers : 0,
+                   .retention_ns = load.retention_ns,
+                   .churn_writers = load.churn.writers()};
+        auto history = HistoryWriter::create(request_.history, header_);
         if (!history) return std::move(history).error();
         history_ = std::move(*history);
+        health_.emplace(system_.nodes(), *history_, scenario_.check.may_refuse);
         return {};
     }
 
@@ -178,6 +182,7 @@ private:
                                                                  .writer = i,
                                                                  .load = load,
                                                                  .payloads = payloads_,
+                                                                 .progress = progress_,
                                                                  .seed = scenario_.seed,
                                                                  .run_id = request_.run_id,
                                                                  .begin_ns = begin_ns,
@@ -216,16 +221,42 @@ private:
         return begin_ns;
     }
 
-    void fault_phase() {
+    // Injects and heals all faults.  Returns the time at which the last one was healed.
+    std::uint64_t fault_phase() {
         FaultRunner faults({.system = system_,
                             .request = request_,
                             .clock = clock_,
                             .history = *history_,
+                            .health = *health_,
                             .sampler = sampler_ ? &*sampler_ : nullptr,
                             .acknowledged = [this] { return acknowledged(); },
                             .some_record = [this] { return some_record(); }});
         faults.run(begin_phase("fault", 0));
-        refused_ = faults.unhealed_nodes();
+        return faults.healed_ns();
+    }
+
+    // Keeps the load running until every partition accepts appends, and records an outage if that
+    // takes too long.
+    void await_recovery(std::uint64_t healed_ns) {
+        const ResilienceCheck check = check_of(scenario_.check, request_.system);
+        // A fault that is expected to destroy records can destroy their topic too.
+        if (std::ranges::count(check.expect, "lost-write") > 0) return;
+        if (acknowledged() == 0) return;  // The run is invalid.
+        RecoveryWait wait(progress_, header_,
+                          {.healed_ns = healed_ns,
+                           .begin_ns = clock_.monotonic_ns(),
+                           .timeout_ns = write_timeout_ns(check)});
+        while (!wait.poll()) {
+            health_->check_exits();
+            if (!health_->down().empty() || !system_.check_client()) return;
+            if (clock_.monotonic_ns() >= wait.deadline_ns()) {
+                if (const auto outage = wait.outage()) return history_->outage(*outage);
+                return history_->note(
+                    "some partitions got too few appends to show their recovery; raise rate_per_s "
+                    "or recovery_timeout");
+            }
+            clock_.wait_until(clock_.monotonic_ns() + kLookNs);
+        }
     }
 
     std::uint64_t acknowledged() const {
@@ -305,9 +336,9 @@ private:
         for (std::uint32_t i = 0; nodes != nullptr && nodes->count() > 1 && i < nodes->count();
              ++i) {
             const std::string name = nodes->facts(i).name;
-            if (!refused_.contains(name)) all.push_back({.name = name, .node = i});
+            if (!health_->down().contains(name)) all.push_back({.name = name, .node = i});
         }
-        if (all.empty()) all.push_back({.is_down = nobody_runs()});
+        if (all.empty()) all.push_back({.is_down = health_->have_all_exited()});
         return all;
     }
 
@@ -332,19 +363,6 @@ private:
         // A client would look for a server for half a minute.
         if (source.is_down) return Error{Errc::kClosed, "no node is running"};
         return system_.reader(topic);
-    }
-
-    bool nobody_runs() {
-        Nodes* nodes = system_.nodes();
-        for (std::uint32_t i = 0; nodes != nullptr && i < nodes->count(); ++i) {
-            if (!has_ended(nodes->facts(i))) return false;
-        }
-        return nodes != nullptr && nodes->count() > 0;
-    }
-
-    static bool has_ended(const NodeFacts& facts) {
-        const char state = process_state(facts.pid);
-        return state == 0 || state == 'Z';
     }
 
     // Returns one past the last offset.
@@ -374,14 +392,10 @@ private:
 
     // Servers that are not there any more, and what their logs say.
     void look_for_crashes() {
+        health_->check_exits();
         Nodes* nodes = system_.nodes();
         for (std::uint32_t i = 0; nodes != nullptr && i < nodes->count(); ++i) {
             const NodeFacts facts = nodes->facts(i);
-            // Who would not start again has said so, and it is part of the fault.
-            if (has_ended(facts) && !refused_.contains(facts.name)) {
-                history_->crash(
-                    fmt::format("{} (pid {}) exited unexpectedly", facts.name, facts.pid));
-            }
             const std::string log = read_whole_file(facts.log).value_or("");
             search(facts, log);
             const std::string kept =
@@ -419,7 +433,10 @@ private:
     const ProveRequest& request_;
     const ResilienceScenario& scenario_;
     PacedClock& clock_;
+    HistoryHeader header_;
     std::unique_ptr<HistoryWriter> history_;
+    std::optional<NodeHealth> health_;
+    WriteProgress progress_{scenario_.load.partition_count()};
     Neighbours neighbours_;
     std::string phase_ = "start";
     ValuePool payloads_;
@@ -431,7 +448,6 @@ private:
     std::optional<SideLoad> side_load_;
     std::optional<ResourceSampler> sampler_;
     std::optional<PeriodicTask> sampling_;
-    std::set<std::string> refused_;  // Nodes that could not be brought back.
 };
 
 }  // namespace

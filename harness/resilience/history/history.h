@@ -133,6 +133,12 @@ struct ChurnOp {
     std::uint64_t lost = 0;
 };
 
+// Partitions still acknowledged nothing when the recovery timeout had passed.
+struct WriteOutage {
+    std::string what = {};
+    bool is_rejecting = false;  // The system responds and rejects appends, so it is not just slow.
+};
+
 // Who takes part.
 struct HistoryHeader {
     std::uint64_t run_id = 0;
@@ -151,6 +157,9 @@ struct HistoryHeader {
     std::uint32_t members = 0;        // Per group.
     std::uint64_t retention_ns = 0;   // The topics' retention.  0 means that no record expires.
     std::uint32_t churn_writers = 0;  // The last so many writers use short-lived producers.
+    // A history is judged by the rules under which it was recorded, so that its bundle stays
+    // verifiable.  README.md lists the differences.
+    std::uint32_t rules = 2;
 
     // Returns the number of consumers and groups that must each receive every record.
     std::uint32_t readers() const { return consumers + groups; }
@@ -175,6 +184,7 @@ struct History {
     std::vector<RestartSample> restarts = {};
     std::vector<ChurnOp> churn = {};
     std::vector<std::string> stalls = {};  // Steps for which the harness waited in vain.
+    std::optional<WriteOutage> outage = {};
     std::vector<PhaseMark> phases = {};
     std::vector<FaultRecord> faults = {};  // By id.
     std::optional<CopiesRecord> copies = {};

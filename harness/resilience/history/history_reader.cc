@@ -42,6 +42,10 @@ public:
             history_.stalls.push_back(line.at("what"));
             return "";
         }
+        if (op == "outage") {
+            history_.outage = {.what = line.at("what"), .is_rejecting = line.at("rejecting")};
+            return "";
+        }
         if (op == "slow-client") {
             history_.slow_client = line.at("what");
             return "";
@@ -91,7 +95,8 @@ private:
                            .groups = line.value("groups", 0U),
                            .members = line.value("members", 0U),
                            .retention_ns = line.value("retention_ns", std::uint64_t{0}),
-                           .churn_writers = line.value("churn_writers", 0U)};
+                           .churn_writers = line.value("churn_writers", 0U),
+                           .rules = line.value("rules", 1U)};
         const HistoryHeader& header = history_.header;
         if (header.partitions == 0 || header.topics % header.partitions != 0) {
             return "has a number of partitions that does not fit its topics";

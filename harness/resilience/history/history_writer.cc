@@ -38,12 +38,12 @@ Result<std::unique_ptr<HistoryWriter>> HistoryWriter::create(const std::string& 
         fmt::format(R"({{"op":"begin","schema":"{}","run":{},"scenario":{},"system":{},)"
                     R"("version":{},"topics":{},"writers":{},"consumers":{},"network":{},)"
                     R"("at":{},"wall_ms":{},"partitions":{},"keys":{},"groups":{},)"
-                    R"("members":{},"retention_ns":{},"churn_writers":{}}})",
+                    R"("members":{},"retention_ns":{},"churn_writers":{},"rules":{}}})",
                     kHistorySchema, header.run_id, json_text(header.scenario),
                     json_text(header.system), json_text(header.version), header.topics,
                     header.writers, header.consumers, json_text(header.network), header.begin_ns,
                     header.wall_ms, header.partitions, header.keys, header.groups, header.members,
-                    header.retention_ns, header.churn_writers),
+                    header.retention_ns, header.churn_writers, header.rules),
         true);
     WALRUS_RETURN_IF_ERROR(writer->status());
     return writer;
@@ -139,6 +139,12 @@ void HistoryWriter::churn(const ChurnOp& churn) {
 
 void HistoryWriter::stall(std::string_view what) {
     add(fmt::format(R"({{"op":"stall","what":{}}})", json_text(what)), true);
+}
+
+void HistoryWriter::outage(const WriteOutage& outage) {
+    add(fmt::format(R"({{"op":"outage","what":{},"rejecting":{}}})", json_text(outage.what),
+                    outage.is_rejecting),
+        true);
 }
 
 void HistoryWriter::copies(const CopiesRecord& copies) {

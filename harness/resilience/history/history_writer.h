@@ -47,6 +47,7 @@ public:
     void churn(const ChurnOp& churn);
     // Records that the system did not reach a state that the scenario waits for.
     void stall(std::string_view what);
+    void outage(const WriteOutage& outage);
     void copies(const CopiesRecord& copies);
     // A server that ended by itself, or that says in its log that it hit a bug of its own.
     void crash(std::string_view what);

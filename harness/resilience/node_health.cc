@@ -1,0 +1,43 @@
+#include "harness/resilience/node_health.h"
+
+#include <fmt/format.h>
+
+#include "harness/resilience/fault/process_control.h"
+
+namespace walrus::harness {
+
+void NodeHealth::check_exits() {
+    for (std::uint32_t node = 0; nodes_ != nullptr && node < nodes_->count(); ++node) {
+        const NodeFacts facts = nodes_->facts(node);
+        if (!has_exited(node) || !down_.insert(facts.name).second) continue;
+        history_.crash(fmt::format("{} (pid {}) exited unexpectedly", facts.name, facts.pid));
+        has_failure_ = true;
+    }
+}
+
+void NodeHealth::restart_failed(std::uint32_t node, const Error& error) {
+    if (may_refuse_) return;
+    const std::string name = nodes_->facts(node).name;
+    if (has_exited(node)) {
+        history_.crash(fmt::format("{} exited during recovery: {}", name, error.message));
+        has_failure_ = true;
+    } else if (error.code == Errc::kTimeout) {
+        history_.stall(fmt::format("{} did not finish its recovery: {}", name, error.message));
+        has_failure_ = true;
+    }
+}
+
+bool NodeHealth::have_all_exited() const {
+    if (nodes_ == nullptr) return false;
+    for (std::uint32_t node = 0; node < nodes_->count(); ++node) {
+        if (!has_exited(node)) return false;
+    }
+    return nodes_->count() > 0;
+}
+
+bool NodeHealth::has_exited(std::uint32_t node) const {
+    const char state = process_state(nodes_->facts(node).pid);
+    return state == 0 || state == 'Z' || state == 'X';
+}
+
+}  // namespace walrus::harness

@@ -1,0 +1,44 @@
+// Decides whether the system is to blame for a node that is down, and records it in the history.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "harness/driver/nodes.h"
+#include "harness/resilience/history/history_writer.h"
+
+namespace walrus::harness {
+
+// Used by the thread that opened the system.  The arguments must outlive it.
+class NodeHealth {
+public:
+    // `nodes` is null if the harness did not start the system.
+    NodeHealth(Nodes* nodes, HistoryWriter& history, bool may_refuse)
+        : nodes_(nodes), history_(history), may_refuse_(may_refuse) {}
+
+    // Records a crash for each node that has exited and is not yet known to be down.  No fault that
+    // can stop a node may be active.
+    void check_exits();
+    // Records that a restarted node exited or did not become ready, unless the scenario allows it.
+    void restart_failed(std::uint32_t node, const Error& error);
+
+    void mark_down(const std::string& name) { down_.insert(name); }
+    void mark_up(const std::string& name) { down_.erase(name); }
+    // Returns the names of the nodes that crashed, or whose fault could not be healed.
+    const std::set<std::string>& down() const { return down_; }
+    // Returns true once a node's failure has been recorded.
+    bool has_failure() const { return has_failure_; }
+    bool have_all_exited() const;
+
+private:
+    bool has_exited(std::uint32_t node) const;
+
+    Nodes* const nodes_;
+    HistoryWriter& history_;
+    const bool may_refuse_;
+    bool has_failure_ = false;
+    std::set<std::string> down_;
+};
+
+}  // namespace walrus::harness
