@@ -60,8 +60,11 @@ void judge_safety(const History& history, const ResilienceCheck& check, ProofJud
             continue;
         }
         const Anomaly& anomaly = judgement.verdict[kind];
+        // A consumer that has not caught up may only be late.
+        const bool may_be_late = kind == AnomalyKind::kUnseen && history.header.rules >= 2 &&
+                                 (!history.busy.empty() || !history.slow_client.empty());
         reasons.add(
-            ProofOutcome::kSafety,
+            may_be_late ? ProofOutcome::kLiveness : ProofOutcome::kSafety,
             fmt::format("{}: {} ({}{})", name, anomaly.count, fmt::join(anomaly.examples, "; "),
                         anomaly.count > anomaly.examples.size() ? "; ..." : ""));
     }
@@ -77,10 +80,11 @@ void judge_safety(const History& history, const ResilienceCheck& check, ProofJud
 }
 
 void judge_time(const char* what, const std::optional<std::uint64_t>& took_ns,
-                std::uint64_t limit_ns, const std::string& fault, Reasons& reasons) {
+                std::uint64_t limit_ns, const std::string& fault, ProofOutcome if_never,
+                Reasons& reasons) {
     if (limit_ns == 0) return;
     if (!took_ns) {
-        reasons.add(ProofOutcome::kLiveness, fmt::format("{}: {}: never", fault, what));
+        reasons.add(if_never, fmt::format("{}: {}: never", fault, what));
     } else if (*took_ns > limit_ns) {
         reasons.add(ProofOutcome::kLiveness,
                     fmt::format("{}: {} after {}, more than {}", fault, what,
@@ -106,24 +110,33 @@ bool is_superseded(const History& history, const FaultRecord& fault, std::uint64
            });
 }
 
+// Returns the outcome for a read or an acknowledgement that never came.  The system had no chance
+// if the run ended early or a fault stayed.  A failed restart is recorded as a crash or a stall.
+ProofOutcome outcome_of_absence(const History& history, const ResilienceCheck& check) {
+    const bool had_chance = history.complete && (check.may_refuse || !refused(history));
+    return had_chance || history.header.rules < 2 ? ProofOutcome::kLiveness
+                                                  : ProofOutcome::kInvalid;
+}
+
 void judge_liveness(const History& history, const ResilienceCheck& check,
                     const ProofJudgement& judgement, Reasons& reasons) {
+    const ProofOutcome if_never = outcome_of_absence(history, check);
     for (const std::uint32_t topic : judgement.verdict.unread_topics) {
         if (check.may_refuse && refused(history)) break;
         std::string why;
         for (const PollOp& poll : history.polls) {
             if (poll.final_read && poll.topic == topic) why = poll.error;
         }
-        reasons.add(ProofOutcome::kLiveness, fmt::format("{} could not be read to its end{}{}",
-                                                         partition_name(history.header, topic),
-                                                         why.empty() ? "" : ": ", why));
+        reasons.add(if_never, fmt::format("{} could not be read to its end{}{}",
+                                          partition_name(history.header, topic),
+                                          why.empty() ? "" : ": ", why));
     }
     // Others could; but every node that is back must lead a client to all there is.
     for (const PollOp& poll : history.polls) {
         const auto& unread = judgement.verdict.unread_topics;
         if (!poll.final_read || poll.reached_end || poll.node.empty()) continue;
         if (std::ranges::find(unread, poll.topic) != unread.end()) continue;
-        reasons.add(ProofOutcome::kLiveness,
+        reasons.add(if_never,
                     fmt::format("{} could not be read to its end through {}: {}",
                                 partition_name(history.header, poll.topic), poll.node, poll.error));
     }
@@ -131,10 +144,13 @@ void judge_liveness(const History& history, const ResilienceCheck& check,
         const FaultRecord& fault = history.faults[figures.id];
         const std::string name =
             fmt::format("fault {} ({} of {})", fault.id, fault.kind, fault.node);
+        if (fault.witnessed_ns == 0 && history.header.rules >= 2) continue;
         judge_time("first acknowledgement", figures.first_ack_ns, check.first_ack_within_ns, name,
-                   reasons);
+                   if_never, reasons);
         if (is_superseded(history, fault, check.recovered_within_ns)) continue;
-        judge_time("recovered", figures.recovered_ns, check.recovered_within_ns, name, reasons);
+        if (fault.healed_ns == 0 && history.header.rules >= 2) continue;
+        judge_time("recovered", figures.recovered_ns, check.recovered_within_ns, name, if_never,
+                   reasons);
     }
 }
 

@@ -118,7 +118,7 @@ TEST(Judgement, ANodeMayRefuseToStartWhereTheScenarioSaysSo) {
     HandWritten written;
     written.ok(0).poll({{0, 0, 0, 1}}).begun().witnessed().unknown().healing().final_read({});
     written.history().polls.back().reached_end = false;
-    EXPECT_EQ(judge(written.done(), {}).outcome, ProofOutcome::kLiveness);
+    EXPECT_EQ(judge(written.done(), {}).outcome, ProofOutcome::kInvalid);
     EXPECT_EQ(judge(written.history(), {.may_refuse = true}).outcome, ProofOutcome::kPassed);
 }
 
@@ -143,6 +143,29 @@ TEST(Judgement, ABusyHostExcusesSilenceButNotRejections) {
     EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kTooBusy);
     history.outage->is_rejecting = true;
     EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kLiveness);
+}
+
+TEST(Judgement, ARunThatEndedEarlyDoesNotAccuseTheSystem) {
+    HandWritten written;
+    History& history = written.ok(0).begun().witnessed().unknown().done();
+    history.complete = false;
+    EXPECT_EQ(judge(history, {.first_ack_within_ns = 1}).outcome, ProofOutcome::kInvalid);
+    history.header.rules = 1;
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kLiveness);
+}
+
+TEST(Judgement, AFaultThatNeverFiredHasNoTimeLimit) {
+    HandWritten written = killed();
+    written.history().faults.back().witnessed_ns = 0;
+    EXPECT_EQ(judge(written.done(), {.recovered_within_ns = 1}).outcome, ProofOutcome::kInvalid);
+}
+
+TEST(Judgement, AConsumerThatLagsOnABusyHostIsInconclusive) {
+    HandWritten written;
+    History& history = written.ok(0).final_read({{0, 0, 0, 1}}).done();
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kSafety);
+    history.busy = {"other processes used 170 % of a CPU"};
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kTooBusy);
 }
 
 TEST(Judgement, CopiesThatDifferAreASafetyViolation) {

@@ -41,7 +41,7 @@ std::string qualification(const ProofRun& run) {
     if (has_lost && !is_expected(run, AnomalyKind::kLostWrite)) return "";
     const std::string_view joint = has_lost ? ", and" : ", but";
     for (const AnomalyKind kind : found) {
-        if (is_expected(run, kind)) continue;
+        if (is_expected(run, kind) || run.judgement.outcome != ProofOutcome::kSafety) continue;
         return fmt::format("{} {}", joint, anomaly_clause(kind, verdict[kind].count));
     }
     switch (run.judgement.outcome) {
