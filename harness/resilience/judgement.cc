@@ -382,6 +382,8 @@ json judgement_json(const History& history, const ProofJudgement& judgement) {
                      {"faults", faults},
                      {"recovery", recovery_json(judgement.recovery)}};
     if (!history.slow_client.empty()) document["slow_client"] = history.slow_client;
+    if (verdict.lost_unacknowledged > 0)
+        document["records"]["lost_unacknowledged"] = verdict.lost_unacknowledged;
     add_workload_json(history.header, verdict, document);
     add_ageing_json(history, judgement, document);
     return document;
@@ -403,6 +405,14 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
         format_count(verdict.in_log));
     for (const AnomalyKind kind : verdict.found()) {
         const bool expected = contains(judgement.expected, anomaly_name(kind));
+        if (kind == AnomalyKind::kLostWrite && verdict.lost_unacknowledged > 0) {
+            text += fmt::format(
+                "  lost-write{}: {} of {} acknowledged records are missing from the log, and {} "
+                "unacknowledged records that a consumer received\n",
+                expected ? " (expected)" : "", format_count(verdict.lost_acknowledged()),
+                format_count(verdict.acknowledged), format_count(verdict.lost_unacknowledged));
+            continue;
+        }
         const std::string total =
             kind == AnomalyKind::kLostWrite ? " of " + format_count(verdict.acknowledged) : "";
         text +=

@@ -168,6 +168,22 @@ TEST(Judgement, AConsumerThatLagsOnABusyHostIsInconclusive) {
     EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kTooBusy);
 }
 
+TEST(Judgement, AConsumedRecordMustStayEvenIfItWasNotAcknowledged) {
+    HandWritten written;
+    written.ok(0).unknown().poll({{0, 0, 0, 2}}).final_read({{0, 0, 0, 1}});
+    const ProofJudgement judgement = judge(written.done(), {});
+    EXPECT_EQ(judgement.outcome, ProofOutcome::kSafety);
+    EXPECT_EQ(judgement.verdict.lost_unacknowledged, 1U);
+    EXPECT_EQ(judgement.verdict.lost_acknowledged(), 0U);
+    EXPECT_EQ(judgement.verdict.unknown_found, 0U);
+}
+
+TEST(Judgement, AnAppendMayBeStoredAndConsumedAfterTheFinalRead) {
+    HandWritten written;
+    written.ok(0).unknown().final_read({{0, 0, 0, 1}}).poll({{0, 0, 0, 2}});
+    EXPECT_EQ(judge(written.done(), {}).outcome, ProofOutcome::kPassed);
+}
+
 TEST(Judgement, CopiesThatDifferAreASafetyViolation) {
     HandWritten written = killed();
     written.history().copies = {.compared = 4, .differ = {}};

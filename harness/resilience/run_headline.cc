@@ -65,8 +65,12 @@ std::string qualification(const ProofRun& run) {
 // Returns the part of the sentence that counts the acknowledged records.
 std::string records_clause(const HistoryVerdict& verdict) {
     const std::string all = format_count(verdict.acknowledged);
-    if (const std::uint64_t lost = verdict[AnomalyKind::kLostWrite].count; lost > 0) {
+    if (const std::uint64_t lost = verdict.lost_acknowledged(); lost > 0) {
         return fmt::format("lost {} of {} acknowledged records", format_count(lost), all);
+    }
+    if (verdict.lost_unacknowledged > 0) {
+        return anomaly_clause(AnomalyKind::kLostWrite, verdict.lost_unacknowledged) +
+               " that a consumer had received";
     }
     if (verdict.acknowledged == 0) return "acknowledged no records";
     if (verdict.unchecked > 0) {

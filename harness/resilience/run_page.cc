@@ -53,7 +53,7 @@ std::uint64_t transactions_in(const History& history) {
 // Returns the total against which the count of an anomaly is to be read.
 std::string anomaly_total(const ProofRun& run, AnomalyKind kind) {
     const HistoryVerdict& verdict = run.judgement.verdict;
-    if (kind == AnomalyKind::kLostWrite) {
+    if (kind == AnomalyKind::kLostWrite && verdict.lost_unacknowledged == 0) {
         return "of " + with_noun(verdict.acknowledged, "acknowledged record");
     }
     if (kind == AnomalyKind::kHalfTransaction) {

@@ -39,6 +39,9 @@ struct TopicLog {
     std::set<std::uint64_t> damaged;                      // Offsets at which somebody got damage.
     std::set<RecordId> final_ids;                         // In a final read that reached the end.
     std::unordered_set<RecordId> read_ids;  // In any read.  Only kept if the topic has retention.
+    // The time at which a consumer first received each record whose outcome is unknown.
+    std::unordered_map<RecordId, std::uint64_t> consumed_ns;
+    std::uint64_t last_final_read_ns = 0;  // When the last read that reached the end began.
     bool read_to_end = false;
 };
 
@@ -64,7 +67,10 @@ public:
         for (const AppendOp& append : history_.appends) by_topic[append.topic].push_back(&append);
         for (std::uint32_t topic = 0; topic < logs_.size(); ++topic) {
             check_order(topic);
-            for (const AppendOp* append : by_topic[topic]) check_loss(*append);
+            for (const AppendOp* append : by_topic[topic]) {
+                check_loss(*append);
+                check_consumed(*append);
+            }
             if (logs_[topic].read_to_end) {
                 verdict_.in_log += logs_[topic].final_ids.size();
             } else {
@@ -147,6 +153,7 @@ private:
         TopicLog& log = logs_[poll.topic];
         const bool whole = poll.final_read && poll.reached_end;
         log.read_to_end = log.read_to_end || whole;
+        if (whole) log.last_final_read_ns = std::max(log.last_final_read_ns, poll.begin_ns);
         for (const RecordRun& run : poll.runs) {
             for (std::uint64_t i = 0; i < run.count; ++i) {
                 const RecordId id = make_id(run.writer, run.sequence + i);
@@ -154,6 +161,8 @@ private:
                 const AppendOp* const append = find_in(poll.topic, id);
                 if (append == nullptr) continue;
                 if (whole) log.final_ids.insert(id);
+                if (!poll.final_read && append->outcome == Outcome::kUnknown)
+                    log.consumed_ns.try_emplace(id, poll.end_ns);
                 if (history_.header.retention_ns > 0) log.read_ids.insert(id);
                 if (poll.end_ns < append->ending_ns)
                     note_record(AnomalyKind::kOpenVisible, id, name_of(id));
@@ -245,6 +254,23 @@ private:
             } else if (log.read_to_end) {
                 check_presence(append, id);
             }
+        }
+    }
+
+    // Checks that the records of an append with an unknown outcome stayed after they were consumed.
+    void check_consumed(const AppendOp& append) {
+        if (history_.header.rules < 2 || retention_.may_be_expired_at_end(append)) return;
+        const TopicLog& log = logs_[append.topic];
+        for (std::uint64_t i = 0; i < append.records; ++i) {
+            const RecordId id = make_id(append.writer, append.sequence + i);
+            const auto consumed = log.consumed_ns.find(id);
+            // A delayed append can be stored and consumed after the final read.
+            if (consumed == log.consumed_ns.end() || consumed->second >= log.last_final_read_ns)
+                continue;
+            if (log.final_ids.contains(id) || damaged_at(append, i)) continue;
+            note_record(AnomalyKind::kLostWrite, id, name_of(id) + ", which a consumer received");
+            ++verdict_.lost_unacknowledged;
+            --verdict_.unknown_found;
         }
     }
 

@@ -3,7 +3,7 @@
 // What must hold, with three outcomes per append (acknowledged, failed, unknown):
 //   - an acknowledged record is in the log once, intact, and behind the acknowledged records that
 //     its writer sent to the topic before it;
-//   - a failed one is nowhere; an unknown one may be there, once, for everybody or for nobody;
+//   - a failed one is nowhere; an unknown one may be there once, and must stay after it was read;
 //   - an offset holds one record, whoever asks: acknowledgements, polls, final reads, every node;
 //   - a consumer goes forward, is led past no record, and in the end has got everything;
 //   - a consumer group receives every record at least once, and none before an earlier one.
@@ -28,7 +28,7 @@ enum class RecordFate : std::uint8_t {
     kFailed,     // Rejected or aborted, and not in the log.
     kUnknown,    // It had no outcome, or its partition could not be read at the end.
     kAnomalous,  // Part of an anomaly other than a loss, such as a duplicate or a skip.
-    kLost,       // Acknowledged and missing from the log.
+    kLost,       // Acknowledged or consumed, and missing from the log.
 };
 inline constexpr std::size_t kRecordFates = 5;
 
@@ -47,11 +47,16 @@ struct HistoryVerdict {
     // Acknowledged records that retention deleted after they were read, and before any read.
     std::uint64_t expired = 0;
     std::uint64_t expired_unread = 0;
+    // The lost records that a consumer had received, but whose append had an unknown outcome.
+    std::uint64_t lost_unacknowledged = 0;
     std::vector<RecordFate> fates;     // One for each of History::appends.
     std::vector<GroupFigures> groups;  // One for each consumer group.
 
     const Anomaly& operator[](AnomalyKind kind) const {
         return anomalies[static_cast<std::size_t>(kind)];
+    }
+    std::uint64_t lost_acknowledged() const {
+        return (*this)[AnomalyKind::kLostWrite].count - lost_unacknowledged;
     }
     // Found, in the order of AnomalyKind.
     std::vector<AnomalyKind> found() const;

@@ -92,7 +92,7 @@ TEST(HistoryChecker, ARecordThatIsReadByManyAtOneOffsetIsNoDuplicate) {
 TEST(HistoryChecker, TwoRecordsAtOneOffsetAreInconsistent) {
     HandWritten written;
     written.unknown().ok(0).poll({{0, 0, 0, 1}}).final_read({{0, 0, 1, 1}});
-    EXPECT_EQ(anomalies_of(written), "inconsistent-offsets 1");
+    EXPECT_EQ(anomalies_of(written), "lost-write 1, inconsistent-offsets 1");
 }
 
 TEST(HistoryChecker, AnAcknowledgementWithAnotherOffsetThanTheLogsIsInconsistent) {

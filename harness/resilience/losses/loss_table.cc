@@ -126,7 +126,7 @@ std::vector<LossCell> loss_cells(const ResilienceScenario& scenario, const Proof
         const HistoryVerdict& verdict = run->judgement.verdict;
         cell.version = run->history.header.version;
         cell.acknowledged = verdict.acknowledged;
-        cell.lost = verdict[AnomalyKind::kLostWrite].count;
+        cell.lost = verdict.lost_acknowledged();
         cell.is_counted = run->history.complete && verdict.unchecked == 0;
         cell.is_expected = run->judgement.outcome == ProofOutcome::kPassed;
     }
