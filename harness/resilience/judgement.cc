@@ -317,7 +317,7 @@ std::string_view anomaly_meaning(AnomalyKind kind) {
 
 ProofJudgement judge(const History& history, const ResilienceCheck& check) {
     ProofJudgement judgement;
-    judgement.verdict = judge_history(history);
+    judgement.verdict = judge_history(history, check.linearizable_reads);
     judgement.recovery = measure_recovery(history);
     judgement.curves = measure_curves(history, {.size_percent = check.size_tolerance_percent,
                                                 .time_percent = check.time_tolerance_percent});
@@ -384,6 +384,7 @@ json judgement_json(const History& history, const ProofJudgement& judgement) {
     if (!history.slow_client.empty()) document["slow_client"] = history.slow_client;
     if (verdict.lost_unacknowledged > 0)
         document["records"]["lost_unacknowledged"] = verdict.lost_unacknowledged;
+    if (verdict.read_stale > 0) document["records"]["read_stale"] = verdict.read_stale;
     add_workload_json(history.header, verdict, document);
     add_ageing_json(history, judgement, document);
     return document;
@@ -421,6 +422,12 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
     }
     text += missing_offsets_text(history, verdict);
     if (verdict.found().empty()) text += "  anomalies: none\n";
+    if (verdict.read_stale > 0 && verdict[AnomalyKind::kStaleRead].count == 0) {
+        text += fmt::format(
+            "  stale reads: consumers were told that the log ended before {} acknowledged records; "
+            "set check.linearizable_reads = true if the system promises otherwise\n",
+            format_count(verdict.read_stale));
+    }
     if (!history.slow_client.empty()) {
         text += fmt::format(
             "  the client is the bottleneck, so the times below are not the system's: {}; lower "

@@ -184,6 +184,17 @@ TEST(Judgement, AnAppendMayBeStoredAndConsumedAfterTheFinalRead) {
     EXPECT_EQ(judge(written.done(), {}).outcome, ProofOutcome::kPassed);
 }
 
+TEST(Judgement, AStaleReadIsReportedAndViolatesOnlyLinearizableReads) {
+    HandWritten written;
+    written.poll({}).ok(0).poll({{0, 0, 0, 1}}).poll({}).ok(1).poll({}).ok(2);
+    const History& history = written.poll({{1, 0, 1, 2}}).final_read({{0, 0, 0, 3}}).done();
+    const ProofJudgement lenient = judge(history, {});
+    EXPECT_EQ(lenient.outcome, ProofOutcome::kPassed);
+    EXPECT_EQ(lenient.verdict.read_stale, 1U);
+    EXPECT_THAT(judgement_text(history, lenient), HasSubstr("stale reads"));
+    EXPECT_EQ(judge(history, {.linearizable_reads = true}).outcome, ProofOutcome::kSafety);
+}
+
 TEST(Judgement, CopiesThatDifferAreASafetyViolation) {
     HandWritten written = killed();
     written.history().copies = {.compared = 4, .differ = {}};

@@ -52,6 +52,7 @@ bool ProofConsumer::poll(std::uint32_t topic) {
         follow.reader = std::move(*reader);
         follow.id += plan_.consumers;
         follow.next = 0;
+        follow.empty_read_ns = 0;
     }
     PollOp poll{.consumer = follow.id, .topic = topic, .begin_ns = clock_.monotonic_ns()};
     RunBuilder runs(plan_.run_id, poll);
@@ -59,7 +60,10 @@ bool ProofConsumer::poll(std::uint32_t topic) {
         [&](std::uint64_t offset, Bytes record) { runs.add(offset, record); });
     poll.end_ns = clock_.monotonic_ns();
     if (!got) poll.error = got.error().message;
-    if (!got || !runs.empty()) history_.poll(poll);
+    const bool may_be_stale = runs.empty() && plan_.progress != nullptr &&
+                              plan_.progress->of(topic).accepted_ns > follow.empty_read_ns;
+    if (may_be_stale) follow.empty_read_ns = poll.begin_ns;
+    if (!got || !runs.empty() || may_be_stale) history_.poll(poll);
     if (!runs.empty()) follow.next = runs.next_offset();
     if (!got) follow.reader.reset();
     return got && *got > 0;

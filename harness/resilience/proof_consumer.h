@@ -9,6 +9,7 @@
 
 #include "harness/driver/driver.h"
 #include "harness/metrics/paced_clock.h"
+#include "harness/resilience/clients/write_progress.h"
 #include "harness/resilience/history/history_writer.h"
 
 namespace walrus::harness {
@@ -18,6 +19,8 @@ struct ProofConsumerPlan {
     std::uint32_t consumers = 1;
     std::uint32_t topics = 1;
     std::uint64_t run_id = 0;
+    // If this is set, the first empty read after each acknowledgement is recorded too.
+    const WriteProgress* progress = nullptr;
 };
 
 // A thread of its own from start() to stop().  After an error it reads the topic again from its
@@ -40,6 +43,7 @@ private:
         std::unique_ptr<Reader> reader;  // Null: to be made again.
         std::uint32_t id = 0;
         std::atomic<std::uint64_t> next{0};
+        std::uint64_t empty_read_ns = 0;  // When the last recorded empty read began.
     };
 
     void run();

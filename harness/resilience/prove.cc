@@ -83,9 +83,21 @@ public:
     }
 
 private:
+    // Returns true if an empty read claims that no further record was acknowledged.  An open
+    // transaction legitimately hides the committed records after it.
+    bool can_see_stale_reads() const {
+        return request_.has_synchronous_reads && scenario_.load.consumers > 0 &&
+               scenario_.load.transaction == 0;
+    }
+
     // Fails with kUnsupported if the scenario needs an interface that the system lacks.
     Status check_support() {
         Nodes* nodes = system_.nodes();
+        if (scenario_.check.linearizable_reads && !can_see_stale_reads()) {
+            return Error{Errc::kUnsupported,
+                         "linearizable_reads needs the driver \"command\", at least one consumer, "
+                         "and a load without transactions"};
+        }
         if (nodes == nullptr && scenario_.sample_every_ns > 0) {
             return Error{Errc::kUnsupported, "sample_every needs brokers that the harness starts"};
         }
@@ -167,12 +179,13 @@ private:
             WALRUS_RETURN_IF_ERROR(start_group(group));
         }
         for (std::uint32_t i = 0; load.groups == 0 && i < load.consumers; ++i) {
-            consumers_.push_back(
-                std::make_unique<ProofConsumer>(system_, *history_, clock_,
-                                                ProofConsumerPlan{.consumer = i,
-                                                                  .consumers = load.consumers,
-                                                                  .topics = load.partition_count(),
-                                                                  .run_id = request_.run_id}));
+            consumers_.push_back(std::make_unique<ProofConsumer>(
+                system_, *history_, clock_,
+                ProofConsumerPlan{.consumer = i,
+                                  .consumers = load.consumers,
+                                  .topics = load.partition_count(),
+                                  .run_id = request_.run_id,
+                                  .progress = can_see_stale_reads() ? &progress_ : nullptr}));
             WALRUS_RETURN_IF_ERROR(consumers_.back()->start());
         }
         const std::uint64_t begin_ns = clock_.monotonic_ns();

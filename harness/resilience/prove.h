@@ -25,6 +25,9 @@ struct ProveRequest {
     FaultDisk* disk = nullptr;      // Under the nodes, for faults that need it.
     NodeClocks* clocks = nullptr;   // Null unless the scenario has clock faults.
     std::string directory = {};     // The run's working directory, for the files of faults.
+    // Each read asks the system.  A Kafka client instead returns what it has prefetched, so its
+    // empty reads say nothing about the end of the log.
+    bool has_synchronous_reads = false;
 };
 
 // Phases: warm-up, steady, fault (until every fault is healed), healed, final.  In the last one

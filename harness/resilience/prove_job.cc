@@ -13,6 +13,7 @@
 #include "harness/resilience/network/network.h"
 #include "harness/resilience/prove.h"
 #include "harness/runner/child.h"
+#include "harness/scenario/driver_file.h"
 #include "harness/scenario/resilience.h"
 
 namespace walrus::harness {
@@ -127,7 +128,8 @@ Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& he
                                  .network_text = network_text(parts->network.get(), warning),
                                  .disk = parts->disk.get(),
                                  .clocks = parts->clocks.get(),
-                                 .directory = job.directory},
+                                 .directory = job.directory,
+                                 .has_synchronous_reads = job.system.driver == kCommandDriver},
                                 machine_clock());
     Status client = parts->system->check_client();
     if (client) return proved;

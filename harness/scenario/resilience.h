@@ -188,6 +188,8 @@ struct ResilienceCheck {
     // The time after which a node that is not ready, or a partition that accepts no append, counts
     // as not recovering.  It does not include `timeout_multiplier`.
     std::uint64_t recovery_timeout_ns = 60'000'000'000;
+    // A consumer's read that ends before an already acknowledged record is the anomaly stale-read.
+    bool linearizable_reads = false;
 };
 
 // Returns the check with the anomalies that are expected of and allowed for one system.

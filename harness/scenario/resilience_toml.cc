@@ -243,6 +243,7 @@ void read_check(const toml::table* node, ResilienceCheck& check, Problems& probl
     read_anomalies(table, "allow", check.allow);
     check.expect_of = table.text("expect_of", "");
     check.may_refuse = table.flag("may_refuse", check.may_refuse);
+    check.linearizable_reads = table.flag("linearizable_reads", check.linearizable_reads);
     // "patience" is the original name of the key.
     check.timeout_multiplier =
         table.count("timeout_multiplier", table.count("patience", 1, 1, 100), 1, 100);

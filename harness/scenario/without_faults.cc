@@ -35,6 +35,7 @@ Result<std::string> scenario_without_faults(const ProofTask& task, const SystemS
                      {"timeout_multiplier", static_cast<std::int64_t>(check.timeout_multiplier)}};
     if (const auto timeout = (*root)["check"]["recovery_timeout"])
         kept.insert("recovery_timeout", timeout);
+    if (check.linearizable_reads) kept.insert("linearizable_reads", true);
     // In the file, may_refuse concerns the original faults.  As an override, it concerns the new
     // ones.
     if (std::ranges::count(task.overrides, "check.may_refuse=true") > 0)

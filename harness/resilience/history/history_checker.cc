@@ -42,13 +42,16 @@ struct TopicLog {
     // The time at which a consumer first received each record whose outcome is unknown.
     std::unordered_map<RecordId, std::uint64_t> consumed_ns;
     std::uint64_t last_final_read_ns = 0;  // When the last read that reached the end began.
+    // For each offset at which a consumer got an empty read, the time at which the last one began.
+    std::map<std::uint64_t, std::uint64_t> empty_read_ns;
     bool read_to_end = false;
 };
 
 class HistoryJudge {
 public:
-    explicit HistoryJudge(const History& history)
+    HistoryJudge(const History& history, bool linearizable_reads)
         : history_(history),
+          linearizable_reads_(linearizable_reads),
           retention_(history),
           logs_(history.header.topics),
           sent_(history.header.writers) {
@@ -80,6 +83,7 @@ public:
             find_stale_reads(topic);
         }
         check_consumers();
+        for (std::uint32_t topic = 0; topic < logs_.size(); ++topic) check_empty_reads(topic);
         check_groups();
         check_transactions();
         for (const ChurnOp& churn : history_.churn) {
@@ -445,6 +449,10 @@ private:
         std::uint64_t next = 0;
         for (const PollOp* poll : consumer.polls) {
             const auto contents = contents_of(*poll);
+            if (contents.empty() && poll->error.empty()) {
+                std::uint64_t& last_ns = logs_[topic].empty_read_ns[next];
+                last_ns = std::max(last_ns, poll->begin_ns);
+            }
             bool went_back = false;
             for (const RecordRun& run : poll->runs) {
                 went_back = went_back || run.offset < next;
@@ -458,6 +466,28 @@ private:
                              contents.begin()->first));
         }
         return next;
+    }
+
+    // Counts the records that were acknowledged before an empty read at or below their offset
+    // began.
+    void check_empty_reads(std::uint32_t topic) {
+        const TopicLog& log = logs_[topic];
+        if (log.empty_read_ns.empty()) return;
+        auto read = log.empty_read_ns.begin();
+        std::uint64_t read_ns = 0;
+        for (const auto& [offset, id] : log.at) {
+            for (; read != log.empty_read_ns.end() && read->first <= offset; ++read) {
+                read_ns = std::max(read_ns, read->second);
+            }
+            if (!log.final_ids.contains(id) || log.place.at(id) != offset) continue;
+            const AppendOp& append = *find(id);
+            if (append.outcome != Outcome::kAcknowledged || append.done_ns >= read_ns) continue;
+            ++verdict_.read_stale;
+            if (!linearizable_reads_) continue;
+            note_record(AnomalyKind::kStaleRead, id,
+                        fmt::format("{} offset {}: a read was empty after {} was acknowledged",
+                                    place_name(topic), offset, name_of(id)));
+        }
     }
 
     struct Gap {
@@ -537,6 +567,7 @@ private:
     }
 
     const History& history_;
+    const bool linearizable_reads_;
     const RetentionEvidence retention_;
     std::vector<TopicLog> logs_;
     std::vector<std::uint64_t> sent_;  // By writer: one past its last record.
@@ -554,8 +585,8 @@ std::vector<AnomalyKind> HistoryVerdict::found() const {
     return kinds;
 }
 
-HistoryVerdict judge_history(const History& history) {
-    return HistoryJudge(history).run();
+HistoryVerdict judge_history(const History& history, bool linearizable_reads) {
+    return HistoryJudge(history, linearizable_reads).run();
 }
 
 std::vector<std::string> reasons_for_invalidity(const History& history, bool may_refuse) {

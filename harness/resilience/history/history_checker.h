@@ -49,6 +49,8 @@ struct HistoryVerdict {
     std::uint64_t expired_unread = 0;
     // The lost records that a consumer had received, but whose append had an unknown outcome.
     std::uint64_t lost_unacknowledged = 0;
+    // Records of the final log that were acknowledged before a consumer's empty read missed them.
+    std::uint64_t read_stale = 0;
     std::vector<RecordFate> fates;     // One for each of History::appends.
     std::vector<GroupFigures> groups;  // One for each consumer group.
 
@@ -64,8 +66,8 @@ struct HistoryVerdict {
 
 // Without a final read of a topic nothing of it counts as lost or unseen.  In an incomplete history
 // records beyond a writer's last append count as unknown, not as phantoms: their appends may have
-// been sent.
-HistoryVerdict judge_history(const History& history);
+// been sent.  The records of `read_stale` are an anomaly only with `linearizable_reads`.
+HistoryVerdict judge_history(const History& history, bool linearizable_reads = false);
 
 // Why the history proves nothing, a sentence each: it is incomplete, nothing was acknowledged
 // before the first fault, a fault was not witnessed or not healed, nothing was attempted while it
