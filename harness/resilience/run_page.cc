@@ -202,7 +202,8 @@ std::string render_run_page(const ProofResult& result) {
             body += problem_line(Severity::kUnproven, run->system + ": " + run->error);
         if (!is_judged(*run)) continue;
         body += captioned(runs.size() > 1 ? headline_of(*run).sentence : "Every record over time",
-                          "Records per second, by the time they were due to be sent. " +
+                          "Records per second, by the time they were acknowledged or failed. "
+                          "Bursts are cut off at the top. " +
                               workload_sentence(run->history.header),
                           records_chart(*run));
     }

@@ -6,6 +6,7 @@
 #include "harness/resilience/history/test_history.h"
 #include "harness/resilience/run_headline.h"
 #include "harness/resilience/suite_page.h"
+#include "harness/resilience/time_charts.h"
 
 namespace walrus::harness {
 namespace {
@@ -25,6 +26,13 @@ ProofRun run_that_keeps(std::uint64_t kept, std::uint64_t acknowledged,
 
 ProofResult scenario_result(std::vector<ProofRun> runs, const std::string& name = "cut") {
     return {.scenario = name, .runs = std::move(runs), .skipped = {}, .title = "A power cut"};
+}
+
+TEST(RunPage, DrawsARecordAtItsOutcomeHoweverLongItWaitedInTheClient) {
+    ProofRun run = run_that_keeps(40, 50);
+    const std::string prompt = records_chart(run);
+    for (AppendOp& append : run.history.appends) append.due_ns = append.sent_ns = 1;
+    EXPECT_EQ(records_chart(run), prompt);
 }
 
 TEST(RunPage, StartsWithTheLossAndDrawsIt) {

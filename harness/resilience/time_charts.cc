@@ -30,14 +30,20 @@ constexpr std::array<FateStyle, kRecordFates> kFateStyles = {{
 }};
 using FateCounts = std::array<std::uint64_t, kRecordFates>;
 
-// Returns the number of records of each fate that were due in each interval.
+// Returns the time of the append's outcome, or the time of its call if it had none.  An append can
+// wait in a slow client for long, so only the outcome shows on which side of a fault it belongs.
+std::uint64_t chart_time_ns(const AppendOp& append) {
+    return append.done_ns != 0 ? append.done_ns : append.sent_ns;
+}
+
+// Returns the number of records of each fate in each interval.
 std::vector<FateCounts> count_fates(const ProofRun& run) {
     const LoadTime time(run.history);
     std::vector<FateCounts> counts(kTimeIntervals, FateCounts{});
     for (std::size_t i = 0; i < run.history.appends.size(); ++i) {
         const AppendOp& append = run.history.appends[i];
         const auto fate = static_cast<std::size_t>(run.judgement.verdict.fates[i]);
-        counts[time.interval_of(append.due_ns)][fate] += append.records;
+        counts[time.interval_of(chart_time_ns(append))][fate] += append.records;
     }
     return counts;
 }
@@ -46,15 +52,23 @@ std::uint64_t total_of(const FateCounts& counts) {
     return std::accumulate(counts.begin(), counts.end(), std::uint64_t{0});
 }
 
-std::uint64_t highest_total(const std::vector<FateCounts>& counts) {
-    return std::max<std::uint64_t>(1, total_of(std::ranges::max(counts, {}, total_of)));
+// Returns the count at the top of the chart.  The burst of acknowledgements after an outage would
+// flatten everything else, so the scale ends at twice the median of the intervals with records.
+std::uint64_t full_scale(const std::vector<FateCounts>& counts) {
+    std::vector<std::uint64_t> totals(counts.size());
+    std::ranges::transform(counts, totals.begin(), total_of);
+    std::erase(totals, 0U);
+    std::ranges::sort(totals);
+    return totals.empty() ? 1 : std::min(totals.back(), 2 * totals[totals.size() / 2]);
 }
 
 // Draws one stacked column for each interval, as one outline for each fate.
 void draw_fates(const std::vector<FateCounts>& counts, TimePlot& plot) {
-    const double per_record = (plot.bottom - plot.top) / static_cast<double>(highest_total(counts));
+    const std::uint64_t scale = full_scale(counts);
     std::array<std::vector<Point>, kRecordFates> outlines;
     for (std::size_t i = 0; i < counts.size(); ++i) {
+        const double per_record =
+            (plot.bottom - plot.top) / static_cast<double>(std::max(scale, total_of(counts[i])));
         double y = plot.bottom - static_cast<double>(total_of(counts[i])) * per_record;
         // From the top down, so that enlarging a rare fate takes the space from the kept records.
         for (std::size_t fate = kRecordFates; fate-- > 0;) {
@@ -105,7 +119,7 @@ std::string records_chart(const ProofRun& run) {
     const std::vector<FateCounts> counts = count_fates(run);
     std::string html = time_chart(run.history, "records over time", 190, [&](TimePlot& plot) {
         const double per_s =
-            static_cast<double>(highest_total(counts)) / plot.time.seconds(plot.time.start_of(1));
+            static_cast<double>(full_scale(counts)) / plot.time.seconds(plot.time.start_of(1));
         const Scale y{.high = per_s, .from = plot.bottom, .to = plot.top};
         for (const double tick : linear_ticks(0, per_s, 4)) {
             plot.y_tick(y.at(tick), tick >= 10'000 ? fmt::format("{:g}k/s", tick / 1000)
