@@ -139,8 +139,13 @@ self_tests() { python3 -B -m unittest discover -s scripts -p '*_test.py'; }
 # soon a server is back depends on a machine that does all this at once.
 faults() {
     rm -rf build/faults
+    local code=0
     build/gate/harness/walrus-harness run --quiet --jobs 2 --set check.patience=4 \
-        --out build/faults scenarios/suites/quick.toml
+        --out build/faults scenarios/suites/quick.toml >build/faults.txt || code=$?
+    cat build/faults.txt
+    # A scenario that this host cannot run gives exit code 11.  It counts as a skipped test here.
+    ((code == 11)) || return "$code"
+    grep -qE '^[a-z-]+ +0$' build/faults.txt && ! grep -qE '^[^ ]+ +11$' build/faults.txt
 }
 
 # ctest_into STEP PRESET ARGUMENT...: runs some tests of a preset, and counts them for the step.

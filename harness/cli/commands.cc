@@ -438,15 +438,11 @@ Status report_together(Prover& prover, const std::vector<std::string>& paths,
     return prover.report_losses(losses, ends.size() > 1 ? directory : "", output);
 }
 
-// Of what was run; nothing at all is no success.
+// Returns the worst exit code.  A scenario that was skipped or never started is no success.
 ExitCode worst_of(const std::vector<std::optional<ProofEnd>>& ends) {
-    ExitCode worst = ExitCode::kOk;
-    std::size_t skipped = 0;
-    for (const auto& end : ends) {
-        if (end && end->skipped) ++skipped;
-        if (end && !end->skipped) worst = worse(worst, end->code);
-    }
-    return skipped == ends.size() ? ExitCode::kInconclusive : worst;
+    ExitCode worst = ends.empty() ? ExitCode::kInconclusive : ExitCode::kOk;
+    for (const auto& end : ends) worst = worse(worst, end ? end->code : exit_code_of_signal());
+    return worst;
 }
 
 }  // namespace

@@ -24,8 +24,8 @@ Examples:
 The scenario supplies the system and the load. Its own faults and limits are ignored. The first
 run that fails is shrunk to the fewest faults that still fail, and saved as failure.toml.
 
-Exit codes: 0 no violation, 11 half of the runs or more proved nothing, 20 safety violation,
-21 liveness violation, 22 setup failed.)";
+Exit codes: 0 every run passed, 11 a run proved nothing or a fault is unavailable on this host,
+20 safety violation, 21 liveness violation, 22 setup failed.)";
 
 }  // namespace
 

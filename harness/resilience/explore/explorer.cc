@@ -37,21 +37,33 @@ struct Trial {
     bool is_violation() const { return outcome >= ProofOutcome::kLiveness; }
 };
 
-// Returns the kinds of fault to draw from.  Fails if the user names one that cannot be drawn.
-Result<std::vector<FaultKind>> kinds_to_draw(const ResilienceScenario& scenario,
-                                             const SystemSpec& system,
-                                             const std::vector<std::string>& names) {
+struct FaultChoice {
     std::vector<FaultKind> kinds;
+    // The default faults that cannot be injected on this host, each with the reason.
+    std::vector<std::string> unavailable;
+};
+
+// Returns the kinds of fault to draw from.  Fails if the user names one that cannot be drawn.
+Result<FaultChoice> kinds_to_draw(const ResilienceScenario& scenario, const SystemSpec& system,
+                                  const std::vector<std::string>& names) {
+    FaultChoice choice;
+    std::vector<FaultKind>& kinds = choice.kinds;
     if (names.empty()) {
         kinds = survivable_faults(durability_of(scenario, system), nodes_of(system));
         if (scenario.network == NetworkKind::kProxy) kinds.push_back(FaultKind::kSlow);
-        const bool has_fault_disk = FaultDisk::check_present().has_value();
         // The clock library cannot reach every program, so a user's own system gets no clock
         // faults.
-        const bool has_clocks = system.driver != "command" && NodeClocks::check_present();
+        if (system.driver == "command") std::erase_if(kinds, is_clock_fault);
+        const Status disk = FaultDisk::check_present();
+        const Status clocks = NodeClocks::check_present();
         std::erase_if(kinds, [&](FaultKind kind) {
-            return (needs_fault_disk(kind) && !has_fault_disk) ||
-                   (is_clock_fault(kind) && !has_clocks);
+            const Status present = needs_fault_disk(kind) ? disk
+                                   : is_clock_fault(kind) ? clocks
+                                                          : Status();
+            if (present) return false;
+            choice.unavailable.push_back(
+                fmt::format("{}: {}", fault_name(kind), present.error().message));
+            return true;
         });
     }
     for (const std::string& name : names) {
@@ -64,15 +76,23 @@ Result<std::vector<FaultKind>> kinds_to_draw(const ResilienceScenario& scenario,
         }
         kinds.push_back(*kind);
     }
-    return kinds;
+    return choice;
+}
+
+std::vector<std::string_view> fault_names(const std::vector<FaultKind>& kinds) {
+    std::vector<std::string_view> names(kinds.size());
+    std::ranges::transform(kinds, names.begin(), fault_name);
+    return names;
 }
 
 class Explorer {
 public:
-    Explorer(const ResilienceScenario& scenario, std::string base_text,
+    Explorer(const ResilienceScenario& scenario, FaultChoice choice, std::string base_text,
              const ExploreOptions& limits, const Registry& registry, const RunOptions& options,
              const Terminal& terminal)
         : scenario_(scenario),
+          unavailable_(std::move(choice.unavailable)),
+          untried_(std::move(choice.kinds)),
           base_text_(std::move(base_text)),
           limits_(limits),
           registry_(registry),
@@ -89,6 +109,7 @@ public:
             if (noted_signal() != 0) break;
             if (!trial) return std::move(trial).error();
             ++runs_;
+            for (const DrawnFault& fault : trial->schedule) std::erase(untried_, fault.kind);
             if (trial->outcome == ProofOutcome::kPassed) ++passed_;
             if (trial->is_violation()) failure_ = std::move(*trial);
         }
@@ -127,6 +148,16 @@ public:
             fmt::print("{} runs proved nothing. Their bundles are in {}.\n", unproven,
                        options_.bundle_directory);
         }
+        if (!unavailable_.empty()) {
+            fmt::print(
+                "The search is incomplete, because {} kinds of fault are unavailable. Use --faults "
+                "to choose among the others.\n",
+                unavailable_.size());
+        }
+        if (!failure_ && !untried_.empty()) {
+            fmt::print("The search ended before it tried {}.\n",
+                       fmt::join(fault_names(untried_), ", "));
+        }
         if (!failure_) return;
         fmt::print(
             "{}: {}.\nThe schedule was shrunk from {} to {} faults ({}). It failed again in {} of "
@@ -143,7 +174,7 @@ public:
                                                               : ExitCode::kLivenessViolation;
         }
         if (noted_signal() != 0) return exit_code_of_signal();
-        return 2 * passed_ > runs_ ? ExitCode::kOk : ExitCode::kInconclusive;
+        return passed_ == runs_ && unavailable_.empty() ? ExitCode::kOk : ExitCode::kInconclusive;
     }
 
 private:
@@ -183,7 +214,9 @@ private:
         const ProofJudgement& judgement = result->runs.front().judgement;
         trial.outcome = judgement.outcome;
         trial.sentence = headline_of(result->runs.front()).sentence;
-        const bool explains = !trial.is_violation() && !judgement.reasons.empty();
+        // The sentence names an anomaly, but not the cause of any other outcome.
+        const bool explains = (!trial.is_violation() || judgement.verdict.found().empty()) &&
+                              !judgement.reasons.empty();
         if (!terminal_.is_quiet) {
             fmt::print(stderr, "{} ({}): {}{}\n", name, schedule_summary(trial.schedule),
                        trial.sentence, explains ? ": " + judgement.reasons.front() : "");
@@ -215,6 +248,8 @@ private:
                                    {"seed", limits_.seed},
                                    {"runs", runs_},
                                    {"passed", passed_},
+                                   {"unavailable_faults", unavailable_},
+                                   {"untried_faults", fault_names(untried_)},
                                    {"failure", nullptr}};
         if (!failure_) return document;
         std::vector<std::string_view> faults;
@@ -232,6 +267,8 @@ private:
     }
 
     const ResilienceScenario& scenario_;
+    const std::vector<std::string> unavailable_;
+    std::vector<FaultKind> untried_;  // The kinds that no schedule has had yet.
     const std::string base_text_;
     const ExploreOptions& limits_;
     const Registry& registry_;
@@ -275,18 +312,23 @@ ExitCode explore_faults(const ProofTask& task, const ExploreOptions& limits,
     };
     const auto system = system_to_explore(task.scenario, limits.system);
     if (!system) return fail(system.error(), ExitCode::kUsage);
-    auto kinds = kinds_to_draw(task.scenario, *system, limits.faults);
-    if (!kinds) return fail(kinds.error(), ExitCode::kUsage);
+    auto choice = kinds_to_draw(task.scenario, *system, limits.faults);
+    if (!choice) return fail(choice.error(), ExitCode::kUsage);
     auto base_text = scenario_without_faults(task, *system);
     if (!base_text) return fail(base_text.error(), ExitCode::kUsage);
     if (!terminal.is_quiet) {
-        std::vector<std::string_view> names(kinds->size());
-        std::ranges::transform(*kinds, names.begin(), fault_name);
         fmt::print(stderr, "Exploring {} with --seed {} and the faults {}.\n", system->name,
-                   limits.seed, fmt::join(names, ", "));
+                   limits.seed, fmt::join(fault_names(choice->kinds), ", "));
+        if (limits.faults.empty() && system->driver == "command") {
+            fmt::print(stderr, "Clock faults do not reach every program, so they need --faults.\n");
+        }
     }
-    ScheduleDrawer drawer(std::move(*kinds), nodes_of(*system), limits.seed);
-    Explorer explorer(task.scenario, std::move(*base_text), limits, registry, options, terminal);
+    for (const std::string& fault : choice->unavailable) {
+        fmt::print(stderr, "walrus-harness: cannot inject {}\n", fault);
+    }
+    ScheduleDrawer drawer(choice->kinds, nodes_of(*system), limits.seed);
+    Explorer explorer(task.scenario, std::move(*choice), std::move(*base_text), limits, registry,
+                      options, terminal);
     Status done = explorer.search(drawer);
     if (done) done = explorer.shrink();
     if (!done) return fail(done.error(), ExitCode::kSetupFailed);

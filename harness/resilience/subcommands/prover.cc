@@ -72,9 +72,8 @@ ExitCode exit_code_of(const ProofResult& result) {
         return ExitCode::kLivenessViolation;
     if (std::ranges::any_of(result.runs, without_history)) return ExitCode::kSetupFailed;
     if (any(ProofOutcome::kTooBusy) || any(ProofOutcome::kInvalid)) return ExitCode::kInconclusive;
-    // Zero runs are no success.
-    if (!result.runs.empty()) return ExitCode::kOk;
-    return result.skipped.empty() ? ExitCode::kFailure : ExitCode::kInconclusive;
+    if (!result.skipped.empty()) return ExitCode::kInconclusive;
+    return result.runs.empty() ? ExitCode::kFailure : ExitCode::kOk;
 }
 
 class ProverImpl final : public Prover {
