@@ -29,4 +29,8 @@ if(WALRUS_BUILD_TESTS AND WALRUS_HARNESS_PROOFS)
                      $<TARGET_FILE:walrus-harness> ${PROJECT_SOURCE_DIR} ${group})
     set_tests_properties(compare.command.${group} PROPERTIES LABELS system TIMEOUT 900)
   endforeach()
+  add_test(NAME compare.command.VerdictTable
+           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/verdict_table_test.py
+                   $<TARGET_FILE:walrus-harness>)
+  set_tests_properties(compare.command.VerdictTable PROPERTIES LABELS system TIMEOUT 900)
 endif()

@@ -1,0 +1,137 @@
+#!/usr/bin/env python3
+"""Checks the harness's verdict on correct logs, and on logs with one known defect each.
+
+  verdict_table_test.py HARNESS [-k PATTERN]
+"""
+
+import json
+import shlex
+import subprocess
+import sys
+import tempfile
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from pathlib import Path
+
+HARNESS = Path(sys.argv[1]).resolve()
+LOG = shlex.join([sys.executable, "-S", str(Path(__file__).resolve().with_name("test_log.py"))])
+PARALLEL_ROWS = 6
+PASSED, UNPROVEN, SAFETY, LIVENESS = 0, 11, 20, 21
+# The short timeout is for the writes, so a restart keeps the long one.
+SHORT_RECOVERY = ("check.recovery_timeout=8s", "system.0.settings.start_timeout=60s")
+NO_READS = ("load.consumers=0", "system.0.settings.client_timeout=5s")
+
+
+@dataclass(frozen=True)
+class Row:
+    variant: str
+    code: int
+    pattern: str = ": passed"
+    nodes: tuple[int, ...] = (1, 3)
+    overrides: tuple[str, ...] = ()
+    # The rows keep the host busy, which turns a timeout into "inconclusive".
+    is_timeout: bool = False
+
+
+KILL_ROWS = [
+    Row("dies-in-recovery", SAFETY, "n1 exited during recovery.*cannot replay", overrides=NO_READS),
+    Row("dies-in-recovery", PASSED, nodes=(1,), overrides=(*NO_READS, "check.may_refuse=true")),
+    Row("hangs-in-recovery", LIVENESS, "n1 did not finish its recovery", nodes=(1,),
+        overrides=(*NO_READS, "check.recovery_timeout=1s"), is_timeout=True),
+    Row("unreadable", LIVENESS, "could not be read to its end", (1,), NO_READS, is_timeout=True),
+    Row("read-only", LIVENESS, "topic 0 acknowledged no append", overrides=SHORT_RECOVERY),
+    Row("one-topic-read-only", LIVENESS, "topic 1 acknowledged no append", (1,),
+        (*SHORT_RECOVERY, "load.topics=3")),
+    Row("never-writes", UNPROVEN, "nothing was acknowledged", (1,), SHORT_RECOVERY),
+    Row("crashes", SAFETY, "exited unexpectedly", (1,), NO_READS),
+    Row("recovers-late", PASSED, nodes=(1,)),
+    Row("fsync", PASSED, overrides=("check.linearizable_reads=true",)),
+    Row("fsync", UNPROVEN, "no node has this role", (1,), ("fault.0.target=follower",)),
+    Row("ack-before-sync", PASSED, nodes=(1,)),
+    Row("logs-fatal", PASSED, nodes=(1,)),
+    Row("logs-fatal", SAFETY, "n1 logged: FATAL", (1,), ("system.0.settings.crash_log.a=FATAL",)),
+    Row("drops", SAFETY, "lost-write: 1 ", nodes=(1,)),
+    Row("duplicates", SAFETY, "duplicate: "),
+    Row("corrupts", SAFETY, "corrupt: 1 ", nodes=(1,)),
+    Row("stores-rejected", SAFETY, "G1a: 1 ", nodes=(1,)),
+    Row("forgets-consumed", SAFETY, "lost-write: .*a consumer received"),
+    Row("stale", SAFETY, "a read was empty", (1,), ("check.linearizable_reads=true",)),
+]
+POWER_LOSS_ROWS = [
+    *(Row(variant, SAFETY, "lost-write") for variant in ("ack-before-sync", "no-directory-sync")),
+    *(Row(f"{method}-unsynced", SAFETY, "lost-write", nodes=(1,))
+      for method in ("mmap", "direct", "rename", "link", "symlink")),
+    *(Row(method, PASSED)
+      for method in ("fsync", "mmap", "direct", "rename", "link", "symlink", "syncfs")),
+    Row("outside-data", UNPROVEN, ": invalid"),
+]
+
+
+def scenario(variant: str, nodes: int = 1, fault: str = "kill") -> str:
+    return f"""name = "{variant}"
+        kind = "resilience"
+        load = {{ durability = "disk", rate_per_s = 100, outstanding = 5 }}
+        phases = {{ warm_up = "0s", steady = "100ms", fault = "0s", healed = "200ms" }}
+        fault = [{{ kind = "{fault}", target = "all", after_acks = 20, duration = "100ms" }}]
+        [[system]]
+        name = "log"
+        driver = "command"
+        [system.settings]
+        nodes = {nodes}
+        start = {json.dumps(f"{LOG} node {variant} " + "{name} {host}:{port.client} {data}")}
+        client = {json.dumps(LOG + " client {all:{host}:{port.client}}")}
+        durability.disk = ""
+        """
+
+
+def run_harness(command: list[str | Path], scenarios: list[str],
+                overrides: tuple[str, ...] = ()) -> tuple[int, str]:
+    """Runs the command on the scenario texts, and returns its exit code and output."""
+    with tempfile.TemporaryDirectory() as directory:
+        paths = [Path(directory, f"{i}.toml") for i in range(len(scenarios))]
+        for path, text in zip(paths, scenarios):
+            path.write_text(text)
+        options = [word for override in overrides for word in ("--set", override)]
+        done = subprocess.run([*command, *paths, *options], cwd=directory, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=600)
+    return done.returncode, done.stdout
+
+
+class Verdicts(unittest.TestCase):
+    def expect(self, result: tuple[int, str], code: int, pattern: str) -> None:
+        self.assertEqual(result[0], code, result[1])
+        self.assertRegex(result[1], pattern)
+
+    def test_each_log_gets_its_verdict(self) -> None:
+        with ThreadPoolExecutor(PARALLEL_ROWS) as pool:
+            runs = [(row, nodes, fault,
+                     pool.submit(run_harness, [HARNESS, "run"],
+                                 [scenario(row.variant, nodes, fault)], row.overrides))
+                    for fault, rows in (("kill", KILL_ROWS), ("power-loss", POWER_LOSS_ROWS))
+                    for row in rows for nodes in row.nodes]
+        for row, nodes, fault, run in runs:
+            with self.subTest(row.variant, nodes=nodes, fault=fault):
+                output = run.result()[1]
+                if fault == "power-loss" and "skipped: log" in output:
+                    self.skipTest(output)
+                is_excused = row.is_timeout and ": inconclusive" in output
+                self.expect(run.result(), UNPROVEN if is_excused else row.code, row.pattern)
+
+    def test_explore_shrinks_a_failed_recovery(self) -> None:
+        command: list[str | Path] = [HARNESS, "explore", "--faults", "kill", "--seed", "1"]
+        overrides = (*SHORT_RECOVERY, "load.consumers=0")
+        with ThreadPoolExecutor() as pool:
+            runs = {code: pool.submit(run_harness, command, [scenario(variant)], overrides)
+                    for variant, code in (("read-only", LIVENESS), ("dies-in-recovery", SAFETY))}
+        for code, run in runs.items():
+            self.expect(run.result(), code, r"shrunk from \d to 1 faults")
+
+    def test_a_skipped_scenario_is_no_success(self) -> None:
+        missing = scenario("missing").replace(sys.executable, "no-such-program")
+        result = run_harness([HARNESS, "run"], [scenario("fsync"), missing])
+        self.expect(result, UNPROVEN, r"fsync +0\s+missing +skipped")
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1] + sys.argv[2:])
