@@ -10,6 +10,7 @@
 #include "harness/driver/settings.h"
 #include "harness/resilience/ageing_findings.h"
 #include "harness/resilience/ageing_report.h"
+#include "harness/resilience/history/validity.h"
 
 namespace walrus::harness {
 namespace {

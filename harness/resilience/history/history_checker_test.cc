@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "harness/resilience/history/test_history.h"
+#include "harness/resilience/history/validity.h"
 
 namespace walrus::harness {
 namespace {

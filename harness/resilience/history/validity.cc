@@ -1,0 +1,46 @@
+#include "harness/resilience/history/validity.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace walrus::harness {
+
+std::vector<std::string> reasons_for_invalidity(const History& history, bool may_refuse) {
+    std::vector<std::string> reasons = history.notes;
+    if (!history.complete) {
+        reasons.emplace_back("the history is incomplete: the harness ended early");
+    }
+    std::uint64_t first_fault_ns = ~std::uint64_t{0};
+    for (const FaultRecord& fault : history.faults) {
+        first_fault_ns = std::min(first_fault_ns, fault.begun_ns);
+        const std::string name =
+            fmt::format("fault {} ({} of {})", fault.id, fault.kind, fault.node);
+        const std::string last = fault.what.empty() ? "" : ": " + fault.what.back();
+        if (fault.witnessed_ns == 0) {
+            reasons.push_back(fmt::format("{} was not observed to take effect{}", name, last));
+            continue;
+        }
+        if (fault.healed_ns == 0 && !may_refuse) {
+            reasons.push_back(fmt::format("{} was not healed{}", name, last));
+        }
+        const std::uint64_t until_ns = fault.healed_ns == 0 ? ~std::uint64_t{0} : fault.healed_ns;
+        const bool worked = std::ranges::any_of(history.appends, [&](const AppendOp& append) {
+            // A transactional writer sends nothing new while the fault holds up its transaction.
+            const bool was_in_flight = append.done_ns > fault.witnessed_ns;
+            return (append.sent_ns >= fault.begun_ns || was_in_flight) && append.sent_ns < until_ns;
+        });
+        if (!worked) reasons.push_back(name + ": no append was attempted during the fault");
+    }
+    const bool began = std::ranges::any_of(history.appends, [&](const AppendOp& append) {
+        return append.outcome == Outcome::kAcknowledged && append.done_ns < first_fault_ns;
+    });
+    if (!began) {
+        reasons.emplace_back(history.faults.empty()
+                                 ? "nothing was acknowledged"
+                                 : "nothing was acknowledged before the first fault");
+    }
+    return reasons;
+}
+
+}  // namespace walrus::harness
