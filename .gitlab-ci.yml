@@ -16,7 +16,7 @@ perf:
     - build/gate/harness/walrus-harness gate $GATE_OPTIONS --out perf
       "$CI_MERGE_REQUEST_DIFF_BASE_SHA" HEAD
   allow_failure:
-    exit_codes: 11  # Inconclusive: the machine was too noisy.
+    exit_codes: 11  # Inconclusive: a regression was neither confirmed nor ruled out.
   cache:
     key: gate
     paths: [build/gate-cache]

@@ -39,7 +39,7 @@ jobs:
           # shellcheck disable=SC2086  # Several options are several words.
           build/gate/harness/walrus-harness gate $GATE_OPTIONS --out perf HEAD^1 HEAD || code=$?
           if [ "$code" = 11 ]; then
-            echo "::warning::Performance is unknown: this machine was too noisy"
+            echo "::warning::A regression was not ruled out: $(head -n 1 perf/comment.md)"
             code=0
           fi
           exit "$code"

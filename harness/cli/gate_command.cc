@@ -38,9 +38,10 @@ Examples:
                                                    each benchmark in the output is a row
 
 To accept a regression, add this line to a commit message: Perf-Accept: ROW PERCENT REASON
+To accept the removal of a benchmark, add this line: Perf-Accept: ROW removed REASON
 
-Exit codes: 0 no regression (inconclusive rows are listed), 10 regression, 11 more than
-half of the rows are inconclusive, 1 the new build fails, 22 nothing could be measured.)";
+Exit codes: 0 no row regressed, 10 regression, 11 a row is inconclusive or was not measured,
+1 the new build fails or lacks a benchmark, 22 nothing could be measured.)";
 
 constexpr const char* kUsualScenario = "scenarios/gate.toml";
 
@@ -236,9 +237,7 @@ ExitCode GateCommand::run(const Registry& registry, const Terminal& terminal) {
         fmt::print("{}\nWritten to {}: comment.md, gate.json, junit.xml\n", gate_text(*result),
                    a.options.out);
     }
-    const bool calibrated = a.options.calibrate && result->end() != GateEnd::kInterrupted &&
-                            result->end() != GateEnd::kNothing;
-    return calibrated ? ExitCode::kOk : code_of(*result);
+    return code_of(*result);
 }
 
 }  // namespace walrus::harness

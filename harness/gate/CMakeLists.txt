@@ -12,7 +12,8 @@ walrus_room(harness_gate COLD
   SOURCES accept.cc build.cc calibration.cc calibration_file.cc counter.cc counts.cc decision.cc
           engine_program.cc gate_result.cc gate_row.cc gate_run.cc gate_text.cc gate_words.cc
           meter.cc session.cc side.cc signed_rank.cc command/benchmark_output.cc
-          command/command_gate.cc command/command_meter.cc
+          command/command_gate.cc command/command_meter.cc command/benchmark_presence.cc
+          command/embedded_json.cc
           ${CMAKE_CURRENT_BINARY_DIR}/engine_load.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_runner walrus::harness_scenario
                nlohmann_json::nlohmann_json

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <sstream>
 
 #include "harness/runner/run_identity.h"
@@ -12,14 +13,26 @@ namespace walrus::harness {
 namespace {
 
 constexpr std::string_view kTrailer = "Perf-Accept:";
-}  // namespace
 
-double parse_share(std::string_view text) {
+// Returns a positive percentage as a share, or 0.  A cost can rise by more than 100 %.
+double parse_percentage(std::string_view text) {
     if (text.ends_with('%')) text.remove_suffix(1);
     double percent = 0;
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), percent);
     const bool whole = error == std::errc{} && end == text.data() + text.size();
-    return whole && percent > 0 && percent < 100 ? percent / 100 : 0;
+    return whole && percent > 0 && std::isfinite(percent) ? percent / 100 : 0;
+}
+
+}  // namespace
+
+double parse_share(std::string_view text) {
+    const double share = parse_percentage(text);
+    return share < 1 ? share : 0;
+}
+
+const Accepted* AcceptedLosses::find_removal(std::string_view row) const {
+    const auto found = std::ranges::find(removals, row, &Accepted::row);
+    return found == removals.end() ? nullptr : &*found;
 }
 
 const Accepted* AcceptedLosses::find(std::string_view row) const {
@@ -40,7 +53,11 @@ AcceptedLosses read_accepted(std::string_view messages) {
         std::string row, percent, reason;
         words >> row >> percent >> std::ws;
         std::getline(words, reason);
-        const double share = parse_share(percent);
+        if (percent == "removed" && !reason.empty()) {
+            losses.removals.push_back({.row = as_file_name(row), .reason = reason});
+            continue;
+        }
+        const double share = parse_percentage(percent);
         if (share == 0 || reason.empty()) {
             losses.problems.push_back(fmt::format(
                 "\"{}\" is ignored; the format is Perf-Accept: ROW PERCENT REASON", line));

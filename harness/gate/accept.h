@@ -3,6 +3,7 @@
 //   Perf-Accept: ROW PERCENT REASON      e.g.  Perf-Accept: engine-disk-1-writer 12% checksums
 //
 // The row may lose up to so much, in the range of commits that is judged; more still fails.
+// The word "removed" in place of PERCENT allows the head to lack the benchmark.
 #pragma once
 
 #include <string>
@@ -19,10 +20,13 @@ struct Accepted {
 
 struct AcceptedLosses {
     std::vector<Accepted> rows;
+    std::vector<Accepted> removals;
     std::vector<std::string> problems;  // Lines that say nothing, and why.
 
     // The largest of the row; null: none.
     const Accepted* find(std::string_view row) const;
+    // Returns the line that accepts the removal of the row, or null.
+    const Accepted* find_removal(std::string_view row) const;
 };
 
 // "12%", "12.5%", "12" as a share; 0: none of these.

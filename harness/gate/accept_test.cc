@@ -21,7 +21,7 @@ TEST(AcceptTest, ALineNamesRowCeilingAndReason) {
 
 TEST(AcceptTest, ALineThatSaysTooLittleIsNamed) {
     for (const char* line : {"Perf-Accept: row", "Perf-Accept: row 12%", "Perf-Accept: row x why",
-                             "Perf-Accept: row 0% why", "Perf-Accept: row 150% why"}) {
+                             "Perf-Accept: row 0% why", "Perf-Accept: row removed"}) {
         const AcceptedLosses losses = read_accepted(line);
         EXPECT_TRUE(losses.rows.empty()) << line;
         ASSERT_EQ(losses.problems.size(), 1u) << line;

@@ -55,6 +55,7 @@ nlohmann::json json_of(const GatedRow& row) {
             {"name", row.name},
             {"workload", row.workload},
             {"left_out", row.left_out},
+            {"required", row.required},
             {"failed", row.failed},
             {"bar", row.bar},
             {"accepted", json_of(row.accepted)},
@@ -84,6 +85,7 @@ nlohmann::json json_of(const CountedProgram& program) {
     }
     return {{"name", program.name},
             {"left_out", program.left_out},
+            {"required", program.required},
             {"takes", program.takes},
             {"costs", costs}};
 }
@@ -112,14 +114,37 @@ std::string test_case(const std::string& name, const std::string& element,
 
 }  // namespace
 
+void set_threshold(GatedRow& row, double bar, std::optional<Accepted> accepted,
+                   std::vector<std::string>& notes) {
+    const bool limits_rise = row.unit == FigureUnit::kInverseAllocations;
+    if (accepted && accepted->share >= 1 && !limits_rise) {
+        notes.push_back(fmt::format(
+            "Perf-Accept: {}: the loss must be less than 100 %, so the line is ignored", row.id));
+    } else {
+        row.accepted = std::move(accepted);
+    }
+    row.bar = std::max(bar, row.accepted ? row.accepted->share : 0);
+    // Allocations have no noise, so a rise of exactly the threshold must not depend on rounding.
+    constexpr double kRoundingMargin = 1e-6;
+    if (limits_rise) row.bar = 1 - (1 - kRoundingMargin) / (1 + row.bar);
+}
+
+void GateResult::add_doubt(std::string note) {
+    notes.push_back(std::move(note));
+    has_doubts = true;
+}
+
 GateEnd GateResult::end() const {
     if (only_documents) return GateEnd::kPassed;
     const GateTally all = tally(*this);
-    if (all.regressed > 0) return GateEnd::kRegressed;
+    // A calibration slows rows down on purpose.  Its results are the error rates, not the verdicts.
+    if (all.regressed > 0 && !calibrates) return GateEnd::kRegressed;
     if (all.failed > 0) return GateEnd::kFailed;
     if (interrupted) return GateEnd::kInterrupted;
-    if (all.unchanged + all.improved + all.inconclusive == 0) return GateEnd::kNothing;
-    return 2 * all.inconclusive > all.timed ? GateEnd::kInconclusive : GateEnd::kPassed;
+    if (all.unchanged + all.improved + all.inconclusive + all.regressed == 0)
+        return GateEnd::kNothing;
+    const int undecided = calibrates ? 0 : all.inconclusive;
+    return undecided + all.left_out > 0 || has_doubts ? GateEnd::kInconclusive : GateEnd::kPassed;
 }
 
 nlohmann::json gate_json(const GateResult& result) {

@@ -40,8 +40,12 @@ enum class FigureUnit {
     kBytesPerSecond,
     kInverseSeconds,  // 1 divided by a latency or another time.
     kOperationsPerSecond,
-    kInverseBytes,  // 1 divided by an amount of memory.
+    kInverseBytes,        // 1 divided by an amount of memory.
+    kInverseAllocations,  // 1 divided by a number of allocations, or of allocated bytes.
 };
+
+// Stands for zero allocations or bytes, so that a rise from zero has a finite ratio.
+inline constexpr double kZeroAllocations = 0.01;
 
 struct GatedRow {
     std::string id;           // What Perf-Accept calls it.
@@ -55,7 +59,14 @@ struct GatedRow {
     std::optional<Calibration> calibration = {};  // None: never measured with this workload.
     RowOutcome outcome = {};
     std::vector<MeasuredPair> pairs = {};
+    bool required = true;   // If it is false, the gate can pass although the row was left out.
+    bool vanished = false;  // The row failed because only the base has the benchmark.
 };
+
+// Sets the row's threshold to `bar`, or to the accepted regression if that is larger.  Both limit
+// the rise of allocations, and the loss of any other figure.  Adds a note if it ignores `accepted`.
+void set_threshold(GatedRow& row, double bar, std::optional<Accepted> accepted,
+                   std::vector<std::string>& notes);
 
 struct CountedCost {
     std::string id;  // "server-device-flushes".
@@ -73,12 +84,13 @@ struct CountedProgram {
     std::string left_out;
     std::vector<CountedCost> costs;
     std::uint32_t takes = 0;  // How often both were counted.
+    bool required = true;     // It is false if neither build has the program.
 };
 
 enum class GateEnd {
     kPassed,
     kRegressed,     // A row or a cost, confirmed.
-    kInconclusive,  // More than half of the rows.
+    kInconclusive,  // Some row or cost was not shown to be free of a regression.
     kFailed,        // The head did not do its work in some row.
     kNothing,       // Nothing could be measured.
     kInterrupted,
@@ -98,7 +110,10 @@ struct GateResult {
     std::string cost_unit = "record";  // What the counted costs refer to: a "record" or a "run".
     std::vector<CountedProgram> programs;
     std::vector<GatedRow> rows;
+    bool has_doubts = false;
 
+    // Adds a note that keeps the gate from passing.
+    void add_doubt(std::string note);
     GateEnd end() const;
 };
 

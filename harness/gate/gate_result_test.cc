@@ -6,6 +6,8 @@
 #include <cmath>
 #include <nlohmann/json.hpp>
 
+#include "harness/gate/gate_words.h"
+
 namespace walrus::harness {
 namespace {
 
@@ -47,18 +49,40 @@ TEST(GateResultTest, AnyConfirmedRowFails) {
               GateEnd::kRegressed);
 }
 
-TEST(GateResultTest, MoreThanHalfOfTheRowsMustBeInconclusive) {
+TEST(GateResultTest, OneInconclusiveRowKeepsTheGateFromPassing) {
     const GatedRow same = row_with(GateVerdict::kNoRegression, 0);
     const GatedRow unknown = row_with(GateVerdict::kInconclusive, 0);
-    EXPECT_EQ(result_with({same, unknown}).end(), GateEnd::kPassed);
-    EXPECT_EQ(result_with({same, unknown, unknown}).end(), GateEnd::kInconclusive);
+    EXPECT_EQ(result_with({same, same, unknown}).end(), GateEnd::kInconclusive);
+    EXPECT_EQ(gate_headline(result_with({same, same, row_with(GateVerdict::kInconclusive, -0.9)})),
+              "1 suspected regression, 1 of 3 rows inconclusive");
 }
 
-TEST(GateResultTest, RowsThatWereNotMeasuredSayNothing) {
+TEST(GateResultTest, AProgramThatCouldNotBeCountedIsInconclusive) {
+    GateResult result = result_with({row_with(GateVerdict::kNoRegression, 0)});
+    result.programs = {{.name = "engine", .left_out = "valgrind is missing", .costs = {}}};
+    EXPECT_EQ(result.end(), GateEnd::kInconclusive);
+    result.programs[0].required = false;
+    EXPECT_EQ(result.end(), GateEnd::kPassed);
+}
+
+TEST(GateResultTest, ACalibrationPassesOnlyWithErrorRatesForEveryRow) {
+    GateResult result = result_with({row_with(GateVerdict::kRegressed, -0.15)});
+    result.calibrates = true;
+    EXPECT_EQ(result.end(), GateEnd::kPassed);
+    result.add_doubt("a row has too few pairs");
+    EXPECT_EQ(result.end(), GateEnd::kInconclusive);
+}
+
+TEST(GateResultTest, ABudgetThatCannotConfirmARegressionGetsAWarning) {
+    EXPECT_THAT(budget_warning({60'000'000'000}, default_session_rules()), HasSubstr("too short"));
+    EXPECT_EQ(budget_warning({40'000'000'000}, default_session_rules()), "");
+}
+
+TEST(GateResultTest, RowsThatWereNotMeasuredDoNotPass) {
     GatedRow left_out = row_with(GateVerdict::kInconclusive, 0);
     left_out.left_out = "old has no walrusd";
     EXPECT_EQ(result_with({left_out, row_with(GateVerdict::kNoRegression, 0)}).end(),
-              GateEnd::kPassed);
+              GateEnd::kInconclusive);
     EXPECT_EQ(result_with({left_out}).end(), GateEnd::kNothing);
     EXPECT_EQ(result_with({}).end(), GateEnd::kNothing);
 }
@@ -123,8 +147,7 @@ TEST(GateResultTest, WithoutALossTheCommentSaysSoInItsFirstLine) {
     EXPECT_THAT(gate_markdown(result_with({same})),
                 StartsWith("**Performance: no regression**\n\n<details>"));
     const GatedRow unknown = row_with(GateVerdict::kInconclusive, 0);
-    EXPECT_EQ(gate_headline(result_with({same, same, unknown})),
-              "no regression, 1 of 3 rows inconclusive");
+    EXPECT_EQ(gate_headline(result_with({same, same, unknown})), "1 of 3 rows inconclusive");
     EXPECT_EQ(gate_headline(result_with({unknown})), "1 of 1 rows inconclusive");
 }
 

@@ -81,8 +81,8 @@ public:
         if (subject_.only_documents) return std::move(result_);
         result_.notes = subject_.accepted.problems;
         if (!subject_.measure_commands && options_.counts) {
-            count("engine", &Counter::engine);
-            count("server", &Counter::server);
+            count("engine", &Counter::engine, &Build::engine_load);
+            count("server", &Counter::server, &Build::walrusd);
         }
         if (!subject_.measure_commands && options_.times) measure();
         if (subject_.measure_commands) measure_commands();
@@ -107,15 +107,20 @@ private:
     }
 
     // Both builds, and both again while something seems to have risen: chance only adds.
-    void count(const std::string& name, CountOne one) {
+    void count(const std::string& name, CountOne one, std::string Build::*path) {
         if (noted_signal() != 0) return;
         CountedProgram program{.name = name, .left_out = "", .costs = {}};
+        program.required = !(subject_.base.*path).empty() || !(subject_.head.*path).empty();
         Costs base{}, head{};
         do {
             const auto base_take = (counter_.*one)(subject_.base);
             const auto head_take = base_take ? (counter_.*one)(subject_.head) : base_take;
             if (!head_take) {
                 program.left_out = head_take.error().message;
+                break;
+            }
+            if (base_take->front() == 0 || head_take->front() == 0) {
+                program.left_out = "callgrind counted no instructions";
                 break;
             }
             const bool first = program.takes++ == 0;
@@ -153,15 +158,14 @@ private:
                            .name = row.row.name,
                            .workload = fmt::format("{}, {}", durability_name(row.row.durability),
                                                    describe(row.row.workload)),
-                           .left_out = why_left_out(row),
-                           .bar = options_.rules.first.bar,
+                           .left_out = "",
                            .unit = unit_of(row.row)};
             if (row.row.systems.size() > 1) gated.name += " / " + row.system.name;
             if (row.slower_percent > 0) {
                 gated.name += fmt::format(", slowed by {} %", row.slower_percent);
             }
-            gated.accepted = accepted(row.id);
-            if (gated.accepted) gated.bar = std::max(gated.bar, gated.accepted->share);
+            check_builds(row, gated);
+            set_threshold(gated, options_.rules.first.bar, accepted(row.id), result_.notes);
             bars.push_back(gated.bar);
             result_.rows.push_back(std::move(gated));
         }
@@ -170,7 +174,8 @@ private:
         if (options_.calibrate) rules.first.looks = {rules.first.looks.back()};
         Session session(bars, rules, options_.seed, now_ns());
         for (std::size_t i = 0; i < rows_.size(); ++i) {
-            if (!result_.rows[i].left_out.empty()) session.give_up(i, result_.rows[i].left_out);
+            const std::string why = result_.rows[i].left_out + result_.rows[i].failed;
+            if (!why.empty()) session.give_up(i, why);
         }
         while (noted_signal() == 0) {
             const auto pair = session.next(now_ns());
@@ -180,6 +185,9 @@ private:
         for (std::size_t i = 0; i < rows_.size(); ++i) {
             result_.rows[i].outcome = session.outcome(i);
         }
+        if (session.out_of_time() && !budget_warning_.empty())
+            result_.notes.push_back(budget_warning_);
+        if (!options_.calibrate) add_doubts();
         if (!options_.calibrations.empty()) add_known_errors();
     }
 
@@ -196,6 +204,7 @@ private:
 
     void add_known_errors() {
         auto known = read_calibrations(options_.calibrations);
+        if (!known && options_.calibrate) return result_.add_doubt(known.error().message);
         if (!known) {
             result_.notes.push_back(known.error().message);
             return;
@@ -221,22 +230,64 @@ private:
                                  .slowed = result_.rows[count + i].outcome.first,
                                  .slower_percent = kSlowerPercent},
                                 row.bar, options_.rules, random);
-            if (!note.empty()) result_.notes.push_back(fmt::format("{}: {}", row.name, note));
+            if (!note.empty()) result_.add_doubt(fmt::format("{}: {}", row.name, note));
         }
         const Status written = write_calibrations(options_.calibrations, known);
-        if (!written) result_.notes.push_back(written.error().message);
+        if (!written) result_.add_doubt(written.error().message);
     }
 
-    std::string why_left_out(const GateRow& row) const {
-        for (const Build* build : {&subject_.base, &subject_.head}) {
-            // Check each build's own settings, in which {side} is replaced by its path.
-            const auto system = system_on(row.system, *build);
-            if (!system) return system.error().message;
-            const Status usable =
-                is_engine(*system) ? engine_takes(row.row) : check_present(*system, registry_);
-            if (!usable) return usable.error().message;
+    // Fails if the row cannot be measured on the build.
+    Status check_usable(const GateRow& row, const Build& build) const {
+        // Check the build's own settings, in which {side} is replaced by its path.
+        const auto system = system_on(row.system, build);
+        if (!system) return system.error();
+        return is_engine(*system) ? engine_takes(row.row) : check_present(*system, registry_);
+    }
+
+    // Leaves the row out if the base cannot run it, and fails it if only the head cannot.
+    void check_builds(const GateRow& row, GatedRow& gated) const {
+        const Status base = check_usable(row, subject_.base);
+        const Status head = check_usable(row, subject_.head);
+        // A user who compares two programs has not asked for the rows of a different program.
+        const auto is_other_program = [&](const Build& build) {
+            std::error_code ignored;
+            return std::filesystem::is_regular_file(build.typed, ignored) &&
+                   !system_on(row.system, build);
+        };
+        if (!base) {
+            gated.left_out = base.error().message;
+            gated.required = !is_other_program(subject_.base) || !is_other_program(subject_.head);
+        } else if (!head) {
+            gated.failed = head.error().message;
         }
-        return "";
+    }
+
+    // Records why rows without a regression do not show that the head is as good as the base.
+    void add_doubts() {
+        for (const auto& [key, failures] : failures_) {
+            const GatedRow& row = result_.rows[key.first];
+            if (key.second || !row.failed.empty()) continue;
+            result_.add_doubt(
+                fmt::format("{}: the head failed in {} of its runs; see the logs in {}", row.name,
+                            failures, options_.out));
+        }
+        const auto ignores_build = [&](const GateRow& row) {
+            const auto system = system_on(row.system, subject_.head);
+            return system && !is_engine(*system) && system->settings == row.system.settings;
+        };
+        if (subject_.base.typed == subject_.head.typed ||
+            !std::ranges::all_of(rows_, ignores_build))
+            return;
+        result_.add_doubt(
+            "no setting of the scenario has {side}, so the gate measured the same system twice");
+    }
+
+    // Warns as soon as the rows' first pairs show that the budget is too short.
+    void check_budget(std::uint64_t pair_ns) {
+        first_pair_ns_.push_back(pair_ns);
+        const bool has_warned = !budget_warning_.empty();
+        budget_warning_ = budget_warning(first_pair_ns_, options_.rules);
+        if (!has_warned && !budget_warning_.empty()) progress(budget_warning_);
     }
 
     void take(Session& session, const NextPair& next) {
@@ -274,6 +325,7 @@ private:
                              next.confirms ? " of the confirmation" : "",
                              pair_text(gated.unit, pair),
                              pair.retaken ? ", disturbed and will be repeated" : ""));
+        if (gated.pairs.empty()) check_budget(now_ns() - begin_ns);
         gated.pairs.push_back(std::move(pair));
     }
 
@@ -316,6 +368,8 @@ private:
     const std::vector<GateRow> rows_;
     std::map<std::pair<std::size_t, bool>, std::uint32_t> failures_;  // By row, and side.
     std::vector<std::string> used_;  // Rows whose accepted loss was asked for.
+    std::vector<std::uint64_t> first_pair_ns_;
+    std::string budget_warning_;
     GateResult result_;
 };
 

@@ -116,7 +116,8 @@ class CommitsTest(GateTest):
         words = ["--only", "times", "--budget", "2s", "--build", "echo x >>../../times", "HEAD^1",
                  "HEAD"]
         done = self.gate(*words)
-        self.assertIn(done.returncode, (0, 11), done.stderr)
+        self.assertEqual(done.returncode, 11, done.stderr)
+        self.assertIn("measured the same system twice", done.stdout)
         result = json.loads((self.place / "perf/gate.json").read_text())
         (row,) = result["rows"]
         self.assertGreater(len(row["pairs"]), 0)
@@ -209,6 +210,12 @@ workload = {load}
         self.assertIn("records/s", window["pairs"][0]["base_shown"])
         self.assertRegex(fixed_rate["pairs"][0]["base_shown"], "[0-9] [mu]?s$")  # A latency.
         self.assertIn('driver = "walrusd"', burst["left_out"])
+
+    def test_a_head_without_the_program_of_a_row_fails(self) -> None:
+        self.engines('{ load = "closed" }')
+        (self.place / "new/walrus-engine-load").unlink()
+        done = self.gate("--scenario", "engines.toml", "--only", "times", "old", "new")
+        self.assertEqual(done.returncode, 1, done.stdout + done.stderr)
 
     def test_a_setting_that_is_none_is_refused_before_anything_is_measured(self) -> None:
         self.engines('{ load = "closed" }')

@@ -107,7 +107,16 @@ std::string how_to_accept(const GateResult& result) {
     };
     for (const GatedRow& row : result.rows) {
         const bool lost = row.left_out.empty() && row.outcome.verdict == GateVerdict::kRegressed;
-        if (lost) add(row.id, -row.outcome.change.low);
+        const double loss = -row.outcome.change.low;
+        if (row.vanished) {
+            lines += fmt::format("Perf-Accept: {} removed REASON\n", row.id);
+        } else if (lost && row.unit == FigureUnit::kInverseAllocations) {
+            add(row.id, loss / (1 - loss));
+        } else if (lost && loss > 0.98) {  // Rounding up would reach 100 %, which is not accepted.
+            lines += fmt::format("Perf-Accept: {} {:.8g}% REASON\n", row.id, 100 - 90 * (1 - loss));
+        } else if (lost) {
+            add(row.id, loss);
+        }
     }
     for (const CountedProgram& program : result.programs) {
         for (const CountedCost& cost : program.costs) {
@@ -130,16 +139,21 @@ std::string gate_headline(const GateResult& result) {
     if (result.interrupted) parts.emplace_back("interrupted");
     if (result.end() == GateEnd::kNothing) parts.emplace_back("nothing was measured");
     if (result.calibrates) {
-        parts.emplace_back("calibrated");
+        parts.emplace_back(result.end() == GateEnd::kPassed ? "calibrated"
+                                                            : "calibration incomplete");
         return fmt::format("{}", fmt::join(parts, ", "));
     }
     if (result.end() == GateEnd::kPassed) parts.emplace_back("no regression");
     if (result.only_documents) parts.emplace_back("only documents differ");
     add(all.regressed, "regression", "regressions");
+    add(all.suspected, "suspected regression", "suspected regressions");
     add(all.failed, "failure", "failures");
     if (all.inconclusive > 0) {
         parts.push_back(fmt::format("{} of {} rows inconclusive", all.inconclusive, all.timed));
     }
+    if (result.end() != GateEnd::kNothing)
+        add(all.left_out, "row not measured", "rows not measured");
+    if (result.has_doubts && parts.empty()) parts.emplace_back("inconclusive");
     add(all.improved, "improvement", "improvements");
     return fmt::format("{}", fmt::join(parts, ", "));
 }

@@ -16,11 +16,11 @@ std::string bound(double share) {
 
 std::string accepted_text(const std::optional<Accepted>& accepted) {
     if (!accepted) return "";
-    return fmt::format("; up to {:.3g} % accepted: {}", accepted->share * 100, accepted->reason);
+    return fmt::format("; up to {:g} % accepted: {}", accepted->share * 100, accepted->reason);
 }
 
 std::string sees_text(const Change& change) {
-    if (change.sees_loss >= 1) return "no regression was detectable";
+    if (change.sees_loss >= 1) return "too few pairs to confirm a regression";
     return fmt::format("regressions of {:.0f} % or more were detectable",
                        std::ceil(change.sees_loss * 100 - 1e-6));
 }
@@ -31,13 +31,17 @@ GateTally tally(const GateResult& result) {
     GateTally tally;
     for (const GatedRow& row : result.rows) {
         if (!row.left_out.empty()) {
-            ++tally.left_out;
+            if (row.required) ++tally.left_out;
             continue;
         }
         ++tally.timed;
         if (!row.failed.empty()) {
             ++tally.failed;
             continue;
+        }
+        if (row.outcome.verdict == GateVerdict::kInconclusive &&
+            (row.outcome.change.value < -row.bar || !row.outcome.confirm.empty())) {
+            ++tally.suspected;
         }
         switch (row.outcome.verdict) {
             case GateVerdict::kRegressed: ++tally.regressed; break;
@@ -47,6 +51,7 @@ GateTally tally(const GateResult& result) {
         }
     }
     for (const CountedProgram& program : result.programs) {
+        if (!program.left_out.empty() && program.required) ++tally.left_out;
         for (const CountedCost& cost : program.costs) {
             ++(cost.regressed()  ? tally.regressed
                : cost.improved() ? tally.improved
@@ -54,6 +59,18 @@ GateTally tally(const GateResult& result) {
         }
     }
     return tally;
+}
+
+std::string budget_warning(const std::vector<std::uint64_t>& pair_ns, const SessionRules& rules) {
+    if (pair_ns.empty()) return "";
+    std::uint64_t needed_ns = std::ranges::max(pair_ns) * rules.confirm.looks.front();
+    // One more pair allows for a warm-up or a repeated pair.
+    for (const std::uint64_t each : pair_ns) needed_ns += each * (rules.first.looks.front() + 1);
+    if (needed_ns <= rules.budget_ns) return "";
+    return fmt::format(
+        "warning: the --budget of {} is too short to confirm a regression, which takes "
+        "about {} or more; raise --budget or shorten the benchmarks",
+        format_duration(rules.budget_ns), format_duration(needed_ns));
 }
 
 std::string percent(double share) {
@@ -66,6 +83,9 @@ std::string gate_figure_text(FigureUnit unit, double figure) {
     if (unit == FigureUnit::kRecordsPerSecond) return amount(figure) + " records/s";
     if (unit == FigureUnit::kOperationsPerSecond) return amount(figure) + " ops/s";
     if (unit == FigureUnit::kInverseBytes) return amount(1 / figure / 1024) + " KiB";
+    if (unit == FigureUnit::kInverseAllocations) {
+        return amount(1 / figure < 1.5 * kZeroAllocations ? 0 : 1 / figure);
+    }
     double time = 1 / figure;
     const char* name = "s";
     for (const char* smaller : {"ms", "us", "ns"}) {
@@ -86,10 +106,14 @@ std::string pair_text(FigureUnit unit, const MeasuredPair& pair) {
 std::string change_text(const GatedRow& row) {
     const Change& change = row.outcome.change;
     if (change.pairs == 0) return "";
-    if (row.unit == FigureUnit::kInverseBytes) {
+    const bool is_allocations = row.unit == FigureUnit::kInverseAllocations;
+    if (is_allocations && change.value < 0 && middles_of(row).base == amount(0))
+        return "up from zero";
+    if (is_allocations || row.unit == FigureUnit::kInverseBytes) {
         const auto growth = [](double share) { return 1 / (1 + share) - 1; };
-        return fmt::format("memory {} [{}, {}]", percent(growth(change.value)),
-                           bound(growth(change.high)), bound(growth(change.low)));
+        return fmt::format("{} {} [{}, {}]", is_allocations ? "allocated" : "memory",
+                           percent(growth(change.value)), bound(growth(change.high)),
+                           bound(growth(change.low)));
     }
     return fmt::format("{}{} [{}, {}]", row.unit == FigureUnit::kInverseSeconds ? "speed " : "",
                        percent(change.value), bound(change.low), bound(change.high));

@@ -15,10 +15,15 @@ struct GateTally {
     int inconclusive = 0;
     int improved = 0;
     int unchanged = 0;
-    int timed = 0;  // Rows that were measured.
-    int left_out = 0;
+    int timed = 0;      // Rows that were measured.
+    int left_out = 0;   // Required rows and programs that were not measured.
+    int suspected = 0;  // Inconclusive rows whose pairs point to a regression.
 };
 GateTally tally(const GateResult& result);
+
+// Returns a warning if the budget is too short to confirm a regression, or "".  `pair_ns` has the
+// duration of one pair for each row or command.
+std::string budget_warning(const std::vector<std::uint64_t>& pair_ns, const SessionRules& rules);
 
 // "-12.3 %"; never "-0.0 %".
 std::string percent(double share);

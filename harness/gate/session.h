@@ -66,6 +66,7 @@ public:
     // After next() said that there is no other.
     GateVerdict verdict(std::size_t row) const;
     RowOutcome outcome(std::size_t row) const;
+    std::size_t row_count() const { return rows_.size(); }
     bool out_of_time() const { return out_of_time_; }
 
 private:

@@ -3,11 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
 #include <cmath>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <sstream>
+#include <utility>
 
+#include "harness/gate/command/embedded_json.h"
 #include "harness/stats/stats.h"
 #include "walrus/base/text.h"
 
@@ -16,6 +19,8 @@ namespace {
 
 using nlohmann::json;
 using Figures = std::vector<BenchmarkFigure>;
+
+constexpr std::string_view kGoogleResultsKey = "\"benchmarks\":";
 
 // Returns 0 for an unknown unit.
 double seconds_in(const std::string& unit) {
@@ -35,84 +40,222 @@ BenchmarkFigure time_figure(std::string name, double seconds) {
                           FigureUnit::kInverseSeconds);
 }
 
-// Returns the first JSON value that starts a line with `opening`.  Programs print other text too.
-json embedded_json(std::string_view text, char opening) {
-    for (std::size_t at = text.find(opening); at != text.npos; at = text.find(opening, at + 1)) {
-        if (at > 0 && text[at - 1] != '\n') continue;
-        std::istringstream rest{std::string(text.substr(at))};
-        json document;
-        try {
-            rest >> document;
-        } catch (const json::exception&) {
-            continue;
+BenchmarkFigure allocation_figure(std::string name, std::string metric, double amount) {
+    BenchmarkFigure figure{.name = std::move(name),
+                           .unit = FigureUnit::kInverseAllocations,
+                           .metric = std::move(metric)};
+    if (std::isfinite(amount) && amount >= 0) {
+        figure.value = 1 / std::max(amount, kZeroAllocations);
+    } else {
+        figure.error = "its result is not a number";
+    }
+    return figure;
+}
+
+double number_or_nan(const json& value) {
+    return value.is_number() ? value.get<double>() : std::nan("");
+}
+
+// Keeps different benchmarks of one name apart, because their median could hide a regression.
+class UniqueNames {
+public:
+    // Returns the name for a result.  Results with the same `origin` are repetitions.
+    std::string name_for(const std::string& name, const std::string& origin) {
+        auto& numbers = numbers_[name];
+        const std::size_t number = numbers.try_emplace(origin, numbers.size() + 1).first->second;
+        return number == 1 ? name : fmt::format("{} #{}", name, number);
+    }
+
+private:
+    std::map<std::string, std::map<std::string, std::size_t>> numbers_;
+};
+
+void add_google_result(const json& run, const std::string& name, Figures& figures) {
+    if (run.value("error_occurred", false) || run.value("skipped", false)) {
+        const std::string message = run.value("error_message", run.value("skip_message", ""));
+        figures.push_back({.name = name, .error = message.empty() ? "it was skipped" : message});
+        return;
+    }
+    // The library itself judges a benchmark by CPU time, unless the benchmark asks otherwise.
+    const bool is_real_time =
+        name.find("/real_time") != name.npos || name.find("/manual_time") != name.npos;
+    figures.push_back(
+        time_figure(name, number_or_nan(run.at(is_real_time ? "real_time" : "cpu_time")) *
+                              seconds_in(run.at("time_unit"))));
+    // max_bytes_used is not judged, because version 1.7 reports random values for repetitions.
+    if (!run.contains("allocs_per_iter")) return;
+    figures.push_back(
+        allocation_figure(name, "allocations", number_or_nan(run.at("allocs_per_iter"))));
+}
+
+Result<Figures> parse_google_benchmark(std::string_view text) {
+    // With --benchmark_report_aggregates_only, the aggregates are the only results.
+    std::map<std::string, Figures> by_aggregate = {{"", {}}, {"median", {}}, {"mean", {}}};
+    UniqueNames names;
+    for (std::size_t begin = text.find(kGoogleResultsKey); begin != text.npos;) {
+        const std::size_t end = text.find(kGoogleResultsKey, begin + 1);
+        const auto runs =
+            embedded_results(text.substr(begin, end - begin),
+                             {"run_name", "cpu_time", "real_time", "error_occurred", "skipped"});
+        if (!runs) return runs.error();
+        for (const json& run : *runs) {
+            const auto figures = by_aggregate.find(run.value("aggregate_name", ""));
+            if (figures == by_aggregate.end() || !run.contains("name")) continue;
+            const std::string name = run.value("run_name", run.at("name").get<std::string>());
+            const std::string origin = fmt::format("{} {}", begin, run.value("family_index", 0));
+            add_google_result(run, names.name_for(name, origin), figures->second);
         }
-        if (document.is_array() || document.contains("benchmarks")) return document;
+        begin = end;
     }
-    return {};
-}
-
-Figures parse_google_benchmark(std::string_view text) {
-    Figures iterations;
-    Figures medians;  // They are the only results with --benchmark_report_aggregates_only.
-    json document = embedded_json(text, '{');
-    for (const json& run : document["benchmarks"]) {
-        const std::string aggregate = run.value("aggregate_name", "");
-        if ((!aggregate.empty() && aggregate != "median") || run.value("skipped", false)) continue;
-        const std::string name = run.value("run_name", run.at("name").get<std::string>());
-        Figures& figures = aggregate.empty() ? iterations : medians;
-        if (run.value("error_occurred", false)) {
-            figures.push_back({.name = name, .error = run.value("error_message", "it failed")});
-            continue;
+    Figures all = std::move(by_aggregate[""]);
+    for (const char* aggregate : {"median", "mean"}) {
+        for (BenchmarkFigure& figure : by_aggregate[aggregate]) {
+            if (std::ranges::count(all, figure.title(), &BenchmarkFigure::title) > 0) continue;
+            all.push_back(std::move(figure));
         }
-        // The library itself judges a benchmark by CPU time, unless the benchmark asks otherwise.
-        const bool is_real_time =
-            name.find("/real_time") != name.npos || name.find("/manual_time") != name.npos;
-        figures.push_back(
-            time_figure(name, run.at(is_real_time ? "real_time" : "cpu_time").get<double>() *
-                                  seconds_in(run.at("time_unit"))));
     }
-    for (BenchmarkFigure& figure : medians) {
-        if (std::ranges::count(iterations, figure.name, &BenchmarkFigure::name) > 0) continue;
-        iterations.push_back(std::move(figure));
-    }
-    return iterations;
+    return all;
 }
 
-// A result is a line such as "BenchmarkSort/small-8  1000  1234 ns/op  16 B/op".
-Figures parse_go(std::string_view text) {
-    Figures figures;
-    std::istringstream lines{std::string(text)};
-    std::string package;
-    std::string name;  // If a benchmark prints text, its numbers follow on a later line.
-    for (std::string line; std::getline(lines, line);) {
-        const std::vector<std::string> words = split_words(line);
-        if (words.size() == 2 && words[0] == "pkg:") package = words[1] + ".";
-        if (line.starts_with("Benchmark")) name = package + words[0];
-        const auto unit = std::ranges::find(words, "ns/op");
-        if (name.empty() || unit == words.end() || unit == words.begin()) continue;
-        const auto nanoseconds = parse_number<double>(*(unit - 1));
-        if (nanoseconds) figures.push_back(time_figure(name, *nanoseconds * 1e-9));
+// Reads lines such as "BenchmarkSort/small-8  1000  1234 ns/op  16 B/op".  Go prints the name and a
+// tab, runs the benchmark, and prints the numbers.  The benchmark's own output can therefore stand
+// before the name, and between the name and the numbers.
+class GoOutputParser {
+public:
+    Result<Figures> parse(std::string_view text) {
+        std::istringstream lines{std::string(text)};
+        for (std::string line; std::getline(lines, line);) WALRUS_RETURN_IF_ERROR(read_line(line));
+        end_benchmark();
+        return std::move(figures_);
     }
-    return figures;
-}
 
-Figures parse_jmh(std::string_view text) {
+private:
+    using Words = std::vector<std::string>;
+
+    // Returns the number that stands before `unit`.
+    static std::optional<double> value_in(const Words& words, std::string_view unit) {
+        const auto found = std::ranges::find(words, unit);
+        if (found == words.end() || found - words.begin() < 2) return std::nullopt;
+        return parse_number<double>(*(found - 1));
+    }
+
+    // Returns the name of the benchmark that the line starts, or "".
+    std::string started_by(const std::string& line, const Words& words) const {
+        constexpr std::string_view kPrefix = "Benchmark";
+        const std::size_t tab = line.find('\t');
+        const bool has_count = words.size() > 3 && parse_number<std::uint64_t>(words[1]) &&
+                               parse_number<double>(words[2]);
+        if (tab == line.npos && !has_count && !name_.empty()) return "";
+        const Words field = split_words(line.substr(0, tab));
+        if (field.empty()) return "";
+        const std::string& word = tab == line.npos || has_count ? field.front() : field.back();
+        const std::size_t at = word.find(kPrefix);
+        if (at == word.npos ||
+            std::islower(static_cast<unsigned char>(word[at + kPrefix.size()])) != 0)
+            return "";
+        return word.substr(at);
+    }
+
+    // Returns the name with its package.
+    std::string qualified(const std::string& name) {
+        return names_.name_for(package_ + name, std::to_string(programs_));
+    }
+
+    // Records an error if the current benchmark has started and has reported no time.
+    void end_benchmark() {
+        if (has_started_)
+            figures_.push_back({.name = qualified(name_), .error = "it reports no ns/op"});
+        has_started_ = false;
+        name_.clear();
+    }
+
+    // Adds the line's results.  Fails if the line shows that results are missing.
+    Status read_line(const std::string& line) {
+        const Words words = split_words(line);
+        if (words.empty()) return {};
+        if (line.starts_with("FAIL\t")) {
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("go test reports \"{}\"", fmt::join(words, " "))};
+        }
+        const bool names_package = words.size() == 2 && words[0] == "pkg:";
+        if (names_package || (words == Words{"PASS"} && !has_started_)) {
+            end_benchmark();
+            ++programs_;
+            if (names_package) package_ = words[1] + ".";
+        }
+        if (words.size() > 2 && words[0] == "---" && words[2].starts_with("Benchmark") &&
+            (words[1] == "FAIL:" || words[1] == "SKIP:")) {
+            figures_.push_back({.name = qualified(words[2]),
+                                .error = words[1] == "FAIL:" ? "it failed" : "it was skipped"});
+        }
+        const std::string started = started_by(line, words);
+        if (!started.empty()) {
+            end_benchmark();
+            name_ = started;
+            // With -v, Go also prints the bare names of parents, which have no result.
+            has_started_ = line.find('\t') != line.npos ||
+                           (words.size() > 3 && parse_number<double>(words[2]) &&
+                            parse_number<double>(words[1]));
+        }
+        const auto nanoseconds = value_in(words, "ns/op");
+        const bool starts_with_count = parse_number<std::uint64_t>(words[0]).has_value();
+        const bool is_result =
+            starts_with_count || !started.empty() || line.find('\t') != line.npos;
+        if (!nanoseconds || !is_result || (name_.empty() && !starts_with_count)) return {};
+        if (name_.empty()) {
+            return Error{
+                Errc::kInvalidArgument,
+                fmt::format("the result \"{}\" follows no benchmark name", fmt::join(words, " "))};
+        }
+        const std::string name = qualified(std::exchange(name_, ""));
+        has_started_ = false;
+        figures_.push_back(time_figure(name, *nanoseconds * 1e-9));
+        for (const auto& [unit, metric] :
+             {std::pair{"B/op", "allocated bytes"}, {"allocs/op", "allocations"}}) {
+            if (const auto amount = value_in(words, unit))
+                figures_.push_back(allocation_figure(name, metric, *amount));
+        }
+        return {};
+    }
+
+    Figures figures_;
+    UniqueNames names_;
+    std::size_t programs_ = 0;
+    std::string package_;
+    std::string name_;          // The benchmark to which the next numbers belong.
+    bool has_started_ = false;  // True if numbers must follow.
+};
+
+Result<Figures> parse_jmh(std::string_view text) {
     Figures figures;
-    for (const json& run : embedded_json(text, '[')) {
+    if (text.find("\"benchmark\"") == text.npos) return figures;
+    const auto runs = embedded_results(text, {"benchmark", "primaryMetric"});
+    if (!runs) return runs.error();
+    UniqueNames names;
+    for (const json& run : *runs) {
         std::string name = run.at("benchmark");
         const json parameters = run.value("params", json::object());
         for (const auto& parameter : parameters.items()) {
             name += fmt::format(" {}={}", parameter.key(), parameter.value().get<std::string>());
         }
         name += fmt::format(" ({})", run.at("mode").get<std::string>());
+        name = names.name_for(name, std::to_string(figures.size()));
         const json& metric = run.at("primaryMetric");
-        const double score = metric.at("score").is_number() ? metric.at("score").get<double>() : 0;
+        const double score = number_or_nan(metric.at("score"));
         const std::string unit = metric.at("scoreUnit");  // "ops/ms" or "ns/op".
         figures.push_back(
             unit.starts_with("ops/")
                 ? checked_figure(name, score / seconds_in(unit.substr(4)),
                                  FigureUnit::kOperationsPerSecond)
                 : time_figure(name, score * seconds_in(unit.substr(0, unit.find('/')))));
+        const json secondary = run.value("secondaryMetrics", json::object());
+        for (const auto& other : secondary.items()) {
+            // Older versions put a middle dot before the name.
+            if (!other.key().ends_with("gc.alloc.rate.norm")) continue;
+            // JMH's own allocations add a varying fraction of a byte to each operation.
+            const double bytes = number_or_nan(other.value().at("score"));
+            figures.push_back(allocation_figure(name, "allocated bytes", bytes < 1 ? 0 : bytes));
+        }
     }
     return figures;
 }
@@ -123,7 +266,7 @@ Figures merge_repetitions(const Figures& all) {
     std::vector<std::vector<double>> values;
     std::map<std::string, std::size_t> places;
     for (const BenchmarkFigure& figure : all) {
-        const auto [place, is_new] = places.try_emplace(figure.name, merged.size());
+        const auto [place, is_new] = places.try_emplace(figure.title(), merged.size());
         if (is_new) merged.push_back(figure);
         values.resize(merged.size());
         values[place->second].push_back(figure.value);
@@ -137,16 +280,40 @@ Figures merge_repetitions(const Figures& all) {
 
 }  // namespace
 
+Status check_all_programs_reported(OutputFormat format, std::string_view printed,
+                                   std::string_view results) {
+    const auto count = [](std::string_view text, std::string_view marker) {
+        std::size_t found = 0;
+        for (std::size_t at = text.find(marker); at != text.npos; at = text.find(marker, at + 1))
+            ++found;
+        return found;
+    };
+    const bool is_jmh = format == OutputFormat::kJmh;
+    const std::size_t programs =
+        is_jmh ? count(printed, "# Run complete.")
+               : count(printed, kGoogleResultsKey) + count(printed, " CPU   Iterations");
+    const std::size_t reports =
+        is_jmh ? 1 + count(results, "\n[") : count(results, kGoogleResultsKey);
+    if (format == OutputFormat::kGo || programs <= reports) return {};
+    return Error{
+        Errc::kInvalidArgument,
+        fmt::format("the command ran {} benchmark programs, but left the JSON results of {}; "
+                    "give each program its own --run, and let it report in JSON",
+                    programs, reports)};
+}
+
 Result<Figures> parse_benchmark_output(OutputFormat format, std::string_view text) {
-    Figures figures;
     try {
-        figures = format == OutputFormat::kGo    ? parse_go(text)
-                  : format == OutputFormat::kJmh ? parse_jmh(text)
-                                                 : parse_google_benchmark(text);
-    } catch (const json::exception&) {
-        figures.clear();  // The JSON has another structure, which the message below covers.
+        const auto figures = format == OutputFormat::kGo    ? GoOutputParser().parse(text)
+                             : format == OutputFormat::kJmh ? parse_jmh(text)
+                                                            : parse_google_benchmark(text);
+        if (!figures) return figures.error();
+        if (!figures->empty()) return merge_repetitions(*figures);
+    } catch (const json::exception& error) {
+        return Error{
+            Errc::kInvalidArgument,
+            fmt::format("a benchmark result has an unexpected structure: {}", error.what())};
     }
-    if (!figures.empty()) return merge_repetitions(figures);
     const char* advice = format == OutputFormat::kGo    ? "go test -bench=. prints"
                          : format == OutputFormat::kJmh ? "JMH writes with -rf json -rff {result}"
                                                         : "--benchmark_format=json prints";

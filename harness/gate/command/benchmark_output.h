@@ -21,11 +21,20 @@ struct BenchmarkFigure {
     std::string name;
     double value = 0;  // It is greater than 0, and more is better.
     FigureUnit unit = FigureUnit::kInverseSeconds;
-    std::string error = {};  // The benchmark's own error message.  If it is set, `value` is 0.
+    std::string error = {};   // The benchmark's own error message.  If it is set, `value` is 0.
+    std::string metric = {};  // For example "allocations".  It is empty for the main result.
+
+    std::string title() const { return metric.empty() ? name : name + " " + metric; }
 };
 
-// Returns one figure for each benchmark, in the order of the output.  A benchmark that ran several
-// times gets its median.  Fails with kInvalidArgument if `text` has no result in that format.
+// Fails with kInvalidArgument if the standard output `printed` shows more programs than `results`
+// has reports.  That happens when one program overwrites the result file of another.
+Status check_all_programs_reported(OutputFormat format, std::string_view printed,
+                                   std::string_view results);
+
+// Returns one figure for each metric of each benchmark, in the order of the output.  Repetitions
+// of a benchmark get their median.  Different benchmarks of one name get the suffixes " #2", " #3"
+// and so on.  Fails with kInvalidArgument if `text` has no result, or one that cannot be read.
 Result<std::vector<BenchmarkFigure>> parse_benchmark_output(OutputFormat format,
                                                             std::string_view text);
 

@@ -15,7 +15,7 @@ FigureLines parsed_lines(OutputFormat format, std::string_view text) {
     FigureLines lines;
     for (const BenchmarkFigure& figure : *figures) {
         lines.push_back(
-            figure.name + ": " +
+            figure.title() + ": " +
             (figure.error.empty() ? gate_figure_text(figure.unit, figure.value) : figure.error));
     }
     return lines;
@@ -45,7 +45,8 @@ TEST(BenchmarkOutput, GoNamesIncludeThePackage) {
         "goos: linux\npkg: a\nBenchmarkX-2 \t 100\t 1500 ns/op\t 16 B/op\r\nPASS\n"
         "pkg: b\nBenchmarkX-2 \tit prints this\n 100\t 2.5 ns/op\n";
     EXPECT_EQ(parsed_lines(OutputFormat::kGo, text),
-              (FigureLines{"a.BenchmarkX-2: 1.5000 us", "b.BenchmarkX-2: 2.5000 ns"}));
+              (FigureLines{"a.BenchmarkX-2: 1.5000 us", "a.BenchmarkX-2 allocated bytes: 16.00",
+                           "b.BenchmarkX-2: 2.5000 ns"}));
 }
 
 TEST(BenchmarkOutput, JmhThroughputAndTimeBothCountMoreAsBetter) {
@@ -57,6 +58,51 @@ TEST(BenchmarkOutput, JmhThroughputAndTimeBothCountMoreAsBetter) {
     EXPECT_EQ(parsed_lines(OutputFormat::kJmh, text),
               (FigureLines{"a.B.c n=8 (thrpt): 2,500 ops/s", "a.B.c (avgt): 4.0000 us",
                            "a.B.d (ss): its result is zero or has an unknown unit"}));
+}
+
+TEST(BenchmarkOutput, GoogleBenchmarkIsReadDespiteNanPrintedTextAndSeveralPrograms) {
+    const std::string text = R"({"benchmarks": [
+loading "data {"name": "printed"}
+ {"name": "a", "cpu_time": 1, "time_unit": "us", "misses": -NaN, "rate": Infinity}done
+,{"name": "b", "skipped": true, "skip_message": "no GPU"}]}
+{"benchmarks": [{"name": "a", "cpu_time": 2, "time_unit": "us", "allocs_per_iter": 0}]})";
+    EXPECT_EQ(
+        parsed_lines(OutputFormat::kGoogleBenchmark, text),
+        (FigureLines{"a: 1.0000 us", "b: no GPU", "a #2: 2.0000 us", "a #2 allocations: 0.00"}));
+}
+
+TEST(BenchmarkOutput, AResultThatCannotBeReadIsNeverDropped) {
+    const std::string first = R"({"benchmarks": [{"name": "a", "cpu_time": 1, "time_unit": "s"},)";
+    for (const char* rest : {R"({"name": "b", text "cpu_time": 1}]})", R"({"name": )"}) {
+        EXPECT_FALSE(parse_benchmark_output(OutputFormat::kGoogleBenchmark, first + rest)) << rest;
+    }
+    for (const std::string rest : {"10 5 ns/op", "FAIL\tb [build failed]"}) {
+        EXPECT_FALSE(parse_benchmark_output(OutputFormat::kGo, "BenchmarkA 1 1 ns/op\n" + rest));
+    }
+    EXPECT_FALSE(check_all_programs_reported(OutputFormat::kGoogleBenchmark, first + first, first));
+    EXPECT_TRUE(check_all_programs_reported(OutputFormat::kGoogleBenchmark, first, first));
+}
+
+TEST(BenchmarkOutput, GoResultsKeepTheirNamesAmongPrintedText) {
+    const std::string text =
+        "BenchmarkParent\n"
+        "no newlineBenchmarkA-2 \tone\nBenchmarkA has started\n 10\t 5 ns/op\t 3 allocs/op\n"
+        "    a_test.go:9: expected 7 ns/op\n"
+        "--- SKIP: BenchmarkB\n"
+        "BenchmarkC-2 \t 10\t 4 hits/op\n";
+    EXPECT_EQ(parsed_lines(OutputFormat::kGo, text),
+              (FigureLines{"BenchmarkA-2: 5.0000 ns", "BenchmarkA-2 allocations: 3.00",
+                           "BenchmarkB: it was skipped", "BenchmarkC-2: it reports no ns/op"}));
+}
+
+TEST(BenchmarkOutput, JmhAllocationsOfLessThanOneByteAreZero) {
+    const std::string start = R"([{"benchmark": "a", "mode": "avgt",
+ "primaryMetric": {"score": 4, "scoreUnit": "us/op"}, "secondaryMetrics": )";
+    const std::string text = start + R"({"gc.alloc.rate.norm": {"score": 0.2}}}])" + start +
+                             R"({"\u00b7gc.alloc.rate.norm": {"score": 24}}}])";
+    EXPECT_EQ(parsed_lines(OutputFormat::kJmh, text),
+              (FigureLines{"a (avgt): 4.0000 us", "a (avgt) allocated bytes: 0.00",
+                           "a (avgt) #2: 4.0000 us", "a (avgt) #2 allocated bytes: 24.00"}));
 }
 
 TEST(BenchmarkOutput, OutputWithoutResultsIsAnError) {

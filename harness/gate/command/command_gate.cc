@@ -7,10 +7,12 @@
 #include <filesystem>
 #include <map>
 #include <optional>
+#include <set>
 
 #include "harness/driver/command_template.h"
 #include "harness/driver/secrets.h"
 #include "harness/gate/calibration_file.h"
+#include "harness/gate/command/benchmark_presence.h"
 #include "harness/gate/gate_words.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/report/bundle.h"
@@ -36,16 +38,25 @@ struct CommandPair {
 // Where the values of a row come from.
 struct RowSource {
     std::size_t command;
-    std::string benchmark;
+    std::string title;  // It is empty in the row that reports the failure of a whole command.
+    const Accepted* removal = nullptr;
+    BenchmarkPresence presence = {};
 };
 
-// Returns the figure of a benchmark, or why there is none.
-Result<double> figure_in(const Result<FiguresByName>& figures, const std::string& name) {
-    if (!figures) return figures.error();
-    const auto found = figures->find(name);
-    if (found == figures->end()) return Error{Errc::kNotFound, "the output lacks this benchmark"};
-    if (found->second.error.empty()) return found->second.value;
-    return Error{Errc::kIo, found->second.error};
+// What is known about a command from its runs so far.
+struct CommandHistory {
+    std::uint32_t pairs = 0;  // Includes the warm-up, but no pair in which the command failed.
+    std::set<std::string> titles;
+    std::string retried_error;  // A failure of the head after which another attempt succeeded.
+};
+
+// Returns the figure with that title, or null.
+const BenchmarkFigure* figure_in(const Result<FiguresByName>& figures, const std::string& title) {
+    return figures && figures->contains(title) ? &figures->at(title) : nullptr;
+}
+
+bool has_result(const BenchmarkFigure* figure) {
+    return figure != nullptr && figure->error.empty();
 }
 
 class CommandGate {
@@ -56,7 +67,8 @@ public:
           subject_(subject),
           options_(options),
           meter_(directory, options.rules.budget_ns),
-          result_(result) {}
+          result_(result),
+          histories_(commands.size()) {}
 
     void run() {
         for (std::size_t i = 0; i < commands_.size() && options_.counts; ++i) {
@@ -65,8 +77,9 @@ public:
         }
         if (!options_.times) return;
         const std::uint64_t begin_ns = machine_clock().monotonic_ns();
-        for (std::size_t i = 0; i < commands_.size(); ++i) discover_rows(i);
+        warm_up();
         if (noted_signal() == 0) measure(begin_ns);
+        judge_missing_results();
         if (!options_.calibrations.empty()) add_known_errors();
     }
 
@@ -119,8 +132,9 @@ private:
     }
 
     // Runs the command on both builds.  It starts again if either of them fails.
-    CommandPair take_pair(std::size_t index, bool head_first) const {
+    CommandPair take_pair(std::size_t index, bool head_first) {
         CommandPair pair;
+        std::string head_error;
         for (std::uint32_t attempt = 0; attempt < kCommandAttempts && noted_signal() == 0;
              ++attempt) {
             pair = {};
@@ -130,60 +144,93 @@ private:
                     meter_.measure(commands_[index], is_head ? subject_.head : subject_.base);
                 if (!figures) {
                     half = figures.error();
+                    if (is_head) head_error = figures.error().message;
                     if (figures.error().code == Errc::kTimeout) return pair;
                     continue;
                 }
                 const Result<FiguresByName>& other = is_head ? pair.base : pair.head;
                 for (const BenchmarkFigure& figure : *figures) {
-                    half->emplace(figure.name, figure);
-                    if (!other || !other->contains(figure.name)) pair.names.push_back(figure.name);
+                    const std::string title = figure.title();
+                    half->emplace(title, figure);
+                    if (!other || !other->contains(title)) pair.names.push_back(title);
                 }
             }
-            if (pair.base && pair.head) break;
+            if (!pair.base || !pair.head) continue;
+            if (!head_error.empty()) histories_[index].retried_error = head_error;
+            break;
         }
         return pair;
     }
 
-    // Runs a first pair, which warms the caches and names the rows.  Its values are not used.
-    void discover_rows(std::size_t index) {
-        progress(label_of(index) + ": warming up");
-        CommandPair pair = take_pair(index, false);
-        if (!pair.base || !pair.head) pair.names = {""};
-        for (const std::string& benchmark : pair.names) {
-            const bool has_label = commands_.size() > 1 || benchmark.empty();
-            const std::string name =
-                (has_label ? label_of(index) + (benchmark.empty() ? "" : ": ") : "") + benchmark;
-            GatedRow row{.id = as_file_name(name),
-                         .name = name,
-                         .workload = mask_secret_argument(commands_[index].text),
-                         .left_out = ""};
-            row.accepted = accepted(row.id);
-            row.bar = std::max(options_.rules.first.bar, row.accepted ? row.accepted->share : 0);
-            const bool has_both = pair.base && pair.head;
-            if (has_both && !pair.base->contains(benchmark)) {
-                row.left_out = "only the head has this benchmark";
-            } else if (has_both && !pair.head->contains(benchmark)) {
-                row.left_out = "only the base has this benchmark";
-            } else if (check_figures(pair, benchmark, row)) {
-                row.unit = pair.base->at(benchmark).unit;
-            }
-            result_.rows.push_back(std::move(row));
-            sources_.push_back({index, benchmark});
+    // Runs a first pair of each command, which names the rows.  Its values are not used.
+    void warm_up() {
+        std::vector<std::uint64_t> pair_ns;
+        for (std::size_t i = 0; i < commands_.size(); ++i) {
+            progress(label_of(i) + ": warming up");
+            const std::uint64_t begin_ns = machine_clock().monotonic_ns();
+            const CommandPair pair = take_pair(i, false);
+            if (noted_signal() != 0) return;
+            pair_ns.push_back(machine_clock().monotonic_ns() - begin_ns);
+            record_presence(i, pair);
+        }
+        budget_warning_ = budget_warning(pair_ns, options_.rules);
+        if (!budget_warning_.empty()) progress(budget_warning_);
+    }
+
+    // Adds the row for a figure of a command.  A figure without a name stands for the command.
+    GatedRow& add_row(std::size_t index, const BenchmarkFigure& figure) {
+        const std::string prefix = figure.name.empty()    ? label_of(index)
+                                   : commands_.size() > 1 ? label_of(index) + ": "
+                                                          : "";
+        GatedRow row{.id = as_file_name(prefix + figure.title()),
+                     .name = prefix + figure.title(),
+                     .workload = mask_secret_argument(commands_[index].text),
+                     .left_out = "",
+                     .unit = figure.unit};
+        set_threshold(row, options_.rules.first.bar, accepted(row.id), result_.notes);
+        // The removal of a benchmark includes its allocations.
+        const Accepted* removal =
+            subject_.accepted.find_removal(as_file_name(prefix + figure.name));
+        if (removal == nullptr) removal = subject_.accepted.find_removal(row.id);
+        sources_.push_back({index, figure.title(), removal});
+        return result_.rows.emplace_back(std::move(row));
+    }
+
+    // Records which results the pair has, also for decided rows, and adds rows for new names.
+    void record_presence(std::size_t index, const CommandPair& pair) {
+        if (!pair.base) {
+            add_row(index, {}).left_out = "the base fails: " + pair.base.error().message;
+            return;
+        }
+        if (!pair.head) {
+            add_row(index, {}).failed = pair.head.error().message;
+            return;
+        }
+        ++histories_[index].pairs;
+        for (const std::string& title : pair.names) {
+            if (!histories_[index].titles.insert(title).second) continue;
+            add_row(index, (pair.base->contains(title) ? pair.base : pair.head)->at(title));
+        }
+        for (RowSource& source : sources_) {
+            if (source.command != index) continue;
+            source.presence.add(figure_in(pair.base, source.title),
+                                figure_in(pair.head, source.title));
         }
     }
 
-    // Returns true if both builds gave a figure.  Otherwise it records in `row` which one failed.
-    static bool check_figures(const CommandPair& pair, const std::string& benchmark,
-                              GatedRow& row) {
-        const auto base = figure_in(pair.base, benchmark);
-        const auto head = figure_in(pair.head, benchmark);
-        // If only the head's command fails, the base has no figure without a name, but it did run.
-        if (!base && !(benchmark.empty() && pair.base)) {
-            row.left_out = "the base fails: " + base.error().message;
-        } else if (!head) {
-            row.failed = head.error().message;
+    // Keeps the gate from passing if some run lacked a result.
+    void judge_missing_results() {
+        for (std::size_t i = 0; i < sources_.size(); ++i) {
+            const RowSource& source = sources_[i];
+            if (source.title.empty()) continue;
+            source.presence.judge(histories_[source.command].pairs, source.removal,
+                                  result_.rows[i]);
         }
-        return base && head;
+        for (std::size_t i = 0; i < histories_.size(); ++i) {
+            if (histories_[i].retried_error.empty()) continue;
+            result_.add_doubt(fmt::format("{}: the head failed in some runs: {}", label_of(i),
+                                          histories_[i].retried_error));
+        }
     }
 
     void measure(std::uint64_t begin_ns) {
@@ -206,28 +253,33 @@ private:
             const std::uint64_t pair_begin_ns = machine_clock().monotonic_ns();
             const CommandPair pair = take_pair(index, head_first);
             if (noted_signal() != 0) break;
+            record_presence(index, pair);
             const std::size_t undecided = add_pair(session, index, pair, head_first,
                                                    machine_clock().monotonic_ns() - pair_begin_ns);
             progress(fmt::format("{}, pair {}: {} rows are undecided", label_of(index),
                                  pairs_taken[index], undecided));
         }
         for (std::size_t i = 0; i < bars.size(); ++i) result_.rows[i].outcome = session.outcome(i);
+        if (session.out_of_time() && !budget_warning_.empty())
+            result_.notes.push_back(budget_warning_);
     }
 
     // Gives the pair to every undecided row of its command.  Returns how many are still undecided.
     std::size_t add_pair(Session& session, std::size_t index, const CommandPair& pair,
                          bool head_first, std::uint64_t took_ns) {
         std::size_t undecided = 0;
-        for (std::size_t i = 0; i < sources_.size(); ++i) {
+        for (std::size_t i = 0; i < session.row_count(); ++i) {
             const auto wanted = session.wanted_by(i);
             if (!wanted || sources_[i].command != index) continue;
             GatedRow& row = result_.rows[i];
-            if (!check_figures(pair, sources_[i].benchmark, row)) {
-                session.give_up(i, row.left_out + row.failed);
+            const BenchmarkFigure* of_base = figure_in(pair.base, sources_[i].title);
+            const BenchmarkFigure* of_head = figure_in(pair.head, sources_[i].title);
+            if (!has_result(of_base) || !has_result(of_head)) {
+                session.give_up(i, "a run gave no result");
                 continue;
             }
-            const double base = *figure_in(pair.base, sources_[i].benchmark);
-            const double head = *figure_in(pair.head, sources_[i].benchmark);
+            const double base = of_base->value;
+            const double head = of_head->value;
             session.add(*wanted, base, head, took_ns);
             row.pairs.push_back({.confirms = wanted->confirms,
                                  .index = wanted->index,
@@ -248,16 +300,17 @@ private:
     // Adds the calibrated error rates to the rows, and measures them first if that was requested.
     void add_known_errors() {
         auto known = read_calibrations(options_.calibrations);
+        if (!known && options_.calibrate) return result_.add_doubt(known.error().message);
         if (!known) return result_.notes.push_back(known.error().message);
         SeededRandom random(options_.seed);
         for (GatedRow& row : result_.rows) {
             const std::string key =
                 row.id + "-" + sha256_hex(row.workload + row.name).substr(0, 12);
-            if (options_.calibrate && !row.outcome.first.empty()) {
+            if (options_.calibrate && row.left_out.empty() && row.failed.empty()) {
                 progress(fmt::format("{}: simulating gate runs with the measured pairs", row.name));
                 const std::string note = add_calibration(
                     (*known)[key], {.equal = row.outcome.first}, row.bar, options_.rules, random);
-                if (!note.empty()) result_.notes.push_back(fmt::format("{}: {}", row.name, note));
+                if (!note.empty()) result_.add_doubt(fmt::format("{}: {}", row.name, note));
             }
             const auto found = known->find(key);
             if (found != known->end() && found->second.say_something()) {
@@ -266,7 +319,7 @@ private:
         }
         if (!options_.calibrate) return;
         const Status written = write_calibrations(options_.calibrations, *known);
-        if (!written) result_.notes.push_back(written.error().message);
+        if (!written) result_.add_doubt(written.error().message);
     }
 
     const std::vector<BenchmarkCommand>& commands_;
@@ -274,7 +327,9 @@ private:
     const GateOptions& options_;
     const CommandMeter meter_;
     GateResult& result_;
-    std::vector<RowSource> sources_;  // One for each row of the result.
+    std::vector<RowSource> sources_;         // One for each row of the result.
+    std::vector<CommandHistory> histories_;  // One for each command.
+    std::string budget_warning_;
 };
 
 }  // namespace

@@ -51,22 +51,51 @@ class CommandGate(unittest.TestCase):
         self.assertEqual({pair["confirms"] for pair in regressed[0]["pairs"]}, {False, True})
         self.assertIn("Perf-Accept: BenchmarkRow7 ", (self.work / "out1/comment.md").read_text())
 
-    def test_added_and_removed_benchmarks_are_listed_and_do_not_fail(self):
-        self.tool("old", results(rows=[1, 2]))
-        self.tool("new", results(rows=[2, 3]))
-        code, output = self.gate("--format", "go")
+    def commit(self, script: str, message: str) -> None:
+        self.tool(".", script)
+        for words in (["init", "-q"], ["add", "tool"],
+                      ["commit", "-q", "--allow-empty", "-m", message]):
+            subprocess.run(["git", "-c", "user.name=t", "-c", "user.email=t@example.com", *words],
+                           cwd=self.work, check=True)
+
+    def test_an_added_benchmark_passes_and_a_removed_one_fails(self) -> None:
+        self.tool("old", results(rows=[1]))
+        self.tool("new", results(rows=[1, 2]))
+        self.assertEqual(self.gate("--format", "go")[0], 0)
+        self.assertIn("only the head", self.rows()["BenchmarkRow2"]["left_out"])
+        self.assertEqual(self.gate("--format", "go", sides=("new", "old"))[0], 1)
+        self.assertIn("the head has no result", self.rows()["BenchmarkRow2"]["failed"])
+
+    def test_a_result_that_some_runs_lack_never_passes(self) -> None:
+        start = 'echo >>"$0.runs"; run=$(wc -l <"$0.runs")\n' + results(rows=[1])
+        second = results(rows=[2])
+        for number, (expected, base, head) in enumerate([
+            (1, second, f"[ $run = 5 ] || {second}"),
+            (11, f"[ $run = 5 ] || {second}", second),
+            (11, f"[ $run = 1 ] || {second}", second),
+            (11, f"[ $run = 1 ] || {second}", ""),
+            (11, "", "[ $run != 5 ]"),
+            (11, "echo '--- SKIP: BenchmarkRow2'", "echo '--- SKIP: BenchmarkRow2'"),
+        ]):
+            self.tool(f"old{number}", start + base)
+            self.tool(f"new{number}", start + head)
+            code, output = self.gate("--format", "go", sides=(f"old{number}", f"new{number}"))
+            self.assertEqual(code, expected, output)
+
+    def test_the_suggested_lines_accept_allocations_removals_and_large_losses(self) -> None:
+        self.commit("echo BenchmarkA 1 5 ns/op 0 allocs/op\n" + results(rows=[1]), "first")
+        worse = "echo BenchmarkA 1 5000 ns/op 1 allocs/op\n"
+        self.commit(worse, "worse")
+        code, output = self.gate("--format", "go", "--build", "true", sides=("HEAD^", "HEAD"))
+        self.assertEqual(code, 10, output)
+        self.assertRegex(output, "BenchmarkA allocations .* up from zero +regressed")
+        self.commit(worse, (self.work / "out1/comment.md").read_text())
+        code, output = self.gate("--format", "go", "--build", "true", sides=("HEAD^^", "HEAD"))
         self.assertEqual(code, 0, output)
-        self.assertIn("only the base", self.rows()["BenchmarkRow1"]["left_out"])
-        self.assertIn("only the head", self.rows()["BenchmarkRow3"]["left_out"])
 
     def test_a_commit_can_accept_a_regression(self):
-        def commit(script, message):
-            self.tool(".", script)
-            for words in (["init", "-q"], ["add", "tool"], ["commit", "-q", "-m", message]):
-                subprocess.run(["git", "-c", "user.name=t", "-c", "user.email=t@example.com",
-                                *words], cwd=self.work, check=True)
-        commit(results(), "first")
-        commit(results(slow_row=7), "slower\n\nPerf-Accept: BenchmarkRow7 20% checksums")
+        self.commit(results(), "first")
+        self.commit(results(slow_row=7), "slower\n\nPerf-Accept: BenchmarkRow7 20% checksums")
         code, output = self.gate("--format", "go", "--build", "true", sides=("HEAD^", "HEAD"))
         self.assertEqual(code, 0, output)
         self.assertIn("accepted: checksums", output)

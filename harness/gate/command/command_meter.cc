@@ -95,8 +95,11 @@ Result<std::vector<BenchmarkFigure>> CommandMeter::measure(const BenchmarkComman
              FigureUnit::kInverseBytes}};
     }
     const bool has_file = command.text.find("{result}") != std::string::npos;
-    const auto text = read_whole_file(directory_ + (has_file ? "/result" : "/output"));
-    return parse_benchmark_output(command.format, text.value_or(""));
+    const std::string printed = read_whole_file(directory_ + "/output").value_or("");
+    const std::string results =
+        has_file ? read_whole_file(directory_ + "/result").value_or("") : printed;
+    WALRUS_RETURN_IF_ERROR(check_all_programs_reported(command.format, printed, results));
+    return parse_benchmark_output(command.format, results);
 }
 
 Result<std::uint64_t> CommandMeter::count_instructions(const BenchmarkCommand& command,
