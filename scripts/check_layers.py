@@ -148,7 +148,9 @@ WORDS = (
         "environment",
         re.compile(r"\b(?:secure_)?getenv\b"),
         "pass an option; only main.cc files and Options::from_environment() read the environment",
-        allowed=(*MAINS, "walrus/wal/options.cc", "walrus/testing/seed.*", CLOCK_LIBRARY),
+        # Kafka's EnvVarConfigProvider reads the variables that a user's properties file names.
+        allowed=(*MAINS, "walrus/wal/options.cc", "walrus/testing/seed.*", CLOCK_LIBRARY,
+                 "compare/kafka/properties/config_providers.cc"),
     ),
     Word(
         "disk",

@@ -10,13 +10,15 @@ walrus_room(compare_kafka
           server_process.cc warm_up.cc request_steps.cc connection_check.cc
           kafka_download.cc kafka_streams.cc run_topics.cc server_certificate.cc
           properties/client_properties.cc properties/java_properties.cc
-          properties/properties_file.cc properties/truststore.cc streams/group_consumer.cc
+          properties/properties_file.cc properties/key_store.cc properties/config_providers.cc
+          properties/property_limits.cc properties/tls_settings.cc
+          streams/group_consumer.cc
           streams/partition_offsets.cc streams/stream_producer.cc streams/topic_handles.cc
           streams/transient_clients.cc
           ${CMAKE_CURRENT_BINARY_DIR}/kafka_pom.cc
   DEPS         walrus::base walrus::harness_driver
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json walrus::harness_metrics
-               walrus::client OpenSSL::Crypto PkgConfig::httplib PkgConfig::rdkafka
+               walrus::client OpenSSL::Crypto OpenSSL::SSL PkgConfig::httplib PkgConfig::rdkafka
   LABEL        system
   TESTS        kafka_broker_test.cc kafka_driver_test.cc server_process_test.cc
                request_steps_test.cc properties/client_properties_test.cc
@@ -43,6 +45,10 @@ if(WALRUS_BUILD_TESTS AND TARGET walrusd AND TARGET walrus-cli)
            COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/external_cluster_test.py
                    $<TARGET_FILE:walrus-harness> $<TARGET_FILE:walrusd> $<TARGET_FILE:walrus-cli>)
   set_tests_properties(compare.external_cluster PROPERTIES LABELS system TIMEOUT 600)
+  add_test(NAME compare.java_tls
+           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/properties/java_tls_test.py
+                   $<TARGET_FILE:walrus-harness>)
+  set_tests_properties(compare.java_tls PROPERTIES LABELS system TIMEOUT 600)
   foreach(group IN ITEMS OnACluster WithSaslOverTls OnStartedBrokers)
     add_test(NAME compare.kafka_workload.${group}
              COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/kafka_workload_test.py

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "compare/kafka/properties/tls_settings.h"
 #include "compare/kafka/rdkafka_handle.h"
 
 namespace walrus::compare {
@@ -60,13 +61,10 @@ std::string connection_hint(const ConnectionFailure& failure) {
 Status check_connection(const harness::Settings& properties) {
     ConnectionFailure failure;
     client::RdConf conf(rd_kafka_conf_new());
-    for (const auto& [name, value] : properties) {
-        WALRUS_RETURN_IF_ERROR(client::set_conf(conf.get(), name, value));
-    }
     rd_kafka_conf_set_log_cb(conf.get(), nullptr);
     rd_kafka_conf_set_error_cb(conf.get(), on_connection_error);
     rd_kafka_conf_set_opaque(conf.get(), &failure);
-    const auto client = client::new_handle(RD_KAFKA_CONSUMER, std::move(conf));
+    const auto client = new_kafka_client(RD_KAFKA_CONSUMER, std::move(conf), properties);
     if (!client) return client.error();
     int attempts_left = kSilentAttempts;
     while (attempts_left-- > 0 && !failure.is_final()) {

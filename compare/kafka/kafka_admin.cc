@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "compare/kafka/properties/tls_settings.h"
 #include "compare/kafka/rdkafka_handle.h"
 #include "compare/kafka/wait_until.h"
 #include "harness/metrics/paced_clock.h"
@@ -84,10 +85,15 @@ void refresh_leaders(rd_kafka_t& client) {
 
 Result<std::unique_ptr<KafkaAdmin>> open_admin(const Settings& properties,
                                                std::uint32_t timeout_ms) {
-    return KafkaAdmin::open({.bootstrap = properties.at("bootstrap.servers"),
-                             .timeout_ms = timeout_ms,
-                             .properties = {properties.begin(), properties.end()},
-                             .waits_for_server = true});
+    client::RdConf conf(rd_kafka_conf_new());
+    rd_kafka_conf_set_log_cb(conf.get(), nullptr);
+    auto consumer = new_kafka_client(RD_KAFKA_CONSUMER, std::move(conf), properties);
+    if (!consumer) return std::move(consumer).error();
+    return KafkaAdmin::adopt(consumer->release(),
+                             {.bootstrap = properties.at("bootstrap.servers"),
+                              .timeout_ms = timeout_ms,
+                              .properties = {properties.begin(), properties.end()},
+                              .waits_for_server = true});
 }
 
 Status make_topics(KafkaAdmin& admin, const KafkaOptions& options,

@@ -115,6 +115,7 @@ public:
         }
         if (!parts_.options.warmed_up.empty()) config["warm_up"] = parts_.options.warmed_up;
         config[harness::kInShort] = in_short(parts_.brand, parts_.durability, options, producer);
+        options.client.mask_in(config);
         return harness::mask_secrets(std::move(config));
     }
 

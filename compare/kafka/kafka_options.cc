@@ -7,6 +7,7 @@
 #include <charconv>
 #include <string_view>
 
+#include "compare/kafka/properties/property_limits.h"
 #include "compare/kafka/server_certificate.h"
 #include "harness/driver/settings.h"
 #include "walrus/base/text.h"
@@ -105,6 +106,14 @@ std::string user_property(const KafkaOptions& options, const std::string& name) 
 bool waits_for_all_replicas(const KafkaOptions& options) {
     const std::string acks = user_property(options, "acks");
     return acks.empty() || acks == "all" || acks == "-1";
+}
+
+// Returns false if one of the user's properties rules out an idempotent producer.
+bool allows_idempotence(const KafkaOptions& options) {
+    constexpr std::uint64_t kMaxInFlight = 5;
+    return waits_for_all_replicas(options) && user_property(options, "retries") != "0" &&
+           leading_number(user_property(options, "max.in.flight.requests.per.connection")) <=
+               kMaxInFlight;
 }
 
 // Reads the settings that pass through to brokers, topics and clients.
@@ -206,7 +215,7 @@ Settings producer_properties(const KafkaOptions& options) {
         // A worker's producer can outlive its topic, and must not bring the topic back.
         {"allow.auto.create.topics", "false"},
         {"enable.idempotence",
-         options.idempotence && waits_for_all_replicas(options) ? "true" : "false"},
+         options.idempotence && allows_idempotence(options) ? "true" : "false"},
         {"linger.ms", fmt::format("{}", options.linger_ms)},
         {"batch.size", fmt::format("{}", options.batch_bytes)},
         {"batch.num.messages", fmt::format("{}", options.batch_records)},
@@ -226,6 +235,7 @@ Settings producer_properties(const KafkaOptions& options) {
     add_patience(options, properties);
     add_common(options, properties);
     override_with(options.client.producer, properties);
+    reconcile_producer_properties(properties);
     return properties;
 }
 
@@ -240,13 +250,15 @@ Settings stream_producer_properties(const KafkaOptions& options) {
 }
 
 Settings admin_properties(const KafkaOptions& options) {
-    Settings properties = {{"bootstrap.servers", options.address},
-                           {"reconnect.backoff.ms", "10"},
-                           {"socket.nagle.disable", "true"},
-                           {"log_level", "3"}};
+    Settings properties = {
+        {"bootstrap.servers", options.address}, {"client.id", "walrus-client"},
+        {"reconnect.backoff.ms", "10"},         {"reconnect.backoff.max.ms", "1000"},
+        {"socket.nagle.disable", "true"},       {"log_level", "3"}};
     add_common(options, properties);
     // The admin client is a producer to librdkafka, but must not ask for a producer id.
     properties.erase("enable.idempotence");
+    reconcile_producer_properties(properties);
+    reconcile_consumer_properties(properties);
     return properties;
 }
 
@@ -269,6 +281,7 @@ Settings consumer_properties(const KafkaOptions& options) {
     add_common(options, properties);
     override_with(options.client.consumer, properties);
     properties["enable.auto.commit"] = "false";
+    reconcile_consumer_properties(properties);
     return properties;
 }
 
@@ -282,6 +295,7 @@ Settings group_consumer_properties(const KafkaOptions& options) {
     properties["heartbeat.interval.ms"] = "500";
     override_with(options.client.common, properties);
     override_with(options.client.consumer, properties);
+    reconcile_consumer_properties(properties);
     return properties;
 }
 

@@ -288,6 +288,17 @@ ssl.truststore.password=changeit
             output = self.harness("bench", self.address, *SHORT, "-F", self.java_properties(store))
             self.assert_no_password(output, self.bundle)
 
+    def test_every_client_takes_java_cipher_names_and_a_provided_password(self) -> None:
+        secrets = self.write("secrets", f"pw={self.PASSWORD}")
+        properties = self.java_properties(self.files / "ca.pem", f"${{file:{secrets}:pw}}")
+        properties.write_text(properties.read_text() + """config.providers=file
+config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider
+ssl.cipher.suites=TLS_AES_128_GCM_SHA256
+""")
+        output = self.harness("bench", self.address, *SHORT, "-F", properties)
+        self.assert_verified()
+        self.assert_no_password(output, self.bundle)
+
     def test_a_failed_connection_says_what_to_check(self):
         wrong = self.java_properties(self.files / "ca.pem", "wrong")
         self.assertIn("check the username",

@@ -2,6 +2,8 @@
 
 #include <array>
 
+#include "compare/kafka/properties/tls_settings.h"
+
 namespace walrus::compare {
 
 Status delivery_status(const rd_kafka_message_t& message) {
@@ -18,11 +20,9 @@ Status delivery_status(const rd_kafka_message_t& message) {
 Result<RdHandle> make_rd_handle(rd_kafka_type_t type, const harness::Settings& properties,
                                 DeliveryCallback on_delivery, void* opaque) {
     client::RdConf conf(rd_kafka_conf_new());
-    for (const auto& [name, value] : properties)
-        WALRUS_RETURN_IF_ERROR(client::set_conf(conf.get(), name, value));
     if (on_delivery != nullptr) rd_kafka_conf_set_dr_msg_cb(conf.get(), on_delivery);
     rd_kafka_conf_set_opaque(conf.get(), opaque);
-    return client::new_handle(type, std::move(conf));
+    return new_kafka_client(type, std::move(conf), properties);
 }
 
 harness::Settings live_properties(rd_kafka_t& handle, const harness::Settings& asked) {

@@ -94,6 +94,13 @@ Result<std::unique_ptr<KafkaAdmin>> KafkaAdmin::open(KafkaOptions options) {
     return std::unique_ptr<KafkaAdmin>(new KafkaAdmin(std::move(parts)));
 }
 
+std::unique_ptr<KafkaAdmin> KafkaAdmin::adopt(rd_kafka_s* consumer, KafkaOptions options) {
+    return std::unique_ptr<KafkaAdmin>(new KafkaAdmin(
+        std::make_unique<Parts>(Parts{.options = std::move(options),
+                                      .handle = RdHandle(consumer),
+                                      .queue = RdQueue(rd_kafka_queue_new(consumer))})));
+}
+
 // --- topics ---
 
 Result<ClusterInfo> KafkaAdmin::cluster() {

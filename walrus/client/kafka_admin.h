@@ -12,6 +12,8 @@
 #include "walrus/base/result.h"
 #include "walrus/client/kafka_options.h"
 
+struct rd_kafka_s;
+
 namespace walrus::client {
 
 struct BrokerInfo {
@@ -67,6 +69,8 @@ struct PartitionOffsets {
 class KafkaAdmin {
 public:
     static Result<std::unique_ptr<KafkaAdmin>> open(KafkaOptions options);
+    // Takes ownership of a librdkafka consumer that the caller has configured, and uses it.
+    static std::unique_ptr<KafkaAdmin> adopt(rd_kafka_s* consumer, KafkaOptions options);
     ~KafkaAdmin();
     KafkaAdmin(const KafkaAdmin&) = delete;
     KafkaAdmin& operator=(const KafkaAdmin&) = delete;

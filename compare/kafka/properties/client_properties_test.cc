@@ -3,9 +3,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <string>
 
-#include "compare/kafka/properties/truststore.h"
+#include "compare/kafka/kafka_options.h"
+#include "compare/kafka/properties/key_store.h"
+#include "compare/kafka/rdkafka_handle.h"
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/scratch_directory.h"
 
@@ -76,6 +79,93 @@ TEST(ClientProperties, ErrorsNameTheCauseAndQuoteNoPassword) {
                 testing::HasSubstr("sasl.kerberos"));
     EXPECT_THAT(problem("ssl.truststore.location=/nonexistent"),
                 testing::HasSubstr("/nonexistent"));
+}
+
+TEST(ClientProperties, EveryClientStartsWithValuesThatOnlyJavaAccepts) {
+    for (const char* text :
+         {"batch.size=0", "retries=0", "group.protocol=classic", "auto.register.schemas=false",
+          "spring.json.trusted.packages=*", "max.request.size=9000000\nfetch.max.bytes=500000",
+          "max.in.flight.requests.per.connection=10", "reconnect.backoff.ms=20000",
+          "max.poll.interval.ms=8000", "max.poll.interval.ms=2147483647", "linger.ms=40000",
+          "connections.max.idle.ms=-1",
+          "ssl.keystore.location=", "partition.assignment.strategy=com.example.Assignor"}) {
+        SCOPED_TRACE(text);
+        const auto read = properties_from(text);
+        ASSERT_TRUE(read) << read.error().message;
+        KafkaOptions options = *parse_kafka_options(Brand::kKafka, {}, {});
+        options.client = *read;
+        EXPECT_TRUE(make_rd_handle(RD_KAFKA_PRODUCER, stream_producer_properties(options)));
+        for (const auto properties :
+             {admin_properties, consumer_properties, group_consumer_properties}) {
+            EXPECT_TRUE(make_rd_handle(RD_KAFKA_CONSUMER, properties(options)));
+        }
+    }
+}
+
+TEST(ClientProperties, ASecuritySettingThatCannotTakeEffectIsRejected) {
+    for (const char* text :
+         {"ssl.enabled.protocols=TLSv1.1", "ssl.cipher.suites=TLS_NONE",
+          "ssl.protocol=TLSv1.2\nssl.cipher.suites=TLS_AES_128_GCM_SHA256",
+          "ssl.keystore.type=PKCS11", "sasl.login.class=com.example.Login",
+          "ssl.engine.factory.class=com.example.Engine", "producer.security.protocol=SSL",
+          "securty.protocol=SSL",
+          "sasl.jaas.config=Scram required username=a password=b tokenauth=true;"}) {
+        EXPECT_FALSE(properties_from(text)) << text;
+    }
+}
+
+class ConfigProviders : public ::testing::Test {
+protected:
+    void SetUp() override {
+        ASSERT_TRUE(harness::write_whole_file(path() + "/secrets", "pw=hunter\\u0032\n"));
+        ASSERT_TRUE(harness::write_whole_file(path() + "/user", "tester\n"));
+    }
+    std::string path() const { return directory_.path(); }
+    static Result<ClientProperties> resolved(const std::string& text,
+                                             harness::Settings settings = {}) {
+        return properties_from(R"(config.providers=f, d, e
+config.providers.f.class=org.apache.kafka.common.config.provider.FileConfigProvider
+config.providers.d.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider
+config.providers.e.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider
+)" + text,
+                               std::move(settings));
+    }
+
+private:
+    const harness::ScratchDirectory directory_;
+};
+
+TEST_F(ConfigProviders, ValuesAreResolvedAndMasked) {
+    ::setenv("TEST_APP", "billing", 1);
+    const auto read = resolved("config.providers.f.param.allowed.paths=" + path() +
+                                   "\nsasl.password=${f:" + path() +
+                                   "/secrets:pw}${x}\nsasl.username=${d:" + path() + ":user}",
+                               {{"client.client.id", "${e:TEST_APP}"}});
+    ASSERT_TRUE(read) << read.error().message;
+    EXPECT_EQ(read->common, (harness::Settings{{"sasl.password", "hunter2${x}"},
+                                               {"sasl.username", "tester"},
+                                               {"client.id", "billing"}}));
+    harness::Settings config = {{"producer.sasl.username", "tester"}};
+    read->mask_in(config);
+    EXPECT_EQ(config.at("producer.sasl.username"), "[hidden]");
+}
+
+TEST_F(ConfigProviders, ErrorsNameTheCauseAndQuoteNoValue) {
+    const auto problem = [](const std::string& text) { return resolved(text).error().message; };
+    const std::string use = "linger.ms=${f:" + path() + "/secrets:pw}\n";
+    EXPECT_THAT(problem("security.protocol=${d:" + path() + ":user}"),
+                testing::HasSubstr("\"[hidden]\""));
+    EXPECT_THAT(problem(use + "config.providers.f.param.allowed.paths=" + path() + "/user"),
+                testing::HasSubstr("outside allowed.paths"));
+    EXPECT_THAT(problem(use + "config.providers.f.class=com.example.Vault"),
+                testing::HasSubstr("must be Kafka's"));
+    EXPECT_THAT(problem("client.id=${e:PATH}\nconfig.providers.e.param.allowlist.pattern=KAFKA_.*"),
+                testing::HasSubstr("does not match"));
+}
+
+TEST_F(ConfigProviders, SettingsThatAWorkerAcceptsAreNotResolved) {
+    EXPECT_EQ(resolved("", {{"producer.client.id", "${e:PATH}"}})->producer.at("client.id"),
+              "${e:PATH}");
 }
 
 TEST(Truststore, ADamagedStoreIsAnError) {

@@ -8,7 +8,10 @@
 #include <optional>
 #include <utility>
 
-#include "compare/kafka/properties/truststore.h"
+#include "compare/kafka/properties/key_store.h"
+#include "compare/kafka/properties/properties_file.h"
+#include "compare/kafka/properties/property_limits.h"
+#include "compare/kafka/properties/tls_settings.h"
 #include "harness/driver/file_descriptor.h"
 #include "walrus/base/text.h"
 
@@ -18,14 +21,13 @@ namespace {
 using harness::Settings;
 using NamePair = std::pair<std::string_view, std::string_view>;
 
-constexpr std::array<NamePair, 7> kJavaNames = {{
+constexpr std::array<NamePair, 6> kJavaNames = {{
     {"fetch.max.wait.ms", "fetch.wait.max.ms"},
     {"max.request.size", "message.max.bytes"},
     {"receive.buffer.bytes", "socket.receive.buffer.bytes"},
     {"send.buffer.bytes", "socket.send.buffer.bytes"},
     {"ssl.keystore.certificate.chain", "ssl.certificate.pem"},
     {"ssl.keystore.key", "ssl.key.pem"},
-    {"ssl.truststore.certificates", "ssl.ca.pem"},
 }};
 
 constexpr std::array<NamePair, 9> kLibrdkafkaAliases = {{
@@ -41,17 +43,24 @@ constexpr std::array<NamePair, 9> kLibrdkafkaAliases = {{
 }};
 
 // Prefixes of the Java properties that have no equivalent in librdkafka.
-constexpr std::array<std::string_view, 33> kJavaPrefixesWithoutEquivalent = {
+constexpr auto kJavaPrefixesWithoutEquivalent = std::to_array<std::string_view>({
+    "apicurio.",
     "auto.include.jmx.reporter",
+    "auto.register.schemas",
     "basic.auth.",
+    "bearer.auth.",
+    "bootstrap.controllers",
+    "bootstrap.resolve.",
     "client.dns.lookup",
     "compression.gzip.",
     "compression.lz4.",
     "compression.zstd.",
     "config.providers",
+    "confluent.",
     "default.api.timeout.ms",
     "enable.metrics.push",
     "exclude.internal.topics",
+    "group.remote.assignor",
     "interceptor.classes",
     "key.deserializer",
     "key.serializer",
@@ -64,27 +73,47 @@ constexpr std::array<std::string_view, 33> kJavaPrefixesWithoutEquivalent = {
     "partitioner.",
     "retry.backoff.max.ms",
     "sasl.client.callback.",
+    "sasl.kerberos.ticket.",
     "sasl.login.",
     "schema.registry.",
+    "share.",
     "socket.connection.setup.timeout.max.ms",
-    "ssl.enabled.protocols",
+    "specific.avro.",
     "ssl.keymanager.",
     "ssl.keystore.type",
-    "ssl.protocol",
     "ssl.trustmanager.",
     "ssl.truststore.type",
+    "use.latest.",
     "value.deserializer",
-    "value.serializer"};
+    "value.serializer",
+});
 
 bool has_no_equivalent(std::string_view name) {
     return std::ranges::any_of(kJavaPrefixesWithoutEquivalent,
                                [&](std::string_view prefix) { return name.starts_with(prefix); });
 }
 
-std::optional<std::string> take_property(Settings& properties, std::string_view name) {
-    auto node = properties.extract(std::string(name));
-    if (node.empty()) return std::nullopt;
-    return std::move(node.mapped());
+// Fails if a property replaces Java's implementation of TLS or SASL, because that cannot take
+// effect.
+Status reject_security_plugins(const Settings& properties) {
+    for (const char* name :
+         {"sasl.client.callback.handler.class", "sasl.login.callback.handler.class",
+          "sasl.login.class", "security.providers", "ssl.engine.factory.class", "ssl.provider",
+          "ssl.secure.random.implementation", "ssl.keymanager.algorithm",
+          "ssl.trustmanager.algorithm", "ssl.keystore.type", "ssl.truststore.type"}) {
+        constexpr auto kBuiltIn = std::to_array<std::string_view>(
+            {"", "sunjsse", "sha1prng", "nativeprng", "drbg", "sunx509", "newsunx509", "ibmx509",
+             "x509", "pkix", "jks", "jceks", "pkcs12", "pem"});
+        const std::string value = property_value(properties, name);
+        if (value.starts_with("org.apache.kafka.") ||
+            std::ranges::count(kBuiltIn, lower_case_property(value)) > 0)
+            continue;
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("{}={} needs a Java plugin, which librdkafka cannot run; remove "
+                                 "the property if the cluster does not need it",
+                                 name, value)};
+    }
+    return {};
 }
 
 // Returns the options of a JAAS entry: LoginModule required name="value" name='value';
@@ -120,47 +149,13 @@ Status translate_login(Settings& properties) {
                      "or SCRAM) can be translated; for other mechanisms, set librdkafka's "
                      "sasl.kerberos.* or sasl.oauthbearer.* properties"};
     }
+    if (lower_case_property(options["tokenauth"]) == "true") {
+        return Error{Errc::kInvalidArgument,
+                     "sasl.jaas.config: librdkafka does not support delegation tokens (tokenauth); "
+                     "use a SCRAM user"};
+    }
     properties["sasl.username"] = options["username"];
     properties["sasl.password"] = options["password"];
-    return {};
-}
-
-Status translate_truststore(Settings& properties) {
-    const auto path = take_property(properties, "ssl.truststore.location");
-    const auto password = take_property(properties, "ssl.truststore.password");
-    if (!path) return {};
-    const auto content = harness::read_whole_file(*path);
-    const auto pem = content ? trusted_certificates(*content, password.value_or("")) : content;
-    if (!pem) {
-        return Error{Errc::kInvalidArgument,
-                     fmt::format("ssl.truststore.location {}: {}", *path, pem.error().message)};
-    }
-    properties["ssl.ca.pem"] = *pem;
-    return {};
-}
-
-// librdkafka reads a PKCS #12 key store itself, under the same property names.
-Status translate_keystore(Settings& properties) {
-    const auto found = properties.find("ssl.keystore.location");
-    if (found == properties.end()) return {};
-    const std::string path = found->second;
-    const auto content = harness::read_whole_file(path);
-    if (!content) {
-        return Error{Errc::kInvalidArgument, "ssl.keystore.location: " + content.error().message};
-    }
-    if (store_format(*content) == StoreFormat::kJks) {
-        return Error{Errc::kInvalidArgument,
-                     fmt::format("ssl.keystore.location {0}: a JKS key store is not supported; "
-                                 "convert it with 'keytool -importkeystore -srckeystore {0} "
-                                 "-destkeystore client.p12 -deststoretype PKCS12'",
-                                 path)};
-    }
-    if (store_format(*content) == StoreFormat::kPem) {
-        properties.erase(found);
-        properties.erase("ssl.keystore.password");
-        properties["ssl.certificate.location"] = path;
-        properties["ssl.key.location"] = path;
-    }
     return {};
 }
 
@@ -181,6 +176,54 @@ std::string with_pem_line_breaks(std::string_view text) {
     return pem;
 }
 
+Status translate_truststore(Settings& properties) {
+    const auto path = take_property(properties, "ssl.truststore.location");
+    const auto password = take_property(properties, "ssl.truststore.password");
+    const auto text = take_property(properties, "ssl.truststore.certificates");
+    if (!path && !text) return {};
+    const Result<std::string> content =
+        path ? harness::read_whole_file(*path) : with_pem_line_breaks(*text);
+    const auto trusted =
+        content ? trusted_certificates(*content, password.value_or("")) : content.error();
+    if (!trusted) {
+        return Error{Errc::kInvalidArgument, fmt::format("{}: {}",
+                                                         path ? "ssl.truststore.location " + *path
+                                                              : "ssl.truststore.certificates",
+                                                         trusted.error().message)};
+    }
+    properties["ssl.ca.pem"] = trusted->pem;
+    if (!trusted->are_all_roots) properties[kPartialChainProperty] = "true";
+    return {};
+}
+
+// Converts the key store to PEM.  librdkafka's own reader of PKCS #12 drops intermediate CAs.
+Status translate_keystore(Settings& properties, std::vector<std::string>& ignored) {
+    const auto path = take_property(properties, "ssl.keystore.location");
+    const std::string password = take_property(properties, "ssl.keystore.password").value_or("");
+    if (!path) return {};
+    const auto content = harness::read_whole_file(*path);
+    if (content && store_format(*content) == StoreFormat::kPem) {
+        properties["ssl.certificate.location"] = *path;
+        properties["ssl.key.location"] = *path;
+        return {};
+    }
+    const std::string key_password =
+        take_property(properties, "ssl.key.password").value_or(password);
+    const auto identity =
+        content ? client_identity(*content, password, key_password) : content.error();
+    if (!identity) {
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("ssl.keystore.location {}: {}", *path, identity.error().message)};
+    }
+    if (identity->key_pem.empty()) {
+        ignored.emplace_back("ssl.keystore.location (it has no private key)");
+        return {};
+    }
+    properties["ssl.key.pem"] = identity->key_pem;
+    properties["ssl.certificate.pem"] = identity->chain_pem;
+    return {};
+}
+
 std::string assignor_names(const std::string& classes) {
     std::vector<std::string_view> names;
     if (classes.find("RangeAssignor") != std::string::npos) names.emplace_back("range");
@@ -193,14 +236,13 @@ std::string assignor_names(const std::string& classes) {
 }
 
 void translate_value(const std::string& name, std::string& value) {
-    constexpr std::uint64_t kMaxRequestTimeoutMs = 900'000;
     if (name == "ssl.endpoint.identification.algorithm" && value.empty()) value = "none";
     if (name.ends_with(".buffer.bytes") && value == "-1") value = "0";  // The system's default.
     if (name == "partition.assignment.strategy") value = assignor_names(value);
-    if (name == "request.timeout.ms" && leading_number(value) > kMaxRequestTimeoutMs) {
-        value = std::to_string(kMaxRequestTimeoutMs);
-    }
-    if (name.ends_with(".pem") && value.find('\n') == std::string::npos) {
+    if (name == "connections.max.idle.ms" && value.starts_with('-')) value = "0";  // No limit.
+    if (name == "acks" || name.starts_with("enable.")) value = lower_case_property(value);
+    // The headers of a traditional encrypted key have spaces that must stay.
+    if (name.ends_with(".pem") && value.find("Proc-Type:") == std::string::npos) {
         value = with_pem_line_breaks(value);
     }
 }
@@ -208,12 +250,37 @@ void translate_value(const std::string& name, std::string& value) {
 }  // namespace
 
 bool is_java_only_property(std::string_view name) {
-    return name == "sasl.jaas.config" || name == "buffer.memory" ||
-           name.starts_with("ssl.truststore.") || has_no_equivalent(name) ||
-           std::ranges::count(kJavaNames, name, &NamePair::first) > 0;
+    return name == "sasl.jaas.config" || name == "buffer.memory" || name == "ssl.protocol" ||
+           name == "ssl.enabled.protocols" || name.starts_with("ssl.truststore.") ||
+           has_no_equivalent(name) || std::ranges::count(kJavaNames, name, &NamePair::first) > 0;
+}
+
+std::string librdkafka_name(std::string_view name) {
+    if (name == "sasl.jaas.config") return "sasl.username";
+    const auto rename = [&](const NamePair& names) {
+        if (name == names.first) name = names.second;
+    };
+    std::ranges::for_each(kJavaNames, rename);
+    std::ranges::for_each(kLibrdkafkaAliases, rename);
+    return std::string(name);
 }
 
 Result<Settings> to_librdkafka(Settings properties, std::vector<std::string>& ignored) {
+    // Templates leave unused security properties empty.  Only one empty value has a meaning.
+    std::erase_if(properties, [](const auto& each) {
+        return each.second.empty() && each.first != "ssl.endpoint.identification.algorithm" &&
+               (each.first.starts_with("ssl.") || each.first == "sasl.jaas.config");
+    });
+    WALRUS_RETURN_IF_ERROR(reject_security_plugins(properties));
+    for (const char* name : {"security.providers", "ssl.engine.factory.class", "ssl.provider",
+                             "ssl.secure.random.implementation"}) {
+        if (take_property(properties, name)) ignored.emplace_back(name);
+    }
+    // The harness's consumers always use the classic group protocol.
+    if (lower_case_property(take_property(properties, "group.protocol").value_or("classic")) !=
+        "classic") {
+        ignored.emplace_back("group.protocol");
+    }
     const auto rename = [&](const NamePair& names) {
         auto value = take_property(properties, names.first);
         if (value) properties[std::string(names.second)] = std::move(*value);
@@ -225,19 +292,22 @@ Result<Settings> to_librdkafka(Settings properties, std::vector<std::string>& ig
     }
     WALRUS_RETURN_IF_ERROR(translate_login(properties));
     WALRUS_RETURN_IF_ERROR(translate_truststore(properties));
-    WALRUS_RETURN_IF_ERROR(translate_keystore(properties));
+    WALRUS_RETURN_IF_ERROR(translate_keystore(properties, ignored));
     // The formats of both stores are detected from their content.
     properties.erase("ssl.keystore.type");
     properties.erase("ssl.truststore.type");
     Settings translated;
     for (auto& [name, value] : properties) {
-        if (has_no_equivalent(name)) {
+        translate_value(name, value);
+        const bool is_custom_assignor =
+            name == "partition.assignment.strategy" && value.find('.') != std::string::npos;
+        if (has_no_equivalent(name) || is_custom_assignor) {
             ignored.push_back(name);
             continue;
         }
-        translate_value(name, value);
         translated[name] = value;
     }
+    clamp_properties(translated);
     return translated;
 }
 

@@ -5,6 +5,7 @@
 #include <thread>
 #include <utility>
 
+#include "compare/kafka/properties/tls_settings.h"
 #include "compare/kafka/rdkafka_handle.h"
 #include "compare/kafka/streams/stream_clients.h"
 #include "compare/kafka/streams/topic_handles.h"
@@ -43,15 +44,12 @@ public:
     Status open(const harness::Settings& properties, const harness::TopicSet& topics,
                 harness::TopicRange range) {
         client::RdConf conf(rd_kafka_conf_new());
-        for (const auto& [name, value] : properties) {
-            WALRUS_RETURN_IF_ERROR(client::set_conf(conf.get(), name, value));
-        }
         const auto auto_commit = properties.find("enable.auto.commit");
         commits_manually_ = auto_commit != properties.end() && auto_commit->second == "false";
         rd_kafka_conf_set_opaque(conf.get(), this);
         rd_kafka_conf_set_rebalance_cb(conf.get(), &on_rebalance);
         rd_kafka_conf_set_offset_commit_cb(conf.get(), &on_commit);
-        auto client = client::new_handle(RD_KAFKA_CONSUMER, std::move(conf));
+        auto client = new_kafka_client(RD_KAFKA_CONSUMER, std::move(conf), properties);
         if (!client) return std::move(client).error();
         client_ = std::move(*client);
         rd_kafka_poll_set_consumer(client_.get());

@@ -1,0 +1,263 @@
+#include "compare/kafka/properties/key_store.h"
+
+#include <openssl/pkcs12.h>
+#include <openssl/provider.h>
+#include <openssl/sha.h>
+#include <openssl/x509v3.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "compare/kafka/properties/openssl_objects.h"
+
+namespace walrus::compare {
+namespace {
+
+using PrivateKeyPointer = OpenSslPointer<EVP_PKEY, EVP_PKEY_free>;
+
+constexpr std::size_t kSha1Bytes = SHA_DIGEST_LENGTH;
+constexpr std::string_view kJksMagic = "\xfe\xed\xfe\xed";
+constexpr std::string_view kJceksMagic = "\xce\xce\xce\xce";
+
+struct StoreEntries {
+    PrivateKeyPointer key;
+    std::string_view encrypted_key;  // A JKS file has this instead of `key`.
+    std::vector<X509Pointer> chain;  // The certificates of that key.
+    std::vector<X509Pointer> trusted;
+};
+
+// Enables ciphers such as RC2, which older versions of keytool and OpenSSL use for PKCS #12.  It
+// affects only this thread and this scope, so TLS connections never get those ciphers.
+class LegacyCipherScope {
+public:
+    LegacyCipherScope() : previous_(OSSL_LIB_CTX_set0_default(context())) {}
+    LegacyCipherScope(const LegacyCipherScope&) = delete;
+    LegacyCipherScope& operator=(const LegacyCipherScope&) = delete;
+    ~LegacyCipherScope() {
+        OSSL_LIB_CTX_set0_default(previous_);
+        ERR_clear_error();  // librdkafka would report these errors as its own.
+    }
+
+private:
+    static OSSL_LIB_CTX* context() {
+        static OSSL_LIB_CTX* const kContext = [] {
+            // The system's configuration must go into the global context, not into this one.
+            OPENSSL_init_crypto(OPENSSL_INIT_LOAD_CONFIG, nullptr);
+            OSSL_LIB_CTX* created = OSSL_LIB_CTX_new();
+            for (const char* name : {"default", "legacy"}) OSSL_PROVIDER_load(created, name);
+            return created;
+        }();
+        return kContext;
+    }
+
+    OSSL_LIB_CTX* const previous_;
+};
+
+const unsigned char* unsigned_data(std::string_view text) {
+    return reinterpret_cast<const unsigned char*>(text.data());
+}
+
+// Returns the text that `write` writes to a BIO.
+template <class Write>
+std::string written_text(const Write& write) {
+    const OpenSslPointer<BIO, BIO_free> out(BIO_new(BIO_s_mem()));
+    write(out.get());
+    char* data = nullptr;
+    const long size = BIO_ctrl(out.get(), BIO_CTRL_INFO, 0, static_cast<void*>(&data));
+    return size > 0 ? std::string(data, static_cast<std::size_t>(size)) : "";
+}
+
+std::string certificates_pem(const std::vector<X509Pointer>& certificates) {
+    return written_text([&](BIO* out) {
+        for (const X509Pointer& certificate : certificates)
+            PEM_write_bio_X509(out, certificate.get());
+    });
+}
+
+// Takes big-endian fields from the front of a JKS file.  Reads past the end return nothing.
+class JksReader {
+public:
+    explicit JksReader(std::string_view content) : rest_(content) {}
+
+    bool at_end() const { return rest_.empty(); }
+    std::string_view take(std::size_t size) {
+        const std::string_view taken = rest_.substr(0, size);
+        rest_.remove_prefix(taken.size());
+        return taken;
+    }
+    std::size_t number(std::size_t size) {
+        std::size_t value = 0;
+        for (const char byte : take(size)) value = value << 8 | static_cast<unsigned char>(byte);
+        return value;
+    }
+    // Takes a field that starts with its length.
+    std::string_view field(std::size_t length_size) { return take(number(length_size)); }
+
+private:
+    std::string_view rest_;
+};
+
+// Returns the SHA-1 digest of the password in UTF-16BE, followed by `data`.
+std::string jks_digest(const std::string& password, std::string_view data) {
+    int size = 0;
+    unsigned char* utf16 = OPENSSL_utf82uni(password.c_str(), -1, nullptr, &size);
+    std::string input;
+    if (utf16 != nullptr) input.assign(utf16, utf16 + size - 2);  // Without the terminator.
+    OPENSSL_free(utf16);
+    input += data;
+    std::string digest(kSha1Bytes, '\0');
+    SHA1(unsigned_data(input), input.size(), reinterpret_cast<unsigned char*>(digest.data()));
+    return digest;
+}
+
+// Decrypts a JKS key, and returns null if the password is wrong.  The encrypted bytes are a salt,
+// the PKCS #8 key XORed with a chain of digests that starts at the salt, and a digest of the key.
+PrivateKeyPointer decrypt_jks_key(std::string_view encrypted, const std::string& password) {
+    const unsigned char* data = unsigned_data(encrypted);
+    const OpenSslPointer<X509_SIG, X509_SIG_free> info(
+        d2i_X509_SIG(nullptr, &data, static_cast<long>(encrypted.size())));
+    if (info == nullptr) return nullptr;
+    const ASN1_OCTET_STRING* octets = nullptr;
+    X509_SIG_get0(info.get(), nullptr, &octets);
+    data = ASN1_STRING_get0_data(octets);
+    const std::string bytes(data, data + ASN1_STRING_length(octets));
+    if (bytes.size() <= 2 * kSha1Bytes) return nullptr;
+    std::string mask = bytes.substr(0, kSha1Bytes);
+    std::string key = bytes.substr(kSha1Bytes, bytes.size() - 2 * kSha1Bytes);
+    for (std::size_t i = 0; i < key.size(); ++i) {
+        if (i % kSha1Bytes == 0) mask = jks_digest(password, mask);
+        key[i] = static_cast<char>(key[i] ^ mask[i % kSha1Bytes]);
+    }
+    if (!bytes.ends_with(jks_digest(password, key))) return nullptr;
+    data = unsigned_data(key);
+    return PrivateKeyPointer(d2i_AutoPrivateKey(nullptr, &data, static_cast<long>(key.size())));
+}
+
+Result<StoreEntries> read_jks(std::string_view content, const std::string& password) {
+    constexpr std::size_t kPrivateKeyEntry = 1;
+    constexpr const char* kIntegritySalt = "Mighty Aphrodite";  // The format defines this text.
+    const std::string_view body = content.substr(0, content.size() - kSha1Bytes);
+    if (!password.empty() &&
+        !content.ends_with(jks_digest(password, kIntegritySalt + std::string(body)))) {
+        return Error{Errc::kInvalidArgument,
+                     "the store's password is wrong, or the file is corrupt"};
+    }
+    JksReader reader(body);
+    reader.take(kJksMagic.size());
+    const bool names_types = reader.number(4) >= 2;
+    StoreEntries store;
+    for (std::size_t entries = reader.number(4); entries > 0 && !reader.at_end(); --entries) {
+        const bool is_key = reader.number(4) == kPrivateKeyEntry;
+        reader.field(2);  // The alias.
+        reader.take(8);   // The creation time.
+        const std::string_view key = is_key ? reader.field(4) : "";
+        const bool is_first_key = is_key && store.encrypted_key.empty();
+        if (is_first_key) store.encrypted_key = key;
+        const std::size_t count = is_key ? reader.number(4) : 1;
+        for (std::size_t i = 0; i < count; ++i) {
+            if (names_types) reader.field(2);
+            const std::string_view der = reader.field(4);
+            const unsigned char* data = unsigned_data(der);
+            X509Pointer certificate(d2i_X509(nullptr, &data, static_cast<long>(der.size())));
+            if (certificate == nullptr)
+                return Error{Errc::kInvalidArgument, "it has an entry that cannot be read"};
+            // Java also trusts the first certificate of a key.
+            if (i == 0) store.trusted.emplace_back(X509_dup(certificate.get()));
+            if (is_first_key) store.chain.push_back(std::move(certificate));
+        }
+    }
+    return store;
+}
+
+Result<StoreEntries> read_pkcs12(std::string_view content, const std::string& password) {
+    const unsigned char* data = unsigned_data(content);
+    const OpenSslPointer<PKCS12, PKCS12_free> file(
+        d2i_PKCS12(nullptr, &data, static_cast<long>(content.size())));
+    if (file == nullptr)
+        return Error{Errc::kInvalidArgument, "it is not a PEM, JKS or PKCS #12 file"};
+    // Java accepts a file without a MAC, while PKCS12_parse() requires one if there is a password.
+    if (PKCS12_mac_present(file.get()) == 0) {
+        PKCS12_set_mac(file.get(), password.c_str(), -1, nullptr, 0, 1, nullptr);
+    }
+    EVP_PKEY* key = nullptr;
+    X509* own = nullptr;
+    STACK_OF(X509)* others = nullptr;
+    if (PKCS12_parse(file.get(), password.c_str(), &key, &own, &others) != 1) {
+        return Error{Errc::kInvalidArgument,
+                     "the store's password is wrong, or OpenSSL lacks the store's cipher"};
+    }
+    StoreEntries store;
+    store.key.reset(key);
+    if (own != nullptr) {
+        store.chain.emplace_back(own);
+        store.trusted.emplace_back(X509_dup(own));
+    }
+    while (sk_X509_num(others) > 0) store.trusted.emplace_back(sk_X509_shift(others));
+    sk_X509_free(others);
+    // The certificates have no order, and may include some that do not belong to the key.
+    while (own != nullptr && store.chain.size() < store.trusted.size()) {
+        X509* last = store.chain.back().get();
+        const auto issuer = std::ranges::find_if(store.trusted, [&](const X509Pointer& other) {
+            return X509_check_issued(other.get(), last) == X509_V_OK;
+        });
+        if (issuer == store.trusted.end() || X509_cmp(issuer->get(), last) == 0) break;
+        store.chain.emplace_back(X509_dup(issuer->get()));
+    }
+    return store;
+}
+
+Result<StoreEntries> read_store(std::string_view content, const std::string& password) {
+    if (store_format(content) == StoreFormat::kJks) return read_jks(content, password);
+    if (store_format(content) == StoreFormat::kPkcs12) return read_pkcs12(content, password);
+    StoreEntries store;
+    store.trusted = read_pem_certificates(content);
+    return store;
+}
+
+}  // namespace
+
+StoreFormat store_format(std::string_view content) {
+    // JCEKS stores certificates as JKS does.
+    if (content.starts_with(kJksMagic) || content.starts_with(kJceksMagic))
+        return StoreFormat::kJks;
+    return content.find("-----BEGIN ") == std::string_view::npos ? StoreFormat::kPkcs12
+                                                                 : StoreFormat::kPem;
+}
+
+Result<TrustedCertificates> trusted_certificates(std::string_view content,
+                                                 const std::string& password) {
+    const LegacyCipherScope ciphers;
+    const auto store = read_store(content, password);
+    if (!store) return store.error();
+    if (store->trusted.empty())
+        return Error{Errc::kInvalidArgument, "it has no trusted certificate"};
+    const auto is_root = [](const X509Pointer& each) {
+        return X509_self_signed(each.get(), 0) == 1;
+    };
+    return TrustedCertificates{certificates_pem(store->trusted),
+                               std::ranges::all_of(store->trusted, is_root)};
+}
+
+Result<ClientIdentity> client_identity(std::string_view content, const std::string& store_password,
+                                       const std::string& key_password) {
+    if (content.starts_with(kJceksMagic)) {
+        return Error{Errc::kInvalidArgument,
+                     "a JCEKS key store is not supported; convert it with 'keytool -importkeystore "
+                     "-deststoretype PKCS12'"};
+    }
+    const LegacyCipherScope ciphers;
+    auto store = read_store(content, store_password);
+    if (!store) return store.error();
+    if (!store->encrypted_key.empty()) {
+        store->key = decrypt_jks_key(store->encrypted_key, key_password);
+        if (store->key == nullptr)
+            return Error{Errc::kInvalidArgument, "ssl.key.password is missing or wrong"};
+    }
+    if (store->key == nullptr) return ClientIdentity{};
+    const auto write_key = [&](BIO* out) {
+        PEM_write_bio_PrivateKey(out, store->key.get(), nullptr, nullptr, 0, nullptr, nullptr);
+    };
+    return ClientIdentity{written_text(write_key), certificates_pem(store->chain)};
+}
+
+}  // namespace walrus::compare

@@ -1,0 +1,36 @@
+// Reads the Java client's key stores and truststores, and converts them to PEM for librdkafka.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "walrus/base/result.h"
+
+namespace walrus::compare {
+
+enum class StoreFormat { kPem, kJks, kPkcs12 };
+
+// Detects the format from the content, since keytool writes PKCS #12 into files named *.jks.
+StoreFormat store_format(std::string_view content);
+
+struct TrustedCertificates {
+    std::string pem;
+    bool are_all_roots = true;  // False if a certificate is not self-signed.
+};
+
+// Returns the trusted certificates of a store in any of the three formats.  As in Java, a JKS file
+// is checked for integrity only if there is a password.  Fails with kInvalidArgument.
+Result<TrustedCertificates> trusted_certificates(std::string_view content,
+                                                 const std::string& password);
+
+struct ClientIdentity {
+    std::string key_pem;    // Not encrypted.  It is empty if the store has no private key.
+    std::string chain_pem;  // The client's certificate, followed by its issuers.
+};
+
+// Returns the first private key of a JKS or PKCS #12 file.  Only JKS uses `key_password`.  Fails
+// with kInvalidArgument.
+Result<ClientIdentity> client_identity(std::string_view content, const std::string& store_password,
+                                       const std::string& key_password);
+
+}  // namespace walrus::compare
