@@ -7,8 +7,9 @@
 
 namespace walrus::harness {
 
-// unshare(flags); who is not root becomes root of a user namespace first, with this user's files as
-// they are.  kUnsupported: not allowed here; `what` is what could not be made.
+// Calls unshare(flags).  An unprivileged process first enters a user namespace, in which it keeps
+// its user and group ids.  The programs that it starts inherit its capabilities in that namespace.
+// Fails with kUnsupported if this is not allowed.  `what` names the purpose in the error.
 Status enter_namespaces(int flags, std::string_view what);
 
 }  // namespace walrus::harness
