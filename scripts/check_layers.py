@@ -74,7 +74,7 @@ LIBRARIES = {
     "asio": ("walrus/net/*", "harness/resilience/network/*"),
     "benchmark/": ("*_bench.cc", "*/bench_*"),
     "CLI/": (*MAINS, "harness/cli/*", "walrus/client/cli/*", "walrus/wal/tool/*"),
-    "fuse.h": ("harness/resilience/faultfs/*",),
+    "fuse_lowlevel.h": ("harness/resilience/faultfs/*",),
     "fmt/": ("*",),
     "gmock/": ("*_test.cc", "walrus/testing/*", "walrus/simulator/*"),
     "gtest/": ("*_test.cc", "*/test_*", "walrus/testing/*", "walrus/simulator/*"),

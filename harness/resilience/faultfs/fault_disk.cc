@@ -10,13 +10,19 @@
 
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <filesystem>
 #include <sstream>
+#include <thread>
 #include <utility>
 
+#include "harness/driver/process_tree.h"
 #include "harness/driver/settings.h"
 #include "harness/driver/shipped_files.h"
 #include "harness/resilience/faultfs/private_mounts.h"
+#include "harness/resilience/faultfs/sync_interceptor.h"
+#include "harness/resilience/faultfs/undo_log.h"
+#include "walrus/base/text.h"
 
 namespace walrus::harness {
 namespace {
@@ -27,9 +33,13 @@ constexpr int kAnswerMs = 60'000;
 // power cut.  Not a sync: nothing becomes durable.
 void flush_mappings(const std::string& directory) {
     std::error_code error;
-    for (const auto& entry : std::filesystem::recursive_directory_iterator(directory, error)) {
-        if (!entry.is_regular_file(error)) continue;
-        const auto file = open_file(entry.path(), O_RDWR);
+    // A running node may remove entries meanwhile, so an error skips only that entry.
+    for (std::filesystem::directory_iterator entry(directory, error), end; entry != end;
+         entry.increment(error)) {
+        if (entry->is_symlink(error)) continue;
+        if (entry->is_directory(error)) flush_mappings(entry->path());
+        if (!entry->is_regular_file(error)) continue;
+        const auto file = open_file(entry->path(), O_RDWR);
         if (!file) continue;
         ::sync_file_range(
             file->get(), 0, 0,
@@ -98,11 +108,16 @@ Result<std::unique_ptr<FaultDisk>> FaultDisk::mount(const std::string& directory
     out->write.reset();
     const auto line = disk->read_line();
     if (!line) return line.error();
-    if (*line == "ready") return disk;
-    return Error{Errc::kUnsupported, line->substr(line->find(' ') + 1)};
+    if (*line != "ready") return Error{Errc::kUnsupported, line->substr(line->find(' ') + 1)};
+    auto interceptor =
+        SyncInterceptor::install(std::bind_front(&FaultDisk::handle_sync, disk.get()));
+    if (!interceptor) return std::move(interceptor).error();
+    disk->interceptor_ = std::move(*interceptor);
+    return disk;
 }
 
 FaultDisk::~FaultDisk() {
+    interceptor_.reset();
     to_.reset();
     // It unmounts and ends; a mount in use is let go.
     pollfd gone{.fd = from_.get(), .events = POLLIN, .revents = 0};
@@ -125,6 +140,7 @@ Result<std::string> FaultDisk::read_line() {
 }
 
 Result<std::string> FaultDisk::ask(const std::string& line) {
+    const std::lock_guard lock(mutex_);
     const std::string text = line + "\n";
     if (::write(to_.get(), text.data(), text.size()) != static_cast<ssize_t>(text.size()))
         return os_error("tell", "walrus-faultfs", errno);
@@ -136,9 +152,100 @@ Result<std::string> FaultDisk::ask(const std::string& line) {
 }
 
 // As the file system names it; "." for its root.
-std::string FaultDisk::inside(const std::string& path) const {
+std::string FaultDisk::inside(const std::string& path) {
     std::error_code error;
-    return std::filesystem::relative(path, directory_, error);
+    // Resolving a path inside the mount would wait for a stalled sync of one of its directories.
+    {
+        const std::lock_guard lock(mutex_);
+        if (const auto known = resolved_.find(path); known != resolved_.end()) return known->second;
+    }
+    std::string relative = std::filesystem::relative(path, directory_, error);
+    const std::lock_guard lock(mutex_);
+    return resolved_[path] = std::move(relative);
+}
+
+void FaultDisk::set_node_process(std::uint32_t node, pid_t pid) {
+    const std::lock_guard lock(mutex_);
+    nodes_[node].pid = pid;
+}
+
+Status FaultDisk::set_node_directory(std::uint32_t node, const std::string& directory) {
+    flush_mappings(directory);
+    const auto written = written_below(directory);
+    if (!written) return written.error();
+    const std::lock_guard lock(mutex_);
+    nodes_[node].directory = directory;
+    nodes_[node].initial_bytes = *written;
+    return {};
+}
+
+std::map<std::uint32_t, FaultDisk::Node> FaultDisk::nodes() const {
+    const std::lock_guard lock(mutex_);
+    return nodes_;
+}
+
+Result<std::uint64_t> FaultDisk::written_below(const std::string& directory) {
+    const auto answer = ask("written " + inside(directory));
+    if (!answer) return answer.error();
+    return leading_number(*answer);
+}
+
+Result<std::uint64_t> FaultDisk::written_bytes() {
+    std::uint64_t total = 0;
+    for (const auto& [index, node] : nodes()) {
+        if (node.directory.empty()) continue;
+        const auto written = written_below(node.directory);
+        if (!written) return written.error();
+        total += *written - node.initial_bytes;
+    }
+    return total;
+}
+
+void FaultDisk::write_back_mappings() const {
+    flush_mappings(directory_);
+}
+
+std::string FaultDisk::directory_of(pid_t thread) const {
+    for (const auto& [index, node] : nodes()) {
+        if (node.directory.empty()) continue;
+        for (const pid_t process : process_tree(node.pid)) {
+            const std::string task = fmt::format("/proc/{}/task/{}", process, thread);
+            if (::access(task.c_str(), F_OK) == 0) return node.directory;
+        }
+    }
+    return directory_;
+}
+
+std::optional<int> FaultDisk::handle_sync(const SyncCall& call) {
+    if (call.descriptor) {
+        std::error_code error;
+        const std::string file = std::filesystem::read_symlink(
+            fmt::format("/proc/{}/fd/{}", call.thread, *call.descriptor), error);
+        // If the caller hides its descriptors, assume that it means this file system.
+        if (error != std::errc::permission_denied && !is_below(file, directory_))
+            return std::nullopt;
+    }
+    const std::string directory = directory_of(call.thread);
+    flush_mappings(directory);
+    int error = EAGAIN;
+    while (error == EAGAIN && call.is_pending()) {
+        const auto answer = ask((call.descriptor ? "syncfs " : "sync ") + inside(directory));
+        if (!answer) return EIO;
+        std::uint64_t delay_ms = 0;
+        std::istringstream(*answer) >> error >> delay_ms;
+        std::this_thread::sleep_for(std::chrono::milliseconds(delay_ms));
+    }
+    return error;
+}
+
+Status FaultDisk::stall_syncs(const std::string& directory) {
+    const auto answer = ask("stall " + inside(directory));
+    return answer ? Status() : answer.error();
+}
+
+Status FaultDisk::power_off(const std::string& directory) {
+    const auto answer = ask("power-off " + inside(directory));
+    return answer ? Status() : answer.error();
 }
 
 Result<std::string> FaultDisk::cut_power(const PowerLoss& loss) {

@@ -7,13 +7,19 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <string>
 
 #include "harness/driver/file_descriptor.h"
 #include "walrus/base/result.h"
 
 namespace walrus::harness {
+
+class SyncInterceptor;
+struct SyncCall;
 
 struct PowerLoss {
     std::string directory;         // At or below the mount: what loses power.
@@ -38,6 +44,20 @@ public:
     FaultDisk(const FaultDisk&) = delete;
     FaultDisk& operator=(const FaultDisk&) = delete;
 
+    // These two register a node, so that its sync() and syncfs() cover only its own data directory.
+    // The calls of an unregistered process cover the whole mount.
+    void set_node_process(std::uint32_t node, pid_t pid);
+    Status set_node_directory(std::uint32_t node, const std::string& directory);
+    // Returns the number of bytes written to the nodes' directories since they were registered.
+    Result<std::uint64_t> written_bytes();
+    // Writes back the dirty pages of shared mappings, without making them durable.
+    void write_back_mappings() const;
+
+    // Makes every sync in the directory wait.  power_off() and cut_power() must follow.
+    Status stall_syncs(const std::string& directory);
+    // Fails the waiting syncs and all later ones until cut_power().  Send SIGKILL first, so that
+    // the node never sees these errors.  A killed process cannot exit while its sync waits.
+    Status power_off(const std::string& directory);
     // Nobody may have a file of it open.  Returns what went: "3 files lost 8 KiB, ...".
     Result<std::string> cut_power(const PowerLoss& loss);
     // The next syncs there fail with EIO, and what they were to make durable is lost.
@@ -49,16 +69,33 @@ public:
     Result<DiskFacts> facts();
 
 private:
+    struct Node {
+        pid_t pid = 0;
+        std::string directory;
+        std::uint64_t initial_bytes = 0;  // Written before the directory was registered.
+    };
+
     FaultDisk(std::string directory, pid_t pid, FileDescriptor to, FileDescriptor from);
     Result<std::string> read_line();
     // The rest of an answer that begins with "ok".
     Result<std::string> ask(const std::string& line);
-    std::string inside(const std::string& path) const;
+    std::string inside(const std::string& path);
+    Result<std::uint64_t> written_below(const std::string& directory);
+    // Returns a copy of nodes_.
+    std::map<std::uint32_t, Node> nodes() const;
+    // Returns the data directory of the thread's node, or the whole mount if it has no node.
+    std::string directory_of(pid_t thread) const;
+    // Serves sync() or syncfs() on a thread of the interceptor.
+    std::optional<int> handle_sync(const SyncCall& call);
 
     const std::string directory_;
     const pid_t pid_;
     FileDescriptor to_;
     FileDescriptor from_;
+    mutable std::mutex mutex_;                     // Guards the two pipes and the two maps.
+    std::map<std::string, std::string> resolved_;  // The results of inside().
+    std::map<std::uint32_t, Node> nodes_;
+    std::unique_ptr<SyncInterceptor> interceptor_;
 };
 
 }  // namespace walrus::harness

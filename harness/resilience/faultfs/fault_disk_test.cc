@@ -3,13 +3,18 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/uio.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include <future>
 #include <set>
 #include <string>
 
@@ -237,6 +242,161 @@ TEST_F(FaultDiskTest, OnlyTheDirectoryThatLosesPowerLosesAnything) {
     lose_power();
     EXPECT_EQ(content("a"), "old");
     EXPECT_EQ(read_whole_file(other).value_or(""), "unsynced");
+}
+
+TEST_F(FaultDiskTest, LinksSurviveOnlyIfTheirDirectoryWasSynced) {
+    make_durable("a", "old");
+    fs::create_hard_link(path("a"), path("hard"));
+    fs::create_symlink("hard", path("soft"));
+    write(open("a", O_RDWR), "new", 0);
+    fs::remove(path("a"));
+    EXPECT_EQ(fs::hard_link_count(path("hard")), 1U);
+    ASSERT_EQ(::fsync(open("soft", O_RDONLY).get()), 0);
+    sync_names();
+    fs::create_hard_link(path("hard"), path("late-hard"));
+    fs::create_symlink("hard", path("late-soft"));
+    lose_power();
+    EXPECT_EQ(content("soft"), "new");
+    EXPECT_FALSE(fs::exists(path("late-hard")));
+    EXPECT_FALSE(fs::is_symlink(path("late-soft")));
+}
+
+TEST_F(FaultDiskTest, SyncAndSyncfsCoverTheCallersNodeAndNoOther) {
+    const std::string other = scratch_.path() + "/other";
+    ASSERT_TRUE(fs::create_directory(other));
+    ASSERT_TRUE(write_whole_file(other + "/a", "unsynced"));
+    disk_->set_node_process(0, ::getpid());
+    ASSERT_TRUE(disk_->set_node_directory(0, data()));
+    ASSERT_TRUE(write_whole_file(path("a"), "syncfs"));
+    ASSERT_EQ(::syncfs(open("a", O_RDONLY).get()), 0);
+    lose_power();
+    ASSERT_TRUE(write_whole_file(path("b"), "sync"));
+    ::sync();
+    ASSERT_TRUE(write_whole_file(path("c"), "another file system was synced"));
+    ASSERT_EQ(::syncfs(FileDescriptor(::open("/proc", O_RDONLY)).get()), 0);
+    lose_power();
+    ASSERT_TRUE(disk_->cut_power({.directory = other}));
+    EXPECT_EQ(content("a"), "syncfs");
+    EXPECT_EQ(content("b"), "sync");
+    EXPECT_FALSE(fs::exists(path("c")));
+    EXPECT_TRUE(fs::is_empty(other));
+}
+
+TEST_F(FaultDiskTest, MsyncAndSyncfsMakeAMappingDurable) {
+    for (const std::string call : {"msync", "syncfs"}) {
+        make_durable(call, "--");
+        FileDescriptor file = open(call, O_RDWR);
+        void* mapping = ::mmap(nullptr, 2, PROT_READ | PROT_WRITE, MAP_SHARED, file.get(), 0);
+        ASSERT_NE(mapping, MAP_FAILED);
+        std::memset(mapping, 'x', 1);
+        EXPECT_EQ(call == "msync" ? ::msync(mapping, 2, MS_SYNC) : ::syncfs(file.get()), 0);
+        std::memset(mapping, 'y', 2);
+        ::munmap(mapping, 2);
+        file.reset();
+        lose_power();
+        EXPECT_EQ(content(call), "x-") << call;
+    }
+}
+
+TEST_F(FaultDiskTest, AnExchangeOfTwoNamesIsRevertedUnlessItWasSynced) {
+    make_durable("a", "1");
+    make_durable("b", "2");
+    for (const bool is_synced : {false, true}) {
+        ASSERT_EQ(
+            ::renameat2(AT_FDCWD, path("a").c_str(), AT_FDCWD, path("b").c_str(), RENAME_EXCHANGE),
+            0);
+        if (is_synced) sync_names();
+        lose_power();
+        EXPECT_EQ(content("a") + content("b"), is_synced ? "21" : "12");
+    }
+}
+
+TEST_F(FaultDiskTest, ADescriptorStaysUsableAfterARenameOrAnUnlink) {
+    ASSERT_TRUE(fs::create_directory(path("before")));
+    const FileDescriptor directory = open("before", O_RDONLY);
+    fs::rename(path("before"), path("after"));
+    make_durable("after/a", "kept");
+    ASSERT_EQ(::fsync(directory.get()), 0);
+    const FileDescriptor file = open("temporary", O_RDWR | O_CREAT);
+    fs::remove(path("temporary"));
+    struct stat attributes {};
+    EXPECT_EQ(::fstat(file.get(), &attributes), 0);
+    lose_power();
+    EXPECT_EQ(content("after/a"), "kept");
+}
+
+TEST_F(FaultDiskTest, ARemovedTreeReturnsUnlessItsParentWasSynced) {
+    ASSERT_TRUE(fs::create_directory(path("tree")));
+    make_durable("tree/a", "leaf");
+    ASSERT_EQ(::fsync(open("tree", O_RDONLY).get()), 0);
+    EXPECT_EQ(::rmdir(path("tree").c_str()), -1);
+    for (const bool is_synced : {false, true}) {
+        fs::remove_all(path("tree"));
+        if (is_synced) sync_names();
+        lose_power();
+        EXPECT_EQ(content("tree/a"), is_synced ? "(not there)" : "leaf");
+    }
+}
+
+TEST_F(FaultDiskTest, SocketsFifosLocksTimesAndPreallocationWork) {
+    const FileDescriptor directory = open(".", O_RDONLY);
+    const FileDescriptor socket(::socket(AF_UNIX, SOCK_STREAM, 0));
+    sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
+    std::snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/socket",
+                  directory.get());
+    EXPECT_EQ(::bind(socket.get(), reinterpret_cast<sockaddr*>(&address), sizeof address), 0);
+    EXPECT_EQ(::mkfifo(path("fifo").c_str(), 0600), 0);
+    const FileDescriptor file = open("a", O_RDWR | O_CREAT);
+    EXPECT_EQ(::lockf(file.get(), F_TLOCK, 0), 0);
+    EXPECT_EQ(::flock(file.get(), LOCK_EX), 0);
+    EXPECT_EQ(::flock(open("a", O_RDWR).get(), LOCK_EX | LOCK_NB), -1);
+    EXPECT_EQ(::fallocate(file.get(), 0, 0, 8192), 0);
+    EXPECT_EQ(fs::file_size(path("a")), 8192U);
+    const auto earlier = fs::last_write_time(path("a")) - std::chrono::hours(1);
+    fs::last_write_time(path("a"), earlier);
+    EXPECT_TRUE(fs::last_write_time(path("a")) == earlier);
+    lose_power();
+    EXPECT_TRUE(fs::is_empty(data()));
+}
+
+TEST_F(FaultDiskTest, AnotherUserOwnsItsFilesAndCannotWriteThoseOfOthers) {
+    constexpr uid_t kUser = 4321;
+    if (::geteuid() != 0) GTEST_SKIP() << "only root can switch users";
+    make_durable("roots", "1");
+    ASSERT_EQ(::chown(data().c_str(), kUser, kUser), 0);
+    const FileDescriptor directory = open(".", O_RDONLY);
+    ASSERT_EQ(::seteuid(kUser), 0);
+    const FileDescriptor own(::openat(directory.get(), "own", O_RDWR | O_CREAT, 0600));
+    const FileDescriptor foreign(::openat(directory.get(), "roots", O_RDWR));
+    ASSERT_EQ(::seteuid(0), 0);
+    struct stat attributes {};
+    ASSERT_EQ(::fstat(own.get(), &attributes), 0);
+    EXPECT_EQ(attributes.st_uid, kUser);
+    EXPECT_FALSE(foreign.valid());
+}
+
+TEST_F(FaultDiskTest, NothingBecomesDurableOnceSyncsAreStalled) {
+    make_durable("a", "old");
+    ASSERT_TRUE(disk_->stall_syncs(data()));
+    write(open("a", O_RDWR), "new", 0);
+    auto synced = std::async(std::launch::async, [&] { return ::fsync(open("a", O_RDWR).get()); });
+    ASSERT_TRUE(disk_->power_off(data()));
+    EXPECT_EQ(synced.get(), -1);
+    lose_power();
+    EXPECT_EQ(content("a"), "old");
+    make_durable("a", "the power is back");
+}
+
+TEST_F(FaultDiskTest, AnAppendThatIsRewrittenAfterAFailedSyncBecomesDurable) {
+    make_durable("a", "");
+    ASSERT_TRUE(disk_->fail_syncs(data(), 1));
+    for (const int expected : {-1, 0}) {
+        const FileDescriptor file = open("a", O_RDWR);
+        write(file, "new", 0);
+        EXPECT_EQ(::fsync(file.get()), expected);
+    }
+    lose_power();
+    EXPECT_EQ(content("a"), "new");
 }
 
 // --- error paths ---

@@ -2,7 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <fuse.h>
+#include <fuse_lowlevel.h>
 #include <sys/mount.h>
 
 #include <cerrno>
@@ -13,6 +13,9 @@
 
 namespace walrus::harness {
 namespace {
+
+// A delayed or stalled call occupies a thread, and must not hold up the other nodes.
+constexpr unsigned kMaxThreads = 1024;
 
 Error bad_line(const std::string& line) {
     return {Errc::kInvalidArgument, fmt::format("unknown command \"{}\"", line)};
@@ -40,23 +43,32 @@ Result<int> error_from(const std::string& name) {
 
 }  // namespace
 
-FaultFs::FaultFs(std::string directory, FileDescriptor root)
-    : directory_(std::move(directory)), root_(std::move(root)), undo_(root_.get()) {}
+FaultFs::FaultFs(std::string directory, std::shared_ptr<Inode> root)
+    : directory_(std::move(directory)), root_(std::move(root)) {}
 
 Result<std::unique_ptr<FaultFs>> FaultFs::mount(const std::string& directory) {
     // Before the mount hides it.
-    auto root = open_file(directory, O_RDONLY | O_DIRECTORY);
-    if (!root) return std::move(root).error();
-    std::unique_ptr<FaultFs> fs(new FaultFs(directory, std::move(*root)));
-    WALRUS_RETURN_IF_ERROR(fs->undo_.open());
+    const auto root = std::make_shared<Inode>();
+    root->file = FileDescriptor(::open(directory.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+    struct stat attributes {};
+    if (!root->file.valid() || ::fstat(root->file.get(), &attributes) != 0) {
+        return os_error("open", directory, errno);
+    }
+    root->id = inode_id(attributes);
+    std::unique_ptr<FaultFs> fs(new FaultFs(directory, root));
+    if (const int error = fs->directories_.add_file_system(*root)) {
+        return os_error("create", directory + "/" + kTrashDirectory, error);
+    }
 
     char program[] = "walrus-faultfs";
     char option[] = "-o";
-    char name[] = "fsname=walrus-faultfs,subtype=walrus";
+    // A node may switch to another user.  The kernel then checks its permissions as usual.
+    char name[] = "fsname=walrus-faultfs,subtype=walrus,allow_other,default_permissions";
     char* words[] = {program, option, name};
     fuse_args arguments = FUSE_ARGS_INIT(3, words);
-    fs->fuse_ = fuse_new(&arguments, &fault_fs_operations(), sizeof(fuse_operations), fs.get());
-    const bool mounted = fs->fuse_ != nullptr && fuse_mount(fs->fuse_, directory.c_str()) == 0;
+    const fuse_lowlevel_ops calls = fault_fs_operations();
+    fuse_session* session = fuse_session_new(&arguments, &calls, sizeof calls, fs.get());
+    const bool mounted = session != nullptr && fuse_session_mount(session, directory.c_str()) == 0;
     fuse_opt_free_args(&arguments);
     if (!mounted) {
         return Error{Errc::kUnsupported,
@@ -65,9 +77,10 @@ Result<std::unique_ptr<FaultFs>> FaultFs::mount(const std::string& directory) {
                          "a user namespace)"};
     }
     // Ends with the process.
-    std::thread([fuse = fs->fuse_] {
+    std::thread([session] {
         fuse_loop_config* config = fuse_loop_cfg_create();
-        fuse_loop_mt(fuse, config);
+        fuse_loop_cfg_set_max_threads(config, kMaxThreads);
+        fuse_session_loop_mt(session, config);
         fuse_loop_cfg_destroy(config);
     }).detach();
     return fs;
@@ -79,13 +92,42 @@ void FaultFs::unmount() {
 }
 
 std::string FaultFs::cut_power(const PowerCut& plan) {
-    const std::lock_guard lock(mutex_);
-    const PowerCutReport report = undo_.cut(plan);
+    PowerCutReport report;
+    SeededRandom random(plan.seed);
+    undo_.cut(plan, random, report);
+    directories_.cut(plan, random, report);
+    outages_.erase(plan.below);
+    power_changed_.notify_all();
     if (!report.problems.empty()) {
         return fmt::format("error {} problems, the first: {}", report.problems.size(),
                            report.problems.front());
     }
     return fmt::format("ok {} {} {} {}", report.files, report.bytes, report.kept, report.entries);
+}
+
+std::string FaultFs::sync_tree(const std::string& below, bool can_fail) {
+    for (const auto& [directory, power] : outages_) {
+        if (is_below(directory, below)) return fmt::format("ok {} 1", EAGAIN);
+    }
+    const FaultEffect effect = rules_.effect_on(DiskOp::kSync, below, can_fail);
+    undo_.tree_synced(below, effect.error == 0);
+    if (effect.error == 0) directories_.tree_synced(below);
+    return fmt::format("ok {} {}", effect.error, effect.delay_ms);
+}
+
+std::uint64_t FaultFs::written_below(const std::string& below) const {
+    std::uint64_t total = 0;
+    for (const auto& [directory, bytes] : written_bytes_) {
+        if (is_below(directory, below)) total += bytes;
+    }
+    return total;
+}
+
+FaultFs::Power FaultFs::power_of(const std::string& path) const {
+    for (const auto& [directory, power] : outages_) {
+        if (is_below(path, directory)) return power;
+    }
+    return Power::kOn;
 }
 
 Result<std::string> FaultFs::obey(const std::string& line) {
@@ -99,8 +141,14 @@ Result<std::string> FaultFs::obey(const std::string& line) {
         plan.below = path_from(words);
         return cut_power(plan);
     }
+    if (verb == "stall" || verb == "power-off") {
+        outages_[path_from(words)] = verb == "stall" ? Power::kStalled : Power::kOff;
+        power_changed_.notify_all();
+        return std::string("ok");
+    }
+    if (verb == "sync" || verb == "syncfs") return sync_tree(path_from(words), verb == "syncfs");
+    if (verb == "written") return fmt::format("ok {}", written_below(path_from(words)));
     if (verb == "stats") {
-        const std::lock_guard lock(mutex_);
         return fmt::format("ok {} {} {}", rules_.hits(), undo_.unsynced_bytes(), rules_.last_hit());
     }
     if (verb == "clear") {
@@ -135,6 +183,7 @@ Result<std::string> FaultFs::obey(const std::string& line) {
 }
 
 std::string FaultFs::command(const std::string& line) {
+    const std::lock_guard lock(mutex_);
     const auto answer = obey(line);
     return answer ? *answer : "error " + answer.error().message;
 }

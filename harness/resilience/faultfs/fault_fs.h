@@ -2,15 +2,16 @@
 // and FaultRules between.  Runs in a process of its own, walrus-faultfs.
 #pragma once
 
+#include <condition_variable>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/resilience/faultfs/directory_log.h"
 #include "harness/resilience/faultfs/fault_rules.h"
 #include "harness/resilience/faultfs/undo_log.h"
-
-struct fuse;
 
 namespace walrus::harness {
 
@@ -22,7 +23,12 @@ public:
     static Result<std::unique_ptr<FaultFs>> mount(const std::string& directory);
 
     // Does what a line says, and returns the answer:
+    //   stall BELOW                         syncs wait, until power-off
+    //   power-off BELOW                     syncs fail and have no effect, until power-loss
     //   power-loss SEED TORN_BYTES BELOW    files, bytes, kept bytes, names put back
+    //   syncfs BELOW                        errno (EAGAIN during a power cut), delay in ms
+    //   sync BELOW                          the same, but "fail" rules do not apply
+    //   written BELOW                       bytes written since the mount
     //   fail OP ERROR TIMES BELOW           OP: read, write, sync.  ERROR: eio, enospc
     //   delay OP MILLISECONDS BELOW
     //   flip TIMES BELOW                    one bit of each read
@@ -34,18 +40,29 @@ public:
     void unmount();
 
 private:
-    friend struct FaultFsCalls;
-    FaultFs(std::string directory, FileDescriptor root);
+    friend class FaultFsCall;
+    enum class Power { kOn, kStalled, kOff };
 
+    FaultFs(std::string directory, std::shared_ptr<Inode> root);
+
+    // These methods require mutex_.
     Result<std::string> obey(const std::string& line);
     std::string cut_power(const PowerCut& plan);
+    // Makes everything at or below a path durable, and returns the response to "syncfs".
+    std::string sync_tree(const std::string& below, bool can_fail);
+    std::uint64_t written_below(const std::string& below) const;
+    Power power_of(const std::string& path) const;
 
     const std::string directory_;
-    FileDescriptor root_;
+    const std::shared_ptr<Inode> root_;
     FaultRules rules_;
-    std::mutex mutex_;
-    UndoLog undo_;  // Guarded by mutex_, as is every change of the backing.
-    ::fuse* fuse_ = nullptr;
+    std::mutex mutex_;  // Guards the members below, and every change of the backing directory.
+    InodeTable inodes_;
+    UndoLog undo_;
+    DirectoryLog directories_{undo_};
+    std::map<std::string, std::uint64_t> written_bytes_;  // By the directory of the file.
+    std::map<std::string, Power> outages_;  // The directories whose power is being cut.
+    std::condition_variable power_changed_;
 };
 
 }  // namespace walrus::harness

@@ -2,290 +2,362 @@
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <fuse.h>
+#include <fuse_lowlevel.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <chrono>
 #include <cstring>
-#include <memory>
 #include <string>
 #include <thread>
-#include <utility>
+#include <vector>
 
 #include "harness/resilience/faultfs/fault_fs.h"
 
 namespace walrus::harness {
 namespace {
 
-constexpr int kDropped = O_CREAT | O_EXCL | O_TRUNC | O_DIRECT | O_APPEND | O_ACCMODE;
-
-// An open file: libfuse gives no paths to calls on one.
-struct Handle {
-    FileDescriptor file;
-    std::string path;
-};
-
-Handle& handle_of(const fuse_file_info* info) {
-    return *reinterpret_cast<Handle*>(info->fh);
+int errno_of(int returned) {
+    return returned == 0 ? 0 : errno;
 }
 
-// From the root, without the leading slash; "": the root.
-std::string inside(const char* path) {
-    return path + 1;
-}
-
-// As the *at() calls want it.
-const char* at(const char* path) {
-    return path[1] == '\0' ? "." : path + 1;
-}
-
-int result_of(int returned) {
-    return returned == 0 ? 0 : -errno;
-}
-
-// Calls of UndoLog leave errno as the system call that failed did.
-int result_of(const Status& status) {
+// UndoLog leaves errno as the failed system call set it.
+int errno_of(const Status& status) {
     if (status) return 0;
-    return errno == 0 ? -EIO : -errno;
+    return errno == 0 ? EIO : errno;
 }
 
-void wait_for(std::uint64_t delay_ms) {
-    if (delay_ms > 0) std::this_thread::sleep_for(std::chrono::milliseconds(delay_ms));
+int descriptor_of(const fuse_file_info* info) {
+    return static_cast<int>(info->fh);
+}
+
+// A power cut changes names and sizes without the kernel's knowledge, so they are never cached.
+// It does not change the permissions of a directory, which every path lookup needs.
+double attribute_timeout_s(const struct stat& attributes) {
+    return S_ISDIR(attributes.st_mode) ? 1 : 0;
 }
 
 }  // namespace
 
-struct FaultFsCalls {
-    static FaultFs& fs() { return *static_cast<FaultFs*>(fuse_get_context()->private_data); }
-    static int root() { return fs().root_.get(); }
+// One request of the kernel.  It holds the file system's lock, except while a fault delays it.
+// Each public method either sends a reply and returns kReplied, or returns 0 or an errno value.
+class FaultFsCall {
+public:
+    static constexpr int kReplied = -1;
 
-    static void* init(fuse_conn_info*, fuse_config* config) {
-        config->nullpath_ok = 1;
-        config->hard_remove = 1;
-        config->use_ino = 1;
-        // What a power cut changes behind the kernel's back must not be remembered by it.
-        config->entry_timeout = 0;
-        config->attr_timeout = 0;
-        config->negative_timeout = 0;
-        return &fs();
+    // Adapts a method to a callback of libfuse.
+    template <auto Method, class... Arguments>
+    static void dispatch(fuse_req_t request, fuse_ino_t number, Arguments... arguments) {
+        const int result = (FaultFsCall(request, number).*Method)(arguments...);
+        if (result != kReplied) fuse_reply_err(request, result);
     }
 
     // --- names ---
 
-    static int getattr(const char* path, struct stat* facts, fuse_file_info* info) {
-        if (info != nullptr) return result_of(::fstat(handle_of(info).file.get(), facts));
-        return result_of(::fstatat(root(), at(path), facts, AT_SYMLINK_NOFOLLOW));
+    int lookup(const char* name) {
+        fuse_entry_param found{};
+        if (const int error = look_up(name, found)) return error;
+        return reply(fuse_reply_entry, &found);
     }
-
-    static int mkdir(const char* path, mode_t mode) {
-        const std::lock_guard lock(fs().mutex_);
-        if (::mkdirat(root(), at(path), mode) != 0) return -errno;
-        fs().undo_.created(inside(path), true);
+    int forget(std::uint64_t count) {
+        fs_.inodes_.forget(inode_, count);
+        return reply(fuse_reply_none);
+    }
+    int mknod(const char* name, mode_t mode, dev_t device) {
+        return ::mknodat(fd(), name, mode, device) == 0 ? reply_created(name) : errno;
+    }
+    int mkdir(const char* name, mode_t mode) {
+        return ::mkdirat(fd(), name, mode) == 0 ? reply_created(name) : errno;
+    }
+    int symlink(const char* name, const char* target) {
+        return ::symlinkat(target, fd(), name) == 0 ? reply_created(name) : errno;
+    }
+    int link(const char* name, fuse_ino_t target) {
+        // The descriptor's own name may be gone.  The kernel only requires that some link remains.
+        const std::string source = inode_of(target).proc_path();
+        if (::linkat(AT_FDCWD, source.c_str(), fd(), name, AT_SYMLINK_FOLLOW) != 0) return errno;
+        fuse_entry_param found{};
+        if (const int error = look_up(name, found)) return error;
+        fs_.directories_.created(entry(name), found.attr);
+        update_path(entry(name));
+        return reply(fuse_reply_entry, &found);
+    }
+    int readlink() {
+        std::array<char, PATH_MAX + 1> target{};
+        if (::readlinkat(fd(), "", target.data(), PATH_MAX) < 0) return errno;
+        return reply(fuse_reply_readlink, target.data());
+    }
+    int remove(const char* name) { return fs_.directories_.remove(entry(name)); }
+    int rename(const char* name, fuse_ino_t new_parent, const char* new_name, unsigned flags) {
+        const DirectoryEntry to{inode_of(new_parent).shared_from_this(), new_name};
+        if (const int error = fs_.directories_.rename(entry(name), to, flags)) return error;
+        update_path(entry(name));
+        update_path(to);
         return 0;
     }
-    static int unlink(const char* path) {
-        const std::lock_guard lock(fs().mutex_);
-        return result_of(fs().undo_.remove_file(inside(path)));
+
+    // --- attributes ---
+
+    int getattr(fuse_file_info*) {
+        struct stat attributes {};
+        if (::fstat(fd(), &attributes) != 0) return errno;
+        fs_.directories_.hide_removed_links(attributes);
+        return reply(fuse_reply_attr, &attributes, attribute_timeout_s(attributes));
     }
-    static int rmdir(const char* path) {
-        const std::lock_guard lock(fs().mutex_);
-        return result_of(fs().undo_.remove_directory(inside(path)));
+    int setattr(struct stat* wanted, int fields, fuse_file_info* info) {
+        const auto has = [&](int field) { return (fields & field) != 0; };
+        const std::string path = inode_.proc_path();
+        if (has(FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID)) {
+            const uid_t user = has(FUSE_SET_ATTR_UID) ? wanted->st_uid : ~uid_t{0};
+            const gid_t group = has(FUSE_SET_ATTR_GID) ? wanted->st_gid : ~gid_t{0};
+            if (::fchownat(fd(), "", user, group, AT_EMPTY_PATH) != 0) return errno;
+        }
+        if (has(FUSE_SET_ATTR_MODE) && ::chmod(path.c_str(), wanted->st_mode) != 0) return errno;
+        if (has(FUSE_SET_ATTR_SIZE)) {
+            if (const int error = resize(wanted->st_size)) return error;
+        }
+        constexpr timespec kUnchanged{.tv_sec = 0, .tv_nsec = UTIME_OMIT};
+        const std::array times = {has(FUSE_SET_ATTR_ATIME) ? wanted->st_atim : kUnchanged,
+                                  has(FUSE_SET_ATTR_MTIME) ? wanted->st_mtim : kUnchanged};
+        if (::utimensat(AT_FDCWD, path.c_str(), times.data(), 0) != 0) return errno;
+        return getattr(info);
     }
-    static int rename(const char* from, const char* to, unsigned flags) {
-        if ((flags & ~unsigned{RENAME_NOREPLACE}) != 0) return -EINVAL;
-        const std::lock_guard lock(fs().mutex_);
-        struct stat facts {};
-        if (flags != 0 && ::fstatat(root(), at(to), &facts, AT_SYMLINK_NOFOLLOW) == 0)
-            return -EEXIST;
-        return result_of(fs().undo_.rename(inside(from), inside(to)));
-    }
-    static int chmod(const char* path, mode_t mode, fuse_file_info* info) {
-        if (info != nullptr) return result_of(::fchmod(handle_of(info).file.get(), mode));
-        return result_of(::fchmodat(root(), at(path), mode, 0));
-    }
-    static int utimens(const char* path, const timespec times[2], fuse_file_info* info) {
-        if (info != nullptr) return result_of(::futimens(handle_of(info).file.get(), times));
-        return result_of(::utimensat(root(), at(path), times, AT_SYMLINK_NOFOLLOW));
-    }
-    static int statfs(const char*, struct statvfs* facts) {
-        return result_of(::fstatvfs(root(), facts));
+    int statfs() {
+        struct statvfs space {};
+        return ::fstatvfs(fd(), &space) == 0 ? reply(fuse_reply_statfs, &space) : errno;
     }
 
     // --- directories ---
 
-    static int readdir(const char*, void* buffer, fuse_fill_dir_t fill, off_t, fuse_file_info* info,
-                       fuse_readdir_flags) {
-        const std::string& path = handle_of(info).path;
-        const int fd =
-            ::openat(root(), path.empty() ? "." : path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        DIR* directory = fd < 0 ? nullptr : ::fdopendir(fd);
-        if (directory == nullptr) return -errno;
-        while (const dirent* entry = ::readdir(directory)) {
-            if (std::strcmp(entry->d_name, kRemovedFiles) == 0) continue;
-            if (fill(buffer, entry->d_name, nullptr, 0, fuse_fill_dir_flags{}) != 0) break;
+    int opendir(fuse_file_info* info) {
+        DIR* directory = ::opendir(inode_.proc_path().c_str());
+        if (directory == nullptr) return errno;
+        info->fh = reinterpret_cast<std::uint64_t>(directory);
+        return reply(fuse_reply_open, info);
+    }
+    int readdir(size_t size, off_t offset, fuse_file_info* info) {
+        DIR* directory = reinterpret_cast<DIR*>(info->fh);
+        ::seekdir(directory, offset);
+        std::vector<char> buffer(size);
+        size_t used = 0;
+        while (const dirent* next = ::readdir(directory)) {
+            if (std::strcmp(next->d_name, kTrashDirectory) == 0) continue;
+            struct stat attributes {};
+            attributes.st_ino = next->d_ino;
+            attributes.st_mode = DTTOIF(next->d_type);
+            const size_t needed = fuse_add_direntry(request_, buffer.data() + used, size - used,
+                                                    next->d_name, &attributes, next->d_off);
+            if (needed > size - used) break;
+            used += needed;
         }
-        ::closedir(directory);
-        return 0;
+        return reply(fuse_reply_buf, buffer.data(), used);
     }
-    static int opendir(const char* path, fuse_file_info* info) {
-        info->fh = reinterpret_cast<std::uint64_t>(new Handle{FileDescriptor(), inside(path)});
-        return 0;
+    int releasedir(fuse_file_info* info) {
+        return errno_of(::closedir(reinterpret_cast<DIR*>(info->fh)));
     }
-    static int releasedir(const char*, fuse_file_info* info) {
-        delete &handle_of(info);
-        return 0;
-    }
-    static int fsyncdir(const char*, int, fuse_file_info* info) {
-        const std::string& path = handle_of(info).path;
-        const FaultEffect effect = fs().rules_.effect_on(DiskOp::kSync, path);
-        wait_for(effect.delay_ms);
-        if (effect.error != 0) return -effect.error;
-        const std::lock_guard lock(fs().mutex_);
-        fs().undo_.directory_synced(path);
-        return 0;
+    int fsyncdir(int, fuse_file_info*) {
+        const int error = apply_rules(DiskOp::kSync).error;
+        if (!await_power()) return EIO;
+        if (error == 0) fs_.directories_.directory_synced(inode_.id);
+        return error;
     }
 
     // --- files ---
 
-    // The backing is always readable: what is overwritten must be known.
-    static int open_handle(const char* path, int flags, mode_t mode, fuse_file_info* info) {
-        FileDescriptor file(::openat(root(), at(path), flags | O_CLOEXEC, mode));
-        if (!file.valid() && errno == EACCES && (flags & O_ACCMODE) == O_RDWR)
-            file = FileDescriptor(
-                ::openat(root(), at(path), (flags & ~O_ACCMODE) | O_RDONLY | O_CLOEXEC, mode));
-        if (!file.valid()) return -errno;
-        info->fh = reinterpret_cast<std::uint64_t>(new Handle{std::move(file), inside(path)});
-        return 0;
+    // Backing files are always opened for reading too, because UndoLog saves the old content.
+    int create(const char* name, mode_t mode, fuse_file_info* info) {
+        FileDescriptor file(::openat(fd(), name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode));
+        if (!file.valid()) return errno;
+        fuse_entry_param found{};
+        if (const int error = record_creation(name, found)) return error;
+        info->fh = static_cast<std::uint64_t>(file.release());
+        return reply(fuse_reply_create, &found, info);
     }
-    static int create(const char* path, mode_t mode, fuse_file_info* info) {
-        const std::lock_guard lock(fs().mutex_);
-        const int flags = (info->flags & ~kDropped) | O_RDWR | O_CREAT;
-        struct stat facts {};
-        const bool is_new = ::fstatat(root(), at(path), &facts, AT_SYMLINK_NOFOLLOW) != 0;
-        if (!is_new && (info->flags & O_EXCL) != 0) return -EEXIST;
-        const int opened = open_handle(path, flags, mode, info);
-        if (opened == 0 && is_new) fs().undo_.created(inside(path), false);
-        return opened;
-    }
-    static int open(const char* path, fuse_file_info* info) {
-        const std::lock_guard lock(fs().mutex_);
-        const int opened = open_handle(path, (info->flags & ~kDropped) | O_RDWR, 0, info);
-        if (opened != 0 || (info->flags & O_TRUNC) == 0) return opened;
-        return resize(handle_of(info), 0);
-    }
-    static int release(const char*, fuse_file_info* info) {
-        delete &handle_of(info);
-        return 0;
-    }
-
-    static int resize(const Handle& handle, off_t size) {
-        const int fd = handle.file.get();
-        const Status kept =
-            fs().undo_.before_resize(fd, handle.path, static_cast<std::uint64_t>(size));
-        if (!kept) return result_of(kept);
-        return result_of(::ftruncate(fd, size));
-    }
-    static int truncate(const char* path, off_t size, fuse_file_info* info) {
-        const std::lock_guard lock(fs().mutex_);
-        if (info != nullptr) return resize(handle_of(info), size);
-        const Handle own{FileDescriptor(::openat(root(), at(path), O_RDWR | O_CLOEXEC)),
-                         inside(path)};
-        return own.file.valid() ? resize(own, size) : -errno;
-    }
-    static int fallocate(const char*, int mode, off_t offset, off_t size, fuse_file_info* info) {
-        const Handle& handle = handle_of(info);
-        const FaultEffect effect = fs().rules_.effect_on(DiskOp::kWrite, handle.path);
-        wait_for(effect.delay_ms);
-        if (effect.error != 0) return -effect.error;
-        const std::lock_guard lock(fs().mutex_);
-        const Status kept = fs().undo_.before_write(handle.file.get(), handle.path,
-                                                    static_cast<std::uint64_t>(offset),
-                                                    static_cast<std::uint64_t>(size));
-        if (!kept) return result_of(kept);
-        return result_of(::fallocate(handle.file.get(), mode, offset, size));
-    }
-
-    static int read(const char*, char* buffer, size_t size, off_t offset, fuse_file_info* info) {
-        const Handle& handle = handle_of(info);
-        const FaultEffect effect = fs().rules_.effect_on(DiskOp::kRead, handle.path);
-        wait_for(effect.delay_ms);
-        if (effect.error != 0) return -effect.error;
-        const ssize_t got = ::pread(handle.file.get(), buffer, size, offset);
-        if (got < 0) return -errno;
-        if (effect.flips && got > 0) buffer[got / 2] = static_cast<char>(buffer[got / 2] ^ 0x10);
-        return static_cast<int>(got);
-    }
-
-    static int write(const char*, const char* data, size_t size, off_t offset,
-                     fuse_file_info* info) {
-        const Handle& handle = handle_of(info);
-        const int fd = handle.file.get();
-        FaultEffect effect = fs().rules_.effect_on(DiskOp::kWrite, handle.path);
-        wait_for(effect.delay_ms);
-        if (effect.error != 0) return -effect.error;
-        // The kernel says so also of one write with RWF_DSYNC, and may not ask for a sync then.
-        const bool durable = (info->flags & O_DSYNC) != 0;
-        if (durable) effect = fs().rules_.effect_on(DiskOp::kSync, handle.path);
-        if (durable) wait_for(effect.delay_ms);
-        const std::lock_guard lock(fs().mutex_);
-        const auto at = static_cast<std::uint64_t>(offset);
-        const Status kept = fs().undo_.before_write(fd, handle.path, at, size);
-        if (!kept) return result_of(kept);
-        const ssize_t written = ::pwrite(fd, data, size, offset);
-        if (written < 0) return -errno;
-        if (effect.error != 0) {
-            fs().undo_.sync_failed(fd);
-            return -effect.error;
+    int open(fuse_file_info* info) {
+        const int access = (info->flags & O_ACCMODE) == O_RDONLY ? O_RDONLY : O_RDWR;
+        FileDescriptor file(::open(inode_.proc_path().c_str(), access | O_CLOEXEC));
+        if (!file.valid()) return errno;
+        if ((info->flags & O_TRUNC) != 0) {
+            if (const int error = resize(0)) return error;
         }
-        if (durable) fs().undo_.written_durably(fd, at, static_cast<std::uint64_t>(written));
-        return static_cast<int>(written);
+        info->fh = static_cast<std::uint64_t>(file.release());
+        return reply(fuse_reply_open, info);
     }
+    int release(fuse_file_info* info) { return errno_of(::close(descriptor_of(info))); }
 
-    // After fsync and fdatasync, and after most writes with O_DSYNC or RWF_DSYNC, too.
-    static int fsync(const char*, int, fuse_file_info* info) {
-        const Handle& handle = handle_of(info);
-        const FaultEffect effect = fs().rules_.effect_on(DiskOp::kSync, handle.path);
-        wait_for(effect.delay_ms);
-        const std::lock_guard lock(fs().mutex_);
-        if (effect.error != 0) {
-            fs().undo_.sync_failed(handle.file.get());
-            return -effect.error;
+    int fallocate(int mode, off_t offset, off_t size, fuse_file_info* info) {
+        const int file = descriptor_of(info);
+        if (const int error = apply_rules(DiskOp::kWrite).error) return error;
+        if (const int error = save_range(file, offset, static_cast<size_t>(size))) return error;
+        return errno_of(::fallocate(file, mode, offset, size));
+    }
+    int read(size_t size, off_t offset, fuse_file_info* info) {
+        const FaultEffect effect = apply_rules(DiskOp::kRead);
+        if (effect.error != 0) return effect.error;
+        lock_.unlock();
+        std::vector<char> buffer(size);
+        const ssize_t got = ::pread(descriptor_of(info), buffer.data(), size, offset);
+        if (got < 0) return errno;
+        buffer.resize(static_cast<size_t>(got));
+        if (effect.flips && got > 0) buffer[buffer.size() / 2] ^= 0x10;
+        return reply(fuse_reply_buf, buffer.data(), buffer.size());
+    }
+    int write(const char* data, size_t size, off_t offset, fuse_file_info* info) {
+        const int file = descriptor_of(info);
+        if (const int error = apply_rules(DiskOp::kWrite).error) return error;
+        if (const int error = save_range(file, offset, size)) return error;
+        const ssize_t result = ::pwrite(file, data, size, offset);
+        if (result < 0) return errno;
+        const auto written = static_cast<size_t>(result);
+        fs_.written_bytes_[parent_of(inode_.path)] += written;
+        // The kernel also sets this flag for O_SYNC and RWF_DSYNC, and may send no fsync then.
+        if ((info->flags & O_DSYNC) != 0) {
+            if (const int error = attempt_sync(file)) return error;
+            fs_.undo_.written_durably(file, static_cast<std::uint64_t>(offset), written);
         }
-        fs().undo_.synced(handle.file.get());
+        return reply(fuse_reply_write, written);
+    }
+    // Serves fsync(), fdatasync() and msync().
+    int fsync(int, fuse_file_info* info) {
+        if (const int error = attempt_sync(descriptor_of(info))) return error;
+        fs_.undo_.synced(descriptor_of(info));
         return 0;
     }
+
+private:
+    FaultFsCall(fuse_req_t request, fuse_ino_t number)
+        : request_(request),
+          fs_(*static_cast<FaultFs*>(fuse_req_userdata(request))),
+          lock_(fs_.mutex_),
+          inode_(inode_of(number)) {}
+
+    Inode& inode_of(fuse_ino_t number) const {
+        return number == FUSE_ROOT_ID ? *fs_.root_ : *reinterpret_cast<Inode*>(number);
+    }
+    int fd() const { return inode_.file.get(); }
+    DirectoryEntry entry(const char* name) const { return {inode_.shared_from_this(), name}; }
+
+    // Releases the lock, and sends the reply with one of libfuse's functions.
+    template <class Function, class... Arguments>
+    int reply(Function send, Arguments... arguments) {
+        if (lock_.owns_lock()) lock_.unlock();
+        send(request_, arguments...);
+        return kReplied;
+    }
+
+    // Finds a name in this directory, and adds a reference to its inode for the kernel.
+    int look_up(const char* name, fuse_entry_param& found) {
+        const Inode* child = fs_.inodes_.look_up(entry(name), found.attr);
+        if (child == nullptr) return errno;
+        fs_.directories_.hide_removed_links(found.attr);
+        found.ino = reinterpret_cast<fuse_ino_t>(child);
+        found.attr_timeout = attribute_timeout_s(found.attr);
+        return S_ISDIR(found.attr.st_mode) ? fs_.directories_.add_file_system(*child) : 0;
+    }
+    // Records the new path of the inode that `moved` names, if there is one.
+    void update_path(const DirectoryEntry& moved) {
+        struct stat attributes {};
+        Inode* inode = fs_.inodes_.look_up(moved, attributes);
+        if (inode == nullptr) return;
+        fs_.undo_.moved(inode->id, inode->path);
+        fs_.inodes_.forget(*inode, 1);
+    }
+    // Makes the calling user the owner of a new inode, and records its name as not durable.
+    int record_creation(const char* name, fuse_entry_param& found) {
+        const fuse_ctx& caller = *fuse_req_ctx(request_);
+        struct stat parent {};
+        if (::fstat(fd(), &parent) != 0) return errno;
+        const gid_t group = (parent.st_mode & S_ISGID) != 0 ? ~gid_t{0} : caller.gid;
+        if (::fchownat(fd(), name, caller.uid, group, AT_SYMLINK_NOFOLLOW) != 0) return errno;
+        if (const int error = look_up(name, found)) return error;
+        fs_.directories_.created(entry(name), found.attr);
+        return 0;
+    }
+    int reply_created(const char* name) {
+        fuse_entry_param found{};
+        if (const int error = record_creation(name, found)) return error;
+        return reply(fuse_reply_entry, &found);
+    }
+
+    // Saves the durable content of a range that is about to change.
+    int save_range(int file, off_t offset, size_t size) {
+        return errno_of(
+            fs_.undo_.before_write(file, inode_.path, static_cast<std::uint64_t>(offset), size));
+    }
+    int resize(off_t size) {
+        const FileDescriptor file(::open(inode_.proc_path().c_str(), O_RDWR | O_CLOEXEC));
+        if (!file.valid()) return errno;
+        const Status saved =
+            fs_.undo_.before_resize(file.get(), inode_.path, static_cast<std::uint64_t>(size));
+        return saved ? errno_of(::ftruncate(file.get(), size)) : errno_of(saved);
+    }
+
+    // Returns the effect of the fault rules on this call, after waiting for their delay.
+    FaultEffect apply_rules(DiskOp op) {
+        const FaultEffect effect = fs_.rules_.effect_on(op, inode_.path);
+        if (effect.delay_ms == 0) return effect;
+        lock_.unlock();
+        std::this_thread::sleep_for(std::chrono::milliseconds(effect.delay_ms));
+        lock_.lock();
+        return effect;
+    }
+    // Waits while this inode's disk is stalled.  Returns false if the disk has lost its power.
+    bool await_power() {
+        using enum FaultFs::Power;
+        fs_.power_changed_.wait(lock_, [&] { return fs_.power_of(inode_.path) != kStalled; });
+        return fs_.power_of(inode_.path) == kOn;
+    }
+    // Applies the faults to a sync of a file.  Returns 0 if the sync succeeds.
+    int attempt_sync(int file) {
+        const int error = apply_rules(DiskOp::kSync).error;
+        if (!await_power()) return EIO;
+        if (error != 0) fs_.undo_.sync_failed(file);
+        return error;
+    }
+
+    fuse_req_t request_;
+    FaultFs& fs_;
+    std::unique_lock<std::mutex> lock_;
+    Inode& inode_;  // The file of the request, or the directory if the request has a name.
 };
 
-const fuse_operations& fault_fs_operations() {
-    static const fuse_operations operations = [] {
-        fuse_operations calls{};
-        calls.init = FaultFsCalls::init;
-        calls.getattr = FaultFsCalls::getattr;
-        calls.mkdir = FaultFsCalls::mkdir;
-        calls.unlink = FaultFsCalls::unlink;
-        calls.rmdir = FaultFsCalls::rmdir;
-        calls.rename = FaultFsCalls::rename;
-        calls.chmod = FaultFsCalls::chmod;
-        calls.utimens = FaultFsCalls::utimens;
-        calls.statfs = FaultFsCalls::statfs;
-        calls.readdir = FaultFsCalls::readdir;
-        calls.opendir = FaultFsCalls::opendir;
-        calls.releasedir = FaultFsCalls::releasedir;
-        calls.fsyncdir = FaultFsCalls::fsyncdir;
-        calls.create = FaultFsCalls::create;
-        calls.open = FaultFsCalls::open;
-        calls.release = FaultFsCalls::release;
-        calls.truncate = FaultFsCalls::truncate;
-        calls.fallocate = FaultFsCalls::fallocate;
-        calls.read = FaultFsCalls::read;
-        calls.write = FaultFsCalls::write;
-        calls.fsync = FaultFsCalls::fsync;
-        return calls;
-    }();
-    return operations;
+// The kernel itself implements file locks, sockets and FIFOs.
+fuse_lowlevel_ops fault_fs_operations() {
+    using Call = FaultFsCall;
+    fuse_lowlevel_ops calls{};
+    calls.lookup = Call::dispatch<&Call::lookup>;
+    calls.forget = Call::dispatch<&Call::forget>;
+    calls.mknod = Call::dispatch<&Call::mknod>;
+    calls.mkdir = Call::dispatch<&Call::mkdir>;
+    calls.symlink = [](fuse_req_t request, const char* target, fuse_ino_t parent,
+                       const char* name) {
+        Call::dispatch<&Call::symlink>(request, parent, name, target);
+    };
+    calls.link = [](fuse_req_t request, fuse_ino_t target, fuse_ino_t parent, const char* name) {
+        Call::dispatch<&Call::link>(request, parent, name, target);
+    };
+    calls.readlink = Call::dispatch<&Call::readlink>;
+    calls.unlink = Call::dispatch<&Call::remove>;
+    calls.rmdir = Call::dispatch<&Call::remove>;
+    calls.rename = Call::dispatch<&Call::rename>;
+    calls.getattr = Call::dispatch<&Call::getattr>;
+    calls.setattr = Call::dispatch<&Call::setattr>;
+    calls.statfs = Call::dispatch<&Call::statfs>;
+    calls.opendir = Call::dispatch<&Call::opendir>;
+    calls.readdir = Call::dispatch<&Call::readdir>;
+    calls.releasedir = Call::dispatch<&Call::releasedir>;
+    calls.fsyncdir = Call::dispatch<&Call::fsyncdir>;
+    calls.create = Call::dispatch<&Call::create>;
+    calls.open = Call::dispatch<&Call::open>;
+    calls.release = Call::dispatch<&Call::release>;
+    calls.fallocate = Call::dispatch<&Call::fallocate>;
+    calls.read = Call::dispatch<&Call::read>;
+    calls.write = Call::dispatch<&Call::write>;
+    calls.fsync = Call::dispatch<&Call::fsync>;
+    return calls;
 }
 
 }  // namespace walrus::harness

@@ -1,10 +1,10 @@
 // The file system's calls, for libfuse.
 #pragma once
 
-struct fuse_operations;
+struct fuse_lowlevel_ops;
 
 namespace walrus::harness {
 
-const fuse_operations& fault_fs_operations();
+fuse_lowlevel_ops fault_fs_operations();
 
 }  // namespace walrus::harness

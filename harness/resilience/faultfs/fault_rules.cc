@@ -27,11 +27,12 @@ void FaultRules::clear(const std::string& below) {
     std::erase_if(rules_, [&](const FaultRule& rule) { return is_below(rule.below, below); });
 }
 
-FaultEffect FaultRules::effect_on(DiskOp op, const std::string& path) {
+FaultEffect FaultRules::effect_on(DiskOp op, const std::string& path, bool can_fail) {
     const std::lock_guard lock(mutex_);
     FaultEffect effect;
     for (FaultRule& rule : rules_) {
         if (rule.op != op || rule.times == 0 || !is_below(path, rule.below)) continue;
+        if (rule.error != 0 && !can_fail) continue;
         --rule.times;
         ++hits_;
         last_hit_ = fmt::format("{} of {}", disk_op_name(op), path);

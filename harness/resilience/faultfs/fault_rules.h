@@ -37,7 +37,8 @@ public:
     void add(FaultRule rule);
     // Those at or below; the count of what they did stays.
     void clear(const std::string& below);
-    FaultEffect effect_on(DiskOp op, const std::string& path);
+    // Rules with an error are skipped for a call that cannot report one, such as sync().
+    FaultEffect effect_on(DiskOp op, const std::string& path, bool can_fail = true);
     // How often a rule applied.
     std::uint64_t hits() const;
     // "sync of data/shard-0/17.log", of the last time; "": never.

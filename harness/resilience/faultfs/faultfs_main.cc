@@ -1,6 +1,8 @@
 // walrus-faultfs DIRECTORY: mounts a FaultFs over a directory, says "ready", and then answers each
 // line of its input with one.  The mount ends with the input, whatever became of who wrote it.
 #include <signal.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cstdio>
@@ -29,6 +31,13 @@ int main(int argc, char** argv) {
     ::signal(SIGINT, SIG_IGN);
     ::signal(SIGTERM, SIG_IGN);
     ::signal(SIGPIPE, SIG_IGN);
+    ::umask(0);  // The kernel has already applied the caller's umask.
+    // Every inode that the kernel knows needs a descriptor.
+    rlimit descriptors{};
+    if (::getrlimit(RLIMIT_NOFILE, &descriptors) == 0) {
+        descriptors.rlim_cur = descriptors.rlim_max;
+        ::setrlimit(RLIMIT_NOFILE, &descriptors);
+    }
     const auto fs = walrus::harness::FaultFs::mount(argv[1]);
     if (!fs) {
         say("error " + fs.error().message);

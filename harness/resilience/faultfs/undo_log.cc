@@ -1,15 +1,12 @@
 #include "harness/resilience/faultfs/undo_log.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdio>
 #include <iterator>
-#include <ranges>
 
 namespace walrus::harness {
 namespace {
@@ -42,11 +39,6 @@ std::string parent_of(const std::string& path) {
     return slash == std::string::npos ? "" : path.substr(0, slash);
 }
 
-Status UndoLog::open() {
-    if (::mkdirat(root_, kRemovedFiles, 0700) == 0 || errno == EEXIST) return {};
-    return os_error("make", kRemovedFiles, errno);
-}
-
 // --- content ---
 
 Result<UndoLog::FileState*> UndoLog::state_of(int fd, const std::string& path) {
@@ -67,6 +59,14 @@ Status UndoLog::before_write(int fd, const std::string& path, std::uint64_t offs
                              std::uint64_t size) {
     const auto state = state_of(fd, path);
     if (!state) return state.error();
+    // A block whose sync failed is dirty again, so the next sync makes it durable.
+    Blocks& doomed = (*state)->doomed;
+    for (auto at = doomed.lower_bound(offset / kUndoBlock);
+         size > 0 && at != doomed.end() && at->first * kUndoBlock < offset + size;) {
+        auto block = doomed.extract(at++);
+        if (block.key() * kUndoBlock >= (*state)->durable_size) continue;
+        (*state)->blocks.insert(std::move(block));
+    }
     // What is behind the durable end comes back as nothing.
     const std::uint64_t end = std::min(offset + size, (*state)->durable_size);
     for (std::uint64_t block = offset / kUndoBlock; block * kUndoBlock < end; ++block) {
@@ -92,8 +92,6 @@ void UndoLog::synced(int fd) {
     const auto found = files_.find({facts.st_dev, facts.st_ino});
     if (found == files_.end()) return;
     FileState& state = found->second;
-    // Written again since, and durable now.
-    for (const auto& [block, content] : state.blocks) state.doomed.erase(block);
     state.blocks.clear();
     state.durable_size = static_cast<std::uint64_t>(facts.st_size);
     if (state.doomed.empty()) files_.erase(found);
@@ -134,6 +132,10 @@ void UndoLog::written_durably(int fd, std::uint64_t offset, std::uint64_t size) 
             state->blocks.try_emplace(block, std::vector<std::byte>(kUndoBlock));
         }
         state->durable_size = end;
+    } else if (end == size_of(fd)) {
+        // An append makes the size durable, and with it an earlier truncation.
+        state->blocks.erase(state->blocks.lower_bound(end / kUndoBlock), state->blocks.end());
+        state->durable_size = end;
     }
     for (std::uint64_t block = offset / kUndoBlock; block * kUndoBlock < end; ++block) {
         state->blocks.erase(block);
@@ -153,121 +155,23 @@ std::uint64_t UndoLog::unsynced_bytes() const {
     return bytes;
 }
 
-// --- names ---
-
-void UndoLog::created(const std::string& path, bool directory) {
-    entries_.push_back({directory ? Entry::Kind::kMade : Entry::Kind::kCreated, path, "", ""});
-}
-
-Result<std::string> UndoLog::set_aside(const std::string& path) {
-    std::string aside = fmt::format("{}/{}", kRemovedFiles, next_aside_++);
-    if (::renameat(root_, path.c_str(), root_, aside.c_str()) == 0) return aside;
-    return os_error("remove", path, errno);
-}
-
-Status UndoLog::remove_file(const std::string& path) {
-    auto kept = set_aside(path);
-    if (!kept) return std::move(kept).error();
-    entries_.push_back({Entry::Kind::kRemoved, path, "", std::move(*kept)});
-    return {};
-}
-
-Status UndoLog::remove_directory(const std::string& path) {
-    if (::unlinkat(root_, path.c_str(), AT_REMOVEDIR) != 0) return os_error("remove", path, errno);
-    entries_.push_back({Entry::Kind::kUnmade, path, "", ""});
-    return {};
-}
-
-Status UndoLog::rename(const std::string& from, const std::string& to) {
-    std::string kept;
-    struct stat facts {};
-    const bool replaces = ::fstatat(root_, to.c_str(), &facts, AT_SYMLINK_NOFOLLOW) == 0;
-    if (replaces && !S_ISDIR(facts.st_mode)) {
-        auto aside = set_aside(to);
-        if (!aside) return std::move(aside).error();
-        kept = std::move(*aside);
-    }
-    if (::renameat(root_, from.c_str(), root_, to.c_str()) != 0) {
-        const int cause = errno;
-        if (!kept.empty()) ::renameat(root_, kept.c_str(), root_, to.c_str());
-        return os_error("rename", from, cause);
-    }
-    entries_.push_back({Entry::Kind::kRenamed, from, to, std::move(kept)});
-    return {};
-}
-
-void UndoLog::forget(const Entry& entry) {
-    if (entry.kept.empty()) return;
-    struct stat facts {};
-    if (::fstatat(root_, entry.kept.c_str(), &facts, 0) == 0 && facts.st_nlink == 1)
-        files_.erase({facts.st_dev, facts.st_ino});
-    ::unlinkat(root_, entry.kept.c_str(), 0);
-}
-
-void UndoLog::directory_synced(const std::string& path) {
-    // A name that is durable must have a durable history.  The entries are visited from the newest
-    // to the oldest, and `sources` maps the earlier names of durable files to their present ones.
-    std::map<std::string, std::string> sources;
-    std::vector<Entry> remaining;
-    for (Entry& entry : std::views::reverse(entries_)) {
-        const bool is_rename = entry.kind == Entry::Kind::kRenamed;
-        // A rename across directories is durable when the new name is.
-        const std::string& name = is_rename ? entry.to : entry.path;
-        const auto source = sources.extract(name);
-        if (source || parent_of(name) == path) {
-            if (is_rename) sources[entry.path] = source ? source.mapped() : entry.to;
-            forget(entry);
-            continue;
+void UndoLog::tree_synced(const std::string& below, bool succeeded) {
+    for (auto at = files_.begin(); at != files_.end();) {
+        const FileState& state = (at++)->second;  // synced() may erase this element.
+        if (!is_below(state.path, below)) continue;
+        if (succeeded) {
+            synced(state.file.get());
+        } else {
+            sync_failed(state.file.get());
         }
-        // The entry may lie in a directory whose rename has become durable.
-        for (const auto& [before, now] : sources) {
-            if (is_below(entry.path, before)) entry.path.replace(0, before.size(), now);
-            if (is_below(entry.to, before)) entry.to.replace(0, before.size(), now);
-        }
-        remaining.push_back(std::move(entry));
     }
-    entries_.assign(std::make_move_iterator(remaining.rbegin()),
-                    std::make_move_iterator(remaining.rend()));
+}
+
+void UndoLog::moved(InodeId id, const std::string& path) {
+    if (const auto found = files_.find(id); found != files_.end()) found->second.path = path;
 }
 
 // --- the power cut ---
-
-void UndoLog::put_back(const Entry& entry, PowerCutReport& report) {
-    int failed = 0;
-    switch (entry.kind) {
-        case Entry::Kind::kCreated: failed = ::unlinkat(root_, entry.path.c_str(), 0); break;
-        case Entry::Kind::kMade:
-            failed = ::unlinkat(root_, entry.path.c_str(), AT_REMOVEDIR);
-            // A name inside it is durable, so file systems keep the directory too.
-            if (failed != 0 && errno == ENOTEMPTY) return;
-            break;
-        case Entry::Kind::kRemoved:
-            failed = ::renameat(root_, entry.kept.c_str(), root_, entry.path.c_str());
-            break;
-        case Entry::Kind::kUnmade: failed = ::mkdirat(root_, entry.path.c_str(), 0755); break;
-        case Entry::Kind::kRenamed:
-            failed = ::renameat(root_, entry.to.c_str(), root_, entry.path.c_str());
-            if (failed == 0 && !entry.kept.empty())
-                failed = ::renameat(root_, entry.kept.c_str(), root_, entry.to.c_str());
-            break;
-    }
-    if (failed != 0) report.problems.push_back(os_error("restore", entry.path, errno).message);
-    ++report.entries;
-}
-
-void UndoLog::cut_entries(const PowerCut& plan, Random& random, PowerCutReport& report) {
-    std::vector<Entry> ours;
-    std::erase_if(entries_, [&](Entry& entry) {
-        // The directory itself is its parent's: a node's own directory stays.
-        if (entry.path == plan.below || !is_below(entry.path, plan.below)) return false;
-        ours.push_back(std::move(entry));
-        return true;
-    });
-    // File systems make names durable in order: some first part of them may have been.
-    const std::uint64_t survive = plan.torn_bytes == 0 ? 0 : random.below(ours.size() + 1);
-    for (std::size_t i = ours.size(); i-- > survive;) put_back(ours[i], report);
-    for (std::size_t i = 0; i < survive; ++i) forget(ours[i]);
-}
 
 void UndoLog::cut_file(FileState& state, const PowerCut& plan, Random& random,
                        PowerCutReport& report) {
@@ -316,17 +220,12 @@ void UndoLog::cut_file(FileState& state, const PowerCut& plan, Random& random,
     if (report.bytes != lost_before) ++report.files;
 }
 
-PowerCutReport UndoLog::cut(const PowerCut& plan) {
-    PowerCutReport report;
-    SeededRandom random(plan.seed);
-    // Content first: a file that was renamed or removed is known by its descriptor.
+void UndoLog::cut(const PowerCut& plan, Random& random, PowerCutReport& report) {
     for (auto at = files_.begin(); at != files_.end();) {
         const bool ours = is_below(at->second.path, plan.below);
         if (ours) cut_file(at->second, plan, random, report);
         at = ours ? files_.erase(at) : std::next(at);
     }
-    cut_entries(plan, random, report);
-    return report;
 }
 
 }  // namespace walrus::harness

@@ -3,11 +3,9 @@
 //
 //   write   the old content of the 4 KiB blocks that it touches is kept
 //   sync    what is kept of that file is forgotten: the new content is durable now
-//   create, rename, remove   are kept in order, until the directory is synced
 //   power cut   everything that is kept is put back
 //
-// The strict reading of POSIX: the sync of a file does not make its name durable, that of its
-// directory does.  Nothing is durable sooner than it was asked for.
+// This class covers the content of files.  DirectoryLog covers their names.
 #pragma once
 
 #include <sys/types.h>
@@ -20,14 +18,13 @@
 #include <vector>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/resilience/faultfs/inode_table.h"
 #include "walrus/base/random.h"
 #include "walrus/base/result.h"
 
 namespace walrus::harness {
 
 inline constexpr std::uint64_t kUndoBlock = 4096;
-// In the root of the backing directory.
-inline constexpr const char* kRemovedFiles = ".faultfs-removed";
 
 // How a power cut treats what was not synced.
 struct PowerCut {
@@ -47,10 +44,6 @@ struct PowerCutReport {
 // Not thread-safe.  Paths are relative to the root, without a leading slash.
 class UndoLog {
 public:
-    // `root`: of the backing directory; outlives it.  Removed files wait in its kRemovedFiles.
-    explicit UndoLog(int root) : root_(root) {}
-    Status open();
-
     // Before [offset, offset + size) of the file behind `fd` (readable) is changed.
     Status before_write(int fd, const std::string& path, std::uint64_t offset, std::uint64_t size);
     // Before its size becomes `size`.
@@ -63,14 +56,14 @@ public:
     // it is written again.
     void sync_failed(int fd);
 
-    void created(const std::string& path, bool directory);
-    // Instead of unlink: the file is moved aside.
-    Status remove_file(const std::string& path);
-    Status remove_directory(const std::string& path);
-    Status rename(const std::string& from, const std::string& to);
-    void directory_synced(const std::string& path);
+    // Applies synced() or sync_failed() to every file at or below a path.
+    void tree_synced(const std::string& below, bool succeeded);
+    // Records the new path of a file.
+    void moved(InodeId id, const std::string& path);
+    // Forgets a file whose last name was durably removed.
+    void deleted(InodeId id) { files_.erase(id); }
 
-    PowerCutReport cut(const PowerCut& plan);
+    void cut(const PowerCut& plan, Random& random, PowerCutReport& report);
     // Of all files: content that is kept for a power cut.
     std::uint64_t unsynced_bytes() const;
 
@@ -84,26 +77,12 @@ private:
         Blocks blocks;  // Since the last sync, whatever became of it.
         Blocks doomed;  // Whose sync failed.
     };
-    struct Entry {
-        enum class Kind { kCreated, kMade, kRemoved, kUnmade, kRenamed };
-        Kind kind;
-        std::string path;
-        std::string to;    // kRenamed.
-        std::string kept;  // Where the removed or replaced file waits; "": none.
-    };
 
     FileState* known_state(int fd);
     Result<FileState*> state_of(int fd, const std::string& path);
-    Result<std::string> set_aside(const std::string& path);
-    void forget(const Entry& entry);
-    void put_back(const Entry& entry, PowerCutReport& report);
-    void cut_entries(const PowerCut& plan, Random& random, PowerCutReport& report);
     void cut_file(FileState& state, const PowerCut& plan, Random& random, PowerCutReport& report);
 
-    const int root_;
-    std::map<std::pair<dev_t, ino_t>, FileState> files_;
-    std::vector<Entry> entries_;  // In the order in which they happened.
-    std::uint64_t next_aside_ = 0;
+    std::map<InodeId, FileState> files_;
 };
 
 // True: `path` is `below` or a path below it; "" is above all.

@@ -1,0 +1,78 @@
+// Records the changes to directories that are not durable yet, and reverts them at a power cut.
+//
+// A change becomes durable when its directory is synced.  Syncing a file does not make its name
+// durable.  Until then, a removed file or directory waits in a hidden trash directory.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "harness/resilience/faultfs/inode_table.h"
+#include "harness/resilience/faultfs/undo_log.h"
+
+namespace walrus::harness {
+
+inline constexpr const char* kTrashDirectory = ".faultfs-removed";
+
+// Not thread-safe.  A method that returns int returns 0 or an errno value.
+class DirectoryLog {
+public:
+    // `contents` is notified when a file is deleted permanently, and must outlive this object.
+    explicit DirectoryLog(UndoLog& contents) : contents_(contents) {}
+
+    // Creates the trash directory in `top`, unless that file system already has one.
+    int add_file_system(const Inode& top);
+
+    // Records a new name of any type, including a hard link.
+    void created(const DirectoryEntry& entry, const struct stat& attributes);
+    // Removes a file or an empty directory.
+    int remove(const DirectoryEntry& entry);
+    // Renames an entry.  `flags` are those of renameat2().
+    int rename(const DirectoryEntry& from, const DirectoryEntry& to, unsigned flags);
+    // Subtracts the links in the trash directory from the link count.
+    void hide_removed_links(struct stat& attributes) const;
+
+    void directory_synced(InodeId directory);
+    void tree_synced(const std::string& below);
+    void cut(const PowerCut& plan, Random& random, PowerCutReport& report);
+
+private:
+    struct Removed {
+        InodeId id;
+        std::string name;  // The name in the trash directory.
+    };
+    struct Change {
+        enum class Kind { kCreate, kMakeDirectory, kRemove, kRename, kExchange };
+        Kind kind;
+        DirectoryEntry from;
+        DirectoryEntry to;  // Equal to `from` if the change has only one name.
+        InodeId created = {};
+        std::optional<Removed> removed = {};  // The inode that `to` named before.
+
+        bool is_inside(const std::string& below) const;
+    };
+
+    // Moves `change.to` to the trash directory, and sets `change.removed`.
+    int move_to_trash(Change& change);
+    // Reverses move_to_trash().  Does nothing if the change removed nothing.
+    int restore_from_trash(const Change& change);
+    // Permanently deletes the inode that the change removed, if there is one.
+    void purge(const Change& change);
+    // Makes the selected changes durable, and the earlier changes that they depend on.
+    void commit(const std::function<bool(const Change&)>& is_selected);
+    // Reverts one change.  Later changes to the same names must have been reverted.
+    int revert(const Change& change);
+
+    UndoLog& contents_;
+    std::map<dev_t, FileDescriptor> trash_;  // A rename cannot cross file systems.
+    std::multiset<InodeId> removed_links_;
+    std::vector<Change> changes_;  // Oldest first.
+    std::uint64_t next_trash_name_ = 0;
+};
+
+}  // namespace walrus::harness
