@@ -6,12 +6,15 @@
 #include <filesystem>
 
 #include "harness/resilience/fault/command_fault.h"
+#include "harness/resilience/fault/disk_fault.h"
 #include "harness/resilience/history/curves.h"
 #include "harness/resilience/timeouts.h"
 
 namespace walrus::harness {
 namespace {
 
+// How long the nodes run with stalled syncs before all of them lose power.
+constexpr std::uint64_t kSyncStallNs = 100'000'000;
 constexpr std::uint64_t kAckPollNs = 5'000'000;
 
 }  // namespace
@@ -146,17 +149,46 @@ std::unique_ptr<Fault> FaultRunner::make(const FaultPlan& plan, const Target& ta
                .id = id});
 }
 
+void FaultRunner::start_together(const FaultPlan& plan, std::vector<ActiveFault>& active) {
+    std::vector<ProcessSignal*> signals;
+    for (ActiveFault& each : active) {
+        if (ProcessSignal* signal = each.fault->prepare()) signals.push_back(signal);
+    }
+    // The wait exposes a system that acknowledges only just before it syncs.  If some nodes keep
+    // their power, it would instead give lagging replicas time to catch up, and so hide a loss.
+    if (plan.kind == FaultKind::kPowerLoss && active.size() == parts_.system.nodes()->count()) {
+        parts_.clock.wait_until(parts_.clock.monotonic_ns() + kSyncStallNs);
+    }
+    if (!signals.empty()) {
+        for (const ActiveFault& each : active) record(plan, each, "begun", std::string());
+        for (ProcessSignal* signal : signals) signal->send();
+    }
+    for (ActiveFault& each : active) {
+        if (signals.empty()) record(plan, each, "begun", std::string());
+        const auto injected = each.fault->inject();
+        if (!injected) each.injection_error = injected.error().message;
+        record(plan, each, "witnessed", injected);
+    }
+}
+
+void FaultRunner::check_disk_is_used(std::uint64_t acknowledged) {
+    // Only the first fault is checked, because a restart writes files that hold no records.
+    const ProveRequest& request = parts_.request;
+    if (request.disk == nullptr || std::exchange(has_checked_disk_, true)) return;
+    const Status used = check_records_on_disk(*request.disk, request.scenario.load, acknowledged);
+    if (!used) parts_.history.note(used.error().message);
+}
+
 void FaultRunner::inject(const FaultPlan& plan, std::span<const Target> targets) {
     if (plan.await_may_stop && !await_may_stop(targets)) return;
     std::vector<ActiveFault> active;
     for (const Target& target : targets) {
         const std::uint32_t id = next_id_++;
         active.push_back({.id = id, .target = target, .fault = make(plan, target, id)});
-        record(plan, active.back(), "begun", std::string());
-        const auto injected = active.back().fault->inject();
-        if (!injected) active.back().injection_error = injected.error().message;
-        record(plan, active.back(), "witnessed", injected);
     }
+    const std::uint64_t acknowledged = parts_.acknowledged();
+    start_together(plan, active);
+    if (needs_fault_disk(plan.kind)) check_disk_is_used(acknowledged);
     parts_.clock.wait_until(parts_.clock.monotonic_ns() + plan.duration_ns);
     if (plan.lasts) {
         lasting_.emplace_back(&plan, std::move(active));

@@ -66,6 +66,10 @@ private:
     // returns false, because an operator would not continue either.
     bool await_may_stop(std::span<const Target> targets);
     std::unique_ptr<Fault> make(const FaultPlan& plan, const Target& target, std::uint32_t id);
+    // Starts the faults.  Those that start with a signal hit all their nodes simultaneously.
+    void start_together(const FaultPlan& plan, std::vector<ActiveFault>& active);
+    // Invalidates the run if the first `acknowledged` records were not written to the faulty disk.
+    void check_disk_is_used(std::uint64_t acknowledged);
     // Injects the fault into all targets, and heals them together unless the fault lasts.
     void inject(const FaultPlan& plan, std::span<const Target> targets);
     void heal(const FaultPlan& plan, std::vector<ActiveFault>& active);
@@ -75,6 +79,7 @@ private:
 
     const Parts parts_;
     SeededRandom random_;
+    bool has_checked_disk_ = false;
     bool has_stalled_ = false;
     std::uint32_t next_id_ = 0;
     std::vector<std::pair<const FaultPlan*, std::vector<ActiveFault>>> lasting_;

@@ -48,6 +48,23 @@ Status give_disks(const std::string& directory, std::uint64_t size_bytes,
     return {};
 }
 
+// Makes each node report its process to the disk whenever the node starts.
+void register_processes(FaultDisk& disk, std::vector<NodePlace>& places) {
+    for (std::uint32_t node = 0; node < places.size(); ++node) {
+        places[node].started = [&disk, node, next = std::move(places[node].started)](pid_t pid) {
+            disk.set_node_process(node, pid);
+            if (next) next(pid);
+        };
+    }
+}
+
+Status register_directories(FaultDisk& disk, const Nodes* nodes) {
+    for (std::uint32_t node = 0; nodes != nullptr && node < nodes->count(); ++node) {
+        WALRUS_RETURN_IF_ERROR(disk.set_node_directory(node, nodes->facts(node).data));
+    }
+    return {};
+}
+
 std::string network_text(const Network* network, const std::string& warning) {
     if (network == nullptr) return "";
     if (!warning.empty()) return warning;
@@ -114,9 +131,13 @@ Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& he
         if (!clocks) return std::move(clocks).error();
         parts->clocks = std::move(*clocks);
     }
+    if (parts->disk) register_processes(*parts->disk, places);
     auto opened = open_system(registry, job, std::move(places));
     if (!opened) return std::move(opened).error();
     parts->system = std::move(*opened);
+    if (parts->disk) {
+        WALRUS_RETURN_IF_ERROR(register_directories(*parts->disk, parts->system->nodes()));
+    }
     const Status proved = prove(*parts->system,
                                 {.scenario = *scenario,
                                  .system = job.system.name,

@@ -1,5 +1,5 @@
 walrus_room(harness_fault
-  HEADERS command_fault.h data_fault.h fault.h process_control.h
+  HEADERS command_fault.h data_fault.h disk_fault.h fault.h process_control.h
   SOURCES data_fault.cc disk_fault.cc fault.cc membership_fault.cc network_fault.cc
           process_control.cc clock_fault.cc command_fault.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_faultfs
@@ -9,3 +9,8 @@ walrus_room(harness_fault
   TESTS        disk_fault_test.cc fault_test.cc membership_fault_test.cc
   TEST_DEPS    walrus::harness_workload walrus::testing
 )
+
+# Every program that injects faults starts walrus-faultfs at run time.
+if(TARGET walrus-faultfs)
+  add_dependencies(walrus_harness_fault walrus-faultfs)
+endif()

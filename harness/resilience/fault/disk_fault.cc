@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -32,15 +33,26 @@ public:
 protected:
     virtual Result<std::string> inject_on(FaultDisk& disk) = 0;
 
+    // Stalls the node's syncs, so that nothing more becomes durable, and returns the signal that
+    // kills the node.
+    ProcessSignal& prepare_cut(FaultDisk& disk) {
+        if (kill_) return *kill_;
+        stalled_ = disk.stall_syncs(facts().data);
+        return kill_.emplace(facts().pid, SIGKILL);
+    }
+
     // Kills the node, unless it ended by itself, and cuts its power.
     Result<std::string> cut_power(FaultDisk& disk) {
-        const auto killed = kill_process(facts().pid);
-        if (!killed && killed.error().code != Errc::kNotFound) return killed;
+        prepare_cut(disk).send();
+        WALRUS_RETURN_IF_ERROR(stalled_);
+        WALRUS_RETURN_IF_ERROR(disk.power_off(facts().data));
+        const auto killed = kill_->await_effect();
         // What it had given to the kernel may still be on its way, and would overtake the cut.
         machine_clock().wait_until(machine_clock().monotonic_ns() + kOnItsWayNs);
         const auto lost = disk.cut_power({.directory = facts().data,
                                           .torn_bytes = plan_.torn_bytes,
                                           .seed = tools_.random.next()});
+        if (!killed && killed.error().code != Errc::kNotFound) return killed;
         if (!lost) return lost;
         return (killed ? *killed : killed.error().message) + "; " + *lost;
     }
@@ -59,11 +71,18 @@ protected:
     }
 
     const FaultPlan plan_;
+
+private:
+    std::optional<ProcessSignal> kill_;
+    Status stalled_;
 };
 
 class PowerLossFault final : public DiskFault {
 public:
     using DiskFault::DiskFault;
+    ProcessSignal* prepare() override {
+        return tools_.disk == nullptr ? nullptr : &prepare_cut(*tools_.disk);
+    }
     Result<std::string> inject_on(FaultDisk& disk) override { return cut_power(disk); }
 };
 
@@ -129,6 +148,29 @@ std::unique_ptr<Fault> make_disk_fault(const FaultPlan& plan, const FaultTools& 
         case FaultKind::kSlowDisk: return std::make_unique<SlowDiskFault>(plan, tools, node);
         default: return std::make_unique<PowerLossFault>(plan, tools, node);
     }
+}
+
+Status check_records_on_disk(FaultDisk& disk, const ResilienceLoad& load,
+                             std::uint64_t acknowledged) {
+    // No codec shrinks the two checksums of a record, or its random bytes.  Only a quarter of the
+    // random bytes is required, because a system may still buffer its latest records.
+    constexpr std::uint64_t kChecksumBytes = 8;
+    const std::uint64_t random_bytes =
+        load.payload_file.empty() ? load.payload_bytes * (100 - load.compressible_percent) / 100
+                                  : 0;
+    const std::uint64_t required = acknowledged * std::max(kChecksumBytes, random_bytes / 4);
+    auto written = disk.written_bytes();
+    if (written && *written < required) {
+        disk.write_back_mappings();
+        written = disk.written_bytes();
+    }
+    if (!written) return std::move(written).error();
+    if (*written >= required) return {};
+    return Error{Errc::kNotFound,
+                 fmt::format("the disk fault did not reach the records: {} were acknowledged, but "
+                             "only {} was written to the nodes' data directories; configure the "
+                             "system to store its records in {{data}}",
+                             format_count(acknowledged), format_bytes(*written))};
 }
 
 }  // namespace walrus::harness

@@ -12,4 +12,9 @@ namespace walrus::harness {
 std::unique_ptr<Fault> make_disk_fault(const FaultPlan& plan, const FaultTools& tools,
                                        std::uint32_t node);
 
+// Fails if the nodes' data directories received too few bytes to hold `acknowledged` records of the
+// load.  The system then stores its records elsewhere, and a disk fault proves nothing.
+Status check_records_on_disk(FaultDisk& disk, const ResilienceLoad& load,
+                             std::uint64_t acknowledged);
+
 }  // namespace walrus::harness

@@ -115,6 +115,30 @@ TEST_F(DiskFaultTest, APowerLossKillsTheNodeAndTakesWhatWasNotSynced) {
     EXPECT_TRUE(healed) << healed.error().message;
 }
 
+TEST_F(DiskFaultTest, APreparedPowerLossLeavesTheNodeRunningUntilItsSignalIsSent) {
+    const auto loss = fault(FaultKind::kPowerLoss);
+    ProcessSignal* signal = loss->prepare();
+    ASSERT_NE(signal, nullptr);
+    EXPECT_NE(process_state(node_->facts(0).pid), 'Z');
+    signal->send();
+    EXPECT_THAT(loss->inject().value_or(""), HasSubstr("was ended by signal 9"));
+}
+
+TEST_F(DiskFaultTest, APidFileAndFilesFromStartupDoNotCountAsRecords) {
+    const std::string quiet = directory_.path() + "/quiet";
+    const std::string records(20'000, 'r');
+    ASSERT_TRUE(std::filesystem::create_directory(quiet));
+    ASSERT_TRUE(write_whole_file(quiet + "/catalog", records));
+    ASSERT_TRUE(disk_->set_node_directory(0, quiet));
+    ASSERT_TRUE(write_whole_file(quiet + "/pid", "12345"));
+    ASSERT_TRUE(write_whole_file(directory_.path() + "/log", records));
+    const Status used = check_records_on_disk(*disk_, {}, 100);
+    ASSERT_FALSE(used);
+    EXPECT_THAT(used.error().message, HasSubstr("only 5 B was written"));
+    ASSERT_TRUE(write_whole_file(quiet + "/log", records));
+    EXPECT_TRUE(check_records_on_disk(*disk_, {}, 100));
+}
+
 TEST_F(DiskFaultTest, ASyncThatFailsIsWitnessedByWhichItWas) {
     const auto eio = fault(FaultKind::kEioOnSync);
     const auto seen = eio->inject();

@@ -15,25 +15,11 @@
 namespace walrus::harness {
 namespace {
 
-constexpr std::uint64_t kTermMs = 30'000;
 constexpr std::uint64_t kStormGapNs = 150'000'000;  // At most, between a start and the next kill.
 
-class KillFault final : public NodeFault {
+class PauseFault final : public SignalFault<SIGSTOP> {
 public:
-    using NodeFault::NodeFault;
-    Result<std::string> inject() override { return kill_process(facts().pid); }
-};
-
-class TermFault final : public NodeFault {
-public:
-    using NodeFault::NodeFault;
-    Result<std::string> inject() override { return terminate_process(facts().pid, kTermMs); }
-};
-
-class PauseFault final : public NodeFault {
-public:
-    using NodeFault::NodeFault;
-    Result<std::string> inject() override { return pause_process(facts().pid); }
+    using SignalFault::SignalFault;
     Result<std::string> heal() override { return resume_process(facts().pid); }
     Result<std::string> await_healed() override { return std::string(); }
 };
@@ -61,11 +47,11 @@ private:
     const std::uint32_t restarts_;
 };
 
-class BitFlipFault final : public NodeFault {
+class BitFlipFault final : public SignalFault<SIGKILL> {
 public:
-    using NodeFault::NodeFault;
+    using SignalFault::SignalFault;
     Result<std::string> inject() override {
-        const auto killed = kill_process(facts().pid);
+        const auto killed = SignalFault::inject();
         if (!killed) return killed;
         if (!tools_.record) return Error{Errc::kNotFound, "no record was acknowledged yet"};
         const auto flipped = flip_bit_of_record(facts().data, *tools_.record);
@@ -108,8 +94,8 @@ private:
 std::unique_ptr<Fault> make_fault(const FaultPlan& plan, const FaultTools& tools,
                                   std::uint32_t node) {
     switch (plan.kind) {
-        case FaultKind::kKill: return std::make_unique<KillFault>(tools, node);
-        case FaultKind::kTerm: return std::make_unique<TermFault>(tools, node);
+        case FaultKind::kKill: return std::make_unique<SignalFault<SIGKILL>>(tools, node);
+        case FaultKind::kTerm: return std::make_unique<SignalFault<SIGTERM>>(tools, node);
         case FaultKind::kPause: return std::make_unique<PauseFault>(tools, node);
         case FaultKind::kRestartStorm:
             return std::make_unique<StormFault>(tools, node, plan.restarts);

@@ -9,6 +9,7 @@
 #include "harness/driver/nodes.h"
 #include "harness/resilience/clock/node_clocks.h"
 #include "harness/resilience/fault/data_fault.h"
+#include "harness/resilience/fault/process_control.h"
 #include "harness/resilience/faultfs/fault_disk.h"
 #include "harness/resilience/network/network.h"
 #include "harness/scenario/resilience.h"
@@ -39,6 +40,10 @@ class Fault {
 public:
     virtual ~Fault() = default;
 
+    // Prepares the fault, and returns the signal that starts it, or null if no signal does.  To hit
+    // several nodes simultaneously, prepare all faults, send all signals, and then call inject() on
+    // each fault.  For a single node, inject() alone is enough.
+    virtual ProcessSignal* prepare() { return nullptr; }
     // Does it and returns what was seen; an error: it was not seen to happen.
     virtual Result<std::string> inject() = 0;
     // Undoes it.

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <string>
+#include <vector>
 
 #include "harness/resilience/fault/data_fault.h"
 #include "harness/resilience/fault/node_fault.h"
@@ -39,11 +40,11 @@ protected:
     Membership* members() const { return tools_.nodes.membership(); }
 };
 
-class WipeFault final : public ReplacedFault {
+class WipeFault final : public SignalFault<SIGKILL, ReplacedFault> {
 public:
-    using ReplacedFault::ReplacedFault;
+    using SignalFault::SignalFault;
     Result<std::string> inject() override {
-        const auto killed = kill_process(facts().pid);
+        const auto killed = SignalFault::inject();
         if (!killed) return killed;
         const auto wiped = wipe_directory(facts().data);
         if (!wiped) return wiped;
@@ -57,9 +58,14 @@ public:
     using ReplacedFault::ReplacedFault;
 
     Result<std::string> inject() override {
-        std::string seen;
+        std::vector<ProcessSignal> signals;
         for (std::uint32_t node = 0; node < tools_.nodes.count(); ++node) {
-            const auto killed = kill_process(tools_.nodes.facts(node).pid);
+            signals.emplace_back(tools_.nodes.facts(node).pid, SIGKILL);
+        }
+        for (ProcessSignal& signal : signals) signal.send();
+        std::string seen;
+        for (ProcessSignal& signal : signals) {
+            const auto killed = signal.await_effect();
             if (!killed) return killed;
             seen += *killed + "; ";
         }

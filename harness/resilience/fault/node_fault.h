@@ -3,7 +3,9 @@
 
 #include <fmt/format.h>
 
+#include <csignal>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "harness/resilience/fault/fault.h"
@@ -29,6 +31,22 @@ protected:
 
     const FaultTools tools_;
     const std::uint32_t node_;
+};
+
+// A fault that starts with a signal to the node.
+template <int Signal, class Base = NodeFault>
+class SignalFault : public Base {
+public:
+    using Base::Base;
+
+    ProcessSignal* prepare() final {
+        if (!signal_) signal_.emplace(this->facts().pid, Signal);
+        return &*signal_;
+    }
+    Result<std::string> inject() override { return prepare()->await_effect(); }
+
+private:
+    std::optional<ProcessSignal> signal_;
 };
 
 }  // namespace walrus::harness

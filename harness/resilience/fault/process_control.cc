@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <sys/wait.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 
@@ -15,6 +16,7 @@ namespace walrus::harness {
 namespace {
 
 constexpr std::uint64_t kWitnessMs = 10'000;
+constexpr std::uint64_t kTermMs = 30'000;
 constexpr std::uint64_t kPollNs = 500'000;
 
 char state_in(const std::string& stat_path) {
@@ -25,19 +27,18 @@ char state_in(const std::string& stat_path) {
     return end == std::string::npos || end + 2 >= stat->size() ? '\0' : (*stat)[end + 2];
 }
 
-bool all_threads_stopped(pid_t pid) {
+// Returns true if no thread of the process is in a state other than `states`.
+bool all_threads_in(pid_t pid, std::string_view states) {
     std::error_code error;
-    const std::string tasks = fmt::format("/proc/{}/task", pid);
-    bool any = false;
-    for (const auto& task : std::filesystem::directory_iterator(tasks, error)) {
-        const char state = state_in(task.path().string() + "/stat");
-        if (state != 'T' && state != 't') return false;
-        any = true;
+    for (std::filesystem::directory_iterator task(fmt::format("/proc/{}/task", pid), error), end;
+         task != end; task.increment(error)) {
+        const char state = state_in(task->path() / "stat");
+        if (state != 0 && states.find(state) == std::string_view::npos) return false;
     }
-    return any && !error;
+    return true;
 }
 
-Status send(pid_t pid, int signal) {
+Status send_signal(pid_t pid, int signal) {
     if (pid <= 0) return Error{Errc::kNotFound, "there is no process"};
     if (::kill(pid, signal) == 0) return {};
     return os_error("signal", fmt::format("process {}", pid), errno);
@@ -77,38 +78,48 @@ char process_state(pid_t pid) {
     return state_in(fmt::format("/proc/{}/stat", pid));
 }
 
+ProcessSignal::ProcessSignal(pid_t pid, int signal)
+    : pid_(pid),
+      signal_(signal),
+      processes_(signal == SIGTERM ? std::vector{pid} : process_tree(pid)) {
+    if (!has_ended(pid)) return;
+    sent_.emplace(Error{Errc::kNotFound, "the process had already exited: " + describe_end(pid)});
+}
+
+void ProcessSignal::send() {
+    if (sent_) return;
+    sent_ = send_signal(pid_, signal_);
+    for (const pid_t each : processes_) {
+        if (each != pid_) ::kill(each, signal_);
+    }
+}
+
+Result<std::string> ProcessSignal::await_effect() {
+    send();
+    if (!*sent_) return sent_->error();
+    if (signal_ == SIGSTOP) {
+        // The node may have started another process since the constructor ran.
+        for (const pid_t each : process_tree(pid_)) ::kill(each, SIGSTOP);
+        if (await(kWitnessMs, [&] { return all_threads_in(pid_, "Tt") && !has_ended(pid_); })) {
+            return fmt::format("every thread of pid {} is in state T", pid_);
+        }
+        return Error{Errc::kTimeout, fmt::format("pid {} did not stop after SIGSTOP", pid_)};
+    }
+    const std::uint64_t timeout_ms = signal_ == SIGTERM ? kTermMs : kWitnessMs;
+    const auto has_exited = [](pid_t each) { return all_threads_in(each, "ZX"); };
+    if (await(timeout_ms, [&] { return std::ranges::all_of(processes_, has_exited); })) {
+        return describe_end(pid_);
+    }
+    return Error{Errc::kTimeout, fmt::format("pid {} still ran {} ms after {}", pid_, timeout_ms,
+                                             signal_ == SIGTERM ? "SIGTERM" : "SIGKILL")};
+}
+
 Result<std::string> kill_process(pid_t pid) {
-    if (has_ended(pid)) {
-        return Error{Errc::kNotFound, "the process had already exited: " + describe_end(pid)};
-    }
-    WALRUS_RETURN_IF_ERROR(send(pid, SIGKILL));
-    if (await(kWitnessMs, [&] { return has_ended(pid); })) return describe_end(pid);
-    return Error{Errc::kTimeout, fmt::format("pid {} survived SIGKILL for 10 s", pid)};
-}
-
-Result<std::string> terminate_process(pid_t pid, std::uint64_t timeout_ms) {
-    if (has_ended(pid)) {
-        return Error{Errc::kNotFound, "the process had already exited: " + describe_end(pid)};
-    }
-    WALRUS_RETURN_IF_ERROR(send(pid, SIGTERM));
-    if (await(timeout_ms, [&] { return has_ended(pid); })) return describe_end(pid);
-    return Error{Errc::kTimeout,
-                 fmt::format("pid {} still ran {} ms after SIGTERM", pid, timeout_ms)};
-}
-
-Result<std::string> pause_process(pid_t pid) {
-    WALRUS_RETURN_IF_ERROR(send(pid, SIGSTOP));
-    // A start script may run the server as its child.
-    for (const pid_t each : process_tree(pid)) ::kill(each, SIGSTOP);
-    if (await(kWitnessMs, [&] { return all_threads_stopped(pid); })) {
-        return fmt::format("every thread of pid {} is in state T", pid);
-    }
-    return Error{Errc::kTimeout,
-                 fmt::format("pid {} is in state {} after SIGSTOP", pid, process_state(pid))};
+    return ProcessSignal(pid, SIGKILL).await_effect();
 }
 
 Result<std::string> resume_process(pid_t pid) {
-    WALRUS_RETURN_IF_ERROR(send(pid, SIGCONT));
+    WALRUS_RETURN_IF_ERROR(send_signal(pid, SIGCONT));
     for (const pid_t each : process_tree(pid)) ::kill(each, SIGCONT);
     const auto runs = [&] { return !has_ended(pid) && process_state(pid) != 'T'; };
     if (await(kWitnessMs, runs)) {

@@ -7,18 +7,36 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "walrus/base/result.h"
 
 namespace walrus::harness {
 
+// Sends SIGKILL, SIGSTOP or SIGTERM to a node in separate steps, so that several nodes can be
+// signalled with no other work in between.  SIGKILL and SIGSTOP also go to all descendants.
+class ProcessSignal {
+public:
+    // Finds the processes, and sends nothing yet.
+    ProcessSignal(pid_t pid, int signal);
+
+    // Sends the signal without waiting.  Further calls do nothing.
+    void send();
+    // Calls send(), and waits until every thread has exited or, for SIGSTOP, has stopped.  Fails
+    // with kNotFound if the process had already exited, and with kTimeout if it keeps running.
+    Result<std::string> await_effect();
+
+private:
+    pid_t pid_;
+    int signal_;
+    std::vector<pid_t> processes_;
+    std::optional<Status> sent_;
+};
+
 // SIGKILL.  A child of this process stays to be waited for by whoever started it.
 Result<std::string> kill_process(pid_t pid);
-// SIGTERM, and waits for the end; kTimeout: it still runs.
-Result<std::string> terminate_process(pid_t pid, std::uint64_t timeout_ms);
-// SIGSTOP: until every thread of it is stopped.
-Result<std::string> pause_process(pid_t pid);
 // SIGCONT: until it is no longer stopped.
 Result<std::string> resume_process(pid_t pid);
 
