@@ -158,6 +158,8 @@ void FaultRunner::start_together(const FaultPlan& plan, std::vector<ActiveFault>
     // their power, it would instead give lagging replicas time to catch up, and so hide a loss.
     if (plan.kind == FaultKind::kPowerLoss && active.size() == parts_.system.nodes()->count()) {
         parts_.clock.wait_until(parts_.clock.monotonic_ns() + kSyncStallNs);
+        // Preparing again finds the processes that the nodes started meanwhile.
+        for (ActiveFault& each : active) each.fault->prepare();
     }
     if (!signals.empty()) {
         for (const ActiveFault& each : active) record(plan, each, "begun", std::string());

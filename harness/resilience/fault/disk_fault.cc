@@ -36,14 +36,14 @@ protected:
     // Stalls the node's syncs, so that nothing more becomes durable, and returns the signal that
     // kills the node.
     ProcessSignal& prepare_cut(FaultDisk& disk) {
-        if (kill_) return *kill_;
-        stalled_ = disk.stall_syncs(facts().data);
+        if (!kill_) stalled_ = disk.stall_syncs(facts().data);
         return kill_.emplace(facts().pid, SIGKILL);
     }
 
     // Kills the node, unless it ended by itself, and cuts its power.
     Result<std::string> cut_power(FaultDisk& disk) {
-        prepare_cut(disk).send();
+        if (!kill_) prepare_cut(disk);
+        kill_->send();
         WALRUS_RETURN_IF_ERROR(stalled_);
         WALRUS_RETURN_IF_ERROR(disk.power_off(facts().data));
         const auto killed = kill_->await_effect();
