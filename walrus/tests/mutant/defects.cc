@@ -1,5 +1,8 @@
 #include "walrus/tests/mutant/defects.h"
 
+#include <atomic>
+#include <cstdint>
+
 #include "walrus/base/defect.h"
 #include "walrus/cluster/metadata/mutants.h"
 
@@ -7,12 +10,23 @@ namespace walrus {
 namespace {
 
 Defect active_defect = Defect::kNone;  // Set before the server starts, never again.
+bool syncs_late = false;  // Limits kAckBeforeSync to the writes that skips_sync() selects.
+
+// Returns true for 19 of 20 WAL writes.  The first writes are all synced, so that the cluster's
+// metadata survives a power cut and only the latest records are lost.
+bool skips_sync() {
+    constexpr std::uint64_t kSyncedFirst = 100;
+    constexpr std::uint64_t kSyncEvery = 20;
+    static std::atomic<std::uint64_t> writes{0};
+    const std::uint64_t write = ++writes;
+    return write > kSyncedFirst && write % kSyncEvery != 0;
+}
 
 }  // namespace
 
 inline namespace with_defects {
 bool defect_on(Defect defect) {
-    return active_defect == defect;
+    return active_defect == defect && (!syncs_late || skips_sync());
 }
 }  // namespace with_defects
 
@@ -26,6 +40,11 @@ void server() {
     active_defect = defect;
 }
 
+void late_sync() {
+    active_defect = Defect::kAckBeforeSync;
+    syncs_late = true;
+}
+
 // The segment protocol has its known bugs already, for its own tests.
 template <Mutant mutant>
 void protocol() {
@@ -35,6 +54,7 @@ void protocol() {
 constexpr KnownDefect kDefects[] = {
     {"none", [] {}},
     {"ack-before-sync", server<Defect::kAckBeforeSync>},
+    {"late-sync", late_sync},
     {"reuse-offsets", server<Defect::kReuseOffsets>},
     {"duplicate-on-retry", server<Defect::kDuplicateOnRetry>},
     {"stale-read", server<Defect::kStaleRead>},
