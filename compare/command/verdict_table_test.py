@@ -16,7 +16,7 @@ from pathlib import Path
 
 HARNESS = Path(sys.argv[1]).resolve()
 LOG = shlex.join([sys.executable, "-S", str(Path(__file__).resolve().with_name("test_log.py"))])
-PARALLEL_ROWS = 6
+PARALLEL_ROWS = 8
 PASSED, UNPROVEN, SAFETY, LIVENESS = 0, 11, 20, 21
 # The short timeout is for the writes, so a restart keeps the long one.
 SHORT_RECOVERY = ("check.recovery_timeout=8s", "system.0.settings.start_timeout=60s")
@@ -104,12 +104,21 @@ class Verdicts(unittest.TestCase):
         self.assertRegex(result[1], pattern)
 
     def test_each_log_gets_its_verdict(self) -> None:
+        explore: list[str | Path] = [HARNESS, "explore", "--faults", "kill", "--seed", "1"]
         with ThreadPoolExecutor(PARALLEL_ROWS) as pool:
+            # An exploration is many runs in a row, so these start first.
+            explorations = {
+                code: pool.submit(run_harness, explore, [scenario(variant)],
+                                  (*SHORT_RECOVERY, "load.consumers=0"))
+                for variant, code in (("read-only", LIVENESS), ("dies-in-recovery", SAFETY))}
             runs = [(row, nodes, fault,
                      pool.submit(run_harness, [HARNESS, "run"],
                                  [scenario(row.variant, nodes, fault)], row.overrides))
                     for fault, rows in (("kill", KILL_ROWS), ("power-loss", POWER_LOSS_ROWS))
                     for row in rows for nodes in row.nodes]
+        for code, run in explorations.items():
+            with self.subTest("explore", code=code):
+                self.expect(run.result(), code, r"shrunk from \d to 1 faults")
         for row, nodes, fault, run in runs:
             with self.subTest(row.variant, nodes=nodes, fault=fault):
                 output = run.result()[1]
@@ -117,15 +126,6 @@ class Verdicts(unittest.TestCase):
                     self.skipTest(output)
                 is_excused = row.is_timeout and ": inconclusive" in output
                 self.expect(run.result(), UNPROVEN if is_excused else row.code, row.pattern)
-
-    def test_explore_shrinks_a_failed_recovery(self) -> None:
-        command: list[str | Path] = [HARNESS, "explore", "--faults", "kill", "--seed", "1"]
-        overrides = (*SHORT_RECOVERY, "load.consumers=0")
-        with ThreadPoolExecutor() as pool:
-            runs = {code: pool.submit(run_harness, command, [scenario(variant)], overrides)
-                    for variant, code in (("read-only", LIVENESS), ("dies-in-recovery", SAFETY))}
-        for code, run in runs.items():
-            self.expect(run.result(), code, r"shrunk from \d to 1 faults")
 
     def test_a_skipped_scenario_is_no_success(self) -> None:
         missing = scenario("missing").replace(sys.executable, "no-such-program")
