@@ -9,6 +9,7 @@
 # The default steps are layers, tidy, lint, self-tests, format, gate, spec and faults.  The others:
 #     upgrade     a rolling upgrade from the previous release and a rollback (needs the git history)
 #     sanitized   the end-to-end tests against a walrusd that is built with ASan and UBSan
+#     java        the Java load generator (downloads Kafka's jars, even with --no-setup)
 #     clang-tidy  every C++ file that is not in scripts/clang_tidy_older.txt
 #     dev, tsan   all tests with ASan and UBSan; the unit and stress tests with TSan
 #     headers     each public header compiles alone
@@ -23,7 +24,7 @@ previous_release=348f784
 
 rules=(layers tidy lint self-tests format)
 steps=("${rules[@]}" gate spec faults)
-all_steps=("${steps[@]}" upgrade clang-tidy dev headers tsan fuzz)
+all_steps=("${steps[@]}" upgrade java clang-tidy dev headers tsan fuzz)
 spec_options=()
 setup=true
 while [[ $# -gt 0 ]]; do
@@ -162,6 +163,13 @@ upgrade() {
         WALRUSD_PREVIOUS=$previous ctest_into upgrade gate -R '^e2e\.rolling_upgrade_test$'
 }
 
+java_client() {
+    scripts/setup.sh --with-kafka --without-checks --without-rust && [[ -f build/kafka/pom.xml ]] &&
+        cmake --preset gate &&
+        cmake --build --preset gate --target walrus-harness walrus-cli walrusd-mutant &&
+        ctest_into java gate -R '^compare\.java_client$'
+}
+
 sanitized() {
     cmake --preset dev && cmake --build --preset dev --target walrus_e2e_programs &&
         ctest_into sanitized dev -L '^e2e$'
@@ -175,6 +183,7 @@ run_step() {
         self-tests) self_tests ;;
         format) check_format ;;
         spec) scripts/spec.sh "${spec_options[@]}" ;;
+        java) java_client ;;
         clang-tidy) clang_tidy ;;
         faults | upgrade | sanitized) "$1" ;;
         *) preset "$1" ;;

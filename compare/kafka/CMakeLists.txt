@@ -2,6 +2,14 @@
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS pom.xml)
 file(READ pom.xml WALRUS_KAFKA_POM)
 configure_file(kafka_pom.cc.in kafka_pom.cc @ONLY)
+# So are the sources of the Java load generator, which is compiled against the jars at run time.
+set(WALRUS_JAVA_SOURCES "")
+foreach(name IN ITEMS ClientHost HostedConsumer HostedProducer Link)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS java/${name}.java)
+  file(READ java/${name}.java text)
+  string(APPEND WALRUS_JAVA_SOURCES "{\"${name}.java\", R\"java(${text})java\"},")
+endforeach()
+configure_file(java/host_sources.cc.in host_sources.cc @ONLY)
 
 walrus_room(compare_kafka
   HEADERS kafka_driver.h kafka_options.h properties/client_properties.h
@@ -15,7 +23,8 @@ walrus_room(compare_kafka
           streams/group_consumer.cc
           streams/partition_offsets.cc streams/stream_producer.cc streams/topic_handles.cc
           streams/transient_clients.cc
-          ${CMAKE_CURRENT_BINARY_DIR}/kafka_pom.cc
+          ${CMAKE_CURRENT_BINARY_DIR}/kafka_pom.cc ${CMAKE_CURRENT_BINARY_DIR}/host_sources.cc
+          java/client_host.cc java/host_link.cc java/java_clients.cc java/java_config.cc
   DEPS         walrus::base walrus::harness_driver
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json walrus::harness_metrics
                walrus::client OpenSSL::Crypto OpenSSL::SSL PkgConfig::httplib PkgConfig::rdkafka
@@ -49,6 +58,11 @@ if(WALRUS_BUILD_TESTS AND TARGET walrusd AND TARGET walrus-cli)
            COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/properties/java_tls_test.py
                    $<TARGET_FILE:walrus-harness>)
   set_tests_properties(compare.java_tls PROPERTIES LABELS system TIMEOUT 600)
+  add_test(NAME compare.java_client
+           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/java/java_client_test.py
+                   $<TARGET_FILE:walrus-harness> $<TARGET_FILE:walrusd> $<TARGET_FILE:walrus-cli>)
+  set_tests_properties(compare.java_client PROPERTIES LABELS system TIMEOUT 900 SKIP_RETURN_CODE 77
+                       ENVIRONMENT PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR})
   foreach(group IN ITEMS OnACluster WithSaslOverTls OnStartedBrokers)
     add_test(NAME compare.kafka_workload.${group}
              COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/kafka_workload_test.py

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "compare/kafka/connection_check.h"
+#include "compare/kafka/java/java_config.h"
 #include "compare/kafka/kafka_admin.h"
 #include "compare/kafka/kafka_download.h"
 #include "compare/kafka/kafka_producer.h"
@@ -74,6 +75,8 @@ public:
                                     .options = options,
                                     .topics = *topics_,
                                     .durability = parts_.durability,
+                                    .java = machine_.java,
+                                    .directory = parts_.directory,
                                     .create_topics = [this](auto count, auto partitions) {
                                         return create_topics(count, partitions);
                                     }});
@@ -93,14 +96,21 @@ public:
         Settings config;
         const KafkaOptions& options = parts_.options;
         const bool has_streams = !streams_->first_topic().empty();
-        const Settings producer =
-            has_streams ? stream_producer_properties(options) : producer_properties(options);
+        const Settings producer = options.uses_java ? java_producer_config(options)
+                                  : has_streams     ? stream_producer_properties(options)
+                                                    : producer_properties(options);
         add("producer.", producer_live_.empty() ? producer : producer_live_, config);
         add("consumer.",
-            has_streams ? group_consumer_properties(options) : consumer_properties(options),
+            options.uses_java ? java_consumer_config(options)
+            : has_streams     ? group_consumer_properties(options)
+                              : consumer_properties(options),
             config);
         const std::string topic = has_streams ? streams_->first_topic() : topic_name(0);
-        add("topic.", described(told_topic_config(*admin_, topic)), config);
+        const Settings live = described(told_topic_config(*admin_, topic));
+        add("topic.", live, config);
+        config["ack_quorum"] = std::to_string(ack_quorum(options, live));
+        config["client"] = options.uses_java ? "java" : "librdkafka";
+        if (options.uses_java) config["java_client"] = kafka_version(options.libs);
         add("broker.", described(told_broker_config(*admin_)), config);
         config["librdkafka"] = rd_kafka_version_str();
         config["started_by"] = is_external() ? "the user" : "the harness";
@@ -146,6 +156,11 @@ public:
     }
 
     Result<std::unique_ptr<harness::Producer>> producer(std::uint32_t writer) override {
+        if (parts_.options.uses_java) {
+            return Error{Errc::kUnsupported,
+                         "the Java client runs only benchmarks whose workload sets `partitions`; "
+                         "remove the setting client_library"};
+        }
         Settings properties = producer_properties(parts_.options);
         if (producer_live_.empty()) {
             auto probe = make_rd_handle(RD_KAFKA_PRODUCER, properties);
@@ -171,6 +186,9 @@ public:
                              {"replication", fmt::format("{}", parts_.options.replication)}};
         if (!parts_.options.warmed_up.empty()) settings["warmed_up"] = parts_.options.warmed_up;
         if (!parts_.options.admins.empty()) settings["admins"] = parts_.options.admins;
+        if (!parts_.options.client_socket.empty()) {
+            settings[harness::kClientSocket] = parts_.options.client_socket;
+        }
         if (parts_.options.tls) settings["tls_directory"] = parts_.options.tls_directory;
         if (group_ != nullptr) {
             settings["pid"] = fmt::format("{}", fmt::join(group_->processes(), ","));

@@ -7,9 +7,11 @@
 #include <charconv>
 #include <string_view>
 
+#include "compare/kafka/java/java_config.h"
 #include "compare/kafka/properties/property_limits.h"
 #include "compare/kafka/server_certificate.h"
 #include "harness/driver/settings.h"
+#include "harness/driver/streams.h"
 #include "walrus/base/text.h"
 
 namespace walrus::compare {
@@ -136,6 +138,20 @@ Status read_overrides(harness::SettingsReader& reader, KafkaOptions& options) {
     return {};
 }
 
+Status select_library(const std::string& library, const Settings& settings, KafkaOptions& options) {
+    if (library == "librdkafka") return {};
+    if (library != "java") {
+        return Error{
+            Errc::kInvalidArgument,
+            fmt::format("setting client_library: must be librdkafka or java, not \"{}\"", library)};
+    }
+    auto java = read_java_config(settings, options);
+    if (!java) return std::move(java).error();
+    options.uses_java = true;
+    options.java = std::move(*java);
+    return {};
+}
+
 // A name alone is a program of this build, beside walrusd.
 std::string program_path(const std::string& binary, const std::string& walrusd) {
     if (binary.find('/') != std::string::npos) return binary;
@@ -163,8 +179,10 @@ Result<KafkaOptions> parse_kafka_options(Brand brand, const KafkaParts& parts,
                                        !settings.contains("nodes");
     options.start_timeout_ms =
         reader.duration_ns("start_timeout", options.start_timeout_ms * kNsPerMs) / kNsPerMs;
+    options.libs = reader.text("libs", parts.libs);
+    options.client_socket = reader.text(harness::kClientSocket, "");
+    const std::string library = reader.text(harness::kClientLibrary, "librdkafka");
     if (brand == Brand::kKafka) {
-        options.libs = reader.text("libs", parts.libs);
         options.heap_initial = reader.text("heap_initial", "1g");
         options.heap = reader.text("heap", "1g");
         options.features = reader.with_prefix("feature.");
@@ -190,6 +208,7 @@ Result<KafkaOptions> parse_kafka_options(Brand brand, const KafkaParts& parts,
     WALRUS_RETURN_IF_ERROR(pids);
     WALRUS_RETURN_IF_ERROR(size);
     WALRUS_RETURN_IF_ERROR(overrides);
+    WALRUS_RETURN_IF_ERROR(select_library(library, settings, options));
     if (std::ranges::find(kCompressions, options.compression) == kCompressions.end()) {
         return Error{Errc::kInvalidArgument,
                      fmt::format("setting compression: unknown value \"{}\"{}", options.compression,
@@ -316,9 +335,16 @@ Durability class_of_acknowledgements(const KafkaOptions& options, Durability top
     return lacks_quorum ? Durability::kDisk : topic_class;
 }
 
+std::uint64_t ack_quorum(const KafkaOptions& options, const Settings& live) {
+    if (user_property(options, "acks") == "0") return 0;
+    // Walrus waits for its ack quorum with acks=1 too.
+    if (live.contains("walrus.ack.quorum")) return leading_number(live.at("walrus.ack.quorum"));
+    return waits_for_all_replicas(options) ? options.replication : 1;
+}
+
 Settings topic_config(Brand brand, Durability durability, const KafkaOptions& options) {
     Settings config;
-    // As many as walrusd waits for.
+    // Writes then need a majority, as in walrusd.  Kafka still waits for every in-sync replica.
     if (brand == Brand::kKafka && options.replication > 1) {
         config["min.insync.replicas"] = fmt::format("{}", options.replication / 2 + 1);
     }
@@ -357,8 +383,12 @@ std::string in_short(Brand brand, Durability durability, const KafkaOptions& opt
         const std::string value = value_of(producer, name);
         if (!value.empty() && value != "none") text += fmt::format(", {}={}", name, value);
     }
-    if (!options.client.ignored.empty()) {
-        text += fmt::format("; ignored properties: {}", fmt::join(options.client.ignored, ", "));
+    if (options.uses_java) {
+        text += fmt::format(", batch.size={}, Java client", value_of(producer, "batch.size"));
+    }
+    const auto& ignored = (options.uses_java ? options.java : options.client).ignored;
+    if (!ignored.empty()) {
+        text += fmt::format("; ignored properties: {}", fmt::join(ignored, ", "));
     }
     const bool synced = durability >= Durability::kDisk;
     if (brand == Brand::kKafka) {

@@ -28,7 +28,7 @@ struct KafkaOptions {
     // `address` is set and `replication` is not, so the driver calls default_replication().
     bool replication_from_cluster = false;
     std::uint64_t start_timeout_ms = 60'000;  // For each step of starting a broker or a cluster.
-    std::string libs;                         // kKafka: directory of the jars.
+    std::string libs;                         // The directory of Kafka's jars.
     std::string heap_initial;                 // kKafka: -Xms and -Xmx.
     std::string heap;
     std::string binary;                  // kWalrusd.
@@ -49,7 +49,10 @@ struct KafkaOptions {
 
     // The client.
     ClientProperties client;
-    bool has_linger = false;  // The scenario has set linger_ms.
+    bool uses_java = false;     // Kafka's Java client runs the producers and the group consumers.
+    ClientProperties java;      // The user's properties for it.
+    std::string client_socket;  // The socket of its JVM, or "" if none has been started.
+    bool has_linger = false;    // The scenario has set linger_ms.
     std::uint64_t linger_ms;
     std::uint64_t batch_bytes;  // Of a message set; the server's own limit is about 1 MB.
     std::uint64_t batch_records;
@@ -98,6 +101,10 @@ harness::Durability class_of_topic(const harness::Settings& live, std::uint32_t 
 // Returns the class that remains of `topic_class` with the producer's value of acks.
 harness::Durability class_of_acknowledgements(const KafkaOptions& options,
                                               harness::Durability topic_class);
+
+// Returns how many replicas store a record before it is acknowledged, while all are in sync.
+// `live` is the topic's configuration.
+std::uint64_t ack_quorum(const KafkaOptions& options, const harness::Settings& live);
 
 // Configuration of a topic whose acknowledgements are of class `durability`.
 harness::Settings topic_config(Brand brand, harness::Durability durability,

@@ -77,14 +77,15 @@ Result<std::vector<std::string>> kafka_command(const ServerKind& kind, const Ser
         WALRUS_RETURN_IF_ERROR(format_kafka(kind, spec));
     }
     const KafkaOptions& options = kind.options;
-    // The options of Kafka's own start script, but for the heap.
+    // The options of Kafka's own start script, but for the heap.  Compiler threads must not end,
+    // because their CPU time shows whether the broker is warm.
     return java_command(
         kind.parts, options,
         {"-server", "-Xms" + options.heap_initial, "-Xmx" + options.heap, "-XX:+UseG1GC",
          "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
          "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15", "-Djava.awt.headless=true",
-         "-Xlog:gc:file=gc.log", "-Dlog4j2.configurationFile=log4j2.properties", "kafka.Kafka",
-         "server.properties"});
+         "-XX:-UseDynamicNumberOfCompilerThreads", "-Xlog:gc:file=gc.log",
+         "-Dlog4j2.configurationFile=log4j2.properties", "kafka.Kafka", "server.properties"});
 }
 
 // How a node that is not a member yet becomes one; a member goes on without being told.
@@ -100,10 +101,9 @@ std::vector<std::string> entry_flags(const ServerSpec& spec) {
 }  // namespace
 
 Status check_parts(Brand brand, const KafkaParts& parts, const KafkaOptions& options) {
-    if (!options.address.empty()) return {};
-    if (brand == Brand::kWalrusd) {
-        std::error_code error;
-        if (!options.binary.empty() && fs::exists(options.binary, error)) return {};
+    const bool starts_brokers = options.address.empty();
+    std::error_code error;
+    if (starts_brokers && brand == Brand::kWalrusd && !fs::exists(options.binary, error)) {
         return Error{Errc::kUnsupported,
                      options.binary.empty()
                          ? "walrusd was not found in this build, next to walrus-harness, or on PATH"
@@ -111,6 +111,7 @@ Status check_parts(Brand brand, const KafkaParts& parts, const KafkaOptions& opt
                                        "next to walrus-harness or on PATH",
                                        options.binary)};
     }
+    if (!options.uses_java && !(starts_brokers && brand == Brand::kKafka)) return {};
     if (parts.java.empty()) {
         return Error{Errc::kUnsupported,
                      "java was not found; install Java 17 or newer (scripts/setup.sh --with-kafka "

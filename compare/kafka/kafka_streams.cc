@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "compare/kafka/java/host_link.h"
+#include "compare/kafka/java/java_clients.h"
+#include "compare/kafka/java/java_config.h"
 #include "compare/kafka/streams/stream_clients.h"
 #include "walrus/base/text.h"
 
@@ -69,6 +72,7 @@ Result<TopicSet> KafkaStreams::open_existing(const harness::TopicPlan& plan) {
 }
 
 Result<TopicSet> KafkaStreams::open_topics(const harness::TopicPlan& plan) {
+    if (const auto clients = client_processes(); !clients) return clients.error();
     TopicSet topics;
     if (plan.existing.empty()) {
         WALRUS_RETURN_IF_ERROR(host_.create_topics(plan.topics, plan.partitions));
@@ -107,22 +111,45 @@ harness::Settings KafkaStreams::client_settings() const {
     return settings;
 }
 
+Result<std::vector<pid_t>> KafkaStreams::client_processes() {
+    KafkaOptions& options = host_.options;
+    if (!options.uses_java) return std::vector<pid_t>();
+    if (options.client_socket.empty()) {
+        auto started = start_client_host(host_.java, options, host_.directory);
+        if (!started) return std::move(started).error();
+        java_host_ = std::move(*started);
+        options.client_socket = java_host_.socket;
+    }
+    const auto link = HostLink::connect(options.client_socket);
+    if (!link) return link.error();
+    return std::vector{link->host_pid()};
+}
+
 Result<std::vector<std::int64_t>> KafkaStreams::end_offsets(const TopicSet& topics) {
     return query_end_offsets(consumer_properties(host_.options), topics);
 }
 
 Result<std::unique_ptr<harness::StreamProducer>> KafkaStreams::producer(
     const TopicSet& topics, harness::TopicRange range, harness::DeliveryListener& listener) {
+    if (const KafkaOptions& options = host_.options; options.uses_java) {
+        return make_java_producer(options.client_socket, java_producer_config(options), topics,
+                                  range, listener);
+    }
     return make_stream_producer(stream_producer_properties(host_.options), topics, range, listener);
 }
 
 Result<std::unique_ptr<harness::GroupConsumer>> KafkaStreams::consumer(
     const TopicSet& topics, harness::TopicRange range, const std::string& group,
     harness::ConsumerListener& listener) {
-    harness::Settings properties = group_consumer_properties(host_.options);
+    const KafkaOptions& options = host_.options;
+    harness::Settings properties =
+        options.uses_java ? java_consumer_config(options) : group_consumer_properties(options);
     properties["group.id"] = group;
     // If a broker forgets the start offsets, the group must not read the topic's whole history.
     properties["auto.offset.reset"] = topics.existing ? "latest" : "earliest";
+    if (options.uses_java) {
+        return make_java_consumer(options.client_socket, properties, topics, range, listener);
+    }
     return make_group_consumer(properties, topics, range, listener);
 }
 

@@ -4,6 +4,7 @@
 #include <functional>
 #include <string>
 
+#include "compare/kafka/java/client_host.h"
 #include "compare/kafka/run_topics.h"
 #include "harness/driver/streams.h"
 
@@ -15,6 +16,8 @@ struct StreamHost {
     KafkaOptions& options;
     RunTopics& topics;
     harness::Durability durability;
+    std::string java;       // The path of that program.
+    std::string directory;  // For the files of the Java client.
     // Creates `topics` topics of `partitions` partitions, in the system's durability class.
     std::function<Status(std::uint32_t topics, std::uint32_t partitions)> create_topics;
 };
@@ -26,6 +29,7 @@ public:
     Result<harness::TopicFacts> inspect(const std::string& existing) override;
     Result<harness::TopicSet> open_topics(const harness::TopicPlan& plan) override;
     harness::Settings client_settings() const override;
+    Result<std::vector<pid_t>> client_processes() override;
     Result<std::vector<std::int64_t>> end_offsets(const harness::TopicSet& topics) override;
     Result<std::unique_ptr<harness::StreamProducer>> producer(
         const harness::TopicSet& topics, harness::TopicRange range,
@@ -45,6 +49,7 @@ private:
     Result<harness::TopicSet> open_existing(const harness::TopicPlan& plan);
 
     StreamHost host_;
+    ClientHost java_host_;  // Empty unless this object has started the JVM.
     std::string first_topic_;
 };
 

@@ -22,6 +22,7 @@ Examples:
   walrus-harness bench broker:9092 --partitions 100 --keys 10k --compression lz4 \
       --payload-file events.jsonl --consumers 4 --rate 10k,50k,max
   walrus-harness bench broker:9092 --rate 20k --expect 'p99<20ms' --save nightly.toml
+  walrus-harness bench broker:9092 --client-library java -X batch.size=131072
   walrus-harness bench old:9092 new:9092 --duration 10s
 
 The harness deletes the topics and consumer groups that it creates. With --topic, it adds records
@@ -81,7 +82,7 @@ BenchCommand::BenchCommand(CLI::App& app, std::string command_line, bool& quiet)
                      "Length of each measurement (default: 30s)");
     bench.add_option("--warmup", arguments_.warmup,
                      "Unmeasured load before each measurement (default: a fifth of the duration, "
-                     "at most 5s)");
+                     "at most 5s, or 30s with the Java client)");
     bench
         .add_option("--repetitions", arguments_.repetitions,
                     "Measurements of each rate (default: 1, or 5 to compare clusters)")
@@ -167,6 +168,11 @@ void BenchCommand::add_load_options(CLI::App& bench) {
     bench
         .add_option("--compression", given.compression, "none (default), gzip, snappy, lz4 or zstd")
         ->check(CLI::IsMember({"none", "gzip", "snappy", "lz4", "zstd"}).description(""));
+    bench
+        .add_option("--client-library", given.client_library,
+                    "Library of the producers and consumers: librdkafka (default), or java for "
+                    "Kafka's own client, which needs 'walrus-harness fetch kafka'")
+        ->check(CLI::IsMember({"librdkafka", "java"}).description(""));
     bench.add_option("--producers", given.producers, "Number of producers (default: 1)");
     bench.add_option("--consumers", given.consumers, "Consumers in each group (default: 1)");
     bench.add_option("--groups", given.groups,

@@ -83,10 +83,10 @@ void allow_large_records(const BenchArguments& arguments, Settings& settings) {
     const std::uint64_t needed = value_bytes + value_bytes / 100 + kOverheadBytes;
     if (needed <= kDefaultLimitBytes) return;
     const bool has_client_limit = std::ranges::any_of(settings, [](const auto& setting) {
-        return setting.first.ends_with("client.message.max.bytes") ||
+        return setting.first.ends_with(".message.max.bytes") ||
                setting.first.ends_with(".max.request.size");
     });
-    if (!has_client_limit) settings.emplace("producer.message.max.bytes", std::to_string(needed));
+    if (!has_client_limit) settings.emplace("producer.max.request.size", std::to_string(needed));
     if (arguments.topic.empty())
         settings.emplace("topic.max.message.bytes", std::to_string(needed));
 }
@@ -108,9 +108,10 @@ Result<std::string> workload_table(const BenchArguments& arguments, const TopicF
         text += fmt::format("rebalance_every = {}\n", toml_string(arguments.rebalance_every));
     }
     const std::string warmup =
-        arguments.warmup.empty()
-            ? fmt::format("{}ms", std::min(*duration_ns / 5, kMaxDefaultWarmupNs) / 1'000'000)
-            : arguments.warmup;
+        !arguments.warmup.empty() ? arguments.warmup
+        : arguments.client_library == "java"
+            ? "30s"
+            : fmt::format("{}ms", std::min(*duration_ns / 5, kMaxDefaultWarmupNs) / 1'000'000);
     return text +
            fmt::format("keys = {:.0f}\nkey_distribution = {}\n{}warmup = {}\nduration = {}\n",
                        *keys, toml_string(arguments.key_distribution), *payload,
@@ -171,6 +172,7 @@ Result<std::vector<SystemSpec>> bench_systems(const BenchArguments& arguments) {
     }
     Settings common;
     if (!arguments.compression.empty()) common["producer.compression.type"] = arguments.compression;
+    if (!arguments.client_library.empty()) common[kClientLibrary] = arguments.client_library;
     if (!arguments.name_prefix.empty()) common["name_prefix"] = arguments.name_prefix;
     if (!arguments.broker_pids.empty()) common["pid"] = arguments.broker_pids;
     WALRUS_RETURN_IF_ERROR(add_assignments("-X", arguments.properties, "client.", common));

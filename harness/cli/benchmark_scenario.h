@@ -29,6 +29,7 @@ struct BenchArguments {
     std::string payload_file;
     std::string payload_format = "lines";
     std::string compression;
+    std::string client_library;
     std::uint32_t producers = 1;
     std::uint32_t consumers = 1;
     std::uint32_t groups = 1;

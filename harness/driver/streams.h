@@ -17,6 +17,11 @@
 
 namespace walrus::harness {
 
+// The setting that selects the library of the producers and consumers.
+inline constexpr const char* kClientLibrary = "client_library";
+// The entry of System::attachment() with which other systems can use the same client processes.
+inline constexpr const char* kClientSocket = "client_socket";
+
 struct TopicPlan {
     std::uint32_t topics = 1;
     std::uint32_t partitions = 1;  // Per topic.
@@ -71,6 +76,8 @@ struct IncomingRecord {
     Bytes key = {};
     Bytes value = {};
     Bytes stamp = {};  // Empty if the record has none.
+    // The size of the key and the value, if they stayed in a client process and are empty here.
+    std::uint64_t omitted_bytes = 0;
 };
 
 class DeliveryListener {
@@ -148,6 +155,9 @@ public:
     // Returns the settings that give another process the same clients: "address", and the
     // properties as "producer.*" and "consumer.*".
     virtual Settings client_settings() const = 0;
+    // Returns the other processes that run the clients, and starts them if necessary.  They end
+    // with the calling thread.  The list is empty if the clients run in this process.
+    virtual Result<std::vector<pid_t>> client_processes() = 0;
     // Returns the end offset of each partition.
     virtual Result<std::vector<std::int64_t>> end_offsets(const TopicSet& topics) = 0;
     virtual Result<std::unique_ptr<StreamProducer>> producer(const TopicSet& topics,

@@ -201,7 +201,9 @@ Status do_floor(const Job& job, Answer& answer) {
 
 Status do_serve(const Registry& registry, const Job& job, Answer& answer,
                 std::unique_ptr<System>& system) {
-    if (job.row.workload.stream.enabled()) return serve_streams(registry, job, answer, system);
+    if (!job.warm_up_rows.empty()) {
+        return serve_streams(registry, job, send_progress, answer, system);
+    }
     auto opened = open_system(registry, job);
     if (!opened) return std::move(opened).error();
     system = std::move(*opened);

@@ -37,6 +37,7 @@ WALRUS_JSON_KEYS(Job) {
     io("system", v.system);
     io("attachment", v.attachment);
     io("row", v.row);
+    io("warm_up_rows", v.warm_up_rows);
     io("seed", v.seed);
     io("run_id", v.run_id);
     io("slower_percent", v.slower_percent);

@@ -1,7 +1,9 @@
 #include "harness/runner/kept_servers.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "harness/driver/external_cluster.h"
 #include "harness/runner/run_identity.h"
 
 namespace walrus::harness {
@@ -10,7 +12,9 @@ KeptServers::~KeptServers() {
     while (!servers_.empty()) drop(std::string(servers_.begin()->first));
 }
 
-Result<Settings> KeptServers::attach(const SystemSpec& system, const Row& row) {
+Result<Settings> KeptServers::attach(const SystemSpec& system, const Row& row,
+                                     const std::vector<Row>& all_rows,
+                                     const ChildProgress& progress) {
     if (const auto found = servers_.find(system.name); found != servers_.end()) {
         return found->second.attachment;
     }
@@ -26,11 +30,25 @@ Result<Settings> KeptServers::attach(const SystemSpec& system, const Row& row) {
         // The brokers outlive this row, so only its workload applies to them.
         job.row.settings.clear();
         job.row.durability = Durability::kProcess;
+        job.warm_up_rows.push_back(row);
+    }
+    for (const Row& other : all_rows) {
+        if (other.name != row.name && other.workload.stream.enabled() && keeps_servers(other) &&
+            std::ranges::count(other.systems, system.name) > 0 &&
+            external_address(other.settings).empty()) {
+            job.warm_up_rows.push_back(other);
+        }
+    }
+    for (const auto& [name, server] : servers_) {
+        const auto clients = server.attachment.find(kClientSocket);
+        if (clients == server.attachment.end() || job.warm_up_rows.empty()) continue;
+        job.attachment.insert(*clients);
     }
     const std::string log = workspace_.log_path(label + ".log");
     auto child = jobs_.start(job, log);
     if (!child) return std::move(child).error();
-    auto answer = ChildJobs::read_answer(*child, log, timeout_ms_);
+    auto answer =
+        ChildJobs::read_answer(*child, log, timeout_ms_, OnSignal::kStopWaiting, progress);
     const bool serves = answer && answer->error.empty();
     if (!serves) {
         child->kill();
@@ -53,7 +71,13 @@ void KeptServers::drop(const std::string& system) {
     found->second.child.kill();
     workspace_.remove_directory(found->second.directory);
     ChildJobs::remove_if_empty(workspace_.log_path("server-" + as_file_name(system) + ".log"));
+    const auto shares_clients = [](const auto& server) {
+        return server.second.attachment.contains(kClientSocket);
+    };
+    const bool was_sharing = shares_clients(*found);
     servers_.erase(found);
+    const auto other = std::ranges::find_if(servers_, shares_clients);
+    if (was_sharing && other != servers_.end()) drop(std::string(other->first));
 }
 
 }  // namespace walrus::harness

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "harness/runner/child_jobs.h"
 #include "harness/runner/workspace.h"
@@ -20,9 +21,12 @@ public:
     KeptServers& operator=(const KeptServers&) = delete;
 
     // What opens the server of `system`, which is started when it does not run.
-    // A new server is warmed up for `row`.
-    Result<Settings> attach(const SystemSpec& system, const Row& row);
-    // Kills it: after a failure the next repetition gets a new one.
+    // A new server is warmed up for `row`, and for the Kafka workloads in `all_rows` that use it.
+    // All servers share the client processes of the first one that has any.
+    Result<Settings> attach(const SystemSpec& system, const Row& row,
+                            const std::vector<Row>& all_rows, const ChildProgress& progress);
+    // Kills the server, and the servers that share client processes with it.  After a failure, the
+    // next repetition thus gets new ones.
     void drop(const std::string& system);
     bool has(const std::string& system) const { return servers_.contains(system); }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "harness/driver/driver.h"
 #include "harness/runner/child_jobs.h"
@@ -16,6 +17,7 @@ struct TakerOptions {
     std::uint64_t child_slack_ms = 120'000;  // What a child may take beyond its planned time.
     bool keep_data = false;                  // Of repetitions that failed.
     ChildProgress progress = {};
+    std::vector<Row> rows = {};  // All rows of the run, for which kept servers are warmed up.
 };
 
 // Used by one thread.  `registry` and `workspace` outlive it.

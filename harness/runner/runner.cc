@@ -84,7 +84,8 @@ public:
           taker_(registry_, workspace, ChildJobs(options_.executable),
                  {.child_slack_ms = options_.child_slack_ms,
                   .keep_data = options_.keep_data,
-                  .progress = [this](const std::string& live) { report_progress("", live); }}) {}
+                  .progress = [this](const std::string& live) { report_progress("", live); },
+                  .rows = scenario_.rows}) {}
 
     Result<RunResult> run(const std::string& uuid) {
         WALRUS_RETURN_IF_ERROR(prepare(uuid));

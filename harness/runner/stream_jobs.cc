@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <sys/resource.h>
 
+#include <filesystem>
 #include <utility>
 
 #include "harness/driver/settings.h"
@@ -12,6 +13,14 @@
 #include "harness/worker/worker.h"
 
 namespace walrus::harness {
+namespace {
+
+bool uses_java_client(const Job& job) {
+    const Settings settings = scenario_settings(job);
+    return SettingsReader(settings).text(kClientLibrary, "") == "java";
+}
+
+}  // namespace
 
 void raise_open_file_limit() {
     rlimit limit{};
@@ -27,6 +36,11 @@ Result<std::unique_ptr<StreamSession>> open_stream_session(System& system, const
     StreamOptions options{.progress = progress,
                           .is_interrupted = [] { return noted_signal() != 0; }};
     if (!job.workers.addresses.empty() && system.streams() != nullptr) {
+        if (uses_java_client(job)) {
+            return Error{Errc::kUnsupported,
+                         "workers generate load only with librdkafka; run the Java client without "
+                         "--workers"};
+        }
         auto workers = connect_workers(job.workers.addresses, job.workers.token,
                                        system.streams()->client_settings(), kernel_clock());
         if (!workers) return std::move(workers).error();
@@ -48,6 +62,13 @@ Result<LoadReport> run_stream_load(System& system, const Job& job, const LoadReq
     auto evidence = (*session)->finish(phase->write);
     if (!evidence) return std::move(evidence).error();
     answer.streams = std::move(*evidence);
+    constexpr std::uint64_t kJavaWarmUpNs = 30'000'000'000;
+    if (uses_java_client(job) && !job.attachment.contains(kClientSocket) &&
+        job.row.workload.warmup_ns < kJavaWarmUpNs) {
+        answer.warnings.emplace_back(
+            "the Java client ran in a new JVM with a warm-up of less than 30 s, so the figures "
+            "include its JIT compilation");
+    }
     if (const std::size_t workers = job.workers.addresses.size(); workers > 0) {
         answer.warnings.push_back(fmt::format(
             "the load came from {} worker{}; clock differences can shift the end-to-end latency "
@@ -60,21 +81,40 @@ Result<LoadReport> run_stream_load(System& system, const Job& job, const LoadReq
                       .first_error = std::move(phase->first_error)};
 }
 
-Status serve_streams(const Registry& registry, Job job, Answer& answer,
-                     std::unique_ptr<System>& system) {
-    constexpr std::uint64_t kDefaultWarmUpNs = 90'000'000'000;
+Status serve_streams(const Registry& registry, Job job, const LiveProgress& progress,
+                     Answer& answer, std::unique_ptr<System>& system) {
+    constexpr std::uint64_t kDefaultWarmUpNs = 300'000'000'000;
     const std::uint64_t limit_ns =
         SettingsReader(job.system.settings).duration_ns("warm_up", kDefaultWarmUpNs);
-    job.system.settings["warm_up"] = "0s";  // This replaces the driver's own warm-up.
+    // The driver's own warm-up is needed only if the first row is not a Kafka workload.
+    if (job.row.workload.stream.enabled()) job.system.settings["warm_up"] = "0s";
+    // The client processes of any row must live as long as the brokers, so they belong to `system`.
+    for (const Row& row : job.warm_up_rows) {
+        const std::string library = SettingsReader(row.settings).text(kClientLibrary, "");
+        if (library == "java") job.row.settings[kClientLibrary] = library;
+    }
+    raise_open_file_limit();
     auto opened = open_system(registry, job);
     if (!opened) return std::move(opened).error();
     system = std::move(*opened);
-    raise_open_file_limit();
-    auto report =
-        warm_up_brokers(*system, {.row = job.row, .device = {}}, kernel_clock(), limit_ns);
-    if (!report) return std::move(report).error();
-    answer.attachment = system->attachment();
-    answer.attachment["warmed_up"] = std::move(*report);
+    WALRUS_RETURN_IF_ERROR(system->create_topics(0));
+    if (const auto clients = system->streams()->client_processes(); !clients) {
+        return clients.error();
+    }
+    answer.attachment = job.attachment = system->attachment();
+    const std::string directory = job.directory;
+    int count = 0;
+    const auto rehearse = [&](const Row& row, std::uint64_t deadline_ns) -> Result<double> {
+        job.row = row;
+        job.directory = fmt::format("{}/warm-up-{}", directory, ++count);
+        std::error_code ignored;  // Opening the topics reports a missing directory.
+        std::filesystem::create_directory(job.directory, ignored);
+        const auto attached = open_system(registry, job);
+        if (!attached) return attached.error();
+        return rehearse_row(**attached, row, kernel_clock(), deadline_ns, progress);
+    };
+    answer.attachment["warmed_up"] =
+        warm_up_brokers(job.warm_up_rows, rehearse, kernel_clock(), limit_ns);
     return {};
 }
 

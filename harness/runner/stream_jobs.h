@@ -21,9 +21,9 @@ Result<std::unique_ptr<StreamSession>> open_stream_session(System& system, const
 Result<LoadReport> run_stream_load(System& system, const Job& job, const LoadRequest& request,
                                    const LiveProgress& progress, Answer& answer);
 
-// Starts the job's brokers, warms them up with its workload, and sets answer.attachment.
-Status serve_streams(const Registry& registry, Job job, Answer& answer,
-                     std::unique_ptr<System>& system);
+// Starts the job's brokers, warms them up with its warm_up_rows, and sets answer.attachment.
+Status serve_streams(const Registry& registry, Job job, const LiveProgress& progress,
+                     Answer& answer, std::unique_ptr<System>& system);
 
 // Reads the job's topics back, and puts the verdict into `answer`.
 Status read_streams_back(System& system, const Job& job, const LiveProgress& progress,

@@ -6,5 +6,5 @@ walrus_room(harness_streams
   DEPS         walrus::base walrus::harness_check walrus::harness_driver walrus::harness_metrics
                walrus::harness_scenario walrus::harness_workload
   PRIVATE_DEPS fmt::fmt
-  TESTS        record_source_test.cc stream_check_test.cc
+  TESTS        broker_warm_up_test.cc record_source_test.cc stream_check_test.cc
 )

@@ -103,7 +103,7 @@ void ConsumerClient::received(const IncomingRecord& record) {
         ++tally_.redelivered;
         return;
     }
-    const std::uint64_t bytes = record.key.size() + record.value.size();
+    const std::uint64_t bytes = record.key.size() + record.value.size() + record.omitted_bytes;
     ++status_.consumed;
     status_.consumed_bytes += bytes;
     status_.last_consumed_ns = now_ns;

@@ -8,8 +8,6 @@
 #include <set>
 #include <string>
 
-#include "harness/streams/broker_warm_up.h"
-
 namespace walrus::harness {
 namespace {
 
@@ -67,12 +65,6 @@ TEST(RecordSource, APayloadFileMayHaveAByteOrderMarkBlankLinesAndWindowsLineEnds
     EXPECT_FALSE(make_value_pool(workload, "\n\n", 1));
     workload.stream.payload_format = PayloadFormat::kWhole;
     EXPECT_THAT(*make_value_pool(workload, "a\nb\n", 1), testing::ElementsAre("a\nb\n"));
-}
-
-TEST(BrokerWarmUp, ContinuesWhileTheThroughputRises) {
-    EXPECT_FALSE(has_levelled_off({100, 100, 100}));
-    EXPECT_FALSE(has_levelled_off({100, 90, 110, 100}));
-    EXPECT_TRUE(has_levelled_off({50, 100, 90, 104, 100}));
 }
 
 }  // namespace

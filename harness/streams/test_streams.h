@@ -53,6 +53,7 @@ public:
 
     Result<TopicFacts> inspect(const std::string&) override { return unsupported(); }
     Result<TopicSet> open_topics(const TopicPlan&) override { return unsupported(); }
+    Result<std::vector<pid_t>> client_processes() override { return std::vector<pid_t>(); }
     Settings client_settings() const override { return {}; }
     Result<std::vector<std::int64_t>> end_offsets(const TopicSet&) override {
         return unsupported();

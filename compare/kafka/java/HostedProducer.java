@@ -1,0 +1,97 @@
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.clients.producer.RecordMetadata;
+import org.apache.kafka.common.errors.RecordTooLargeException;
+import org.apache.kafka.common.errors.TopicAuthorizationException;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+
+/** Passes the harness's records to a KafkaProducer, and returns their delivery reports. */
+final class HostedProducer {
+    private final Link link;
+    private final List<String> topics;
+    // Both fields are guarded by this object's monitor.
+    private Link.Frame reports = new Link.Frame();
+    private boolean isClosed;
+
+    HostedProducer(Link link, List<String> topics) {
+        this.link = link;
+        this.topics = topics;
+    }
+
+    /** Serves the connection until it ends. */
+    void run(Map<String, Object> properties) throws IOException {
+        KafkaProducer<byte[], byte[]> producer = new KafkaProducer<>(
+                properties, new ByteArraySerializer(), new ByteArraySerializer());
+        try {
+            topics.forEach(producer::partitionsFor);
+            Link.Frame response = new Link.Frame();
+            link.send(response);
+            new Thread(this::sendReports, "reports").start();
+            while (true) {
+                ByteBuffer records = link.receive();
+                while (records.hasRemaining() && records.get() == 'S') {
+                    produce(producer, records);
+                }
+                link.send(response.type('N'));
+            }
+        } finally {
+            producer.close(Duration.ZERO);
+            stopReports();
+        }
+    }
+
+    private void produce(KafkaProducer<byte[], byte[]> producer, ByteBuffer message) {
+        long id = message.getLong();
+        String topic = topics.get(message.getInt());
+        byte[] key = Link.bytes(message);
+        ProducerRecord<byte[], byte[]> record =
+                new ProducerRecord<>(topic, key.length == 0 ? null : key, Link.bytes(message));
+        record.headers().add(ClientHost.STAMP_HEADER, Link.bytes(message));
+        producer.send(record, (metadata, error) -> report(id, metadata, error));
+    }
+
+    private synchronized void report(long id, RecordMetadata metadata, Exception error) {
+        if (reports.isEmpty()) {
+            notifyAll();
+        }
+        if (error == null) {
+            reports.type('D').int64(id).int32(metadata.partition()).int64(metadata.offset());
+            return;
+        }
+        // After any other error, an earlier attempt may have stored the record.
+        boolean isDefinite = error instanceof RecordTooLargeException
+                || error instanceof TopicAuthorizationException;
+        reports.type(isDefinite ? 'F' : 'U').int64(id).reason(error);
+    }
+
+    private synchronized void stopReports() {
+        isClosed = true;
+        notifyAll();
+    }
+
+    /** Waits for reports and exchanges them for an empty frame. Returns null after the end. */
+    private synchronized Link.Frame takeReports(Link.Frame empty) throws InterruptedException {
+        while (reports.isEmpty() && !isClosed) {
+            wait();
+        }
+        Link.Frame full = reports;
+        reports = empty;
+        return isClosed ? null : full;
+    }
+
+    /** Runs on its own thread, so that the producer's network thread makes no extra system call. */
+    private void sendReports() {
+        try {
+            for (Link.Frame frame = new Link.Frame(); (frame = takeReports(frame)) != null; ) {
+                link.send(frame);
+            }
+        } catch (IOException | InterruptedException closed) {
+            // The harness counts the records without a report as having an unknown outcome.
+        }
+    }
+}

@@ -1,0 +1,82 @@
+#!/usr/bin/env python3
+"""Kafka's Java client as the load generator.  Exits with 77 without Java or Kafka's jars.
+
+  PYTHONPATH=compare/kafka java_client_test.py HARNESS WALRUSD WALRUS_CLI [Class.method]
+"""
+
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+import external_cluster_test as external
+from kafka_workload_test import HarnessCase
+
+HERE = Path(__file__).resolve().parent
+JARS = sorted((HERE.parents[2] / "build/kafka/libs").glob("*.jar"))
+LOAD = ["--client-library", "java", "--rate", "500", "--duration", "3s", "--warmup", "1s"]
+
+
+class OnACluster(external.ClusterCase, HarnessCase):
+    def test_the_records_are_verified_and_nothing_is_left_behind(self):
+        output = self.harness("bench", self.address, *LOAD, "--groups", "2", "--consumers", "2",
+                              "--compression", "zstd", "-X", "max.poll.records=7")
+        self.assert_verified()
+        config, read = self.repetition()["write"]["effective_config"], self.repetition()["read"]
+        self.assertEqual((config["client"], config["consumer.max.poll.records"]), ("java", "7"))
+        self.assertGreater(read["records"], 0)
+        self.assertEqual(read["bytes"], 1000 * read["records"])
+        self.assertIn("JVM", output)
+        self.assertEqual(self.topics(), external.USER_TOPICS)
+
+    def test_a_property_that_only_librdkafka_has_is_rejected(self):
+        output = self.harness("bench", self.address, *LOAD, "-X", "batch.num.messages=5", code=1)
+        self.assertIn("there is no property batch.num.messages", " ".join(output.split()))
+
+
+class OnStartedBrokers(HarnessCase):
+    def setUp(self):
+        self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def run_row(self, settings, row, systems=("a",), code=0):
+        text = 'name = "s"\nrepetitions = 1\n'
+        for name in systems:
+            text += f'[[system]]\nname = "{name}"\ndriver = "walrusd"\n'
+            text += f"settings = {{ {settings} }}\n"
+        text += f'[[row]]\nname = "r"\ndurability = "process"\nsystems = {list(systems)}\n'
+        text += f'settings = {{ client_library = "java" }}\n{row}\n'
+        return self.harness("run", "--no-gate", self.write("s.toml", text), code=code)
+
+    def test_the_sources_compile_without_a_warning(self):
+        subprocess.run(["java", "-m", "jdk.compiler/com.sun.tools.javac.Main", "-proc:none",
+                        "-Xlint:all,-path", "-Werror", "-d", self.work,
+                        "-cp", ":".join(map(str, JARS)), *HERE.glob("*.java")], check=True)
+
+    def test_two_kept_brokers_serve_a_backlog_of_several_topics_over_tls(self):
+        output = self.run_row(
+            'tls = true, warm_up = "1s"',
+            'ending = "keep"\nmeasure = "drain"\nworkload = { topics = 2, partitions = 3, '
+            'keys = 100, groups = 2, outstanding = 100, max_bytes = "5MB" }', systems=("a", "b"))
+        self.assert_verified()
+        self.assertNotIn("JVM", output)
+        read = self.repetition()["read"]
+        self.assertEqual(read["records"], 2 * read["backlog_records"])
+
+    def test_a_broker_that_skips_a_committed_offset_is_caught(self):
+        output = self.run_row(
+            'warm_up = "0s", binary = "walrusd-mutant", broker.defect = "skip-committed-offset"',
+            'workload = { partitions = 4, keys = 100, groups = 1, rate_per_s = 500, '
+            'duration = "5s", rebalance_every = "500ms" }', code=20)
+        self.assertIn("poll-skip", output)
+
+    def test_a_workload_without_partitions_is_not_run_with_another_library(self):
+        output = self.run_row('warm_up = "0s"', 'workload = { duration = "1s" }', code=1)
+        self.assertIn("client_library", output)
+
+
+if __name__ == "__main__":
+    if not JARS or not shutil.which("java"):
+        sys.exit(77)
+    unittest.main(argv=sys.argv[:1] + sys.argv[4:])
