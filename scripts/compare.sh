@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Walrus against RocksDB (engines) and against Kafka (servers) on this machine: installs what is
-# missing, builds, measures, prints one table per level and durability class and the paths of the
-# reports; raw figures lie beside them.  Without Java or Maven the part with Kafka is skipped.
+# Compares Walrus with RocksDB's WAL (as an engine) and with Kafka (as a broker) on this machine.
+# It installs what is missing, builds, warms the brokers up, measures, and prints a summary with the
+# paths of the full reports.  The brokers need Java and Maven, and are skipped without them.
 #   compare.sh [--no-setup] [--scenario FILE] [option of `walrus-harness run`...]
-#   compare.sh --quick            fewer and shorter measurements, for a first look
-#   compare.sh --data /mnt/disk   measure another disk
-#   compare.sh --published        every bundle that results/README.md needs, into results/reference:
-#                                 50 minutes on a machine that does nothing else
+#   compare.sh --quick            takes fewer and shorter measurements, and gives no verdicts
+#   compare.sh --data /mnt/disk   measures another disk
+#   compare.sh --published        writes the bundles of results/README.md into results/reference,
+#                                 which takes about 40 minutes on an otherwise idle machine
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -18,7 +18,7 @@ while [[ $# -gt 0 ]]; do
     case $1 in
         --no-setup) setup=false ;;
         --published)
-            for name in usual-one-broker usual-latency usual-three-brokers engine-long; do
+            for name in usual-one-broker usual-three-brokers engine-long; do
                 scenarios+=("scenarios/compare/$name.toml")
             done
             options+=(--out results/reference --keep-disturbed --gate-budget 60s)
@@ -37,7 +37,7 @@ while [[ $# -gt 0 ]]; do
     shift
 done
 
-# The default scenarios must end within 15 minutes from a fresh clone.  So the harness is built
+# The default scenarios must end within 20 minutes from a fresh clone.  So the harness is built
 # without fault injection, and on a busy machine a disturbed repetition is counted and labelled.
 everything=ON
 if $published; then everything=OFF; fi
@@ -48,6 +48,22 @@ if [[ ${#scenarios[@]} -eq 0 ]]; then
 fi
 log=build/compare.log
 
+# Turns Ninja's output into one updating line on a terminal, or else into a line every 30 seconds.
+show_progress() {
+    local line next=0
+    while IFS= read -r line; do
+        [[ $line =~ ^\[([0-9]+)/([0-9]+)\] ]] || continue
+        line="compare.sh: building $1, step ${BASH_REMATCH[1]} of ${BASH_REMATCH[2]} ($SECONDS s)"
+        if [[ -t 1 ]]; then
+            printf '\r\033[K%s' "$line"
+        elif ((SECONDS >= next)); then
+            echo "$line"
+            next=$((SECONDS + 30))
+        fi
+    done
+    if [[ -t 1 ]]; then printf '\r\033[K'; fi
+}
+
 # The broker, the engine and the load generator are fully optimised.  Debug information, and
 # optimising the harness's reports and command line, would only cost time.
 build() {
@@ -56,7 +72,8 @@ build() {
     if ! { cmake --preset gate -B build/compare -D CMAKE_CXX_FLAGS_RELWITHDEBINFO=-O2 \
         -D WALRUS_COLD_FLAGS=-O0 -D WALRUS_HARNESS_PROOFS=$everything \
         -D WALRUS_BUILD_TESTS=OFF -D WALRUS_BUILD_BENCH=OFF \
-        "$@" && cmake --build build/compare --target "$target"; } >>"$log" 2>&1; then
+        "$@" && NINJA_STATUS='[%f/%t] ' cmake --build build/compare --target "$target"; } 2>&1 |
+        tee -a "$log" | show_progress "$target" >&2; then
         tail -n 40 "$log" >&2
         echo "compare.sh: the build failed" >&2
         exit 1
