@@ -248,9 +248,7 @@ ExitCode BenchCommand::run(const Registry& registry, const Terminal& terminal) c
     if (const Status saved = save_.empty() ? Status() : save(*systems, *topic); !saved) {
         return fail(saved.error(), ExitCode::kSetupFailed);
     }
-    Terminal with_progress = terminal;
-    with_progress.progress_lines = !terminal.is_quiet;
-    return run_benchmark(run_, *scenario, registry, with_progress);
+    return run_benchmark(run_, *scenario, registry, terminal);
 }
 
 }  // namespace walrus::harness

@@ -194,8 +194,10 @@ ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const 
         return ExitCode::kSetupFailed;
     }
     SystemRandom random;
+    Terminal with_lines = terminal;
+    with_lines.progress_lines = !terminal.is_quiet;
     const auto result =
-        run_scenario(scenario, registry, *options, random, make_progress_sink(terminal));
+        run_scenario(scenario, registry, *options, random, make_progress_sink(with_lines));
     if (terminal.progress) fmt::print(stderr, "\r\033[K");
     if (!result) {
         complain(result.error());
