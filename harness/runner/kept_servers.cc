@@ -4,9 +4,18 @@
 #include <utility>
 
 #include "harness/driver/external_cluster.h"
+#include "harness/driver/settings.h"
 #include "harness/runner/run_identity.h"
 
 namespace walrus::harness {
+
+std::uint64_t start_allowance_ms(const Job& job) {
+    const Settings settings = scenario_settings(job);
+    SettingsReader reader(settings);
+    // The timeout applies to formatting and to starting each node, and to forming the cluster.
+    return (2 * reader.number("nodes", 1) + 1) *
+           (reader.duration_ns("start_timeout", 0) / 1'000'000);
+}
 
 KeptServers::~KeptServers() {
     while (!servers_.empty()) drop(std::string(servers_.begin()->first));
@@ -47,8 +56,8 @@ Result<Settings> KeptServers::attach(const SystemSpec& system, const Row& row,
     const std::string log = workspace_.log_path(label + ".log");
     auto child = jobs_.start(job, log);
     if (!child) return std::move(child).error();
-    auto answer =
-        ChildJobs::read_answer(*child, log, timeout_ms_, OnSignal::kStopWaiting, progress);
+    auto answer = ChildJobs::read_answer(*child, log, timeout_ms_ + start_allowance_ms(job),
+                                         OnSignal::kStopWaiting, progress);
     const bool serves = answer && answer->error.empty();
     if (!serves) {
         child->kill();

@@ -10,6 +10,9 @@
 
 namespace walrus::harness {
 
+// Returns the additional time that a job needs if its system has the setting start_timeout.
+std::uint64_t start_allowance_ms(const Job& job);
+
 // Used by one thread.  `jobs` and `workspace` outlive it.  The destructor ends all servers and
 // removes their data.
 class KeptServers {

@@ -97,8 +97,9 @@ Status RepetitionTaker::write_and_read_back(Job& job, const std::string& label,
     // An interrupted Kafka workload still responds with what it has measured.
     const OnSignal on_signal =
         job.row.workload.stream.enabled() ? OnSignal::kForward : OnSignal::kStopWaiting;
-    auto answer = ChildJobs::read_answer(*child, log, planned_ms(job.row) + options_.child_slack_ms,
-                                         on_signal, options_.progress);
+    auto answer = ChildJobs::read_answer(
+        *child, log, planned_ms(job.row) + options_.child_slack_ms + start_allowance_ms(job),
+        on_signal, options_.progress);
     if (!answer) return std::move(answer).error();
     repetition.write = std::move(answer->write);
     repetition.read = std::move(answer->read);
@@ -139,8 +140,8 @@ Status RepetitionTaker::read_back(Job& job, const std::string& label,
     if (!capabilities->read_back) return {};
     job.kind = JobKind::kReadBack;
     auto checked = jobs_.ask(job, workspace_.log_path(label + "-read-back.log"),
-                             kReadBackTimes * options_.child_slack_ms, OnSignal::kStopWaiting,
-                             options_.progress);
+                             kReadBackTimes * options_.child_slack_ms + start_allowance_ms(job),
+                             OnSignal::kStopWaiting, options_.progress);
     if (!checked) {
         return Error{checked.error().code, "reading back: " + checked.error().message};
     }
