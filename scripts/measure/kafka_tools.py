@@ -146,6 +146,10 @@ def compare_brokers(tools: Tools, brokers: dict[str, str]) -> dict[str, Figures]
     turns: dict[str, list[Figures]] = {name: [] for name in brokers}
     if tools.options.client_limit:
         turns["client limit"] = []
+    for number in range(tools.options.warm_up_rounds):
+        for name, address in brokers.items():
+            print(f"warm-up round {number + 1}, {name}", file=sys.stderr)
+            tools.produce_and_read(address)
     for number in range(tools.options.rounds):
         for name in sorted(turns, reverse=number % 2 == 1):
             turns[name].append(tools.produce_and_read(brokers[name]) if name in brokers
@@ -166,6 +170,7 @@ def parse_options() -> argparse.Namespace:
                                    ("records", 3_000_000, "records in each turn"),
                                    ("bytes", 1000, "size of a record"),
                                    ("rounds", 3, "turns of each broker"),
+                                   ("warm-up-rounds", 3, "unmeasured turns before those"),
                                    ("rate", 20_000, "records per second, with --harness"),
                                    ("seconds", 30, "length of a measurement, with --harness")):
         parser.add_argument(f"--{name}", type=int, default=default,
