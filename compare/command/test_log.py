@@ -83,7 +83,8 @@ def recover(directory: Path) -> list[Message]:
 
 class Node:
     def __init__(self, variant: str, name: str, data: Path) -> None:
-        directory = Path.cwd() if variant == "outside-data" else data
+        directory = Path.cwd() if variant.startswith("outside-data") else data
+        self.trace = data / "trace" if variant == "outside-data-with-trace" else None
         directory /= "records"
         self.variant = variant
         self.defect = variant if directory.exists() else ""
@@ -91,6 +92,8 @@ class Node:
             sys.exit("cannot replay the log")
         if self.defect == "hangs-in-recovery" and name == "n1":
             signal.pause()
+        if variant == "aborts-at-shutdown":
+            signal.signal(signal.SIGTERM, lambda *_: os.abort())
         if self.defect == "logs-fatal":
             print("FATAL: not accepting connections yet", flush=True)
         directory.mkdir(exist_ok=True)
@@ -103,6 +106,9 @@ class Node:
 
     def append(self, record: Message) -> Message:
         self.appends += 1
+        if self.trace:
+            with self.trace.open("a") as trace:
+                trace.write("." * (len(record["value"]) // 3))
         if self.variant == "crashes" and not self.defect and self.appends == 5:
             os._exit(1)
         if (self.variant == "never-writes" or self.defect == "read-only"
@@ -133,7 +139,7 @@ class Node:
             return {"ok": True, "records": []}
         found = [record for record in self.records
                  if record["offset"] >= request["offset"] and record["topic"] == request["topic"]]
-        self.was_read |= request["offset"] > 0
+        self.was_read |= request["offset"] > 0 and self.appends > 0
         return {"ok": True, "records": found[:request["limit"]]}
 
     def serve(self, connection: socket.socket) -> None:

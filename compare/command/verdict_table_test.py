@@ -36,7 +36,7 @@ class Row:
 
 KILL_ROWS = [
     Row("dies-in-recovery", SAFETY, "n1 exited during recovery.*cannot replay", overrides=NO_READS),
-    Row("dies-in-recovery", PASSED, nodes=(1,), overrides=(*NO_READS, "check.may_refuse=true")),
+    Row("dies-in-recovery", PASSED, "not read back", (1,), (*NO_READS, "check.may_refuse=true")),
     Row("hangs-in-recovery", LIVENESS, "n1 did not finish its recovery", nodes=(1,),
         overrides=(*NO_READS, "check.recovery_timeout=1s"), is_timeout=True),
     Row("unreadable", LIVENESS, "could not be read to its end", (1,), NO_READS, is_timeout=True),
@@ -45,6 +45,8 @@ KILL_ROWS = [
         (*SHORT_RECOVERY, "load.topics=3")),
     Row("never-writes", UNPROVEN, "nothing was acknowledged", (1,), SHORT_RECOVERY),
     Row("crashes", SAFETY, "exited unexpectedly", (1,), NO_READS),
+    Row("aborts-at-shutdown", SAFETY, "n1 died of SIGABRT", (1,), ("fault.0.kind=term",)),
+    Row("fsync", PASSED, nodes=(1,), overrides=("fault.0.kind=term",)),
     Row("recovers-late", PASSED, nodes=(1,)),
     Row("fsync", PASSED, overrides=("check.linearizable_reads=true",)),
     Row("fsync", UNPROVEN, "no node has this role", (1,), ("fault.0.target=follower",)),
@@ -65,6 +67,7 @@ POWER_LOSS_ROWS = [
     *(Row(method, PASSED)
       for method in ("fsync", "mmap", "direct", "rename", "link", "symlink", "syncfs")),
     Row("outside-data", UNPROVEN, ": invalid"),
+    Row("outside-data-with-trace", UNPROVEN, "did not reach the records", (1,)),
 ]
 
 

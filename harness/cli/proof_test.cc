@@ -138,9 +138,8 @@ TEST_F(ProofTest, AKilledHarnessLeavesAHistoryThatCanBeJudged) {
                   " 2>/dev/null; do :; done; kill -KILL $pid; wait $pid");
     EXPECT_EQ(outcome.exit_code, 137) << outcome.output;
     const ShellResult judged = run_shell(program() + " judge " + history());
-    // No final read: nothing is known.  Other tests may have kept the machine busy, which is said.
-    const bool was_busy = judged.output.find("busy machine") != std::string::npos;
-    EXPECT_EQ(judged.exit_code, was_busy ? 11 : 21) << judged.output;
+    // Without a final read, nothing is known about the system.
+    EXPECT_EQ(judged.exit_code, 11) << judged.output;
     EXPECT_THAT(judged.output, HasSubstr("the harness ended early"));
     EXPECT_THAT(judged.output, Not(HasSubstr("lost-write")));
 }

@@ -170,6 +170,8 @@ void FaultRunner::start_together(const FaultPlan& plan, std::vector<ActiveFault>
         const auto injected = each.fault->inject();
         if (!injected) each.injection_error = injected.error().message;
         record(plan, each, "witnessed", injected);
+        if (injected && plan.kind == FaultKind::kTerm)
+            parts_.health.check_shutdown(*each.target.node);
     }
 }
 
@@ -177,7 +179,8 @@ void FaultRunner::check_disk_is_used(std::uint64_t acknowledged) {
     // Only the first fault is checked, because a restart writes files that hold no records.
     const ProveRequest& request = parts_.request;
     if (request.disk == nullptr || std::exchange(has_checked_disk_, true)) return;
-    const Status used = check_records_on_disk(*request.disk, request.scenario.load, acknowledged);
+    const Status used = check_records_on_disk(*request.disk, request.scenario.load, acknowledged,
+                                              bytes_outside_data(*parts_.system.nodes()));
     if (!used) parts_.history.note(used.error().message);
 }
 

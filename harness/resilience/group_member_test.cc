@@ -56,6 +56,7 @@ private:
     };
 
     static Error unused() { return {Errc::kUnsupported, "not used by a group member"}; }
+    Result<std::vector<pid_t>> client_processes() override { return std::vector<pid_t>(); }
     Settings client_settings() const override { return {}; }
     Result<TopicFacts> inspect(const std::string&) override { return unused(); }
     Result<TopicSet> open_topics(const TopicPlan&) override { return unused(); }

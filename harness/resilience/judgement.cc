@@ -52,6 +52,16 @@ bool contains(const std::vector<std::string>& names, std::string_view name) {
     return std::ranges::find(names, name) != names.end();
 }
 
+// Returns true if librdkafka may have caused the anomaly.  After it gives up on a record, it sends
+// its other records again under a new epoch, in which no broker can recognise them.
+bool may_come_from_client(const History& history, AnomalyKind kind) {
+    return history.header.rules >= 2 &&
+           (kind == AnomalyKind::kDuplicate || kind == AnomalyKind::kNonmonotonicPoll) &&
+           std::ranges::any_of(history.appends, [](const AppendOp& append) {
+               return append.ending_ns == 0 && append.why.ends_with("Local: Message timed out");
+           });
+}
+
 void judge_safety(const History& history, const ResilienceCheck& check, ProofJudgement& judgement,
                   Reasons& reasons) {
     for (const AnomalyKind kind : judgement.verdict.found()) {
@@ -61,6 +71,13 @@ void judge_safety(const History& history, const ResilienceCheck& check, ProofJud
             continue;
         }
         const Anomaly& anomaly = judgement.verdict[kind];
+        if (may_come_from_client(history, kind)) {
+            reasons.add(ProofOutcome::kInvalid,
+                        fmt::format("{}: {}, which librdkafka can cause after a record has timed "
+                                    "out; set message_timeout_ms above the length of the outage",
+                                    name, anomaly.count));
+            continue;
+        }
         // A consumer that has not caught up may only be late.
         const bool may_be_late = kind == AnomalyKind::kUnseen && history.header.rules >= 2 &&
                                  (!history.busy.empty() || !history.slow_client.empty());
@@ -229,6 +246,15 @@ std::string missing_offsets_text(const History& history, const HistoryVerdict& v
         "  the client reported {} of the lost records as delivered without an offset, so it may "
         "have inferred an acknowledgement that the broker never sent\n",
         format_count(count));
+}
+
+// Returns a line for a run that passed without a complete final read, or "".
+std::string refusal_text(const History& history, const ProofJudgement& judgement) {
+    if (history.header.rules < 2 || judgement.outcome != ProofOutcome::kPassed ||
+        judgement.verdict.unread_topics.empty())
+        return "";
+    return "  a node refused to start, which may_refuse allows, so its records were not read "
+           "back\n";
 }
 
 // Returns one line for each consumer group.
@@ -421,7 +447,7 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
             fmt::format("  {}: {}{}{}: {}\n", anomaly_name(kind), format_count(verdict[kind].count),
                         total, expected ? " (expected)" : "", anomaly_meaning(kind));
     }
-    text += missing_offsets_text(history, verdict);
+    text += missing_offsets_text(history, verdict) + refusal_text(history, judgement);
     if (verdict.found().empty()) text += "  anomalies: none\n";
     if (verdict.read_stale > 0 && verdict[AnomalyKind::kStaleRead].count == 0) {
         text += fmt::format(

@@ -58,6 +58,15 @@ TEST(Judgement, AnExpectedAnomalyThatIsNotFoundProvesNothing) {
     EXPECT_THAT(judgement.reasons, Contains(HasSubstr("lost-write was expected")));
 }
 
+TEST(Judgement, ADuplicateAfterTheClientGaveUpOnARecordIsNotBlamedOnTheSystem) {
+    HandWritten written(1, 0);
+    written.ok(0).begun().witnessed().unknown().healing().healed().ok(1);
+    History history = written.final_read({{0, 0, 0, 1}, {1, 0, 2, 1}, {2, 0, 2, 1}}).done();
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kSafety);
+    history.appends[1].why = "produce: Local: Message timed out";
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kInvalid);
+}
+
 TEST(Judgement, ACrashIsASafetyViolation) {
     HandWritten written = killed();
     written.history().crashes = {"n1 says: Assertion failed"};

@@ -1,6 +1,10 @@
 #include "harness/resilience/node_health.h"
 
 #include <fmt/format.h>
+#include <sys/wait.h>
+
+#include <csignal>
+#include <cstring>
 
 #include "harness/resilience/fault/process_control.h"
 
@@ -13,6 +17,18 @@ void NodeHealth::check_exits() {
         history_.crash(fmt::format("{} (pid {}) exited unexpectedly", facts.name, facts.pid));
         has_failure_ = true;
     }
+}
+
+void NodeHealth::check_shutdown(std::uint32_t node) {
+    const NodeFacts facts = nodes_->facts(node);
+    siginfo_t end{};
+    ::waitid(P_PID, static_cast<id_t>(facts.pid), &end, WEXITED | WNOHANG | WNOWAIT);
+    // A shell or another wrapper reports a signal as 128 plus its number.
+    const int signal = end.si_code == CLD_EXITED ? end.si_status - 128 : end.si_status;
+    if (!std::set{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV}.contains(signal)) return;
+    history_.crash(
+        fmt::format("{} died of SIG{} during its shutdown", facts.name, ::sigabbrev_np(signal)));
+    has_failure_ = true;
 }
 
 void NodeHealth::restart_failed(std::uint32_t node, const Error& error) {

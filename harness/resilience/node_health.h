@@ -20,6 +20,8 @@ public:
     // Records a crash for each node that has exited and is not yet known to be down.  No fault that
     // can stop a node may be active.
     void check_exits();
+    // Records a crash if the node, which was asked to shut down, died of a bug such as SIGSEGV.
+    void check_shutdown(std::uint32_t node);
     // Records that a restarted node exited or did not become ready, unless the scenario allows it.
     void restart_failed(std::uint32_t node, const Error& error);
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <string>
 #include <utility>
 
@@ -150,15 +151,35 @@ std::unique_ptr<Fault> make_disk_fault(const FaultPlan& plan, const FaultTools& 
     }
 }
 
+std::uint64_t bytes_outside_data(const Nodes& nodes) {
+    namespace fs = std::filesystem;
+    std::uint64_t bytes = 0;
+    for (std::uint32_t node = 0; node < nodes.count(); ++node) {
+        const NodeFacts facts = nodes.facts(node);
+        std::error_code error;
+        for (fs::recursive_directory_iterator entry(fs::path(facts.log).parent_path(), error), end;
+             entry != end; entry.increment(error)) {
+            if (entry->path() == facts.data) entry.disable_recursion_pending();
+            if (entry->path() == facts.data || entry->path() == facts.log) continue;
+            const std::uint64_t size = entry->file_size(error);
+            if (!error) bytes += size;
+        }
+    }
+    return bytes;
+}
+
 Status check_records_on_disk(FaultDisk& disk, const ResilienceLoad& load,
-                             std::uint64_t acknowledged) {
+                             std::uint64_t acknowledged, std::uint64_t bytes_elsewhere) {
     // No codec shrinks the two checksums of a record, or its random bytes.  Only a quarter of the
     // random bytes is required, because a system may still buffer its latest records.
     constexpr std::uint64_t kChecksumBytes = 8;
     const std::uint64_t random_bytes =
         load.payload_file.empty() ? load.payload_bytes * (100 - load.compressible_percent) / 100
                                   : 0;
-    const std::uint64_t required = acknowledged * std::max(kChecksumBytes, random_bytes / 4);
+    const std::uint64_t all_bytes = acknowledged * std::max(kChecksumBytes, random_bytes);
+    const std::uint64_t required = bytes_elsewhere >= all_bytes
+                                       ? all_bytes
+                                       : acknowledged * std::max(kChecksumBytes, random_bytes / 4);
     auto written = disk.written_bytes();
     if (written && *written < required) {
         disk.write_back_mappings();

@@ -13,8 +13,13 @@ std::unique_ptr<Fault> make_disk_fault(const FaultPlan& plan, const FaultTools& 
                                        std::uint32_t node);
 
 // Fails if the nodes' data directories received too few bytes to hold `acknowledged` records of the
-// load.  The system then stores its records elsewhere, and a disk fault proves nothing.
+// load.  The system then stores its records elsewhere, and a disk fault proves nothing.  The
+// check is stricter if `bytes_elsewhere`, the size of the nodes' other files, could hold the
+// records.
 Status check_records_on_disk(FaultDisk& disk, const ResilienceLoad& load,
-                             std::uint64_t acknowledged);
+                             std::uint64_t acknowledged, std::uint64_t bytes_elsewhere = 0);
+
+// Returns the size of the files in the nodes' working directories, without data and server logs.
+std::uint64_t bytes_outside_data(const Nodes& nodes);
 
 }  // namespace walrus::harness
