@@ -103,6 +103,11 @@ class OnACluster(external.ClusterCase, HarnessCase):
         self.assertEqual(self.topics(), USER_TOPICS)
         self.assertNotIn("bench-", self.groups())
 
+    def test_records_that_were_never_acknowledged_are_not_called_lost(self):
+        output = self.bench(*SHORT, "--groups", "0", "-X", "acks=0", "--durability", "process",
+                            "--topic-config", "max.message.bytes=500", code=11)
+        self.assertNotIn("SAFETY", output)
+
     def test_a_missed_expectation_has_exit_code_13_also_from_the_saved_file(self):
         saved = self.work / "saved.toml"
         self.assertIn("MISSED", self.bench(*SHORT, "--expect", "p99<1ns", "--save", saved, code=13))

@@ -20,6 +20,28 @@ bool uses_java_client(const Job& job) {
     return SettingsReader(settings).text(kClientLibrary, "") == "java";
 }
 
+// Returns why the producer's own settings explain all anomalies, or "".
+std::string why_producer_is_suspect(const Verdict& verdict, Settings clients) {
+    std::uint64_t all = 0;
+    for (const Anomaly& anomaly : verdict.anomalies) all += anomaly.count;
+    const std::uint64_t missing =
+        clients["producer.acks"] == "0" ? verdict[AnomalyKind::kLostWrite].count : 0;
+    const std::uint64_t resent =
+        clients["producer.enable.idempotence"] == "false"
+            ? verdict[AnomalyKind::kDuplicate].count + verdict[AnomalyKind::kNonmonotonicPoll].count
+            : 0;
+    if (all == 0 || all > missing + resent) return "";
+    if (missing > 0) {
+        return fmt::format(
+            "not verified: {} records are missing, but with acks=0 the broker acknowledged none",
+            format_count(missing));
+    }
+    return fmt::format(
+        "not verified: no record was lost, but {} are duplicated or out of order, which the "
+        "retries of a producer without idempotence can cause",
+        format_count(resent));
+}
+
 }  // namespace
 
 void raise_open_file_limit() {
@@ -134,6 +156,10 @@ Status read_streams_back(System& system, const Job& job, const LiveProgress& pro
     if (!checked) return std::move(checked).error();
     answer.read_back.verdict = std::move(checked->verdict);
     answer.unverifiable = std::move(checked->unverifiable);
+    if (answer.unverifiable.empty()) {
+        answer.unverifiable =
+            why_producer_is_suspect(answer.read_back.verdict, system.streams()->client_settings());
+    }
     return {};
 }
 

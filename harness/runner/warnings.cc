@@ -79,6 +79,9 @@ std::string short_window_warning(const Workload& workload, const WriteFigures& w
         write.cut_short.empty() ? workload.duration_ns : write.window_ns;
     // The last interval may be a partial one.
     if (covered_ns + write.series_interval_ns >= window_ns) return "";
+    // At a low rate, a few records' time without an acknowledgement is normal.
+    if (workload.rate_per_s > 0 && window_ns - covered_ns < 3'000'000'000 / workload.rate_per_s)
+        return "";
     return fmt::format("writes stalled: nothing was acknowledged in the last {} of {}",
                        format_duration(window_ns - covered_ns), format_duration(window_ns));
 }
