@@ -7,11 +7,19 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.errors.RecordTooLargeException;
+import org.apache.kafka.common.errors.TimeoutException;
 import org.apache.kafka.common.errors.TopicAuthorizationException;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /** Passes the harness's records to a KafkaProducer, and returns their delivery reports. */
 final class HostedProducer {
+    private static final long FAIL_FAST_NS = 1_000_000_000;
+
+    private final Thread owner = Thread.currentThread();
+    // When send() has waited for max.block.ms in vain, the records that queued up meanwhile fail
+    // with the same error. Each would otherwise wait as long again. Only the owner uses these.
+    private Exception blocked;
+    private long blockedAtNs;
     private final Link link;
     private final List<String> topics;
     // Both fields are guarded by this object's monitor.
@@ -52,7 +60,17 @@ final class HostedProducer {
         ProducerRecord<byte[], byte[]> record =
                 new ProducerRecord<>(topic, key.length == 0 ? null : key, Link.bytes(message));
         record.headers().add(ClientHost.STAMP_HEADER, Link.bytes(message));
-        producer.send(record, (metadata, error) -> report(id, metadata, error));
+        if (blocked != null && System.nanoTime() - blockedAtNs < FAIL_FAST_NS) {
+            report(id, null, blocked);
+            return;
+        }
+        producer.send(record, (metadata, error) -> {
+            if (error instanceof TimeoutException && Thread.currentThread() == owner) {
+                blocked = error;
+                blockedAtNs = System.nanoTime();
+            }
+            report(id, metadata, error);
+        });
     }
 
     private synchronized void report(long id, RecordMetadata metadata, Exception error) {

@@ -55,11 +55,11 @@ Result<ClientHost> start_client_host(const std::string& java, const KafkaOptions
     }
     WALRUS_RETURN_IF_ERROR(compile_host(java, class_path, alias, options.start_timeout_ms));
     const std::string socket = alias + "/socket";
-    // The parallel collector leaves the most CPU time to brokers on the same machine.  The working
+    // The memory options leave the most CPU time to brokers on the same machine.  The working
     // directory stays, because the user's properties can have relative paths.
     auto process = ServerProcess::start(
-        {.arguments = {java, "-Xms768m", "-Xmn256m", "-XX:+UseParallelGC",
-                       "-XX:+ExitOnOutOfMemoryError", "-XX:-UsePerfData",
+        {.arguments = {java, "-Xms1280m", "-Xmn1g", "-XX:+UseTransparentHugePages",
+                       "-XX:+UseParallelGC", "-XX:+ExitOnOutOfMemoryError", "-XX:-UsePerfData",
                        "-XX:-UseDynamicNumberOfCompilerThreads", "-Djava.io.tmpdir=" + alias, "-cp",
                        class_path, "ClientHost", socket},
          .directory = ".",
