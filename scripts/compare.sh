@@ -21,7 +21,7 @@ while [[ $# -gt 0 ]]; do
             for name in usual-one-broker usual-three-brokers engine-long; do
                 scenarios+=("scenarios/compare/$name.toml")
             done
-            options+=(--out results/reference --keep-disturbed --gate-budget 60s)
+            options+=(--out results/reference --keep-disturbed --gate-budget 10s)
             published=true
             ;;
         --scenario)
@@ -43,7 +43,7 @@ everything=ON
 if $published; then everything=OFF; fi
 if [[ ${#scenarios[@]} -eq 0 ]]; then
     scenarios=(scenarios/compare/engine-quick.toml scenarios/compare/usual-quick.toml)
-    options=(--gate-budget 30s --keep-disturbed "${options[@]}")
+    options=(--gate-budget 10s --keep-disturbed "${options[@]}")
     everything=OFF
 fi
 log=build/compare.log
