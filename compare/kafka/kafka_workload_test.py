@@ -104,7 +104,7 @@ class OnACluster(external.ClusterCase, HarnessCase):
         self.assertNotIn("bench-", self.groups())
 
     def test_records_that_were_never_acknowledged_are_not_called_lost(self):
-        output = self.bench(*SHORT, "--groups", "0", "-X", "acks=0", "--durability", "process",
+        output = self.bench(*SHORT, "--groups", "0", "-X", "acks=0",
                             "--topic-config", "max.message.bytes=500", code=11)
         self.assertNotIn("SAFETY", output)
 
