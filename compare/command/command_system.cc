@@ -183,6 +183,9 @@ private:
         const std::lock_guard lock(group_mutex_);
         return group_->restart(node);
     }
+    std::optional<int> collected_status(std::uint32_t node) override {
+        return group_->wait_status(node);
+    }
     Status wait_ready(std::uint32_t node, std::uint64_t timeout_ms) override {
         return group_->wait_ready(node, timeout_ms);
     }

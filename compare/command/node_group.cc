@@ -90,6 +90,13 @@ Status NodeGroup::restart(std::uint32_t node) {
     return {};
 }
 
+std::optional<int> NodeGroup::wait_status(std::uint32_t node) {
+    constexpr std::uint64_t kReportTimeoutMs = 10'000;
+    const auto& process = nodes_[node].process;
+    const auto ended = process == nullptr ? std::nullopt : process->wait(kReportTimeoutMs);
+    return ended ? std::optional(ended->wait_status) : std::nullopt;
+}
+
 Status NodeGroup::wait_ready(std::uint32_t node, std::uint64_t timeout_ms) {
     harness::PacedClock& clock = harness::machine_clock();
     const std::uint64_t deadline_ns = clock.monotonic_ns() + timeout_ms * 1'000'000;

@@ -28,6 +28,8 @@ public:
     Status restart(std::uint32_t node);
     // Fails with kClosed if the node exits, and with kTimeout if it is not ready in time.
     Status wait_ready(std::uint32_t node, std::uint64_t timeout_ms);
+    // Returns the wait status of a node that has exited.
+    std::optional<int> wait_status(std::uint32_t node);
     // Fails with kClosed if any node has exited.
     Status check_alive();
     // Sends SIGTERM to all nodes.  Fails with kTimeout if one has to be killed.

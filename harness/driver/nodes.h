@@ -92,6 +92,9 @@ public:
     // Returns when it answers clients.  kTimeout: not in time; kClosed: it ended, with its last
     // words.
     virtual Status wait_ready(std::uint32_t node, std::uint64_t timeout_ms) = 0;
+    // Returns the wait status of a node that has exited, if a supervisor has collected it.  A child
+    // of this process has its status in the kernel instead.
+    virtual std::optional<int> collected_status(std::uint32_t /*node*/) { return std::nullopt; }
     // Who has the role now; may be nobody.
     virtual Result<std::vector<std::uint32_t>> find(Role role) = 0;
     // As System::reader, but of a client that knows this node only.  Several threads may call

@@ -24,7 +24,10 @@ void NodeHealth::check_shutdown(std::uint32_t node) {
     siginfo_t end{};
     ::waitid(P_PID, static_cast<id_t>(facts.pid), &end, WEXITED | WNOHANG | WNOWAIT);
     // A shell or another wrapper reports a signal as 128 plus its number.
-    const int signal = end.si_code == CLD_EXITED ? end.si_status - 128 : end.si_status;
+    int signal = end.si_code == CLD_EXITED ? end.si_status - 128 : end.si_status;
+    if (const auto status = nodes_->collected_status(node)) {
+        signal = WIFEXITED(*status) ? WEXITSTATUS(*status) - 128 : WTERMSIG(*status);
+    }
     if (!std::set{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV}.contains(signal)) return;
     history_.crash(
         fmt::format("{} died of SIG{} during its shutdown", facts.name, ::sigabbrev_np(signal)));
