@@ -83,7 +83,7 @@ public:
     // Like fetch_for() or fetch_committed(), on a broker that is not the leader.  It returns only
     // records that the ack quorum has.  kNotLeader: only the leader can serve this fetch.
     virtual void fetch_as_follower(std::weak_ptr<const void> reader, Offset from,
-                                   std::uint64_t max_bytes, bool is_read_committed,
+                                   std::uint64_t max_bytes, FollowerRead options,
                                    FetchCallback done) = 0;
 
     // Calls once when the high watermark has passed `offset`, or the topic is gone; the partition

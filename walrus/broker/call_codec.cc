@@ -63,14 +63,22 @@ template <class Io>
 void fields(Io& io, Like<Io, ReadAnswer>& answer) {
     io(answer.error, answer.batches);
 }
+template <class Io>
+void fields(Io& io, Like<Io, HighWatermarksCall>& call) {
+    io(call.partitions);
+}
+template <class Io>
+void fields(Io& io, Like<Io, HighWatermarksAnswer>& answer) {
+    io(answer.offsets);
+}
 
 namespace {
 
 constexpr std::uint8_t kVersion = 1;
 
-enum class AnswerKind : std::uint8_t { kAppend, kGet, kRead };
+enum class AnswerKind : std::uint8_t { kAppend, kGet, kRead, kHighWatermarks };
 constexpr AnswerKind last_of(AnswerKind) {
-    return AnswerKind::kRead;
+    return AnswerKind::kHighWatermarks;
 }
 
 template <class Answer>
@@ -135,6 +143,9 @@ std::string encode_answer(const GetAnswer& answer) {
 std::string encode_answer(const ReadAnswer& answer) {
     return encode(AnswerKind::kRead, answer);
 }
+std::string encode_answer(const HighWatermarksAnswer& answer) {
+    return encode(AnswerKind::kHighWatermarks, answer);
+}
 
 Result<AppendAnswer> decode_append_answer(std::string_view bytes) {
     return decode<AppendAnswer>(AnswerKind::kAppend, bytes);
@@ -144,6 +155,9 @@ Result<GetAnswer> decode_get_answer(std::string_view bytes) {
 }
 Result<ReadAnswer> decode_read_answer(std::string_view bytes) {
     return decode<ReadAnswer>(AnswerKind::kRead, bytes);
+}
+Result<HighWatermarksAnswer> decode_high_watermarks_answer(std::string_view bytes) {
+    return decode<HighWatermarksAnswer>(AnswerKind::kHighWatermarks, bytes);
 }
 
 }  // namespace broker

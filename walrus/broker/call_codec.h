@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -58,8 +59,16 @@ struct AddPartitionsCall {
 
     bool operator==(const AddPartitionsCall&) const = default;
 };
+// Return the high watermarks of those partitions that you lead.  It is sent from cluster version 5
+// on.
+struct HighWatermarksCall {
+    std::vector<cluster::TopicId> partitions = {};
 
-using Call = std::variant<AppendCall, GetCall, ReadCall, MarkCall, AddPartitionsCall>;
+    bool operator==(const HighWatermarksCall&) const = default;
+};
+
+using Call =
+    std::variant<AppendCall, GetCall, ReadCall, MarkCall, AddPartitionsCall, HighWatermarksCall>;
 
 struct AppendAnswer {
     AppendOutcome outcome = AppendOutcome::kFailed;
@@ -74,6 +83,9 @@ struct ReadAnswer {
     std::optional<Error> error = {};
     std::vector<member::ReadBatch> batches = {};
 };
+struct HighWatermarksAnswer {
+    std::map<cluster::TopicId, Offset> offsets = {};
+};
 
 std::string encode_call(const Call& call);
 Result<Call> decode_call(std::string_view bytes);
@@ -81,9 +93,11 @@ Result<Call> decode_call(std::string_view bytes);
 std::string encode_answer(const AppendAnswer& answer);
 std::string encode_answer(const GetAnswer& answer);
 std::string encode_answer(const ReadAnswer& answer);
+std::string encode_answer(const HighWatermarksAnswer& answer);
 // kCorruption, kUnsupported: what came is no such answer.
 Result<AppendAnswer> decode_append_answer(std::string_view bytes);
 Result<GetAnswer> decode_get_answer(std::string_view bytes);
 Result<ReadAnswer> decode_read_answer(std::string_view bytes);
+Result<HighWatermarksAnswer> decode_high_watermarks_answer(std::string_view bytes);
 
 }  // namespace walrus::broker

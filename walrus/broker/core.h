@@ -23,6 +23,7 @@
 namespace walrus::broker {
 
 class ImplicitAdds;
+class ReadLeases;
 class ShardClient;
 class TrimQueue;
 
@@ -46,6 +47,7 @@ struct Core {
     WaitingRoom room{options.max_waiting_bytes};
     LocalReads reads = {};
     TailCache tails = {};
+    std::shared_ptr<ReadLeases> read_leases = {};  // Null until a follower read needs it.
     BrokerCounters counters = {};
 
     // When a node was heard of first that has joined since this one runs.

@@ -175,6 +175,12 @@ struct ReadRoute {
     BrokerId leader = -1;  // -1 if this broker is the leader, or if there is none.
 };
 
+struct FollowerRead {
+    bool is_read_committed = false;
+    // The follower must know of all records that the leader could serve at this Loop::now_ms().
+    std::uint64_t since_ms = 0;
+};
+
 // A run of whole batches, placed (base offset and leader epoch are right), ready to be sent.
 struct FetchedBatches {
     Status status = {};  // kOutOfRange, kNotFound, kNotLeader, kCorruption, kIo.

@@ -74,8 +74,8 @@ public:
         return reader_.route_read(from, rack);
     }
     void fetch_as_follower(std::weak_ptr<const void> reader, Offset from, std::uint64_t max_bytes,
-                           bool is_read_committed, FetchCallback done) override {
-        reader_.fetch_as_follower(reader, from, max_bytes, is_read_committed, std::move(done));
+                           FollowerRead options, FetchCallback done) override {
+        reader_.fetch_as_follower(reader, from, max_bytes, options, std::move(done));
     }
 
     void fetch_committed(std::weak_ptr<const void> reader, Offset from, std::uint64_t max_bytes,

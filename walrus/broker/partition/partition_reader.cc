@@ -9,6 +9,7 @@
 #include "walrus/broker/mutants.h"
 #include "walrus/broker/partition/partition.h"
 #include "walrus/broker/partition/placed_batches.h"
+#include "walrus/broker/partition/read_leases.h"
 #include "walrus/broker/partition/reader.h"
 #include "walrus/broker/partition/replica_selector.h"
 #include "walrus/broker/partition/time_search.h"
@@ -256,12 +257,41 @@ ReadRoute PartitionReader::route_read(Offset from, std::string_view rack) {
 }
 
 void PartitionReader::fetch_as_follower(const std::weak_ptr<const void>& reader, Offset from,
-                                        std::uint64_t max_bytes, bool is_read_committed,
+                                        std::uint64_t max_bytes, FollowerRead options,
                                         FetchCallback done) {
     const cluster::Topic* const found = partition_.topic();
     if (found == nullptr) return answer_fetch(partition_.usable().error(), done);
     if (!can_serve_as_follower(core_, *found, from))
         return answer_fetch(not_leader(partition_.place().name), done);
+    if (core_.state().cluster_version() < cluster::kClusterVersion5)
+        return read_as_follower(reader, from, max_bytes, options.is_read_committed,
+                                std::move(done));
+
+    if (core_.read_leases == nullptr) core_.read_leases = std::make_shared<ReadLeases>(core_);
+    const ReadLeases::State lease = core_.read_leases->check(found->id, options.since_ms);
+    if (lease == ReadLeases::State::kExpired)
+        return answer_fetch(not_leader(partition_.place().name), done);
+    if (lease == ReadLeases::State::kPending) {
+        auto retry = [self = kept(), reader, from, max_bytes, options, done = std::move(done)] {
+            if (!reader.expired()) self->fetch_as_follower(reader, from, max_bytes, options, done);
+        };
+        return core_.later(std::move(retry), kConfirmRetryMs);
+    }
+    if (!found->last().has_replica(core_.self())) {
+        // The end of this broker's sealed segments must not look like the end of the partition.
+        done = [end = core_.read_leases->leader_high_watermark(found->id),
+                respond = std::move(done)](FetchedBatches fetched) {
+            fetched.high_watermark = std::max(fetched.high_watermark, end);
+            respond(std::move(fetched));
+        };
+    }
+    read_as_follower(reader, from, max_bytes, options.is_read_committed, std::move(done));
+}
+
+void PartitionReader::read_as_follower(const std::weak_ptr<const void>& reader, Offset from,
+                                       std::uint64_t max_bytes, bool is_read_committed,
+                                       FetchCallback done) {
+    const cluster::Topic* const found = partition_.topic();
     Offset end = partition_.high_watermark(*found);
     const records::TransactionLedger* const known = core_.member->replica_transactions(found->id);
     if (is_read_committed && known != nullptr &&

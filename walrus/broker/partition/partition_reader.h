@@ -27,7 +27,7 @@ public:
                          FetchCallback done);
     ReadRoute route_read(Offset from, std::string_view rack);
     void fetch_as_follower(const std::weak_ptr<const void>& reader, Offset from,
-                           std::uint64_t max_bytes, bool is_read_committed, FetchCallback done);
+                           std::uint64_t max_bytes, FollowerRead options, FetchCallback done);
     void end_offset(OffsetCallback done);
     void stable_offset(OffsetCallback done);
     void offset_at(std::int64_t timestamp_ms, TimeCallback done);
@@ -56,6 +56,9 @@ private:
                           const FetchCallback& done);
     void finish_fetch(FetchedBatches&& fetched, Offset first, const FetchCallback& done);
     void add_aborted(Batches batches, FetchCallback done);
+    // Serves a fetch as a follower that is known to be current.
+    void read_as_follower(const std::weak_ptr<const void>& reader, Offset from,
+                          std::uint64_t max_bytes, bool is_read_committed, FetchCallback done);
     // Responds with the batches and their aborted transactions, if this broker can find them out.
     void add_aborted_as_follower(const Batches& batches, FetchCallback done);
 

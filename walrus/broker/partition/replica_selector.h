@@ -1,7 +1,7 @@
 // Decides which replica serves a consumer that has a client.rack (KIP-392).
 //
-// These decisions rest on heartbeats and may be stale.  That costs only freshness, because a
-// follower never returns a record that the ack quorum does not have.
+// These decisions rest on heartbeats and may be stale, so a follower also needs a read lease
+// (read_leases.h).  A follower never returns a record that the ack quorum does not have.
 #pragma once
 
 #include <string_view>

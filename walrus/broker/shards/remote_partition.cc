@@ -122,13 +122,14 @@ void RemotePartition::fetch_committed(std::weak_ptr<const void> reader, Offset f
 }
 
 void RemotePartition::fetch_as_follower(std::weak_ptr<const void> reader, Offset from,
-                                        std::uint64_t max_bytes, bool is_read_committed,
+                                        std::uint64_t max_bytes, FollowerRead options,
                                         FetchCallback done) {
     send_fetch({.reader = std::move(reader),
                 .from = from,
                 .max_bytes = max_bytes,
-                .is_read_committed = is_read_committed,
-                .is_follower_read = true},
+                .is_read_committed = options.is_read_committed,
+                .is_follower_read = true,
+                .since_ms = options.since_ms},
                std::move(done));
 }
 

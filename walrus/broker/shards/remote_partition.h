@@ -25,7 +25,7 @@ public:
     void fetch_committed(std::weak_ptr<const void> reader, Offset from, std::uint64_t max_bytes,
                          FetchCallback done) override;
     void fetch_as_follower(std::weak_ptr<const void> reader, Offset from, std::uint64_t max_bytes,
-                           bool is_read_committed, FetchCallback done) override;
+                           FollowerRead options, FetchCallback done) override;
     ReadRoute route_read(Offset from, std::string_view rack) override;
     void offset_at(std::int64_t timestamp_ms, TimeCallback done) override;
     void end_offset(OffsetCallback done) override;

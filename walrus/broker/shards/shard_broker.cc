@@ -169,7 +169,7 @@ void ShardBroker::fetch(ShardFetch& request) {
     };
     if (request.is_follower_read)
         source.fetch_as_follower(std::move(request.reader), request.from, request.max_bytes,
-                                 request.is_read_committed, done);
+                                 {request.is_read_committed, request.since_ms}, done);
     else if (request.is_read_committed)
         source.fetch_committed(std::move(request.reader), request.from, request.max_bytes, done);
     else

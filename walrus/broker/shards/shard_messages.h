@@ -38,6 +38,7 @@ struct ShardFetch {
     std::uint64_t max_bytes = 0;
     bool is_read_committed = false;
     bool is_follower_read = false;
+    std::uint64_t since_ms = 0;  // As in FollowerRead.
 };
 
 struct ShardFetchReply {

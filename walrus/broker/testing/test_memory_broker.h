@@ -77,7 +77,7 @@ public:
     }
     ReadRoute route_read(Offset, std::string_view) override { return {}; }
     void fetch_as_follower(std::weak_ptr<const void> reader, Offset from, std::uint64_t max_bytes,
-                           bool, FetchCallback done) override {
+                           FollowerRead, FetchCallback done) override {
         fetch_for(std::move(reader), from, max_bytes, std::move(done));
     }
     WatchId watch_changes(Offset offset, std::function<void()> changed) override {

@@ -219,6 +219,17 @@ void ClusterRecords::answer(const AddPartitionsCall& call,
     core_.implicit_adds->serve(call, answered_by(done));
 }
 
+void ClusterRecords::answer(const HighWatermarksCall& call,
+                            const std::function<void(std::string)>& done) {
+    HighWatermarksAnswer led;
+    for (const cluster::TopicId id : call.partitions) {
+        const ClusterPartition* const partition = find_partition_(id);
+        if (partition != nullptr && partition->is_led_here())
+            led.offsets[id] = partition->readable_offsets().high_watermark;
+    }
+    done(encode_answer(led));
+}
+
 void ClusterRecords::answer(const GetCall& call, const std::function<void(std::string)>& done) {
     get_here(call.topic, [done](Got record) {
         GetAnswer answer;

@@ -56,6 +56,7 @@ private:
     void answer(const GetCall& call, const std::function<void(std::string)>& done);
     void answer(const ReadCall& call, const std::function<void(std::string)>& done);
     void answer(const AddPartitionsCall& call, const std::function<void(std::string)>& done);
+    void answer(const HighWatermarksCall& call, const std::function<void(std::string)>& done);
     void answer(const MarkCall& call, const std::function<void(std::string)>& done);
 
     Core& core_;

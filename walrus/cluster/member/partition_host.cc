@@ -48,7 +48,7 @@ const records::TransactionLedger* PartitionHost::replica_transactions(
 
 std::optional<Offset> PartitionHost::replica_end(cluster::TopicId topic) const {
     const cluster::Replica* const replica = parts_.segments->last_replica(topic);
-    if (replica == nullptr) return std::nullopt;
+    if (replica == nullptr || !replica->has_recovered_high_watermark()) return std::nullopt;
     return state().topic(topic)->last().base + replica->end().length;
 }
 

@@ -110,7 +110,7 @@ public:
     // segment. Returns null if that replica has no records yet.  Valid until the next call.
     const records::TransactionLedger* replica_transactions(cluster::TopicId topic) const;
     // Returns the end of this broker's replica of the last segment, committed or not.  Returns
-    // nothing if the broker has no sound replica of it.
+    // nothing if the broker has no sound replica of it, or has not recovered its high watermark.
     std::optional<Offset> replica_end(cluster::TopicId topic) const;
     // One past the last record that this node's own copies can serve.
     Offset readable_end(cluster::TopicId topic) const;

@@ -81,6 +81,8 @@ bool AbsentFollowers::check(const Topic& topic, SegmentLeader& leader, Output& o
                                    });
             if (is_admitted || is_needed) leader.begin_catch_up(node, out);
         }
+        if (const Node* known = node == self_ ? nullptr : state_.node(node))
+            leader.note_boot(node, known->boot);
         if (leader.is_lagging(node)) seen_lagging_[node] = ticks_;
     }
     return may_continue;

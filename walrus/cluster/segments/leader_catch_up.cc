@@ -26,6 +26,14 @@ void SegmentLeader::set_absent(NodeId node) {
     }
 }
 
+void SegmentLeader::note_boot(NodeId node, BootId boot) {
+    for (Peer& peer : peers_) {
+        if (peer.id.node != node) continue;
+        if (std::exchange(peer.boot, boot) != boot) peer.has_restarted = true;
+        if (peer.has_restarted) peer.told = 0;
+    }
+}
+
 bool SegmentLeader::is_absent(NodeId node) const {
     const Peer* peer = follower(node);
     return peer != nullptr && peer->presence == Presence::kAbsent;

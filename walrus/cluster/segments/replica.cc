@@ -34,7 +34,7 @@ Replica::Replica(TopicId topic, const Segment& segment, ReplicaId self, Restored
       knows_producers_(restored.knows_producers) {
     if (trusted_.length == 0) trusted_.chain = chain_start(key_, sealed_end(segment));
     end_ = tail_.empty() ? trusted_ : tail_.back().end;
-    durable_ = end_.length;
+    restored_length_ = durable_ = end_.length;
     claimed_ = std::max(restored.claimed_length, end_.length);
     high_watermark_ = trusted_.length;
 }

@@ -92,6 +92,9 @@ public:
     std::uint64_t durable_length() const { return durable_; }
     // One past the last record that may be read by consumers: never taken back.
     std::uint64_t readable_length() const;
+    // Returns false from a restart until the records that were found on disk are known to be
+    // committed.
+    bool has_recovered_high_watermark() const { return high_watermark_ >= restored_length_; }
     // It holds all of the sealed segment and nothing else.
     bool complete() const;
     // It is not the segment it should be: to be dropped and fetched again.
@@ -157,6 +160,7 @@ private:
     Mark end_;
     std::uint64_t durable_ = 0;
     std::uint64_t claimed_ = 0;
+    std::uint64_t restored_length_ = 0;
     std::uint64_t high_watermark_ = 0;  // As told; may be beyond end_.
     std::optional<Mark> sealed_;
     std::uint64_t ticket_ = 0;

@@ -231,7 +231,7 @@ void SegmentLeader::on(NodeId from, const AppendReply& reply, Output& out) {
             peer.gap_at = reply.length;
             peer.next = reply.length;
             return send_batches(peer, out);
-        case AppendStatus::kOk: break;
+        case AppendStatus::kOk: peer.has_restarted = false; break;
     }
     if (reply.durable_length > end_.length) {
         peer.lost = true;  // It has what was never sent.

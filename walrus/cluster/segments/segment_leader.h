@@ -88,6 +88,9 @@ public:
     // Resumes replication to an absent follower.
     void begin_catch_up(NodeId follower, Output& out);
     bool has_catch_up() const;
+    // Records the follower's registered run.  A restarted follower has lost the high watermark, so
+    // the tick after each call sends it again, until the follower has responded.
+    void note_boot(NodeId follower, BootId boot);
 
     // Graceful rollover: admits nothing more; once drained() the segment may be sealed at
     // content().
@@ -134,6 +137,8 @@ private:
         std::uint32_t idle_ticks = 0;              // Without progress while something is open.
         bool lost = false;  // Failed, on another chain, or behind the window.
         Presence presence = Presence::kPresent;
+        BootId boot = 0;
+        bool has_restarted = false;  // It has not responded since `boot` changed.
         // The rest matters only while the follower is not present.
         std::uint64_t durable_bytes = 0;  // When it became absent.
         std::uint64_t piece_end = 0;      // The end of the batches last sent from the disk.

@@ -133,6 +133,7 @@ FetchSession::Topics FetchSession::take_woken() {
 
 void FetchSession::recheck_idle_partitions(std::uint64_t now_ms) {
     constexpr std::uint64_t kRecheckMs = 2'000;
+    if (request_count_ == 0) first_fetch_ms_ = now_ms;
     if (now_ms < next_recheck_ms_) return;
     next_recheck_ms_ = now_ms + kRecheckMs;
     for (auto& [key, entry] : known_)

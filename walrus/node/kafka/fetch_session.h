@@ -54,6 +54,8 @@ public:
     // offset, a changed ACL, or a follower that has lost contact.  Call this before complete().
     void recheck_idle_partitions(std::uint64_t now_ms);
     Redirections& redirections() { return redirections_; }
+    // Returns the time of the connection's first Fetch request.
+    std::uint64_t first_fetch_ms() const { return first_fetch_ms_; }
 
     // Returns 0 if there is no session.
     std::int32_t id() const { return next_epoch_ == 0 ? 0 : last_id_; }
@@ -100,6 +102,7 @@ private:
     net::MemoryLease memory_;
     FetchHistory history_;
     Redirections redirections_;
+    std::uint64_t first_fetch_ms_ = 0;
     std::uint64_t next_recheck_ms_ = 0;
     std::map<Key, Entry> known_;  // Each entry is either active, idle or in woken_.
     LookupCache<Key, Entry> recent_;

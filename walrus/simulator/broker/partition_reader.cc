@@ -96,8 +96,8 @@ void PartitionReader::serve(BrokerHost& host, std::uint64_t from, std::uint64_t 
         respond(std::move(response));
     };
     if (is_follower)
-        partition->fetch_as_follower(partition->weak_from_this(), Offset{from}, max_bytes, true,
-                                     done);
+        partition->fetch_as_follower(partition->weak_from_this(), Offset{from}, max_bytes,
+                                     {.is_read_committed = true}, done);
     else
         partition->fetch_committed(partition->weak_from_this(), Offset{from}, max_bytes, done);
 }

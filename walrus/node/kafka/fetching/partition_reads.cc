@@ -82,7 +82,10 @@ bool Fetches::read_one(Pending& pending, std::size_t& work) {
         return refuse(pending, part, ErrorCode::kNotLeaderOrFollower);
     if (!room) {
         const broker::PartitionInfo info = part.source->info();
-        if (part.next >= info.log_start_offset && part.next <= info.high_watermark) {
+        // A follower may report the end of the partition only after checking that it is current.
+        const bool needs_check = !part.source->is_led_here() && part.next == info.high_watermark;
+        if (part.next >= info.log_start_offset && part.next <= info.high_watermark &&
+            !needs_check) {
             part.found.high_watermark = wire_offset(info.high_watermark);
             part.found.log_start_offset = wire_offset(info.log_start_offset);
             part.found.last_stable_offset =
@@ -130,7 +133,8 @@ void Fetches::read_partition(const Pending& pending, const Part& part, std::uint
                              broker::FetchCallback done) {
     const bool is_read_committed = pending.request.isolation_level != 0;
     if (!part.source->is_led_here())
-        part.source->fetch_as_follower(pending.alive, part.next, max_bytes, is_read_committed,
+        part.source->fetch_as_follower(pending.alive, part.next, max_bytes,
+                                       {is_read_committed, pending.source->first_fetch_ms()},
                                        std::move(done));
     else if (is_read_committed)
         part.source->fetch_committed(pending.alive, part.next, max_bytes, std::move(done));
