@@ -9,6 +9,7 @@ walrus_room(broker
           partition/tail_cache.h partition/time_index.h partition/waiting_room.h text/put_queue.h
           text/record_service.h text/records.h text/shared_cursor.h topics/cluster_configs.h
           topics/topic_config_table.h topics/topic_names.h topics/topic_uuids.h
+          topics/reassignments.h
           transactions/pending_offsets.h transactions/transaction.h
           transactions/transaction_coordinator.h transactions/transaction_types.h
           transactions/transactional_ids.h transactions/check_queue.h
@@ -38,7 +39,7 @@ walrus_room(broker
           partition/waiting_room.cc worker_pool.cc groups/offsets_feed.cc partition/tail_cache.cc
           partition/fetch_gaps.cc partition/record_validation.cc partition/replica_status.cc
           partition/partition_appender.cc partition/partition_watches.cc
-          partition/replica_selector.cc partition/read_leases.cc
+          partition/replica_selector.cc partition/read_leases.cc topics/reassignments.cc
           transactions/implicit_adds.cc groups/migration/classic_members.cc
           groups/migration/consumer_protocol.cc groups/migration/protocol_change.cc
           topics/start_offsets.cc transactions/transaction_requests.cc
@@ -58,7 +59,8 @@ walrus_room(broker
           transactions/open_transactions_test.cc transactions/producer_expiry_test.cc
           topics/topic_uuids_test.cc transactions/transactions_test.cc turns_test.cc
           partition/only_copy_test.cc partition/tail_cache_test.cc partition/waiting_room_test.cc
-          text/shared_cursor_test.cc partition/replica_status_test.cc partition/read_leases_test.cc
+          text/shared_cursor_test.cc partition/replica_status_test.cc
+          partition/read_leases_test.cc topics/reassignments_test.cc
           groups/large_groups_test.cc groups/offset_expiry_test.cc
           groups/migration/protocol_change_test.cc transactions/epoch_bump_test.cc
           topics/topics_test.cc shards/shards_test.cc

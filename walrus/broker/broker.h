@@ -165,8 +165,8 @@ public:
     virtual TransactionCoordinator* transactions() = 0;
     virtual Notebook* notebook() = 0;
 
-    // The partition moves to these nodes in the background, and stays; none: it is free again.
-    // kNotFound; kInvalidArgument: no such nodes.
+    // Starts moving the partition to these brokers, where it then stays.  An empty list cancels the
+    // move.  kNotFound.  kInvalidArgument: the list is invalid, or there is no move to cancel.
     virtual void assign(const TopicPartition& place, std::vector<BrokerId> nodes,
                         StatusCallback done) = 0;
     // The first of its assigned nodes leads it when this is answered.  kAlreadyExists: it did, or

@@ -133,6 +133,7 @@ void ClusterBroker::topic_changed(cluster::TopicId id) {
     if (topic != nullptr && found == partitions_.end()) add_partition(*topic);
     if (topic != nullptr && found != partitions_.end()) found->second->changed();
     if (topic == nullptr && found != partitions_.end()) remove_partition(id);
+    if (topic != nullptr) reassignments_.update(*topic);
     records_.topic_changed(id);
 }
 

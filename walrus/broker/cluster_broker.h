@@ -30,6 +30,7 @@
 #include "walrus/broker/partition/partition_trim.h"
 #include "walrus/broker/proposer.h"
 #include "walrus/broker/text/records.h"
+#include "walrus/broker/topics/reassignments.h"
 #include "walrus/broker/topics/topic_uuids.h"
 #include "walrus/broker/transactions/implicit_adds.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
@@ -120,8 +121,6 @@ private:
     Result<cluster::TopicConfig> check_new(const TopicSpec& spec) const;
     std::uint32_t node_count() const;
     Result<cluster::NextSegment> place(const Change& change, const cluster::TopicConfig& config);
-    Result<cluster::TopicConfig> assigned_to(cluster::TopicConfig config,
-                                             const std::vector<BrokerId>& nodes) const;
     Status check_change(const Partitions& partitions, const std::string& name,
                         const TopicChange& asked) const;
     void configure(const std::shared_ptr<Change>& change, const std::vector<ConfigEntry>& configs);
@@ -138,6 +137,7 @@ private:
     ImplicitAdds implicit_adds_{core_, &transactions_};
     TrimQueue trims_;
     Compactor compactor_{core_};
+    ReassignmentMonitor reassignments_{core_};
     ClusterNotebook notebook_{core_, proposer_};
     std::map<cluster::TopicId, std::shared_ptr<ClusterPartition>> partitions_;
     std::map<std::string, Partitions, std::less<>> topics_;   // Also such as do not exist yet.

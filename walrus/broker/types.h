@@ -220,6 +220,7 @@ struct Assignment {
     std::vector<BrokerId> nodes = {};     // The leader first.  None: wherever the cluster likes.
     std::vector<BrokerId> adding = {};    // Do not have all of it yet.
     std::vector<BrokerId> removing = {};  // Still have some of it.
+    bool is_moving = false;
 };
 
 // A record that was found by its time.

@@ -6,6 +6,7 @@
 
 #include "walrus/broker/outcomes.h"
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/metadata/reassignment.h"
 
 namespace walrus::broker {
 namespace {
@@ -18,10 +19,12 @@ constexpr std::uint64_t kPeriodsOfRetention = 8;
 // One segment for all of it, of class disk: it takes the place of records that have long been
 // there.
 cluster::TopicConfig companion_config(const cluster::TopicConfig& of) {
-    return {.replication_factor = of.replication_factor,
-            .ack_quorum = of.ack_quorum,
-            .min_ack = of.min_ack,
-            .limits = {.max_records = std::uint64_t{1} << 40, .max_bytes = 0}};
+    cluster::TopicConfig config{.replication_factor = of.replication_factor,
+                                .ack_quorum = of.ack_quorum,
+                                .min_ack = of.min_ack,
+                                .limits = {.max_records = std::uint64_t{1} << 40, .max_bytes = 0}};
+    cluster::set_reassignment(config, cluster::reassignment_of(of));
+    return config;
 }
 
 }  // namespace

@@ -1,19 +1,33 @@
 // Partitions that an operator wants on certain nodes.  The controller moves them there.
-#include <fmt/format.h>
-
+#include <algorithm>
 #include <set>
 
 #include "walrus/broker/cluster_broker.h"
 #include "walrus/broker/outcomes.h"
-#include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/metadata/reassignment.h"
 
 namespace walrus::broker {
 
 Assignment ClusterPartition::assignment() const {
     const cluster::Topic* const found = topic();
-    if (found == nullptr || found->config.assigned.empty()) return {};
+    if (found == nullptr) return {};
+    const auto ids = [](const auto& nodes) {
+        return std::vector<BrokerId>(nodes.begin(), nodes.end());
+    };
+    const cluster::Reassignment reassignment = cluster::reassignment_of(found->config);
+    if (reassignment.is_running())
+        return {ids(reassignment.target), ids(reassignment.adding()), ids(reassignment.removing()),
+                true};
     const std::vector<cluster::NodeId>& assigned = found->config.assigned;
+    // A broker that stands in for a dead one is not part of a reassignment.
+    const bool has_stand_ins =
+        core_.state().cluster_version() >= cluster::kClusterVersion5 &&
+        std::ranges::any_of(assigned, [&](cluster::NodeId id) {
+            const cluster::Node* const node = core_.state().node(id);
+            return node == nullptr || node->state != cluster::NodeState::kLive;
+        });
+    if (assigned.empty() || reassignment.is_cancelled() || has_stand_ins) return {ids(assigned)};
     std::set<cluster::NodeId> adding;
     std::set<cluster::NodeId> removing;
     for (const cluster::Topic* part : {found, core_.topic(found->compacted.companion)}) {
@@ -26,30 +40,7 @@ Assignment ClusterPartition::assignment() const {
                 removing.insert(stray.node);
         }
     }
-    return {{assigned.begin(), assigned.end()},
-            {adding.begin(), adding.end()},
-            {removing.begin(), removing.end()}};
-}
-
-Result<cluster::TopicConfig> ClusterBroker::assigned_to(cluster::TopicConfig config,
-                                                        const std::vector<BrokerId>& nodes) const {
-    if (!nodes.empty() && nodes.size() != config.replication_factor) {
-        auto changed = core_.configs.changed(
-            config, {{std::string(kReplicationConfig), std::to_string(nodes.size())}});
-        if (!changed) return changed;
-        config = *std::move(changed);
-    }
-    config.assigned.assign(nodes.begin(), nodes.end());
-    for (const BrokerId id : nodes) {
-        const cluster::Node* const node = core_.state().node(static_cast<cluster::NodeId>(id));
-        if (node == nullptr || node->state == cluster::NodeState::kRemoved)
-            return Error{
-                Errc::kInvalidArgument,
-                fmt::format("cannot assign a replica to broker {}: the cluster has no such broker",
-                            id)};
-    }
-    if (const char* fault = cluster::fault_of(config)) return Error{Errc::kInvalidArgument, fault};
-    return config;
+    return {ids(assigned), ids(adding), ids(removing), !adding.empty() || !removing.empty()};
 }
 
 void ClusterBroker::assign(const TopicPartition& place, std::vector<BrokerId> nodes,
@@ -58,7 +49,8 @@ void ClusterBroker::assign(const TopicPartition& place, std::vector<BrokerId> no
     auto make = [this, place, nodes = std::move(nodes)]() -> Result<cluster::CommandBody> {
         const cluster::Topic* const topic = core_.find(place.topic, place.partition);
         if (topic == nullptr) return no_topic(place.topic);
-        auto config = assigned_to(topic->config, nodes);
+        auto config =
+            nodes.empty() ? without_target(core_, *topic) : with_target(core_, *topic, nodes);
         if (!config) return std::move(config).error();
         return cluster::CommandBody(cluster::UpdateTopic{topic->id, topic->version, *config});
     };

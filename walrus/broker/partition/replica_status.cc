@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/metadata/reassignment.h"
 
 namespace walrus::broker {
 namespace {
@@ -48,7 +49,33 @@ bool is_in_sync(const Core& core, const cluster::Topic& partition, const Segment
                                                  output->config.replication_factor, id));
 }
 
-std::vector<cluster::NodeId> replica_list(const Core& core, const cluster::Topic& partition) {
+bool stores_sealed_segments(const SegmentSummary& segments, cluster::NodeId id) {
+    return std::ranges::all_of(segments.replica_sets, [&](const auto& replicas) {
+        return std::ranges::count(replicas, id, &cluster::ReplicaId::node) > 0;
+    });
+}
+
+// Returns the replica list while replicas are being added or removed, or else an empty list.
+std::vector<cluster::NodeId> moving_replica_list(const Core& core, const cluster::Topic& partition,
+                                                 const cluster::Reassignment& reassignment) {
+    const cluster::Segment& last = partition.last();
+    std::vector<cluster::NodeId> list = reassignment.target;
+    for (const cluster::NodeId id : reassignment.removing()) list.push_back(id);
+    if (list.empty() && last.replicas.size() > partition.config.replication_factor)
+        list = partition.config.assigned;
+    if (!list.empty() && std::ranges::count(list, last.leader.node) == 0)
+        list.push_back(last.leader.node);
+    std::erase_if(list, [&](cluster::NodeId id) {
+        const cluster::Node* const node = core.state().node(id);
+        return node == nullptr || node->state == cluster::NodeState::kRemoved;
+    });
+    return list;
+}
+
+std::vector<cluster::NodeId> replica_list(const Core& core, const cluster::Topic& partition,
+                                          const cluster::Reassignment& reassignment) {
+    if (auto moving = moving_replica_list(core, partition, reassignment); !moving.empty())
+        return moving;
     const std::size_t size = partition.config.replication_factor;
     std::vector<cluster::NodeId> list;
     list.reserve(size);
@@ -94,14 +121,25 @@ bool can_open_segment(const Core& core, const cluster::TopicConfig& config) {
 
 }  // namespace
 
+bool has_whole_partition(const Core& core, const cluster::Topic& partition,
+                         const SegmentSummary& segments, cluster::NodeId id) {
+    const cluster::Topic* const output = core.topic(partition.compacted.companion);
+    return is_in_sync(core, partition, segments, id) && stores_sealed_segments(segments, id) &&
+           (output == nullptr || stores_sealed_segments(summarize_segments(*output), id));
+}
+
 void describe_replicas(const Core& core, const cluster::Topic& partition,
                        const SegmentSummary& segments, PartitionInfo& info) {
     info.replicas.reserve(partition.config.replication_factor);
     info.in_sync.reserve(partition.config.replication_factor);
-    for (const cluster::NodeId node : replica_list(core, partition)) {
+    const cluster::Reassignment reassignment = cluster::reassignment_of(partition.config);
+    const std::vector<cluster::NodeId> adding = reassignment.adding();
+    for (const cluster::NodeId node : replica_list(core, partition, reassignment)) {
         const auto id = static_cast<BrokerId>(node);
         info.replicas.push_back(id);
-        if (id == info.leader || is_in_sync(core, partition, segments, node))
+        const auto is_current =
+            std::ranges::count(adding, node) > 0 ? has_whole_partition : is_in_sync;
+        if (id == info.leader || is_current(core, partition, segments, node))
             info.in_sync.push_back(id);
         else if (!is_reported_alive(core, node))
             info.offline.push_back(id);

@@ -18,8 +18,15 @@ namespace walrus::broker {
 // A replica is in sync if it is alive, belongs to the last segment, and is not missing an older
 // segment that is under-replicated.  A broker that has returned is in sync once it has caught up in
 // all partitions of the leader.  The leader is always in sync.
+//
+// During a reassignment, the list has the target brokers and then the other original ones.  A
+// broker that is being added is in sync only if it has the whole partition.
 void describe_replicas(const Core& core, const cluster::Topic& partition,
                        const SegmentSummary& segments, PartitionInfo& info);
+
+// Returns true if the broker is in sync, and stores every sealed segment and the compaction output.
+bool has_whole_partition(const Core& core, const cluster::Topic& partition,
+                         const SegmentSummary& segments, cluster::NodeId id);
 
 // Succeeds if a write can be acknowledged now, or once a new segment has replaced the dead
 // replicas.  Otherwise it fails with kResourceExhausted, and the caller must not append.

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "walrus/broker/topics/topic_config_table.h"
+#include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/segments/rollover.h"
 
 namespace walrus::broker {
@@ -279,6 +280,7 @@ ClusterConfigs::Draft ClusterConfigs::with_copies(const cluster::TopicConfig& co
     if (copies == config.replication_factor) return draft;
     draft.config.replication_factor = copies;
     draft.config.assigned.clear();
+    cluster::set_reassignment(draft.config, {});
     const auto said = [&](std::string_view name, std::uint32_t usual) {
         const auto set = config.settings.find(std::string(name));
         if (set != config.settings.end()) {

@@ -11,6 +11,7 @@
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/metadata/segment_list.h"
 
 namespace walrus::broker {
@@ -159,9 +160,10 @@ void ClusterBroker::make_partition(const std::shared_ptr<Change>& change, std::i
     auto make = [this, change, index]() -> Result<cluster::CommandBody> {
         const auto& assignments = change->spec.assignments;
         const std::size_t from_end = change->spec.partitions - static_cast<std::size_t>(index);
-        auto config = assigned_to(change->config, from_end <= assignments.size()
-                                                      ? assignments[assignments.size() - from_end]
-                                                      : std::vector<BrokerId>());
+        auto config =
+            assigned_to(core_, change->config,
+                        from_end <= assignments.size() ? assignments[assignments.size() - from_end]
+                                                       : std::vector<BrokerId>());
         if (!config) return std::move(config).error();
         auto next = place(*change, *config);
         if (!next) return std::move(next).error();
@@ -285,6 +287,7 @@ void ClusterBroker::change_topic(std::string_view topic, TopicChange asked, Stat
     if (asked.partitions == 0) return configure(change, asked.configs);
     const cluster::Topic* first = core_.topic(found->second.by_index.front()->place().topic);
     change->config = *core_.configs.changed(first->config, asked.configs);
+    cluster::set_reassignment(change->config, {});
     const auto present = static_cast<std::int32_t>(found->second.count);
     const auto wanted = static_cast<std::int32_t>(asked.partitions);
     change->then = [this, change = std::weak_ptr<Change>(change), configs = asked.configs] {

@@ -1,11 +1,11 @@
 set(cluster_metadata_sources
   apply_cursors.cc apply_nodes.cc apply_notes.cc apply_segments.cc apply_topics.cc cluster_state.cc
-  segment_list.cc
+  reassignment.cc segment_list.cc
   cluster_version.cc command_codec.cc dedup_table.cc metadata.cc placement.cc snapshot_codec.cc
   state_check.cc group_index.cc note_budget.cc racks.cc partial_state.cc)
 
 walrus_room(cluster_metadata
-  HEADERS segment_list.h
+  HEADERS reassignment.h segment_list.h
           cluster_state.h cluster_version.h command.h command_codec.h command_result.h dedup_table.h
           metadata.h metadata_fields.h mutants.h placement.h snapshot_codec.h types.h
           group_index.h note_budget.h snapshot_map.h

@@ -4,6 +4,7 @@
 #include "walrus/base/text.h"
 #include "walrus/cluster/metadata/apply.h"
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/metadata/segment_list.h"
 #include "walrus/cluster/metadata/start_offset.h"
 
@@ -28,6 +29,7 @@ void update_companion(ClusterData& data, Index index, const Topic& topic) {
     companion->config.ack_quorum = topic.config.ack_quorum;
     companion->config.min_ack = topic.config.min_ack;
     companion->config.assigned = topic.config.assigned;
+    set_reassignment(companion->config, reassignment_of(topic.config));
     companion->version = index;
 }
 
@@ -40,7 +42,8 @@ Topic* find_topic(ClusterData& data, TopicId id) {
 
 Outcome check_next(const ClusterData& data, const TopicConfig& config, const NextSegment& next) {
     const auto& replicas = next.replicas;
-    if (replicas.size() > config.replication_factor) return Outcome::kInvalid;
+    const std::size_t allowed = config.replication_factor + reassignment_of(config).target.size();
+    if (replicas.size() > std::min(allowed, kMaxReplicas)) return Outcome::kInvalid;
     if (!distinct_nodes(replicas)) return Outcome::kInvalid;
     const auto is_leader = [&](const ReplicaId& r) { return r.node == next.leader.node; };
     if (std::ranges::none_of(replicas, is_leader)) return Outcome::kInvalid;

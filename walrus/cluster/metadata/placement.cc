@@ -4,6 +4,8 @@
 #include <tuple>
 #include <utility>
 
+#include "walrus/cluster/metadata/reassignment.h"
+
 namespace walrus::cluster {
 namespace {
 
@@ -25,10 +27,9 @@ NodeLoad load_of(const NodeLoads& loads, NodeId node) {
     return found == loads.end() ? NodeLoad() : found->second;
 }
 
-// Assigned nodes in their order, then all others.
-std::size_t rank_of(const TopicConfig& config, NodeId node) {
-    return static_cast<std::size_t>(std::ranges::find(config.assigned, node) -
-                                    config.assigned.begin());
+// Returns the position of the broker in `preferred`, or the size of that list.
+std::size_t rank_of(const std::vector<NodeId>& preferred, NodeId node) {
+    return static_cast<std::size_t>(std::ranges::find(preferred, node) - preferred.begin());
 }
 
 // The first live node after `before` in the ring of ids.
@@ -54,7 +55,7 @@ void add_absent(const ClusterData& data, const PlacementRequest& request, NextSe
             std::ranges::find(replicas, replica.node, &ReplicaId::node) != replicas.end();
         const bool is_wanted =
             request.config.assigned.empty() ||
-            rank_of(request.config, replica.node) < request.config.assigned.size();
+            rank_of(request.config.assigned, replica.node) < request.config.assigned.size();
         if (!is_placed && is_wanted && replicas.size() < request.config.replication_factor)
             replicas.push_back(replica);
     }
@@ -92,8 +93,11 @@ bool is_live_copy(const ClusterData& data, const ReplicaId& replica) {
 }
 
 bool is_thin(const ClusterData& data, const Topic& topic) {
-    if (!topic.config.assigned.empty()) {
-        const bool has_too_many = topic.last().replicas.size() > topic.config.replication_factor;
+    if (is_pinned(topic.config)) {
+        std::size_t allowed = topic.config.replication_factor;
+        for (const NodeId id : reassignment_of(topic.config).target)
+            allowed += topic.last().has_replica(id) ? 1 : 0;
+        const bool has_too_many = topic.last().replicas.size() > allowed;
         if (has_too_many || !awaited_nodes(data, topic.config, topic.last()).empty()) return true;
     }
     const auto live = std::ranges::count_if(
@@ -129,10 +133,13 @@ bool can_place(const ClusterData& data, const TopicConfig& config) {
 std::optional<NextSegment> place_segment(const ClusterData& data, const PlacementRequest& request) {
     std::vector<const Node*> live = live_nodes(data);
     if (!can_place(data, request.config)) return {};
+    const Reassignment reassignment = reassignment_of(request.config);
+    const std::vector<NodeId>& pinned =
+        request.config.assigned.empty() ? reassignment.original : request.config.assigned;
     const Node* leader = request.previous != nullptr ? after(live, request.previous->leader.node)
                                                      : live[request.spread % live.size()];
     for (const Node* node : live)
-        if (rank_of(request.config, node->id) < rank_of(request.config, leader->id)) leader = node;
+        if (rank_of(pinned, node->id) < rank_of(pinned, leader->id)) leader = node;
     const auto wanted =
         std::ranges::find_if(live, [&](const Node* node) { return node->id == request.leader; });
     if (wanted != live.end()) leader = *wanted;
@@ -147,12 +154,17 @@ std::optional<NextSegment> place_segment(const ClusterData& data, const Placemen
             const bool had_it = request.previous != nullptr && request.previous->has_replica(id);
             const bool is_preferred = id == request.move.to || (had_it && id != request.move.from);
             const NodeLoad load = load_of(loads, id);
-            return std::tuple(node != leader, rank_of(request.config, id),
+            return std::tuple(node != leader, rank_of(pinned, id),
                               replicas_in_rack_of(data, next.replicas, id), !is_preferred,
                               load.open_replicas, load.copies, id);
         });
         next.replicas.push_back({(*best)->id, (*best)->disk});
         live.erase(best);
+    }
+    for (const Node* node : live) {
+        if (std::ranges::count(reassignment.target, node->id) > 0 &&
+            next.replicas.size() < kMaxReplicas)
+            next.replicas.push_back({node->id, node->disk});
     }
     if (request.keeps_absent && request.previous != nullptr) add_absent(data, request, next);
     return next;
@@ -229,7 +241,8 @@ std::vector<ReplicaId> dead_copies(const ClusterData& data, const Segment& segme
 std::vector<NodeId> awaited_nodes(const ClusterData& data, const TopicConfig& config,
                                   const Segment& segment) {
     std::vector<NodeId> awaited;
-    for (const NodeId id : config.assigned) {
+    const Reassignment reassignment = reassignment_of(config);
+    for (const NodeId id : reassignment.is_running() ? reassignment.target : config.assigned) {
         const auto node = data.nodes.find(id);
         const bool is_live = node != data.nodes.end() && node->second.state == NodeState::kLive;
         if (is_live && !segment.has_replica(id)) awaited.push_back(id);
@@ -241,7 +254,7 @@ std::vector<ReplicaId> stray_copies(const TopicConfig& config, const Segment& se
     std::vector<ReplicaId> strays;
     if (config.assigned.empty()) return strays;
     for (const ReplicaId& copy : segment.replicas)
-        if (rank_of(config, copy.node) == config.assigned.size()) strays.push_back(copy);
+        if (rank_of(config.assigned, copy.node) == config.assigned.size()) strays.push_back(copy);
     return strays;
 }
 

@@ -88,7 +88,8 @@ private:
 // Copies of a sealed segment that do not count: their node is gone, down, or has another disk.
 std::vector<ReplicaId> dead_copies(const ClusterData& data, const Segment& segment);
 
-// Live nodes to which the topic is assigned, and that have no copy of this segment.
+// Live nodes to which the topic is assigned or being reassigned, and that have no copy of this
+// segment.
 std::vector<NodeId> awaited_nodes(const ClusterData& data, const TopicConfig& config,
                                   const Segment& segment);
 // Copies on other nodes than those to which the topic is assigned, if it is.

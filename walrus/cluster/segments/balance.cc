@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/metadata/reassignment.h"
 
 namespace walrus::cluster {
 namespace {
@@ -31,7 +32,7 @@ bool BalancePlanner::collect(const ClusterData& data, std::size_t partitions) {
              .leader = topic.last().leader.node,
              .previous = before == topic.segments.rend() ? kNobody : before->second.leader.node,
              .preferred = assigned.empty() ? kNobody : assigned.front(),
-             .may_move = can_place(data, topic.config)});
+             .may_move = can_place(data, topic.config) && !has_reassignment(topic.config)});
     }
     return at == data.topics.end();
 }

@@ -3,6 +3,7 @@
 #include <iterator>
 #include <utility>
 
+#include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/segments/segment_node.h"
 
 namespace walrus::cluster {
@@ -119,7 +120,15 @@ void SegmentNode::update_reign(const Topic& topic) {
         }
         end_reign(topic.id);
     }
-    if (!leads || reigns_.contains(topic.id)) return;
+    if (!leads) return;
+    if (const auto running = reigns_.find(topic.id); running != reigns_.end()) {
+        // A step of a reassignment need not wait for the grace period of a restarting broker.
+        if (topic.version == state_.applied_index() && is_pinned(topic.config)) {
+            running->second.thin_ticks = options_.heal_ticks;
+            wake(running->second);
+        }
+        return;
+    }
     Reign& reign = reigns_[topic.id];
     reign.key = key;
     reign.seen_at = ticks_;

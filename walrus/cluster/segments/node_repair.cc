@@ -14,7 +14,8 @@ RepairReceiver::Host SegmentNode::repair_host() {
             .boot = options_.boot,
             .find = [this](const SegmentKey& key) { return replica(key); },
             .prepare = [this](const SegmentKey& key,
-                              const Segment& segment) { return prepare_copy(key, segment); }};
+                              const Segment& segment) { return prepare_copy(key, segment); },
+            .discard = [this](const SegmentKey& key) { drop_copies(key.topic); }};
 }
 
 void SegmentNode::handle(NodeId, const CopyRequest& body) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/segments/rollover.h"
 #include "walrus/cluster/segments/segment_node.h"
 
@@ -148,10 +149,10 @@ void SegmentNode::roll_over_if_due(Reign& reign, const Topic& topic, bool lacks_
     const bool stays = reason == RolloverReason::kAge || reason == RolloverReason::kBytes ||
                        (reason == RolloverReason::kReplicaTrouble &&
                         (needs_other_copies || !dead_copies(state_.data(), last).empty()));
-    if (stays && reign.successor == kNobody && topic.config.assigned.empty() &&
+    if (stays && reign.successor == kNobody && !is_pinned(topic.config) &&
         can_place(state_.data(), topic.config))
         reign.successor = options_.id;
-    if (usage.draining && is_restarting_ && topic.config.assigned.empty())
+    if (usage.draining && is_restarting_ && !is_pinned(topic.config))
         reign.successor = successor_for_restart(topic);
     begin_rollover(reign, topic);
 }

@@ -4,6 +4,7 @@
 #include <ranges>
 #include <utility>
 
+#include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/metadata/segment_list.h"
 #include "walrus/cluster/segments/repair/missing_replicas.h"
 #include "walrus/cluster/segments/repair/throttle.h"
@@ -63,6 +64,8 @@ void RepairPlanner::update(const Topic& topic, Output& out) {
     retention_.update(topic.id, out);
     const bool is_configured = topic.version == state_.applied_index();
     if (is_configured && topic.segments.size() > kImmediateReviews) reconfigured_[topic.id] = 0;
+    if (is_configured && topic.compacted.companion != 0)
+        reconfigured_[topic.compacted.companion] = 0;
     // A seal changes one of the last two segments.
     for (const auto& [number, segment] :
          std::views::reverse(topic.segments) |
@@ -160,7 +163,8 @@ void RepairPlanner::continue_scan(std::size_t budget) {
 }
 
 std::size_t RepairPlanner::scan_segment(const Topic& topic, const Segment& segment) {
-    bool is_healthy = segment.replicas.size() >= topic.config.replication_factor;
+    bool is_healthy = segment.replicas.size() >= topic.config.replication_factor &&
+                      !has_reassignment(topic.config);
     const std::vector<NodeId>& assigned = topic.config.assigned;
     for (const ReplicaId& replica : segment.replicas) {
         ++counted_[replica.node].copies;
@@ -266,10 +270,13 @@ std::vector<ReplicaId> RepairPlanner::surplus_replicas(const Topic& topic,
     const ClusterData& data = state_.data();
     auto leaving = leaving_replicas(segment);
     if (!leaving.empty() && missing_without_leaving(topic, segment) == 0) return leaving;
-    if (live_replicas(data, segment) < topic.config.replication_factor ||
+    const Reassignment reassignment = reassignment_of(topic.config);
+    if (reassignment.is_running() ||
+        live_replicas(data, segment) < topic.config.replication_factor ||
         !awaited_nodes(data, topic.config, segment).empty())
         return {};
     if (auto dead = dead_copies(data, segment); !dead.empty()) return dead;
+    if (reassignment.is_cancelled()) return added_replicas(topic.config, segment.replicas);
     if (const auto moved = balancer_.surplus(topic, segment)) return {*moved};
     const auto stays = [&](NodeId id) {
         return segment.has_replica(id) && state_.node(id)->state == NodeState::kLive;

@@ -1,5 +1,6 @@
 #include "walrus/node/cluster/cluster_facts.h"
 
+#include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/segments/repair/missing_replicas.h"
 
 namespace walrus::node {
@@ -33,7 +34,7 @@ void count(const cluster::ClusterState& state, const cluster::Topic& topic,
     }
     const bool is_under_replicated = serving < topic.config.replication_factor;
     if (is_under_replicated) ++facts.under_replicated;
-    if (!is_under_replicated && topic.config.assigned.empty()) return;
+    if (!is_under_replicated && !cluster::is_pinned(topic.config)) return;
     const std::size_t missing = cluster::repairable_replicas(state.data(), topic.config, segment);
     facts.to_repair.replicas += missing;
     facts.to_repair.bytes += missing * segment.bytes;

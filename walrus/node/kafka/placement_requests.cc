@@ -8,10 +8,6 @@ using namespace protocol::kafka;
 
 namespace {
 
-bool is_moving(const broker::Assignment& assignment) {
-    return !assignment.adding.empty() || !assignment.removing.empty();
-}
-
 // Of a partition that is to be elected for; kNone: its preferred node is to be tried.
 PartitionOutcome check_election(const broker::Partition* partition, std::int32_t index,
                                 bool is_unclean) {
@@ -20,8 +16,12 @@ PartitionOutcome check_election(const broker::Partition* partition, std::int32_t
     if (is_unclean && leader < 0)
         return {index, ErrorCode::kEligibleLeadersNotAvailable,
                 "records are given up with a reason only: walrus-cli cluster --help"};
-    const std::vector<broker::BrokerId> nodes = partition->assignment().nodes;
+    const broker::Assignment assignment = partition->assignment();
+    const std::vector<broker::BrokerId>& nodes = assignment.nodes;
     const bool is_needed = !is_unclean && !nodes.empty() && nodes.front() != leader;
+    if (is_needed && assignment.is_moving)
+        return {index, ErrorCode::kPreferredLeaderNotAvailable,
+                "the partition is being reassigned; elect its leader afterwards"};
     return {index, is_needed ? ErrorCode::kNone : ErrorCode::kElectionNotNeeded};
 }
 
@@ -29,12 +29,14 @@ PartitionOutcome check_reassignment(const broker::Partition* partition,
                                     const ReassignedPartition& asked, bool may_change_factor) {
     if (partition == nullptr) return {asked.index, ErrorCode::kUnknownTopicOrPartition};
     if (!asked.replicas)
-        return {asked.index, is_moving(partition->assignment())
+        return {asked.index, partition->assignment().is_moving
                                  ? ErrorCode::kNone
                                  : ErrorCode::kNoReassignmentInProgress};
     if (asked.replicas->empty())
         return {asked.index, ErrorCode::kInvalidReplicaAssignment, "name at least one node"};
-    if (!may_change_factor && asked.replicas->size() != partition->info().replicas.size())
+    const std::size_t assigned = partition->assignment().nodes.size();
+    const std::size_t factor = assigned > 0 ? assigned : partition->info().replicas.size();
+    if (!may_change_factor && asked.replicas->size() != factor)
         return {asked.index, ErrorCode::kInvalidReplicationFactor,
                 "it has another number of copies"};
     return {asked.index};
@@ -102,9 +104,11 @@ void handle(const Context& context, AlterPartitionReassignmentsRequest request, 
             outcomes.push_back(check_reassignment(context.broker.find(topic.name, asked.index),
                                                   asked, request.may_change_factor));
             if (outcomes.back().error != ErrorCode::kNone) continue;
-            context.broker.assign(
-                {topic.name, asked.index}, asked.replicas.value_or(std::vector<broker::BrokerId>()),
-                filling(answer, outcomes.back(), ErrorCode::kInvalidReplicaAssignment));
+            context.broker.assign({topic.name, asked.index},
+                                  asked.replicas.value_or(std::vector<broker::BrokerId>()),
+                                  filling(answer, outcomes.back(),
+                                          asked.replicas ? ErrorCode::kInvalidReplicaAssignment
+                                                         : ErrorCode::kNoReassignmentInProgress));
         }
     }
 }
@@ -121,7 +125,7 @@ void handle(const Context& context, ListPartitionReassignmentsRequest request, C
             const broker::Partition* const partition = context.broker.find(topic.name, index);
             broker::Assignment now =
                 partition == nullptr ? broker::Assignment() : partition->assignment();
-            if (!is_moving(now)) continue;
+            if (!now.is_moving) continue;
             now.nodes.insert(now.nodes.end(), now.removing.begin(), now.removing.end());
             moving.partitions.push_back({index, now.nodes, now.adding, now.removing});
         }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/cluster/metadata/reassignment.h"
+
 namespace walrus::cluster {
 namespace {
 
@@ -36,7 +38,7 @@ void DiskBalancer::end_scan() {
 
 const ReplicaMove* DiskBalancer::move_of(const Topic& partition, const Segment& segment) const {
     const auto found = moves_.find({partition.id, segment.number});
-    if (found == moves_.end() || !partition.config.assigned.empty()) return nullptr;
+    if (found == moves_.end() || is_pinned(partition.config)) return nullptr;
     const ReplicaMove& move = found->second;
     const bool has_step_left = !segment.has_replica(move.to) ||
                                segment.replicas.size() > partition.config.replication_factor;
@@ -61,7 +63,7 @@ std::optional<ReplicaMove> DiskBalancer::plan(const Topic& partition, const Segm
     const std::span<const ReplicaId> replicas = segment.replicas;
     const std::size_t factor = partition.config.replication_factor;
     if (loads_.size() <= factor || replicas.size() < factor || moves_.size() >= kPlannedMoves ||
-        !partition.config.assigned.empty())
+        is_pinned(partition.config))
         return std::nullopt;
     std::optional<ReplicaMove> move;
     if (replicas.size() > factor) {

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "walrus/cluster/metadata/reassignment.h"
+
 namespace walrus::cluster {
 
 bool FollowerBalancer::advance(const ClusterData& data) {
@@ -26,7 +28,7 @@ void FollowerBalancer::count(const Topic& partition) {
 
 void FollowerBalancer::examine(const ClusterData& data, const Topic& partition) {
     const Segment& open = partition.last();
-    if (!partition.config.assigned.empty() || open.replicas.size() >= loads_.size()) return;
+    if (is_pinned(partition.config) || open.replicas.size() >= loads_.size()) return;
     const auto move = best_replica_move(data, open.replicas, loads_, 2, open.leader.node);
     if (!move || loads_[move->from] == 0) return;
     --loads_[move->from];

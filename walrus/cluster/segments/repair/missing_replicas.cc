@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/metadata/reassignment.h"
 
 namespace walrus::cluster {
 
@@ -15,17 +16,15 @@ std::size_t repairable_replicas(const ClusterData& data, const TopicConfig& conf
                                 const Segment& segment) {
     if (segment.state != SegmentState::kSealed) return 0;
     const std::size_t live = live_replicas(data, segment);
-    if (live == 0 || (live >= config.replication_factor && config.assigned.empty())) return 0;
+    if (live == 0 || (live >= config.replication_factor && !is_pinned(config))) return 0;
     std::size_t candidates = 0;
-    std::size_t assigned = 0;
     for (const auto& [id, node] : data.nodes) {
         if (node.state != NodeState::kLive || segment.has_replica(id)) continue;
         ++candidates;
-        if (std::ranges::find(config.assigned, id) != config.assigned.end()) ++assigned;
     }
     const std::size_t missing =
         config.replication_factor - std::min<std::size_t>(live, config.replication_factor);
-    return std::max(assigned, std::min(missing, candidates));
+    return std::max(awaited_nodes(data, config, segment).size(), std::min(missing, candidates));
 }
 
 }  // namespace walrus::cluster

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/metadata/reassignment.h"
 
 namespace walrus::cluster {
 namespace {
@@ -46,7 +47,10 @@ void RepairReceiver::enqueue(const SegmentKey& key, const Segment& segment,
     const std::size_t lane = has_throttled_replicas(state_, *state_.topic(key.topic)) ? 1 : 0;
     auto& queue = lanes_[lane].queue;
     queue.emplace(live, key);
-    queued_.emplace(key, Queued{live, lane, std::move(failed_sources)});
+    const std::vector<NodeId> target = reassignment_of(state_.topic(key.topic)->config).target;
+    const bool is_for_reassignment =
+        std::ranges::count(target, host_.self.node) > 0 && !names_replica(segment, host_.self);
+    queued_.emplace(key, Queued{live, lane, std::move(failed_sources), is_for_reassignment});
     if (queue.size() <= options_.max_queued_segments) return;
     queued_.erase(queue.rbegin()->second);
     queue.erase(std::prev(queue.end()));
@@ -71,6 +75,7 @@ void RepairReceiver::start_queued(Output& out) {
 
 void RepairReceiver::start(const SegmentKey& key, const Segment& segment, Queued origin,
                            Output& out) {
+    if (is_cancelled(key, origin)) return host_.discard(key);
     const ReplicaId* source = choose_source(segment, origin.failed_sources);
     const Replica* replica = source == nullptr ? nullptr : host_.prepare(key, segment);
     if (replica == nullptr) return;
@@ -140,6 +145,10 @@ void RepairReceiver::advance(RunningMap::iterator at, Output& out) {
     const bool is_proposed = copy.proposed_version != 0;
     if (names_replica(*segment, host_.self) && (replica->complete() || is_proposed))
         return remove(at);
+    if (!is_proposed && is_cancelled(key, copy.origin)) {
+        remove(at);
+        return host_.discard(key);
+    }
     if (copy.copier.done() && replica->complete()) return propose(key, *segment, copy, out);
     if (is_proposed) return;
     if (has_failed(copy, *segment)) {
@@ -149,6 +158,13 @@ void RepairReceiver::advance(RunningMap::iterator at, Output& out) {
         return enqueue(key, *segment, std::move(failed));
     }
     if (!copy.waits_for_budget) read_piece(key, copy, out);
+}
+
+bool RepairReceiver::is_cancelled(const SegmentKey& key, const Queued& origin) const {
+    if (!origin.is_for_reassignment) return false;
+    const TopicConfig& config = state_.topic(key.topic)->config;
+    return std::ranges::count(reassignment_of(config).target, host_.self.node) == 0 &&
+           std::ranges::count(config.assigned, host_.self.node) == 0;
 }
 
 bool RepairReceiver::has_failed(const Running& copy, const Segment& segment) const {

@@ -34,6 +34,8 @@ public:
         std::function<const Replica*(const SegmentKey&)> find;
         // Returns the replica to copy into, or null if the segment must not be copied now.
         std::function<const Replica*(const SegmentKey&, const Segment&)> prepare;
+        // Removes what an abandoned copy has stored.
+        std::function<void(const SegmentKey&)> discard;
     };
 
     RepairReceiver(const RepairOptions& options, const ClusterState& state, Host host);
@@ -61,6 +63,7 @@ private:
         std::size_t live_replicas = 0;
         std::size_t lane = 0;
         std::vector<NodeId> failed_sources = {};
+        bool is_for_reassignment = false;
     };
     struct Running {
         TailCopier copier;
@@ -91,6 +94,8 @@ private:
     // Requests the next piece, or puts the copy into `waiting_for_budget_`.
     void read_piece(const SegmentKey& key, Running& copy, Output& out);
     void propose(const SegmentKey& key, const Segment& segment, Running& copy, Output& out);
+    // Returns true if the copy belongs to a reassignment that no longer needs it.
+    bool is_cancelled(const SegmentKey& key, const Queued& origin) const;
     bool has_failed(const Running& copy, const Segment& segment) const;
     void remove(RunningMap::iterator at);
 
