@@ -60,7 +60,7 @@ walrus_room(broker
           topics/topic_uuids_test.cc transactions/transactions_test.cc turns_test.cc
           partition/only_copy_test.cc partition/tail_cache_test.cc partition/waiting_room_test.cc
           text/shared_cursor_test.cc partition/replica_status_test.cc
-          partition/read_leases_test.cc topics/reassignments_test.cc
+          partition/read_leases_test.cc topics/reassignments_test.cc topics/placement_test.cc
           groups/large_groups_test.cc groups/offset_expiry_test.cc
           groups/migration/protocol_change_test.cc transactions/epoch_bump_test.cc
           topics/topics_test.cc shards/shards_test.cc

@@ -61,6 +61,7 @@ struct TopicSpec {
     std::vector<ConfigEntry> configs = {};
     // The nodes of the last so many partitions, as in Assignment.
     std::vector<std::vector<BrokerId>> assignments = {};
+    bool is_text_topic = false;  // A client of the text protocol creates it.
 };
 
 // What shall be different about a topic.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "walrus/broker/outcomes.h"
+#include "walrus/cluster/metadata/leader_rotation.h"
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/reassignment.h"
 
@@ -24,6 +25,8 @@ cluster::TopicConfig companion_config(const cluster::TopicConfig& of) {
                                 .min_ack = of.min_ack,
                                 .limits = {.max_records = std::uint64_t{1} << 40, .max_bytes = 0}};
     cluster::set_reassignment(config, cluster::reassignment_of(of));
+    if (cluster::leader_rotation(of) != cluster::LeaderRotation::kCluster)
+        config.settings[cluster::kDefaultRotationSetting] = "off";
     return config;
 }
 

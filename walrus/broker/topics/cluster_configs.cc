@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "walrus/broker/topics/topic_config_table.h"
+#include "walrus/cluster/metadata/leader_rotation.h"
 #include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/segments/rollover.h"
 
@@ -272,6 +273,13 @@ Result<cluster::TopicConfig> ClusterConfigs::of_new_topic(
     return finish(std::move(draft), configs);
 }
 
+void ClusterConfigs::set_default_rotation(cluster::TopicConfig& config, bool is_text_topic) const {
+    if (const std::string* value = broker_default(cluster::kLeaderRotationConfig))
+        config.settings[cluster::kDefaultRotationSetting] = *value;
+    else if (!is_text_topic)
+        config.settings[cluster::kDefaultRotationSetting] = "replicas";
+}
+
 // What was not said of the quorums follows from the copies.
 ClusterConfigs::Draft ClusterConfigs::with_copies(const cluster::TopicConfig& config,
                                                   const cluster::TopicConfig& standard) const {
@@ -341,6 +349,10 @@ std::string ClusterConfigs::value_of(const cluster::TopicConfig& config,
         cluster::TopicConfig copy = config;
         return limit_text(*limit_field(copy, name));
     }
+    if (name == cluster::kLeaderRotationConfig) {
+        const auto stored = config.settings.find(cluster::kDefaultRotationSetting);
+        return stored == config.settings.end() ? "cluster" : stored->second;
+    }
     if (name == kMessageBytesConfig)
         return std::to_string(config.max_message_bytes == 0 ? limits_.max_batch_bytes
                                                             : config.max_message_bytes);
@@ -369,8 +381,9 @@ std::vector<ConfigEntry> ClusterConfigs::describe(const cluster::TopicConfig& co
         ConfigEntry& entry = all.emplace_back();
         entry.name = rule.name;
         entry.value = setting(shown.config, rule.name);
-        const bool is_derived =
-            rule.name == kTimestampAfterConfig || rule.name == kTimestampBeforeConfig;
+        const bool is_derived = rule.name == kTimestampAfterConfig ||
+                                rule.name == kTimestampBeforeConfig ||
+                                rule.name == cluster::kLeaderRotationConfig;
         entry.is_default = !config.settings.contains(entry.name) && standard &&
                            (is_derived || value_of(*standard, rule.name) == entry.value);
     }

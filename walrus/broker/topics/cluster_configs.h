@@ -54,6 +54,9 @@ public:
     // kInvalidArgument: an unknown name, an impossible value, or too few nodes.
     Result<cluster::TopicConfig> of_new_topic(std::uint32_t replication_factor, std::uint32_t nodes,
                                               const std::vector<ConfigEntry>& configs) const;
+    // Stores a new topic's default for walrus.leader.rotation.  Without one, the default is
+    // "cluster".
+    void set_default_rotation(cluster::TopicConfig& config, bool is_text_topic) const;
     // `config` with changes; one that is_default goes back to the default.
     Result<cluster::TopicConfig> changed(const cluster::TopicConfig& config,
                                          const std::vector<ConfigEntry>& changes) const;

@@ -10,6 +10,7 @@
 #include "walrus/broker/topics/start_offsets.h"
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/broker/topics/topic_names.h"
+#include "walrus/cluster/metadata/leader_rotation.h"
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/metadata/segment_list.h"
@@ -30,6 +31,16 @@ Status check_partition_limit(const cluster::ClusterState& state, std::string_vie
         fmt::format("cannot add {} partitions to topic '{}': the cluster has {} of at most "
                     "{} partitions; delete topics first",
                     added, topic, present, limit)};
+}
+
+// A broker of an earlier release would ignore the config.
+Status check_rotation(const cluster::ClusterState& state, const cluster::TopicConfig& config) {
+    if (state.cluster_version() >= cluster::kClusterVersion5 ||
+        cluster::leader_rotation(config) == cluster::LeaderRotation::kCluster)
+        return {};
+    return Error{Errc::kInvalidArgument,
+                 "config walrus.leader.rotation: this value requires cluster version 5; finish the "
+                 "rolling upgrade"};
 }
 
 }  // namespace
@@ -90,7 +101,11 @@ Result<cluster::TopicConfig> ClusterBroker::check_new(const TopicSpec& spec) con
     if (const auto starts = take_start_offsets(stored, core_.state()); !starts)
         return starts.error();
     auto config = core_.configs.of_new_topic(spec.replication_factor, node_count(), stored.configs);
-    if (config) enable_default_timestamp_limit(*config);
+    if (!config) return config;
+    WALRUS_RETURN_IF_ERROR(check_rotation(core_.state(), *config));
+    enable_default_timestamp_limit(*config);
+    if (core_.state().cluster_version() >= cluster::kClusterVersion5)
+        core_.configs.set_default_rotation(*config, spec.is_text_topic);
     return config;
 }
 
@@ -250,6 +265,7 @@ Status ClusterBroker::check_change(const Partitions& partitions, const std::stri
     if (first == nullptr) return no_topic(name);
     const auto config = core_.configs.changed(first->config, asked.configs);
     if (!config) return config.error();
+    WALRUS_RETURN_IF_ERROR(check_rotation(core_.state(), *config));
     const std::uint32_t copies = config->replication_factor;
     if (copies > first->config.replication_factor && copies > node_count())
         return Error{

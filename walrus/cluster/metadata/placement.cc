@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "walrus/cluster/metadata/leader_rotation.h"
 #include "walrus/cluster/metadata/reassignment.h"
 
 namespace walrus::cluster {
@@ -36,6 +37,22 @@ std::size_t rank_of(const std::vector<NodeId>& preferred, NodeId node) {
 const Node* after(const std::vector<const Node*>& live, NodeId before) {
     const auto next = std::ranges::find_if(live, [&](const Node* n) { return n->id > before; });
     return next == live.end() ? live.front() : *next;
+}
+
+const Node* next_leader(const std::vector<const Node*>& live, const PlacementRequest& request) {
+    if (request.previous == nullptr) return live[request.spread % live.size()];
+    const NodeId before = request.previous->leader.node;
+    const LeaderRotation rotation = leader_rotation(request.config);
+    if (rotation == LeaderRotation::kCluster) return after(live, before);
+    std::vector<const Node*> replicas;
+    for (const Node* node : live) {
+        if (node->id == before && request.end == SegmentEnd::kLeaderLeaves) continue;
+        if (node->id == before && request.end == SegmentEnd::kFull &&
+            rotation == LeaderRotation::kOff)
+            return node;
+        if (request.previous->has_replica(node->id)) replicas.push_back(node);
+    }
+    return after(replicas.empty() ? live : replicas, before);
 }
 
 void add_loads(const Topic& topic, NodeLoads& loads) {
@@ -136,8 +153,7 @@ std::optional<NextSegment> place_segment(const ClusterData& data, const Placemen
     const Reassignment reassignment = reassignment_of(request.config);
     const std::vector<NodeId>& pinned =
         request.config.assigned.empty() ? reassignment.original : request.config.assigned;
-    const Node* leader = request.previous != nullptr ? after(live, request.previous->leader.node)
-                                                     : live[request.spread % live.size()];
+    const Node* leader = next_leader(live, request);
     for (const Node* node : live)
         if (rank_of(pinned, node->id) < rank_of(pinned, leader->id)) leader = node;
     const auto wanted =
@@ -171,7 +187,8 @@ std::optional<NextSegment> place_segment(const ClusterData& data, const Placemen
 }
 
 std::optional<ReplicaId> place_copy(const ClusterData& data, const Segment& segment,
-                                    const NodeLoads& loads, const std::vector<NodeId>& asked) {
+                                    const NodeLoads& loads, const std::vector<NodeId>& asked,
+                                    const Segment* home) {
     std::vector<ReplicaId> staying = segment.replicas;
     std::erase_if(staying, [&](const ReplicaId& replica) {
         return !is_live_copy(data, replica) ||
@@ -179,8 +196,9 @@ std::optional<ReplicaId> place_copy(const ClusterData& data, const Segment& segm
     });
     for (const NodeId id : asked) staying.push_back({.node = id});
     const auto cost = [&](const Node* node) {
-        return std::pair(replicas_in_rack_of(data, staying, node->id),
-                         load_of(loads, node->id).copies);
+        return std::tuple(replicas_in_rack_of(data, staying, node->id),
+                          home != nullptr && !home->has_replica(node->id),
+                          load_of(loads, node->id).copies);
     };
     const Node* best = nullptr;
     for (const Node* node : live_nodes(data)) {

@@ -23,8 +23,15 @@ struct NodeLoad {
 using NodeLoads = std::map<NodeId, NodeLoad>;
 NodeLoads node_loads(const ClusterData& data);
 
-// The next leader is the next live node after `previous_leader` in the order of ids (round robin);
-// the other replicas go to as many racks as possible.  Within that rule, they are preferably those
+// Why the previous segment ends.
+enum class SegmentEnd : std::uint8_t {
+    kFailover,
+    kFull,
+    kLeaderLeaves,  // Another broker should lead, even if the leader is the only replica.
+};
+
+// The next leader follows the previous one in the order of ids, as far as leader_rotation() allows.
+// The other replicas go to as many racks as possible.  Within that rule, they are preferably those
 // of `previous` that are live (they have the producers' state and warm caches), and then the
 // brokers with the fewest open replicas.  Nothing: fewer live nodes than the configuration's
 // min_ack.
@@ -42,6 +49,7 @@ struct PlacementRequest {
     bool keeps_absent = false;
     // The controller wants this change to the replicas of `previous`.
     ReplicaMove move = {};
+    SegmentEnd end = SegmentEnd::kFailover;
 };
 // Enough nodes are live for a new segment.
 bool can_place(const ClusterData& data, const TopicConfig& config);
@@ -64,9 +72,11 @@ bool is_thin(const ClusterData& data, const Topic& topic);
 bool leans_on_draining(const ClusterData& data, const Topic& topic);
 
 // A live node without a copy of the segment, and not in `asked`, in the rack with the fewest of its
-// live replicas, and then with the fewest copies; nothing if there is none.
+// live replicas, then with a replica of `home`, and then with the fewest copies; nothing if there
+// is none.
 std::optional<ReplicaId> place_copy(const ClusterData& data, const Segment& segment,
-                                    const NodeLoads& loads, const std::vector<NodeId>& asked = {});
+                                    const NodeLoads& loads, const std::vector<NodeId>& asked = {},
+                                    const Segment* home = nullptr);
 
 // An estimate of node_loads() for a caller that places many segments.  The segments are counted
 // again every few seconds, a limited number per tick, and later placements are added.

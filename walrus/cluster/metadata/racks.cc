@@ -51,15 +51,17 @@ BrokerLoads empty_loads(const ClusterData& data) {
 std::optional<ReplicaMove> best_replica_move(const ClusterData& data,
                                              std::span<const ReplicaId> replicas,
                                              const BrokerLoads& loads, std::uint64_t min_difference,
-                                             NodeId pinned) {
+                                             NodeId pinned, const Segment* home) {
     std::optional<ReplicaMove> best;
     std::pair<std::size_t, std::int64_t> best_gain;
     for (const ReplicaId& replica : replicas) {
         const NodeId from = replica.node;
         if (from == pinned || !loads.contains(from)) continue;
+        if (home != nullptr && home->has_replica(from)) continue;
         const std::uint64_t load = loads.at(from);
         const std::size_t neighbours = replicas_in_rack_of(data, replicas, from, from);
         for (const auto& [to, other_load] : loads) {
+            if (home != nullptr && !home->has_replica(to)) continue;
             const bool evens_load = other_load + std::max(min_difference, load / 10) <= load;
             if (!evens_load && (neighbours == 0 || data.racks.empty())) continue;
             if (std::ranges::count(replicas, to, &ReplicaId::node) > 0) continue;

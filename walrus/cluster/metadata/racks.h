@@ -38,10 +38,12 @@ BrokerLoads empty_loads(const ClusterData& data);
 
 // Returns a move between two brokers of `loads` that spreads `replicas` over more racks.  If there
 // is none, it returns a move that keeps the spread and evens out two loads that differ by more
-// than a tenth and by at least `min_difference`.  The replica on `pinned` stays.
+// than a tenth and by at least `min_difference`.  The replica on `pinned` stays.  With `home`, a
+// replica moves only from another broker to a broker of that segment.
 std::optional<ReplicaMove> best_replica_move(const ClusterData& data,
                                              std::span<const ReplicaId> replicas,
                                              const BrokerLoads& loads, std::uint64_t min_difference,
-                                             NodeId pinned = kNobody);
+                                             NodeId pinned = kNobody,
+                                             const Segment* home = nullptr);
 
 }  // namespace walrus::cluster

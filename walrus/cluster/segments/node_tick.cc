@@ -227,13 +227,17 @@ std::optional<NextSegment> SegmentNode::place_next(const Reign& reign, const Top
             const bool restarts = is_restarting_ && replica.node == options_.id;
             return node != nullptr && node->state == NodeState::kDraining && !restarts;
         });
+    const bool is_full =
+        reign.leader->full() || reign.leader->end().length >= topic.last().max_records;
+    const SegmentEnd end = is_full ? SegmentEnd::kFull : SegmentEnd::kLeaderLeaves;
     return loads_.count(place_segment(state_.data(), {.config = topic.config,
                                                       .previous = &topic.last(),
                                                       .leader = reign.successor,
                                                       .wall_ms = wall_ms_,
                                                       .loads = &loads_.at(ticks_, state_.data()),
                                                       .keeps_absent = keeps_absent,
-                                                      .move = reign.move}));
+                                                      .move = reign.move,
+                                                      .end = end}));
 }
 
 void SegmentNode::propose_rollover(const Reign& reign, const Topic& topic) {

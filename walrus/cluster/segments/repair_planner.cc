@@ -4,6 +4,7 @@
 #include <ranges>
 #include <utility>
 
+#include "walrus/cluster/metadata/leader_rotation.h"
 #include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/metadata/segment_list.h"
 #include "walrus/cluster/segments/repair/missing_replicas.h"
@@ -231,7 +232,7 @@ std::vector<NodeId> RepairPlanner::choose_targets(const Topic& topic, const Segm
     targets.resize(std::min(targets.size(), missing));
     NodeLoads& loads = loads_ ? *loads_ : counted_;
     while (targets.size() < missing) {
-        const auto target = place_copy(data, segment, loads, targets);
+        const auto target = place_copy(data, segment, loads, targets, home_segment(topic));
         if (!target) break;
         ++loads[target->node].copies;
         targets.push_back(target->node);

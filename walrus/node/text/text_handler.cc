@@ -148,11 +148,12 @@ void TextService::serve(const protocol::TextRequest& request, net::ReplySlot slo
 void TextService::register_topic(std::string_view topic, net::ReplySlot slot) {
     ++counters_.registers;
     auto shared = std::make_shared<net::ReplySlot>(std::move(slot));
-    broker_.create_topic({.name = std::string(topic)}, false, [this, shared](const Status& status) {
-        if (status || status.error().code == Errc::kAlreadyExists)
-            return shared->send(protocol::encode_text_ok());
-        shared->send(register_error_reply(broker_.cluster(), status.error()));
-    });
+    broker_.create_topic({.name = std::string(topic), .is_text_topic = true}, false,
+                         [this, shared](const Status& status) {
+                             if (status || status.error().code == Errc::kAlreadyExists)
+                                 return shared->send(protocol::encode_text_ok());
+                             shared->send(register_error_reply(broker_.cluster(), status.error()));
+                         });
 }
 
 void TextService::put(const protocol::TextRequest& request, net::ReplySlot slot) {

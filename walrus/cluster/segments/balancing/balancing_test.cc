@@ -121,5 +121,19 @@ TEST(DiskBalancerTest, NothingMovesWhileABrokerIsDown) {
     for (int i = 0; i < 3; ++i) EXPECT_EQ(brokers.scan(), 0);
 }
 
+TEST(DiskBalancerTest, SealedSegmentsFollowTheReplicasUnlessLeadersRotateOverTheCluster) {
+    RackedCluster brokers("aaaaa", 8);
+    for (const TopicId id : brokers.ids) {
+        brokers.run(UpdateTopic{id,
+                                brokers.state.topic(id)->version,
+                                {.settings = {{"walrus.leader.rotation", "replicas"}}}});
+        brokers.roll(id, 1);
+    }
+    for (int i = 0; i < 3; ++i) EXPECT_EQ(brokers.scan(), 0);
+    brokers.roll(1, 1, {3, 5});
+    for (int i = 0; i < 3; ++i) brokers.scan();
+    EXPECT_EQ(brokers.segment(1, 1).replicas, (std::vector{copy_on(1), copy_on(2), copy_on(5)}));
+}
+
 }  // namespace
 }  // namespace walrus::cluster

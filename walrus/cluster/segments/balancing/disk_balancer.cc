@@ -1,8 +1,10 @@
 #include "walrus/cluster/segments/balancing/disk_balancer.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
+#include "walrus/cluster/metadata/leader_rotation.h"
 #include "walrus/cluster/metadata/reassignment.h"
 
 namespace walrus::cluster {
@@ -65,19 +67,21 @@ std::optional<ReplicaMove> DiskBalancer::plan(const Topic& partition, const Segm
     if (loads_.size() <= factor || replicas.size() < factor || moves_.size() >= kPlannedMoves ||
         is_pinned(partition.config))
         return std::nullopt;
+    const Segment* const home = home_segment(partition);
     std::optional<ReplicaMove> move;
     if (replicas.size() > factor) {
         // An abandoned move leaves one replica too many.  The newest one stays, because it may have
         // been made to replace a corrupt one.
         const ReplicaId worst =
             std::ranges::max(replicas.first(replicas.size() - 1), {}, [&](const ReplicaId& each) {
-                return std::pair(replicas_in_rack_of(state_.data(), replicas, each.node),
-                                 loads_[each.node]);
+                return std::tuple(replicas_in_rack_of(state_.data(), replicas, each.node),
+                                  home != nullptr && !home->has_replica(each.node),
+                                  loads_[each.node]);
             });
         move = {worst.node, replicas.back().node};
     } else {
         move = best_replica_move(state_.data(), replicas, loads_,
-                                 std::max(kEvenBytes, 2 * segment.bytes));
+                                 std::max(kEvenBytes, 2 * segment.bytes), kNobody, home);
         if (move) loads_[move->to] += segment.bytes;
     }
     if (move) loads_[move->from] -= std::min(loads_[move->from], segment.bytes);

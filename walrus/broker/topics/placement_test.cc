@@ -1,0 +1,78 @@
+// Where a topic's leaders and records go, and what the brokers report about that.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <set>
+
+#include "walrus/broker/testing/test_world.h"
+
+namespace walrus::broker {
+namespace {
+
+class TopicPlacementTest : public ::testing::Test {
+protected:
+    static constexpr const char* kRotation = "walrus.leader.rotation";
+
+    void create(std::uint32_t replication_factor, bool is_text_topic = false) {
+        world_.make(3);
+        ASSERT_TRUE(world_.create(1, {.name = "t",
+                                      .replication_factor = replication_factor,
+                                      .configs = {{"walrus.segment.records", "2"}},
+                                      .is_text_topic = is_text_topic}));
+    }
+    // Writes single records, and returns the brokers that accepted them.
+    std::set<cluster::NodeId> write(int records) {
+        std::set<cluster::NodeId> leaders;
+        for (int i = 0; i < records; ++i) {
+            world_.run_for(200);
+            leaders.insert(world_.leader("t"));
+            EXPECT_TRUE(world_.produce(world_.leader("t"), "t", {"value"}).status);
+        }
+        world_.run_for(200);
+        return leaders;
+    }
+    ConfigEntry rotation() {
+        const std::vector<ConfigEntry> configs = world_[1].describe("t")->spec.configs;
+        return *std::ranges::find(configs, kRotation, &ConfigEntry::name);
+    }
+
+    World world_{1};
+};
+
+TEST_F(TopicPlacementTest, LeadershipRotatesAsConfigured) {
+    create(2);
+    const std::vector<BrokerId> replicas = world_[1].find("t", 0)->info().replicas;
+    EXPECT_EQ(write(8), std::set<cluster::NodeId>(replicas.begin(), replicas.end()));
+    ASSERT_TRUE(world_.configure(1, "t", {{kRotation, "off"}}));
+    EXPECT_EQ(write(8).size(), 1U);
+    EXPECT_THAT(world_[1].find("t", 0)->info().replicas,
+                ::testing::UnorderedElementsAreArray(replicas));
+    ASSERT_TRUE(world_.configure(1, "t", {{kRotation, "cluster"}}));
+    EXPECT_EQ(write(8).size(), 3U);
+    ASSERT_TRUE(world_.configure(1, "t", {{kRotation, "", true}}));
+    EXPECT_EQ(rotation().value, "replicas");
+    EXPECT_TRUE(rotation().is_default);
+}
+
+TEST_F(TopicPlacementTest, ASingleReplicaStaysOnItsBroker) {
+    create(1);
+    EXPECT_EQ(write(8).size(), 1U);
+}
+
+TEST_F(TopicPlacementTest, ATextTopicRotatesOverTheCluster) {
+    create(1, true);
+    EXPECT_EQ(rotation().value, "cluster");
+    EXPECT_EQ(write(8).size(), 3U);
+}
+
+TEST_F(TopicPlacementTest, ATopicOfAnOlderClusterVersionRotatesOverTheCluster) {
+    world_.holds_cluster_version = true;
+    create(1);
+    EXPECT_EQ(rotation().value, "cluster");
+    EXPECT_EQ(write(8).size(), 3U);
+    EXPECT_FALSE(world_.configure(1, "t", {{kRotation, "off"}}));
+}
+
+}  // namespace
+}  // namespace walrus::broker
