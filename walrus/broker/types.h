@@ -103,7 +103,8 @@ struct PartitionInfo {
     std::vector<SegmentInfo> segments = {};         // Of a cluster, and of describe() alone.
     std::optional<Offset> last_stable_offset = {};  // The leader knows it.
     Offset compacted_end = {};
-    std::uint32_t directory = 0;  // The index of the data directory of this broker's replicas.
+    std::uint32_t directory = 0;     // The index of the data directory of this broker's replicas.
+    std::uint64_t stored_bytes = 0;  // In this broker's replicas, including the open segment.
 };
 
 struct TopicDescription {

@@ -78,6 +78,7 @@ ReadableOffsets ClusterPartition::readable_offsets() const {
     const cluster::Topic* const found = topic();
     if (found == nullptr) return {};
     ReadableOffsets offsets{high_watermark(*found)};
+    offsets.open_bytes = reported_ ? reported_->open_bytes : core_.member->open_bytes(*found);
     if (reported_)
         offsets.stable = led_ ? reported_->stable : std::nullopt;
     else if (const auto* known = ledger())
@@ -95,7 +96,7 @@ PartitionInfo ClusterPartition::info() const {
     info.leader = broker_id(core_.leader_of(*found));
     info.leader_epoch = static_cast<std::int32_t>(last.number);
     info.client_epoch = static_cast<std::int32_t>(last.leader_epoch);
-    if (!segments_) segments_ = summarize_segments(*found);
+    if (!segments_) segments_ = summarize_segments(*found, core_.self());
     describe_replicas(core_, *found, *segments_, info);
     info.log_start_offset = found->log_start_offset();
     info.compacted_end = found->compacted.end;
@@ -103,8 +104,12 @@ PartitionInfo ClusterPartition::info() const {
     info.high_watermark = info.log_end_offset = offsets.high_watermark;
     info.last_stable_offset = offsets.stable;
     info.size_bytes = segments_->size_bytes;
-    if (const cluster::Topic* companion = core_.topic(found->compacted.companion))
-        for (const auto& [number, segment] : companion->segments) info.size_bytes += segment.bytes;
+    info.stored_bytes = segments_->stored_bytes + offsets.open_bytes;
+    if (const cluster::Topic* companion = core_.topic(found->compacted.companion)) {
+        const SegmentSummary output = summarize_segments(*companion, core_.self());
+        info.size_bytes += output.size_bytes;
+        info.stored_bytes += output.stored_bytes;
+    }
     return info;
 }
 

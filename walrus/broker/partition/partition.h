@@ -34,6 +34,7 @@ struct PartitionPlace {
 struct ReadableOffsets {
     Offset high_watermark = {};
     std::optional<Offset> stable = {};  // Only a leader that has loaded its producers knows it.
+    std::uint64_t open_bytes = 0;       // The size of this broker's replica of the open segment.
 
     bool operator==(const ReadableOffsets&) const = default;
 };

@@ -13,14 +13,17 @@ namespace walrus::broker {
 
 struct SegmentSummary {
     std::uint64_t size_bytes = 0;
+    std::uint64_t stored_bytes = 0;  // The part of `size_bytes` that the broker `self` stores.
     // The distinct replica sets of the sealed segments that have records.
     std::vector<std::vector<cluster::ReplicaId>> replica_sets = {};
 };
 
-inline SegmentSummary summarize_segments(const cluster::Topic& partition) {
+inline SegmentSummary summarize_segments(const cluster::Topic& partition,
+                                         cluster::NodeId self = cluster::kNobody) {
     SegmentSummary summary;
     for (const auto& [number, segment] : partition.segments) {
         summary.size_bytes += segment.bytes;
+        if (segment.has_replica(self)) summary.stored_bytes += segment.bytes;
         const auto is_same = [&replicas = segment.replicas](const auto& known) {
             return std::ranges::is_permutation(known, replicas);
         };

@@ -77,7 +77,8 @@ void RemotePartition::end_transaction(cluster::ProducerId producer, cluster::Ind
 void RemotePartition::note_fetched(Offset from, const FetchedBatches& batches) {
     // The shard's report may follow later, and a consumer must never be ahead of info().
     if (batches.high_watermark > reported_end_)
-        note_offsets({batches.high_watermark, batches.last_stable_offset});
+        note_offsets(
+            {batches.high_watermark, batches.last_stable_offset, readable_offsets().open_bytes});
     if (batches.end <= from) return;
     record_bytes_ = std::max(batches.size_bytes / (batches.end - from) + 1, record_bytes_ / 4 * 3);
 }

@@ -74,5 +74,17 @@ TEST_F(TopicPlacementTest, ATopicOfAnOlderClusterVersionRotatesOverTheCluster) {
     EXPECT_FALSE(world_.configure(1, "t", {{kRotation, "off"}}));
 }
 
+TEST_F(TopicPlacementTest, EachBrokerReportsTheBytesThatItStores) {
+    create(1, true);
+    const cluster::NodeId first = *write(2).begin();
+    const cluster::NodeId second = *write(1).begin();
+    const auto stored = [&](cluster::NodeId id) {
+        return world_[id].find("t", 0)->info().stored_bytes;
+    };
+    EXPECT_GT(stored(second), 0U);
+    EXPECT_EQ(stored(first), 2 * stored(second));
+    EXPECT_EQ(stored(6 - first - second), 0U);
+}
+
 }  // namespace
 }  // namespace walrus::broker

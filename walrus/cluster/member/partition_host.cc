@@ -52,6 +52,14 @@ std::optional<Offset> PartitionHost::replica_end(cluster::TopicId topic) const {
     return state().topic(topic)->last().base + replica->end().length;
 }
 
+std::uint64_t PartitionHost::open_bytes(const cluster::Topic& partition) const {
+    const cluster::Segment& last = partition.last();
+    if (last.state == cluster::SegmentState::kSealed) return 0;
+    const cluster::Replica* const replica =
+        parts_.segments->node().replica({partition.id, last.number});
+    return replica == nullptr ? 0 : replica->end().bytes;
+}
+
 Offset PartitionHost::readable_end(cluster::TopicId topic) const {
     return parts_.segments->readable_end(topic);
 }

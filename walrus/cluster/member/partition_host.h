@@ -112,6 +112,8 @@ public:
     // Returns the end of this broker's replica of the last segment, committed or not.  Returns
     // nothing if the broker has no sound replica of it, or has not recovered its high watermark.
     std::optional<Offset> replica_end(cluster::TopicId topic) const;
+    // Returns the size of this broker's replica of the partition's unsealed segment, or 0.
+    std::uint64_t open_bytes(const cluster::Topic& partition) const;
     // One past the last record that this node's own copies can serve.
     Offset readable_end(cluster::TopicId topic) const;
     // Whole batches of this node's own copies, from the one that holds `from`: at least one, at

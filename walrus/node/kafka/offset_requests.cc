@@ -260,12 +260,12 @@ void add_sizes(const broker::Broker& broker, broker::BrokerId self, const LogDir
         const broker::Partition* const partition = broker.find(asked.name, index);
         if (partition == nullptr) continue;
         const broker::PartitionInfo info = partition->info();
-        if (std::ranges::find(info.replicas, self) == info.replicas.end()) continue;
+        if (info.stored_bytes == 0 && std::ranges::count(info.replicas, self) == 0) continue;
         std::vector<DescribedLogDirTopic>& topics = directories.at(info.directory).topics;
         if (topics.empty() || topics.back().name != asked.name)
             topics.push_back({.name = asked.name});
         topics.back().partitions.push_back(
-            {.index = index, .size_bytes = static_cast<std::int64_t>(info.size_bytes)});
+            {.index = index, .size_bytes = static_cast<std::int64_t>(info.stored_bytes)});
     }
 }
 
