@@ -18,7 +18,7 @@ namespace walrus::broker {
 namespace {
 
 // Of a node that is down.
-constexpr std::uint64_t kListedDownMs = 60'000;
+constexpr std::uint64_t kListedDownMs = 5'000;
 
 std::string hex(std::uint64_t value) {
     constexpr std::string_view kDigits = "0123456789abcdef";
@@ -104,6 +104,7 @@ void ClusterBroker::start(member::ClusterMember& member) {
     state_replaced();
     controller_changed();
     compactor_.wait();
+    time_down_brokers();
 }
 
 void ClusterBroker::close() {
@@ -217,8 +218,20 @@ void ClusterBroker::Partitions::put(std::size_t index, ClusterPartition* partiti
 // librdkafka that is told of a new leader and of the old one's disappearance in one answer forgets
 // the leader again, and asks a second later: so a node that went stays listed for a while.
 bool ClusterBroker::went_lately(cluster::NodeId node) const {
-    const std::uint64_t now = core_.loop.now_ms();
-    return now - down_since_ms_.try_emplace(node, now).first->second < kListedDownMs;
+    const auto down = down_since_ms_.find(node);
+    return down == down_since_ms_.end() || core_.loop.now_ms() - down->second < kListedDownMs;
+}
+
+void ClusterBroker::time_down_brokers() {
+    constexpr std::uint64_t kIntervalMs = 500;
+    if (core_.member == nullptr) return;
+    for (const auto& [id, node] : core_.state().data().nodes) {
+        if (node.serves())
+            down_since_ms_.erase(id);
+        else
+            down_since_ms_.try_emplace(id, core_.loop.now_ms());
+    }
+    core_.later([this] { time_down_brokers(); }, kIntervalMs);
 }
 
 ClusterDescription ClusterBroker::cluster() const {
@@ -239,12 +252,13 @@ ClusterDescription ClusterBroker::cluster() const {
     for (const auto& [id, node] : core_.state().data().nodes) {
         if (node.state == cluster::NodeState::kRemoved) continue;
         log.addresses.emplace_back(static_cast<BrokerId>(id), node.peer_address);
-        if (node.serves() || went_lately(id)) {
-            cluster.brokers.push_back(address_of(id, node.kafka_address));
-            const std::string_view rack = rack_of(core_.state().data(), id);
-            if (!rack.empty()) cluster.brokers.back().rack = rack;
-        }
-        if (node.serves()) down_since_ms_.erase(id);
+        BrokerAddress& address = cluster.brokers.emplace_back(address_of(id, node.kafka_address));
+        const std::string_view rack = rack_of(core_.state().data(), id);
+        if (!rack.empty()) address.rack = rack;
+        // Without a controller, the metadata cannot record that a broker is down.
+        address.is_fenced =
+            !node.serves() || (controller == cluster::kNobody && core_.member->is_unreachable(id));
+        address.is_in_metadata = node.serves() || went_lately(id);
     }
     cluster.metadata = std::move(log);
     return cluster;

@@ -108,6 +108,8 @@ private:
         void put(std::size_t index, ClusterPartition* partition);
     };
     bool went_lately(cluster::NodeId node) const;
+    // Updates down_since_ms_, now and periodically.
+    void time_down_brokers();
     // Only while there is a member.
     std::string cluster_id() const;
     TopicUuids uuids() const;  // Of a topic's partition 0.
@@ -145,7 +147,7 @@ private:
     net::TimerId retired_timer_ = 0;
     ClusterRecords records_;
     // Nodes that are down, and when that was seen first.
-    mutable std::map<cluster::NodeId, std::uint64_t> down_since_ms_;
+    std::map<cluster::NodeId, std::uint64_t> down_since_ms_;
     std::uint64_t spread_ = 0;  // Says who is the first to lead the next partition that is made.
     // What the nodes hold, counted now and then, and what was placed here since.
     cluster::KnownLoads loads_;

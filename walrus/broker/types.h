@@ -117,6 +117,8 @@ struct BrokerAddress {
     std::string kafka_host = {};
     std::uint16_t kafka_port = 0;
     std::optional<std::string> rack = {};
+    bool is_fenced = false;      // The broker is down.
+    bool is_in_metadata = true;  // A Metadata response lists it.
 };
 
 // The log on which the nodes of a cluster agree about everything but records.
@@ -135,7 +137,7 @@ struct ClusterDescription {
     std::string cluster_id = {};
     BrokerId controller = -1;
     BrokerId self = -1;
-    std::vector<BrokerAddress> brokers = {};
+    std::vector<BrokerAddress> brokers = {};       // All that have not been removed.
     std::optional<MetadataLogInfo> metadata = {};  // Nothing: one machine.
 };
 

@@ -86,5 +86,18 @@ TEST_F(TopicPlacementTest, EachBrokerReportsTheBytesThatItStores) {
     EXPECT_EQ(stored(6 - first - second), 0U);
 }
 
+TEST_F(TopicPlacementTest, ADeadBrokerIsFencedAndSoonLeavesMetadata) {
+    world_.make(3);
+    world_.kill(3);
+    ASSERT_TRUE(world_.run_until([&] { return world_[1].cluster().brokers.at(2).is_fenced; }));
+    EXPECT_TRUE(world_[1].cluster().brokers.at(2).is_in_metadata);
+    world_.run_for(6'000);
+    EXPECT_FALSE(world_[2].cluster().brokers.at(2).is_in_metadata);
+    world_.start(3);
+    ASSERT_TRUE(world_.wait_for_live(3));
+    EXPECT_FALSE(world_[2].cluster().brokers.at(2).is_fenced);
+    EXPECT_TRUE(world_[2].cluster().brokers.at(2).is_in_metadata);
+}
+
 }  // namespace
 }  // namespace walrus::broker

@@ -57,6 +57,7 @@ void describe_cluster(const Context& context, MetadataResponse& response) {
     response.cluster_id = std::move(cluster.cluster_id);
     response.controller_id = cluster.controller;
     response.brokers.clear();
+    std::erase_if(cluster.brokers, [](const auto& each) { return !each.is_in_metadata; });
     for (broker::BrokerAddress& address : cluster.brokers)
         response.brokers.push_back({.node_id = address.id,
                                     .host = std::move(address.kafka_host),
@@ -283,17 +284,19 @@ void handle(const Context& context, DescribeClusterRequest request, Call call) {
             .error = ErrorCode::kMismatchedEndpointType,
             .error_message = "unsupported endpoint type: Walrus has only broker endpoints (type 1)",
             .endpoint_type = request.endpoint_type});
-    MetadataResponse known;
-    describe_cluster(context, known);
-    DescribeClusterResponse response{.cluster_id = std::move(known.cluster_id).value_or(""),
-                                     .controller_id = known.controller_id};
+    broker::ClusterDescription known = cluster_at(context.broker, context.listener);
+    DescribeClusterResponse response{.cluster_id = std::move(known.cluster_id),
+                                     .controller_id = known.controller};
     if (request.include_authorized_operations)
         response.authorized_operations = call.asker.operations_on(Resource::kCluster);
-    for (MetadataBroker& broker : known.brokers)
-        response.brokers.push_back({.id = broker.node_id,
-                                    .host = std::move(broker.host),
-                                    .port = broker.port,
-                                    .rack = std::move(broker.rack)});
+    for (broker::BrokerAddress& address : known.brokers) {
+        if (address.is_fenced && !request.include_fenced_brokers) continue;
+        response.brokers.push_back({.id = address.id,
+                                    .host = std::move(address.kafka_host),
+                                    .port = address.kafka_port,
+                                    .rack = std::move(address.rack),
+                                    .is_fenced = address.is_fenced});
+    }
     call.answer(response);
 }
 

@@ -25,9 +25,9 @@ Refusal check_nodes(const broker::ClusterDescription& cluster,
     for (const std::int32_t node : nodes)
         if (std::ranges::find(cluster.brokers, node, &broker::BrokerAddress::id) ==
             cluster.brokers.end())
-            return {ErrorCode::kInvalidReplicaAssignment,
-                    fmt::format("the replica assignment names broker {}, which is not available",
-                                node)};
+            return {
+                ErrorCode::kInvalidReplicaAssignment,
+                fmt::format("the replica assignment names broker {}, which does not exist", node)};
     if (!nodes.empty() && nodes.size() == copies &&
         std::set(nodes.begin(), nodes.end()).size() == copies)
         return {};

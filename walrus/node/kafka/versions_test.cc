@@ -150,6 +150,14 @@ TEST_F(VersionsTest, WhatIsInADirectoryIsTold) {
 
 // --- who is there ---
 
+TEST_F(VersionsTest, AFencedBrokerIsDescribedOnlyOnRequest) {
+    broker.described.brokers.push_back({.id = 2, .is_fenced = true, .is_in_metadata = false});
+    EXPECT_EQ(call<MetadataResponse>(9, MetadataRequest{}).brokers.size(), 1U);
+    EXPECT_EQ(call<DescribeClusterResponse>(2, DescribeClusterRequest{}).brokers.size(), 1U);
+    const DescribeClusterRequest all{.include_fenced_brokers = true};
+    EXPECT_TRUE(call<DescribeClusterResponse>(2, all).brokers.at(1).is_fenced);
+}
+
 TEST_F(VersionsTest, TheClusterIsDescribed) {
     const auto cluster = call<DescribeClusterResponse>(2, DescribeClusterRequest{});
     EXPECT_EQ(cluster.cluster_id, "memory");
