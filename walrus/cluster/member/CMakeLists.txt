@@ -7,6 +7,7 @@ walrus_room(cluster_member
           trace.cc version_upgrade.cc voter_selection.cc
           snapshots/snapshot_taker.cc snapshots/snapshot_transfer.cc partition_host.cc
           shards/shard.cc shards/shard_layout.cc shards/shard_set.cc shards/storage_status.cc
+          shards/shard_map.cc
   DEPS    walrus::base walrus::cluster_segments walrus::env walrus::net walrus::net_peers
           walrus::raft walrus::raft_storage
           walrus::cluster_store walrus::wal
@@ -17,6 +18,7 @@ if(WALRUS_BUILD_TESTS)
               SOURCES claims_test.cc departure_test.cc join_test.cc member_test.cc operators_test.cc
                       replica_limit_test.cc test_members.cc trace_test.cc version_upgrade_test.cc
                       snapshots/metadata_log_test.cc voter_selection_test.cc jobs_test.cc
+                      shards/shard_map_test.cc
               DEPS walrus::cluster_member walrus::testing)
   walrus_test(walrus_cluster_threads_test LABEL unit SOURCES test_members.cc threads_test.cc
               DEPS walrus::cluster_member walrus::testing)

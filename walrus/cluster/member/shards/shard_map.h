@@ -2,43 +2,65 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <unordered_map>
+#include <utility>
+#include <vector>
 
 #include "walrus/cluster/metadata/partial_state.h"
 
 namespace walrus::member {
 
 // A partition belongs to the shard that stored a replica of it when the broker started.  Any other
-// partition is placed by its id.  The owner never changes while the broker runs.
+// partition goes to the directory, and then the shard, with the fewest partitions in the same role.
+// The owner never changes while the broker runs.
 class ShardMap {
 public:
-    // New partitions go to the shards from 1 to `active`, or to the main shard if that is 0.
-    explicit ShardMap(std::uint32_t active = 0) : active_(active) {}
+    ShardMap() = default;
+    // `directories` has the data directory of each shard that takes new partitions, from shard 1
+    // on. If it is empty, the main shard takes them.
+    ShardMap(cluster::NodeId self, std::vector<std::uint32_t> directories)
+        : self_(self), directories_(std::move(directories)) {}
 
+    // Any shard can reject a message for an unknown partition.
     std::uint32_t shard_of(cluster::TopicId id) const {
-        if (const auto found = pinned_.find(id); found != pinned_.end()) return found->second;
-        if (active_ == 0) return 0;
-        // Brokers lead partitions in turn, so the remainder alone could give all of one broker's
-        // leaders to the same shard.
-        return 1 + static_cast<std::uint32_t>((id + id / active_) % active_);
+        if (const auto found = owners_.find(id); found != owners_.end()) return found->second.shard;
+        return directories_.empty() ? 0 : 1;
     }
 
     // Assigns the partition to `shard`.  Returns false if it was assigned before.
     bool pin(cluster::TopicId id, std::uint32_t shard) {
-        return pinned_.try_emplace(id, shard).second;
+        return owners_.try_emplace(id, Owner{shard}).second;
     }
-    // Must be called for a new partition before shard_of().  Compaction output goes to the shard of
-    // the compacted partition, because that shard writes it.
-    void add(const cluster::ClusterState& state, const cluster::Topic& partition) {
-        if (!partition.is_companion()) return;
-        const cluster::Topic* const source = cluster::compacted_partition(state, partition);
-        pin(partition.id, shard_of(source != nullptr ? source->id : partition.id));
-    }
-    void remove(cluster::TopicId id) { pinned_.erase(id); }
+    // Must be called for a new partition before shard_of(), and for a changed one.  Compaction
+    // output goes to the shard of the compacted partition, because that shard writes it.
+    void add(const cluster::ClusterState& state, const cluster::Topic& partition);
+    void remove(cluster::TopicId id);
+    // Stops counting the partitions that an installed snapshot has deleted.
+    void remove_deleted(const cluster::ClusterState& state);
 
 private:
-    std::uint32_t active_;
-    std::unordered_map<cluster::TopicId, std::uint32_t> pinned_;
+    // kFollower if this broker follows the partition, or else the partition's leader.  Partitions
+    // without a local replica are spread too, because this broker may take them over.
+    using Role = cluster::NodeId;
+    static constexpr Role kFollower = cluster::kNobody;
+
+    struct Owner {
+        std::uint32_t shard = 0;
+        std::optional<Role> role = {};  // Empty if the partition is not counted.
+    };
+
+    std::uint32_t least_used_shard(Role role);
+    // Moves the partition from the count of its previous role to that of `role`.
+    void set_role(Owner& owner, std::optional<Role> role);
+    // Returns the number of partitions in this role, indexed like `directories_`.
+    std::vector<std::size_t>& counts_of(Role role);
+
+    cluster::NodeId self_ = cluster::kNobody;
+    std::vector<std::uint32_t> directories_;
+    std::unordered_map<cluster::TopicId, Owner> owners_;
+    std::map<Role, std::vector<std::size_t>> counts_;
 };
 
 }  // namespace walrus::member

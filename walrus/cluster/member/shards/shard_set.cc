@@ -110,7 +110,9 @@ void ShardSet::run_on_all(const std::function<void(Handle&)>& work) {
 
 Status ShardSet::open(const ShardLayout& layout, MemberFile& file) {
     const ShardOptions& options = parts_.options.shards;
-    map_ = ShardMap(layout.active);
+    std::vector<std::uint32_t> parents(layout.active);
+    for (std::size_t i = 0; i < parents.size(); ++i) parents[i] = layout.directories[i].parent;
+    map_ = ShardMap(file.node, std::move(parents));
     for (const ShardDirectory& directory : layout.directories) {
         const bool has_loops = !options.loops.empty();
         net::Loop& loop = has_loops ? *options.loops[size() % options.loops.size()] : parts_.loop;
@@ -298,6 +300,7 @@ std::vector<ShardUpdate> ShardSet::divide_metadata() {
 }
 
 void ShardSet::metadata_replaced() {
+    map_.remove_deleted(parts_.state);
     std::vector<ShardUpdate> all = divide_metadata();
     for (const auto& each : shards_)
         each->to_shard->send(

@@ -1,0 +1,60 @@
+#include "walrus/cluster/member/shards/shard_map.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+#include "walrus/cluster/metadata/test_cluster_state.h"
+
+namespace walrus::member {
+namespace {
+
+void expect_even_disks(const cluster::ClusterState& state, cluster::NodeId self,
+                       const std::vector<std::uint32_t>& directories) {
+    ShardMap map(self, directories);
+    std::vector<int> replicas(std::ranges::max(directories) + 1);
+    std::vector<int> leaders(replicas.size());
+    for (const auto& [id, partition] : state.data().topics) {
+        map.add(state, partition);
+        const std::uint32_t disk = directories.at(map.shard_of(id) - 1);
+        if (partition.last().has_replica(self)) ++replicas[disk];
+        if (partition.last().leader.node == self) ++leaders[disk];
+    }
+    EXPECT_LE(std::ranges::max(replicas) - std::ranges::min(replicas), 2);
+    EXPECT_LE(std::ranges::max(leaders) - std::ranges::min(leaders), 1);
+}
+
+TEST(ShardMapTest, DisksAreUsedEvenlyWithAnyNumberOfBrokers) {
+    for (cluster::NodeId brokers = 1; brokers <= 9; ++brokers) {
+        for (std::uint32_t factor = 1; factor <= 3; ++factor) {
+            SCOPED_TRACE(::testing::Message() << brokers << " brokers, factor " << factor);
+            cluster::TestState test(brokers);
+            const cluster::TopicConfig config{factor, 1, 1};
+            for (std::uint64_t i = 0; i < 54; ++i)
+                test.run(cluster::CreateTopic{
+                    std::to_string(i), config,
+                    *cluster::place_segment(test.state.data(), {.config = config, .spread = i})});
+            expect_even_disks(test.state, 1, {0, 1});
+            expect_even_disks(test.state, brokers, {0, 1, 2});
+            expect_even_disks(test.state, brokers, {0, 1, 0});
+        }
+    }
+}
+
+TEST(ShardMapTest, StoredPartitionsStayAndNewOnesFillTheEmptiestDisk) {
+    cluster::TestState test;
+    ShardMap map(1, {0, 1});
+    const auto create = [&](const std::string& name) {
+        const cluster::TopicId id = test.create(name);
+        map.add(test.state, *test.state.topic(id));
+        return map.shard_of(id);
+    };
+    for (const cluster::TopicId id : {1U, 2U}) map.pin(id, 1);
+    for (const char* name : {"a", "b"}) EXPECT_EQ(create(name), 1U);
+    for (const char* name : {"c", "d"}) EXPECT_EQ(create(name), 2U);
+    for (const cluster::TopicId id : {1U, 2U}) map.remove(id);
+    for (const char* name : {"e", "f"}) EXPECT_EQ(create(name), 1U);
+}
+
+}  // namespace
+}  // namespace walrus::member
