@@ -16,6 +16,7 @@ walrus_room(cluster_segments
           controller.h copy_proof.h read_rounds.h lost_ends.h message.h message_codec.h output.h
           replica.h rollover.h seal_coordinator.h segment_leader.h segment_node.h tail_copier.h
           lag_limit.h balancing/disk_balancer.h balancing/follower_balancer.h
+          balancing/topic_spread.h
           repair_planner.h repair/copy_schedule.h repair/missing_replicas.h repair/options.h
           repair/rate_meter.h repair/receiver.h repair/retention_planner.h repair/sender.h
           repair/throttle.h retention.h

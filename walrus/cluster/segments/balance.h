@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "walrus/cluster/metadata/cluster_state.h"
+#include "walrus/cluster/metadata/racks.h"
+#include "walrus/cluster/segments/balancing/topic_spread.h"
 
 namespace walrus::cluster {
 
@@ -23,7 +25,8 @@ public:
     // Visits at most `partitions` further partitions.  Returns true once all are visited.
     bool collect(const ClusterData& data, std::size_t partitions);
     // Returns at most `most` moves, each of which makes the shares more equal.  Partitions return
-    // to their previous leaders first, so that a restart moves each of them twice at most.
+    // to their previous leaders first, so that a restart moves each of them twice at most.  Other
+    // moves are chosen so that the leaders of each topic are spread too.
     std::vector<LeaderMove> plan(const ClusterData& data, std::size_t most);
 
 private:
@@ -33,10 +36,23 @@ private:
         NodeId previous = kNobody;   // The leader of the segment before.
         NodeId preferred = kNobody;  // The first of the assigned brokers.
         bool may_move = false;
+        TopicSpread::Counts* topic = nullptr;
     };
+
+    // Returns true if `to` is a replica, or may become one for the sake of balance.
+    bool may_take_over(const ClusterData& data, const Topic& partition, NodeId to) const;
+    // Returns the best new leader whose effect on the topic is at most `worst`, or kNobody.
+    NodeId choose_leader(const ClusterData& data, const Leadership& each,
+                         TopicSpread::Effect worst) const;
+    // Plans the move and updates the counts.
+    void move(const ClusterData& data, Leadership& each, NodeId to);
 
     TopicId next_ = 0;
     std::vector<Leadership> leaderships_;
+    TopicSpread spread_;
+    BrokerLoads leaders_;
+    BrokerLoads replicas_;  // Of open segments.
+    std::vector<LeaderMove> moves_;
 };
 
 // Collects and plans in one step.

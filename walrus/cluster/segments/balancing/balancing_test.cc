@@ -4,6 +4,7 @@
 #include <set>
 
 #include "walrus/cluster/metadata/test_cluster_state.h"
+#include "walrus/cluster/segments/balance.h"
 #include "walrus/cluster/segments/balancing/disk_balancer.h"
 #include "walrus/cluster/segments/balancing/follower_balancer.h"
 
@@ -33,6 +34,27 @@ struct RackedCluster : TestState {
                                     last.replicas,
                                     *next})
                         .applied());
+    }
+    // Creates a topic whose leaders rotate among its replicas.
+    void create_topic(const std::string& name, int partitions, std::uint32_t factor) {
+        TopicConfig config{factor, 1, 1};
+        config.settings["walrus.leader.rotation"] = "replicas";
+        for (int i = partitions - 1; i >= 0; --i) {
+            const auto next = place_segment(state.data(), {.config = config, .spread = ids.size()});
+            ids.push_back(
+                run(CreateTopic{i == 0 ? name : name + "/" + std::to_string(i), config, *next})
+                    .topic);
+        }
+    }
+    // Moves leaders and followers as the controller does.  Returns false if nothing moved.
+    bool balance_once() {
+        const std::vector<LeaderMove> moves = plan_balance(state.data(), 16);
+        for (const LeaderMove& move : moves) roll(move.key.topic, move.to);
+        FollowerBalancer followers(state.data(), 16 - moves.size());
+        while (!followers.advance(state.data())) continue;
+        for (const MoveFollower& move : followers.moves())
+            roll(move.key.topic, state.segment(move.key)->leader.node, {move.from, move.to});
+        return !moves.empty() || !followers.moves().empty();
     }
     // Runs one scan, and takes one step of each move.  Returns the number of steps.
     int scan() {
@@ -133,6 +155,43 @@ TEST(DiskBalancerTest, SealedSegmentsFollowTheReplicasUnlessLeadersRotateOverThe
     brokers.roll(1, 1, {3, 5});
     for (int i = 0; i < 3; ++i) brokers.scan();
     EXPECT_EQ(brokers.segment(1, 1).replicas, (std::vector{copy_on(1), copy_on(2), copy_on(5)}));
+}
+
+TEST(TopicSpreadTest, NewBrokersGetTheirShareOfEveryTopic) {
+    for (const auto& [size, partitions, factor] :
+         {std::tuple(4, 24, 3), {6, 24, 3}, {4, 3, 3}, {5, 10, 1}, {9, 18, 2}}) {
+        SCOPED_TRACE(::testing::Message() << size << " brokers, " << partitions << " partitions");
+        RackedCluster brokers("aaa", 0);
+        for (const char* name : {"a", "b", "c", "d"})
+            brokers.create_topic(name, partitions, static_cast<std::uint32_t>(factor));
+        for (NodeId id = 4; std::cmp_less_equal(id, size); ++id) {
+            brokers.run(upsert(id));
+            brokers.run(announce_rack(id, "a"));
+        }
+        for (int round = 0; brokers.balance_once(); ++round) ASSERT_LT(round, 30);
+        std::map<std::pair<char, NodeId>, int> leaders;
+        std::map<std::pair<char, NodeId>, int> replicas;
+        for (const auto& [id, each] : brokers.state.data().topics) {
+            ++leaders[{each.name.front(), each.last().leader.node}];
+            for (const ReplicaId& replica : each.last().replicas)
+                ++replicas[{each.name.front(), replica.node}];
+        }
+        EXPECT_LE(std::ranges::max(leaders | std::views::values), partitions / size + 1);
+        EXPECT_LE(std::ranges::max(replicas | std::views::values), partitions * factor / size + 3);
+    }
+}
+
+TEST(TopicSpreadTest, AnImbalanceThatRotationCausedChangesNoReplicas) {
+    RackedCluster brokers("abc", 0);
+    brokers.create_topic("t", 12, 2);
+    while (brokers.balance_once()) continue;
+    for (int i = 0; i < 2; ++i)
+        for (const TopicId id : brokers.ids)
+            brokers.roll(id, std::ranges::min(brokers.state.topic(id)->last().replicas).node);
+    const std::vector<LeaderMove> moves = plan_balance(brokers.state.data(), 16);
+    EXPECT_FALSE(moves.empty());
+    for (const LeaderMove& move : moves)
+        EXPECT_TRUE(brokers.state.segment(move.key)->has_replica(move.to));
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "walrus/cluster/segments/balancing/follower_balancer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "walrus/cluster/metadata/reassignment.h"
@@ -18,12 +19,19 @@ bool FollowerBalancer::advance(const ClusterData& data) {
         has_counted_ ? examine(data, partition) : count(partition);
     }
     next_ = 0;
+    if (moves_.empty() && skipped_) {
+        worst_ = *std::exchange(skipped_, std::nullopt);
+        return false;
+    }
     return std::exchange(has_counted_, true);
 }
 
 void FollowerBalancer::count(const Topic& partition) {
-    for (const ReplicaId& replica : partition.last().replicas)
+    TopicSpread::Counts* const topic = spread_.counts_of(partition);
+    for (const ReplicaId& replica : partition.last().replicas) {
+        if (topic != nullptr) topic->add(replica.node);
         if (const auto load = loads_.find(replica.node); load != loads_.end()) ++load->second;
+    }
 }
 
 void FollowerBalancer::examine(const ClusterData& data, const Topic& partition) {
@@ -31,6 +39,15 @@ void FollowerBalancer::examine(const ClusterData& data, const Topic& partition) 
     if (is_pinned(partition.config) || open.replicas.size() >= loads_.size()) return;
     const auto move = best_replica_move(data, open.replicas, loads_, 2, open.leader.node);
     if (!move || loads_[move->from] == 0) return;
+    TopicSpread::Counts* const topic = spread_.counts_of(partition);
+    const TopicSpread::Effect effect =
+        topic == nullptr ? TopicSpread::Effect::kKeeps
+                         : topic->effect(move->from, move->to, std::ssize(loads_));
+    if (effect > worst_) {
+        skipped_ = std::min(effect, skipped_.value_or(effect));
+        return;
+    }
+    if (topic != nullptr) topic->move(move->from, move->to);
     --loads_[move->from];
     ++loads_[move->to];
     moves_.push_back({{partition.id, open.number}, move->from, move->to});

@@ -3,9 +3,11 @@
 // Such a move copies no data, because it only decides where the next segment is written.
 #pragma once
 
+#include <optional>
 #include <vector>
 
 #include "walrus/cluster/metadata/racks.h"
+#include "walrus/cluster/segments/balancing/topic_spread.h"
 #include "walrus/cluster/segments/message.h"
 
 namespace walrus::cluster {
@@ -30,6 +32,10 @@ private:
     std::size_t max_moves_;
     TopicId next_ = 0;
     bool has_counted_ = false;
+    TopicSpread spread_;
+    // A pass makes the moves with at most this effect.  It notes the best effect that it skipped.
+    TopicSpread::Effect worst_ = TopicSpread::Effect::kImproves;
+    std::optional<TopicSpread::Effect> skipped_;
     std::vector<MoveFollower> moves_;
 };
 
