@@ -9,7 +9,7 @@ walrus_room(broker
           partition/tail_cache.h partition/time_index.h partition/waiting_room.h text/put_queue.h
           text/record_service.h text/records.h text/shared_cursor.h topics/cluster_configs.h
           topics/topic_config_table.h topics/topic_names.h topics/topic_uuids.h
-          topics/reassignments.h
+          topics/reassignments.h partition/sparse_rollover.h
           transactions/pending_offsets.h transactions/transaction.h
           transactions/transaction_coordinator.h transactions/transaction_types.h
           transactions/transactional_ids.h transactions/check_queue.h

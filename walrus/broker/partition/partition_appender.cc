@@ -59,6 +59,7 @@ void PartitionAppender::note_metadata(const cluster::Topic* found, bool led, boo
     if (led && !leads) forward_until_ms_ = core_.loop.now_ms() + kClientsAskMs;
     if (leads) sent_away_.clear();
     if (found != nullptr) record_rules_ = record_rules(core_.configs, found->config);
+    sparse_rollover_.update(core_, found);
     recall();
     release();
 }
@@ -123,6 +124,7 @@ bool PartitionAppender::append_now(const cluster::Topic& found,
         core_.member->append_now(partition_.place().topic, append.batch);
     if (!offset) return false;
     partition_.reader().note_committed(&found, append.batch, *offset);
+    sparse_rollover_.update(core_, &found, checked.bytes);
     partition_.watches().notify_later();
     answer(append, {.outcome = AppendOutcome::kAppended,
                     .base_offset = *offset,
@@ -213,6 +215,7 @@ void PartitionAppender::on_appended(std::uint64_t ticket, const cluster::AppendD
     if (now != nullptr) result.log_start_offset = now->log_start_offset();
     if (done.outcome == cluster::AppendOutcome::kCommitted && done.offset) {
         partition_.reader().note_committed(now, append.batch, *done.offset);
+        sparse_rollover_.update(core_, now, as_bytes(append.batch.data.text()));
         result.append_time_ms = append.append_time_ms;
     }
     complete(std::move(append), result);

@@ -12,6 +12,7 @@
 #include "walrus/broker/broker.h"
 #include "walrus/broker/core.h"
 #include "walrus/broker/partition/record_validation.h"
+#include "walrus/broker/partition/sparse_rollover.h"
 #include "walrus/records/batch_check.h"
 
 namespace walrus::broker {
@@ -96,6 +97,7 @@ private:
     Core& core_;
     ClusterPartition& partition_;
     RecordRules record_rules_;  // Follows the topic's configuration.
+    SparseRollover sparse_rollover_;
     std::uint64_t last_number_ = 0;
     TicketTable<Append> in_flight_;
     std::map<std::uint64_t, Append> held_;  // By number.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "walrus/broker/partition/fetch_gaps.h"
 #include "walrus/broker/testing/test_world.h"
 
 namespace walrus::broker {
@@ -97,6 +98,24 @@ TEST_F(TopicPlacementTest, ADeadBrokerIsFencedAndSoonLeavesMetadata) {
     ASSERT_TRUE(world_.wait_for_live(3));
     EXPECT_FALSE(world_[2].cluster().brokers.at(2).is_fenced);
     EXPECT_TRUE(world_[2].cluster().brokers.at(2).is_in_metadata);
+}
+
+TEST_F(TopicPlacementTest, EmptyOffsetsDoNotFillASegment) {
+    world_.make(1);
+    ASSERT_TRUE(world_.create(
+        1, {"t", 1, 1, {{"walrus.segment.records", "2"}, {"walrus.accept.gaps", "true"}}}));
+    const cluster::Topic& partition = *world_.member(1).state().find_topic("t");
+    write(1);
+    const auto expect_success = [](void*, const AppendResult& done) { EXPECT_TRUE(done.status); };
+    for (int i = 0; i < 5; ++i)
+        world_[1].find("t", 0)->append(as_bytes(empty_batch(Offset{0}, Offset{1'000})), Acks::kAll,
+                                       {expect_success});
+    write(2);
+    EXPECT_EQ(partition.segments.size(), 2U);
+    EXPECT_EQ(partition.first().length, 5'002U);
+    ASSERT_TRUE(world_.configure(1, "t", {{"walrus.accept.gaps", "false"}}));
+    world_.run_for(200);
+    EXPECT_EQ(world_.member(1).state().find_topic("t")->last().max_records, 2U);
 }
 
 }  // namespace

@@ -5,7 +5,7 @@ set(cluster_metadata_sources
   state_check.cc group_index.cc note_budget.cc racks.cc partial_state.cc)
 
 walrus_room(cluster_metadata
-  HEADERS leader_rotation.h reassignment.h segment_list.h
+  HEADERS leader_rotation.h reassignment.h segment_list.h sparse_segment.h
           cluster_state.h cluster_version.h command.h command_codec.h command_result.h dedup_table.h
           metadata.h metadata_fields.h mutants.h placement.h snapshot_codec.h types.h
           group_index.h note_budget.h snapshot_map.h

@@ -46,7 +46,7 @@ bool can_begin(const Topic& topic, const Compacted& compacted);
 // kApplied: the segment may open after `base`, with the ack quorum in `ack_quorum`.
 Outcome check_next(const ClusterData& data, const TopicConfig& config, const NextSegment& next);
 // After check_next().
-Segment make_segment(const TopicConfig& config, SegmentNumber number, Offset base,
-                     const NextSegment& next, Index index);
+Segment make_segment(const ClusterData& data, const TopicConfig& config, SegmentNumber number,
+                     Offset base, const NextSegment& next, Index index);
 
 }  // namespace walrus::cluster

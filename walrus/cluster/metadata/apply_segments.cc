@@ -75,7 +75,7 @@ void keep_what_follows(Topic& topic) {
 void open_next(const ClusterData& data, Topic& topic, const NextSegment& next, Index index,
                CommandResult& result) {
     const Segment& last = topic.last();
-    Segment opened = make_segment(topic.config, last.number + 1, last.end(), next, index);
+    Segment opened = make_segment(data, topic.config, last.number + 1, last.end(), next, index);
     const bool is_same_leader = next.counts_leaders && next.leader == last.leader;
     opened.leader_epoch = last.leader_epoch + (is_same_leader ? 0 : 1);
     result.segment = opened.number;

@@ -6,6 +6,7 @@
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/metadata/segment_list.h"
+#include "walrus/cluster/metadata/sparse_segment.h"
 #include "walrus/cluster/metadata/start_offset.h"
 
 namespace walrus::cluster {
@@ -62,8 +63,10 @@ Outcome check_next(const ClusterData& data, const TopicConfig& config, const Nex
     return Outcome::kApplied;
 }
 
-Segment make_segment(const TopicConfig& config, SegmentNumber number, Offset base,
-                     const NextSegment& next, Index index) {
+Segment make_segment(const ClusterData& data, const TopicConfig& config, SegmentNumber number,
+                     Offset base, const NextSegment& next, Index index) {
+    const bool is_sparse =
+        needs_sparse_segments(config) && version_state(data).current >= kClusterVersion5;
     return {.number = number,
             .epoch = Epoch{index},
             .state = SegmentState::kOpen,
@@ -71,7 +74,7 @@ Segment make_segment(const TopicConfig& config, SegmentNumber number, Offset bas
             .replicas = next.replicas,
             .ack_quorum = ack_quorum(config, next.replicas.size()),
             .durability = config.durability,
-            .max_records = config.limits.max_records,
+            .max_records = is_sparse ? kSparseSegmentOffsets : config.limits.max_records,
             .base = base,
             .opened_ms = next.wall_ms,
             .version = index};
@@ -102,7 +105,7 @@ CommandResult apply_body(ClusterData& data, Index index, const CreateTopic& comm
                 .name = command.name,
                 .config = std::move(config),
                 .version = index};
-    Segment first = make_segment(command.config, 1, start, command.next, index);
+    Segment first = make_segment(data, command.config, 1, start, command.next, index);
     first.leader_epoch = command.next.counts_leaders ? 0 : 1;
     topic.segments.emplace(1, std::move(first));
     const TopicId id = topic.id;
