@@ -9,12 +9,15 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <atomic>
+#include <cerrno>
 #include <cstdio>
 #include <cstdlib>
+#include <exception>
 #include <filesystem>
 #include <functional>
 #include <map>
 #include <memory>
+#include <new>
 #include <optional>
 #include <span>
 #include <string>
@@ -530,6 +533,34 @@ void ignore_stray_signals() {
     }
 }
 
+// Threads and event loops are created in many places, and report a lack of resources only by an
+// exception.  The handler allocates nothing, because memory may be what is lacking.
+void explain_exhausted_resources() {
+    static const std::terminate_handler kPrevious = std::get_terminate();
+    std::set_terminate([] {
+        const auto report = [](const char* cause) {
+            std::fprintf(stderr,
+                         "walrusd: cannot get a thread, memory or a file descriptor (%s); lower "
+                         "the settings loops and shards, or raise the limits of the process "
+                         "(ulimit -d, -v, -u and -n, or TasksMax)\n",
+                         cause);
+            ::_exit(kRuntime);
+        };
+        try {
+            if (const auto thrown = std::current_exception()) std::rethrow_exception(thrown);
+        } catch (const std::bad_alloc&) {
+            report("out of memory");
+        } catch (const std::system_error& error) {
+            const int code = error.code().value();
+            if (code == EAGAIN || code == ENOMEM || code == EMFILE || code == ENFILE)
+                report(error.what());
+        } catch (...) {
+            kPrevious();
+        }
+        kPrevious();
+    });
+}
+
 int check_config(const ResolvedConfig& config, bool is_quiet) {
     net::AsioLoop loop;
     const Status status = Server::check(config, loop);
@@ -542,6 +573,7 @@ int check_config(const ResolvedConfig& config, bool is_quiet) {
 
 int main_of(int argc, char** argv) {
     ignore_stray_signals();
+    explain_exhausted_resources();
     hold_hangups(SIG_BLOCK);
     Arguments arguments;
     if (const auto code = parse_arguments(argc, argv, arguments)) return *code;

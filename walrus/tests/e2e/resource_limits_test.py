@@ -4,11 +4,14 @@ import os
 import re
 import resource
 import subprocess
+import tempfile
+import unittest
+from pathlib import Path
 
 from lib.filling import fill_with_segments
 from lib.kafka_wire import Wire, batch
 from lib.one_and_three import Served, on_one_and_three, run_tests
-from lib.walrusd_process import PATIENCE_S, skip_under_ubsan
+from lib.walrusd_process import ANY_PORTS, PATIENCE_S, skip_under_ubsan
 
 KAFKA_STORAGE_ERROR = 56
 TINY_WAL = ("--ring-size-bytes=1MiB", "--log-file-bytes=1MiB")
@@ -80,6 +83,19 @@ class FileDescriptors(Served):
             resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, limits)
             self.until("a write", lambda: client.produce(topic, record)[0] == 0)
         self.assertEqual(server.end(), 0)
+
+
+class Threads(unittest.TestCase):
+    def test_a_broker_that_cannot_start_its_threads_names_the_setting(self) -> None:
+        program = os.environ["WALRUSD"]
+        if re.search(rb"__[at]san_init", Path(program).read_bytes()):
+            self.skipTest("a sanitizer cannot start under a memory limit")
+        with tempfile.TemporaryDirectory() as data:
+            done = subprocess.run(["prlimit", f"--data={512 << 20}", f"--stack={8 << 20}", program,
+                                   "--loops=64", f"--data-dir={data}", *ANY_PORTS],
+                                  capture_output=True, text=True, timeout=PATIENCE_S)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn("lower the settings loops and shards", done.stderr)
 
 
 if __name__ == "__main__":
