@@ -133,6 +133,14 @@ def version(server):
     return json.loads(server.get("/v1/cluster/version"))
 
 
+def previous_version(server: Walrusd) -> int:
+    """Returns the cluster version of a broker of the previous release."""
+    try:
+        return version(server)["max_supported_version"]
+    except urllib.error.HTTPError:
+        return 1  # The release has no cluster versions.
+
+
 def read_all(bootstrap, topic, partitions):
     consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "check",
                          "enable.partition.eof": True, "log_level": 0})
@@ -189,10 +197,11 @@ class RollingUpgrade(unittest.TestCase):
 
     def test_the_cluster_version_rises_after_the_last_broker_and_ends_rollbacks(self):
         first = self.servers[0]
+        before = previous_version(first)
         for node_id in (1, 2):
             self.restart(node_id, os.environ["WALRUSD"])
             self.assertEqual((version(first)["cluster_version"], version(first)["state"]),
-                             (1, "waiting-for-brokers"))
+                             (before, "waiting-for-brokers"))
         self.restart(3, os.environ["WALRUSD"])
         until("the version to rise", lambda: all(
             version(server)["state"] == "current" for server in self.servers))
@@ -204,7 +213,7 @@ class RollingUpgrade(unittest.TestCase):
             Walrusd(PREVIOUS, "--node-id=4", f"--raft-port={free_port()}", f"--join={peer}", *SMALL)
         first.end()
         first.program = PREVIOUS
-        with self.assertRaisesRegex(AssertionError, "member file: of another version"):
+        with self.assertRaisesRegex(AssertionError, "of another version|requires cluster version"):
             first.start()
 
     def test_a_mixed_cluster_is_rolled_back(self):
@@ -234,12 +243,14 @@ class PreviousRelease(unittest.TestCase):
                       f"--join=127.0.0.1:{port}", *SMALL)
         self.addCleanup(new.close)
         until("the new broker to be ready", lambda: is_ready(new))
-        self.assertEqual(version(new)["cluster_version"], 1)
+        self.assertEqual(version(new)["cluster_version"], previous_version(old))
 
     def test_a_directory_on_which_it_exited_at_its_replica_limit_opens(self):
         server = Walrusd(PREVIOUS, "--ring-size-bytes=1MiB", "--log-file-bytes=1MiB")
         self.addCleanup(server.close)
         until("the broker to be ready", lambda: is_ready(server))
+        if previous_version(server) > 1:
+            self.skipTest("only releases without cluster versions exit at the limit")
         stored = fill_with_segments(server.kafka, "full", lambda: server.process.poll() is not None)
         self.assertNotEqual(server.wait(), 0)
         self.assertIn("topics already", server.log())
