@@ -15,7 +15,8 @@ namespace walrus::broker {
 // Readers see it at once; segments that are all below go when the controller looks next.
 void ClusterPartition::delete_records(Offset offset, StatusCallback done) {
     if (Status status = usable(); !status) return done(std::move(status));
-    if (!core_.configs.allows_deletion(topic()->config))
+    if (core_.configs.is_compacted(topic()->config) &&
+        !core_.configs.allows_deletion(topic()->config))
         return done(
             Error{Errc::kUnsupported, fmt::format("cannot delete records of partition {}-{}: its "
                                                   "cleanup.policy does not include 'delete'",

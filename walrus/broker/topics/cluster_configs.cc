@@ -40,6 +40,13 @@ Status check(const ConfigEntry& entry) {
     return check_config(*rule, entry);
 }
 
+std::vector<ConfigEntry> canonical_configs(std::vector<ConfigEntry> entries) {
+    for (ConfigEntry& entry : entries)
+        if (const ConfigRule* rule = find_config_rule(entry.name))
+            entry = canonical_config(*rule, entry);
+    return entries;
+}
+
 // Kafka's -1 is our 0, no limit; 0 is the least there is.
 std::uint64_t limit(std::int64_t value) {
     if (value < 0) return 0;
@@ -108,7 +115,7 @@ void enable_default_timestamp_limit(cluster::TopicConfig& config) {
 Result<ClusterConfigs> ClusterConfigs::make(const Limits& limits,
                                             const std::vector<ConfigEntry>& changed) {
     ClusterConfigs configs(limits);
-    for (const ConfigEntry& entry : changed) {
+    for (const ConfigEntry& entry : canonical_configs(changed)) {
         if (entry.name != kReplicationConfig && entry.name != kDefaultReplicationConfig) {
             configs.changed_.push_back(entry);
             continue;
@@ -242,7 +249,8 @@ Result<cluster::TopicConfig> ClusterConfigs::defaults(std::uint32_t replication_
 Result<cluster::TopicConfig> ClusterConfigs::of_new_topic(
     std::uint32_t replication_factor, std::uint32_t nodes,
     const std::vector<ConfigEntry>& configs) const {
-    for (const ConfigEntry& entry : configs) {
+    const std::vector<ConfigEntry> entries = canonical_configs(configs);
+    for (const ConfigEntry& entry : entries) {
         if (entry.name != kReplicationConfig || entry.is_default) continue;
         WALRUS_RETURN_IF_ERROR(check(entry));
         const auto asked = static_cast<std::uint32_t>(*config_number(entry.value));
@@ -265,7 +273,7 @@ Result<cluster::TopicConfig> ClusterConfigs::of_new_topic(
     Draft draft{.config = *config};
     if (has_entry(changed_, kAckQuorum)) draft.ack_quorum = config->ack_quorum;
     if (has_entry(changed_, kMinInSync)) draft.min_in_sync = config->min_ack;
-    for (const ConfigEntry& entry : configs) {
+    for (const ConfigEntry& entry : entries) {
         WALRUS_RETURN_IF_ERROR(set(draft, entry));
         if (!entry.is_default) draft.config.settings[entry.name] = entry.value;
     }
@@ -304,8 +312,9 @@ ClusterConfigs::Draft ClusterConfigs::with_copies(const cluster::TopicConfig& co
 
 Result<cluster::TopicConfig> ClusterConfigs::changed(
     const cluster::TopicConfig& config, const std::vector<ConfigEntry>& changes) const {
+    const std::vector<ConfigEntry> entries = canonical_configs(changes);
     std::uint32_t copies = config.replication_factor;
-    for (const ConfigEntry& change : changes) {
+    for (const ConfigEntry& change : entries) {
         if (change.name != kReplicationConfig || change.is_default) continue;
         WALRUS_RETURN_IF_ERROR(check(change));
         copies = static_cast<std::uint32_t>(*config_number(change.value));
@@ -313,7 +322,7 @@ Result<cluster::TopicConfig> ClusterConfigs::changed(
     const auto standard = defaults(copies);
     if (!standard) return standard.error();
     Draft draft = with_copies(config, *standard);
-    for (const ConfigEntry& change : changes) {
+    for (const ConfigEntry& change : entries) {
         ConfigEntry entry = change;
         if (entry.is_default) {
             WALRUS_RETURN_IF_ERROR(check(entry));
@@ -367,7 +376,7 @@ std::string ClusterConfigs::value_of(const cluster::TopicConfig& config,
 }
 
 std::string ClusterConfigs::warning(const std::vector<ConfigEntry>& configs) const {
-    return config_warning(configs, limits_.most_batch_bytes);
+    return config_warning(canonical_configs(configs), limits_.most_batch_bytes);
 }
 
 // Topics that were made before settings were kept only have what they came to.

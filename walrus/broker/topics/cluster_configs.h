@@ -69,8 +69,7 @@ public:
     bool is_compacted(const cluster::TopicConfig& config) const {
         return setting(config, "cleanup.policy").find("compact") != std::string::npos;
     }
-    // Returns true if cleanup.policy includes "delete".  Only then may records be deleted by
-    // retention or DeleteRecords.
+    // Returns true if cleanup.policy includes "delete".  Only then does retention apply.
     bool allows_deletion(const cluster::TopicConfig& config) const;
     TimestampLimits timestamp_limits(const cluster::TopicConfig& config) const;
 

@@ -235,5 +235,32 @@ TEST(ClusterConfigs, WhatCannotBeIsRefusedByName) {
         ClusterConfigs::make({kBatchBytes, kBatchBytes}, {{"walrus.replication.factor", "0"}}));
 }
 
+TEST(ClusterConfigs, AnEmptyCleanupPolicyNeitherDeletesNorCompacts) {
+    const auto config =
+        configs().of_new_topic(1, 1, {{"cleanup.policy", ""}, {"retention.ms", "5"}}).value();
+    EXPECT_EQ(config.retention, cluster::Retention());
+    EXPECT_FALSE(configs().is_compacted(config));
+    EXPECT_EQ(described(configs(), config).at("cleanup.policy"), "");
+    EXPECT_FALSE(configs().changed(config, {{"cleanup.policy", ","}}));
+}
+
+TEST(ClusterConfigs, ValuesMayBeSpelledAsKafkaAllows) {
+    const Entries entries = {{"retention.bytes", "-2"},
+                             {"retention.ms", " +05\n"},
+                             {"preallocate", "TRUE"},
+                             {"message.timestamp.type", "LogAppendTime "},
+                             {"cleanup.policy", "delete, compact,delete"},
+                             {"leader.replication.throttled.replicas", "0:1, 0:2"}};
+    const auto config = configs().of_new_topic(1, 1, entries).value();
+    EXPECT_EQ(config, configs().changed(*configs().of_new_topic(1, 1, {}), entries).value());
+    EXPECT_EQ(config.retention, cluster::Retention{.max_age_ms = 5});
+    EXPECT_TRUE(config.append_time);
+    const auto values = described(configs(), config);
+    EXPECT_EQ(values.at("retention.bytes"), "-2");
+    EXPECT_EQ(values.at("preallocate"), "true");
+    EXPECT_EQ(values.at("cleanup.policy"), "delete,compact");
+    EXPECT_EQ(values.at("leader.replication.throttled.replicas"), "0:1,0:2");
+}
+
 }  // namespace
 }  // namespace walrus::broker

@@ -1,10 +1,14 @@
 #include "walrus/broker/topics/topic_config_table.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cctype>
 #include <charconv>
 #include <cstdlib>
+#include <set>
+#include <utility>
 
 namespace walrus::broker {
 namespace {
@@ -15,6 +19,7 @@ constexpr std::int64_t kMostReplicas = 16;  // cluster::kMaxReplicas
 
 constexpr std::string_view kStoredAsTheyCame = "the broker never recompresses batches";
 constexpr std::string_view kNoIndexOfThatKind = "Walrus does not use Kafka's index files";
+constexpr std::string_view kFixedDecompression = "every batch may decompress to 64 MiB";
 constexpr std::string_view kNoRemoteStorage = "Walrus has no tiered storage";
 
 std::vector<ConfigRule> make_rules() {
@@ -32,6 +37,8 @@ std::vector<ConfigRule> make_rules() {
          {"producer", "uncompressed", "zstd", "lz4", "snappy", "gzip"}},
         {"compression.zstd.level", kInt, "3", kNowhere, kStoredAsTheyCame, {}, -131'072, 22},
         {"delete.retention.ms", kLong, "86400000"},
+        {"errors.deadletterqueue.group.enable", kBoolean, "false", kNowhere,
+         "Walrus has no share groups"},
         {"file.delete.delay.ms", kLong, "60000", kNowhere, "files are deleted without a delay"},
         {"flush.messages", kLong, kNeverConfig, kEverywhere, {}, {}, 1},
         {"flush.ms", kLong, kNeverConfig},
@@ -41,6 +48,13 @@ std::vector<ConfigRule> make_rules() {
         {"local.retention.bytes", kLong, "-2", kNowhere, kNoRemoteStorage, {}, -2},
         {"local.retention.ms", kLong, "-2", kNowhere, kNoRemoteStorage, {}, -2},
         {kMaxCompactionLagConfig, kLong, kNeverConfig, kEverywhere, {}, {}, 1},
+        {"max.decompressed.message.bytes",
+         kInt,
+         "2147483639",
+         kNowhere,
+         kFixedDecompression,
+         {},
+         1},
         {kMessageBytesConfig, kInt, "1048588"},
         {kTimestampAfterConfig, kLong, "3600000"},
         {kTimestampBeforeConfig, kLong, kNeverConfig},
@@ -55,10 +69,12 @@ std::vector<ConfigRule> make_rules() {
         {kMinCompactionLagConfig, kLong, "0"},
         {"min.insync.replicas", kInt, "1", kEverywhere, {}, {}, 1, kMaxInt},
         {"preallocate", kBoolean, "false", kNowhere, "WAL files are always preallocated"},
+        {"remote.copy.lag.bytes", kLong, "-1", kNowhere, kNoRemoteStorage, {}, -1},
+        {"remote.copy.lag.ms", kLong, "0", kNowhere, kNoRemoteStorage, {}, -1},
         {"remote.log.copy.disable", kBoolean, "false", kNowhere, kNoRemoteStorage},
         {"remote.log.delete.on.disable", kBoolean, "false", kNowhere, kNoRemoteStorage},
         {"remote.storage.enable", kBoolean, "false", kEverywhere, kNoRemoteStorage, {"false"}},
-        {"retention.bytes", kLong, "-1", kEverywhere, {}, {}, -1},
+        {"retention.bytes", kLong, "-1", kEverywhere, {}, {}, INT64_MIN},
         {"retention.ms", kLong, "604800000", kEverywhere, {}, {}, -1},
         {"segment.bytes", kInt, "1073741824", kEverywhere, {}, {}, 1},
         {"segment.index.bytes", kInt, "10485760", kNowhere, kNoIndexOfThatKind, {}, 4, kMaxInt},
@@ -121,20 +137,43 @@ bool is_number_in_range(const ConfigRule& rule, std::string_view text) {
     return value && *value >= rule.least && *value <= rule.most;
 }
 
+std::string_view without_white_space(std::string_view text) {
+    const auto is_blank = [](char c) { return static_cast<unsigned char>(c) <= ' '; };
+    while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
+    while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
+    return text;
+}
+
 }  // namespace
 
-// "compact, delete", as people write it.
 std::vector<std::string_view> words_in(std::string_view list) {
     std::vector<std::string_view> words;
+    if (without_white_space(list).empty()) return words;
     for (std::size_t at = 0; at <= list.size();) {
         const std::size_t end = std::min(list.find(',', at), list.size());
-        std::string_view word = list.substr(at, end - at);
-        while (word.starts_with(' ')) word.remove_prefix(1);
-        while (word.ends_with(' ')) word.remove_suffix(1);
-        words.push_back(word);
+        words.push_back(without_white_space(list.substr(at, end - at)));
         at = end + 1;
     }
     return words;
+}
+
+ConfigEntry canonical_config(const ConfigRule& rule, ConfigEntry entry) {
+    std::string value(without_white_space(entry.value));
+    if (rule.kind == ConfigKind::kBoolean) {
+        for (char& c : value) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    } else if (rule.kind == ConfigKind::kInt || rule.kind == ConfigKind::kLong) {
+        const bool has_plus = value.starts_with('+') && !value.starts_with("+-");
+        if (const auto number = config_number(value.substr(has_plus ? 1 : 0)))
+            value = std::to_string(*number);
+    } else if (rule.kind == ConfigKind::kList) {
+        std::set<std::string_view> seen;
+        std::vector<std::string_view> words;
+        for (const std::string_view word : words_in(entry.value))
+            if (word.empty() || seen.insert(word).second) words.push_back(word);
+        value = fmt::format("{}", fmt::join(words, ","));
+    }
+    entry.value = std::move(value);
+    return entry;
 }
 
 bool is_deleted_by_age(std::string_view cleanup_policy) {
@@ -185,6 +224,7 @@ Status check_config(const ConfigRule& rule, const ConfigEntry& entry) {
     if (rule.kind == ConfigKind::kDouble)
         return is_ratio(entry.value) ? Status{} : bad("a number from 0 to 1");
     if (is_number_in_range(rule, entry.value)) return {};
+    if (rule.least == INT64_MIN) return bad("a number");
     return bad("a number from " + std::to_string(rule.least) +
                (rule.most == kMax ? "" : " to " + std::to_string(rule.most)));
 }
@@ -208,7 +248,7 @@ std::string config_warning(const std::vector<ConfigEntry>& configs, std::uint64_
         if (rule->reach == ConfigReach::kNowhere)
             warn(entry, fmt::format(" is kept and has no effect: {}", rule->hint));
         if (entry.name == kMessageBytesConfig &&
-            static_cast<std::uint64_t>(*config_number(entry.value)) > max_batch_bytes)
+            static_cast<std::uint64_t>(config_number(entry.value).value_or(0)) > max_batch_bytes)
             warn(entry, fmt::format(": batches larger than {} bytes are still rejected; raise the "
                                     "brokers' ring_size_bytes to accept them",
                                     max_batch_bytes));

@@ -1,5 +1,5 @@
 // The names that a topic's configs may have: Kafka's (org.apache.kafka.storage.internals.log.
-// LogConfig of 4.1), and some of our own.
+// LogConfig of 4.4), and some of our own.
 #pragma once
 
 #include <cstdint>
@@ -59,6 +59,9 @@ const std::vector<ConfigRule>& config_rules();
 // Null: no such name.
 const ConfigRule* find_config_rule(std::string_view name);
 
+// Returns the entry with its value in canonical form.  Like Kafka, this ignores surrounding white
+// space, the case of a boolean, a plus sign, leading zeros, and repeated elements of a list.
+ConfigEntry canonical_config(const ConfigRule& rule, ConfigEntry entry);
 // kInvalidArgument: the value cannot be, and what could.  One that is_default has none.
 Status check_config(const ConfigRule& rule, const ConfigEntry& entry);
 Error unknown_config(std::string_view name);
@@ -71,7 +74,7 @@ std::string config_warning(const std::vector<ConfigEntry>& configs, std::uint64_
 Status check_topic_name(std::string_view name);
 
 std::optional<std::int64_t> config_number(std::string_view text);
-// Of a list, without the spaces around them.
+// Returns the elements of a list without the white space around them.  A blank list has none.
 std::vector<std::string_view> words_in(std::string_view list);
 // Does retention apply to a topic with this cleanup.policy?
 bool is_deleted_by_age(std::string_view cleanup_policy);

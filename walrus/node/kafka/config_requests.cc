@@ -1,5 +1,6 @@
 // DescribeConfigs, AlterConfigs, IncrementalAlterConfigs, ListConfigResources.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <set>
@@ -151,25 +152,16 @@ Alteration alter(const Context& context, const AlterConfigsResource& asked) {
     return alteration;
 }
 
-// A list with words more or less, in the order in which they came.
+// Applies APPEND or SUBTRACT to a list.  The broker removes repeated elements later.
 std::string changed_list(std::string_view list, std::string_view words, bool append) {
-    std::vector<std::string_view> kept;
-    const auto each = [](std::string_view text, auto use) {
-        for (std::size_t at = 0; at < text.size();) {
-            const std::size_t end = std::min(text.find(',', at), text.size());
-            use(text.substr(at, end - at));
-            at = end + 1;
-        }
-    };
-    each(list, [&](std::string_view word) { kept.push_back(word); });
-    each(words, [&](std::string_view word) {
-        std::erase(kept, word);
-        if (append) kept.push_back(word);
-    });
-    std::string changed;
-    for (const std::string_view word : kept)
-        changed += (changed.empty() ? "" : ",") + std::string(word);
-    return changed;
+    std::vector<std::string_view> kept = broker::words_in(list);
+    for (const std::string_view word : broker::words_in(words)) {
+        if (append)
+            kept.push_back(word);
+        else
+            std::erase(kept, word);
+    }
+    return fmt::format("{}", fmt::join(kept, ","));
 }
 
 std::string value_of(const Context& context, const std::string& topic, const std::string& config) {

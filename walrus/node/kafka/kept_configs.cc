@@ -91,7 +91,8 @@ void change_kept_configs(broker::Broker& broker, std::int8_t type, const std::st
         [type, configs = std::move(change.configs)](std::string_view bytes) -> Result<std::string> {
         auto values = decode_kept(bytes);
         if (!values) return values.error();
-        for (const broker::ConfigEntry& entry : configs) {
+        for (const broker::ConfigEntry& given : configs) {
+            const broker::ConfigEntry entry = broker::canonical_config({.name = given.name}, given);
             values->erase(entry.name);
             if (entry.is_default) continue;
             WALRUS_RETURN_IF_ERROR(check_kept(type, entry));

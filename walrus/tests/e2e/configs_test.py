@@ -14,7 +14,7 @@ OF_THE_TOPIC, DEFAULT = 1, 5
 LONG, LIST = 5, 7
 BROKER, GROUP = 4, 32
 
-# Every name that Kafka 4.1 has, with a value that create scripts give it.
+# Every name that Kafka 4.4 has, with a value that create scripts give it.
 KAFKAS = {
     "cleanup.policy": "delete",
     "compression.gzip.level": "6",
@@ -22,6 +22,7 @@ KAFKAS = {
     "compression.type": "zstd",
     "compression.zstd.level": "-5",
     "delete.retention.ms": "86400000",
+    "errors.deadletterqueue.group.enable": "false",
     "file.delete.delay.ms": "60000",
     "flush.messages": "1",
     "flush.ms": "0",
@@ -31,6 +32,7 @@ KAFKAS = {
     "local.retention.bytes": "-2",
     "local.retention.ms": "-2",
     "max.compaction.lag.ms": "9223372036854775807",
+    "max.decompressed.message.bytes": "2147483639",
     "max.message.bytes": "10485760",
     "message.timestamp.after.max.ms": "3600000",
     "message.timestamp.before.max.ms": "9223372036854775807",
@@ -39,6 +41,8 @@ KAFKAS = {
     "min.compaction.lag.ms": "0",
     "min.insync.replicas": "2",
     "preallocate": "false",
+    "remote.copy.lag.bytes": "-1",
+    "remote.copy.lag.ms": "0",
     "remote.log.copy.disable": "false",
     "remote.log.delete.on.disable": "false",
     "remote.storage.enable": "false",
