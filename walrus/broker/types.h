@@ -206,6 +206,7 @@ struct FetchedBatches {
 };
 using FetchCallback = std::function<void(FetchedBatches)>;
 using StatusCallback = std::function<void(Status)>;
+using EpochCallback = std::function<void(std::int32_t)>;
 using OffsetCallback = std::function<void(Result<Offset>)>;
 
 // What a partition remembers of an idempotent producer.

@@ -7,6 +7,11 @@
 
 namespace walrus::records {
 
+void SparseWriter::set_leader_epoch(Offset from, std::int32_t epoch) {
+    if (leader_epoch_.value_or(epoch) != epoch) close_at(static_cast<std::int64_t>(from.value));
+    leader_epoch_ = epoch;
+}
+
 void SparseWriter::add(const RecordBatchView& source, const Record& record) {
     Kind kind{.codec = source.compression()};
     if (source.has_append_time()) kind.append_time_ms = record.timestamp_ms;
@@ -31,6 +36,7 @@ void SparseWriter::close_at(std::int64_t end) {
         if (kind_.codec != Compression::kNone) batch = compressed(batch, kind_.codec);
         if (kind_.append_time_ms)
             set_append_time(std::as_writable_bytes(std::span(batch)), *kind_.append_time_ms);
+        place_batch(std::as_writable_bytes(std::span(batch)), 0, leader_epoch_.value_or(-1));
         complete_.push_back(
             {.records = static_cast<std::uint32_t>(count), .data = Payload(std::move(batch))});
         kind_ = {};

@@ -1,8 +1,8 @@
 // SparseWriter: packs what compaction has left of a log into batches again.
 //
-// Records keep offset, time, key, value and headers.  The batches meet without a gap between them:
-// offsets that have no record any more lie inside of them, so that whoever stores or copies them
-// counts as ever.  They have no producer.
+// Records keep offset, leader epoch, time, key, value and headers.  The batches meet without a gap
+// between them: offsets that have no record any more lie inside of them, so that whoever stores or
+// copies them counts as ever.  They have no producer.
 #pragma once
 
 #include <optional>
@@ -26,6 +26,8 @@ public:
     SparseWriter(Offset from, std::uint64_t period_ms)
         : base_(static_cast<std::int64_t>(from.value)), period_ms_(period_ms) {}
 
+    // Sets the leader epoch of the offsets from `from` on.  A batch never spans two epochs.
+    void set_leader_epoch(Offset from, std::int32_t epoch);
     // The next record, of the batch `source`, whose codec and kind of time it keeps.
     void add(const RecordBatchView& source, const Record& record);
     // There is no other below `end`.
@@ -49,6 +51,7 @@ private:
     const std::uint64_t period_ms_;
     RecordBatchBuilder builder_;
     Kind kind_;
+    std::optional<std::int32_t> leader_epoch_;
     std::vector<Batch> complete_;
 };
 

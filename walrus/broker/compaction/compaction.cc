@@ -40,6 +40,7 @@ Compaction::Compaction(Core& core, const cluster::Topic& topic, const Compaction
                        StatusCallback done)
     : core_(core),
       topic_(topic.id),
+      stores_leader_epochs_(core.state().cluster_version() >= cluster::kClusterVersion5),
       before_(topic.compacted),
       ledger_(core.member->producers(topic.id)->transactions()),
       aborts_(std::make_shared<AbortSearch>(core, topic.id)),
@@ -117,8 +118,10 @@ void Compaction::take(const Batches& batches, const AbortSearch::Aborted& aborte
         if (batch.offset >= sieve_.plan().end) break;
         if (!records::is_committed(stamp_of(batch.data.text()), batch.offset, aborted)) continue;
         const Bytes bytes = as_bytes(batch.data.text());
-        const Status taken =
-            is_sifting_ ? sieve_.sift(bytes, batch.offset) : sieve_.learn(bytes, batch.offset);
+        const std::int32_t epoch =
+            stores_leader_epochs_ ? leader_epoch_of(core_.topic(topic_), batch) : kNoClientEpoch;
+        const Status taken = is_sifting_ ? sieve_.sift(bytes, batch.offset, epoch)
+                                         : sieve_.learn(bytes, batch.offset);
         if (!taken) return end(taken);
     }
     for (cluster::Batch& batch : sieve_.take(is_sifting_ && at_ >= sieve_.plan().end))

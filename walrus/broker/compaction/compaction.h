@@ -47,6 +47,7 @@ private:
 
     Core& core_;
     const cluster::TopicId topic_;
+    const bool stores_leader_epochs_;
     const cluster::Compacted before_;
     const records::TransactionLedger ledger_;
     const std::shared_ptr<AbortSearch> aborts_;

@@ -6,7 +6,10 @@ namespace {
 
 class CompactionTest : public TransactionalWorld {
 protected:
-    CompactionTest() { make("t", {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "1"}}); }
+    explicit CompactionTest(bool holds_cluster_version = false)
+        : TransactionalWorld({}, holds_cluster_version) {
+        make("t", {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "1"}});
+    }
 
     const cluster::ClusterState& state() { return world_.member(world_.controller()).state(); }
     const cluster::Topic& topic() { return *state().find_topic("t"); }
@@ -18,7 +21,43 @@ protected:
         ASSERT_TRUE(world_.run_until([&] { return topic().compacted.end == end; }, 120'000));
         world_.run_for(100);
     }
+    // Appends the record under a new leader, and returns that leader's epoch.
+    std::int32_t append_in_new_epoch(const std::string& text) {
+        EXPECT_TRUE(world_.transfer(1, "t", world_.follower("t")));
+        world_.run_for(200);
+        append("t", {text});
+        return led("t").client_epoch();
+    }
+    void expect_epoch(Offset offset, std::int32_t expected) {
+        std::optional<std::int32_t> listed;
+        led("t").leader_epoch_at(offset, [&](std::int32_t epoch) { listed = epoch; });
+        ASSERT_TRUE(world_.run_until([&] { return listed.has_value(); }));
+        EXPECT_EQ(listed, expected);
+        BatchCursor cursor(world_.fetch(world_.leader("t"), "t", offset));
+        EXPECT_EQ(cursor.next().value()->leader_epoch(), expected);
+    }
 };
+
+TEST_F(CompactionTest, OffsetsKeepTheirLeaderEpochs) {
+    std::vector<std::int32_t> epochs;
+    for (const char* text : {"a=1", "b=1", "a=2", "c=1"}) {
+        epochs.push_back(append_in_new_epoch(text));
+        if (epochs.size() > 2) compact();
+        for (std::size_t i = 0; i < epochs.size(); ++i) expect_epoch(Offset{i}, epochs[i]);
+    }
+}
+
+class CompactionBeforeUpgradeTest : public CompactionTest {
+protected:
+    CompactionBeforeUpgradeTest() : CompactionTest(true) {}
+};
+
+TEST_F(CompactionBeforeUpgradeTest, RecordsGetTheEpochOfTheLastCompactedSegment) {
+    append("t", {"a=1"});
+    const std::int32_t epoch = append_in_new_epoch("b=1");
+    compact();
+    expect_epoch(Offset{0}, epoch);
+}
 
 TEST_F(CompactionTest, TheLastRecordOfEachKeyStaysAtItsOffset) {
     EXPECT_EQ(append("t", {"a=0", "no key"}), AppendOutcome::kFailed);

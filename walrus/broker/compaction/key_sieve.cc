@@ -56,7 +56,7 @@ bool KeySieve::stays(const records::Record& record, Offset offset) {
     return offset >= plan_.tombstones_from;
 }
 
-Status KeySieve::sift(Bytes batch, Offset offset) {
+Status KeySieve::sift(Bytes batch, Offset offset, std::int32_t leader_epoch) {
     const auto view = records::RecordBatchView::parse_only(batch);
     if (!view) return view.error();
     if (!writer_ && batch.size() <= plan_.surplus_bytes) {
@@ -67,6 +67,7 @@ Status KeySieve::sift(Bytes batch, Offset offset) {
         if (next < plan_.end) return {};
     }
     records::SparseWriter& out = writer();
+    out.set_leader_epoch(offset, leader_epoch);
     return for_each_placed(*view, offset, plan_.start,
                            [&](const records::Record& record, Offset at) {
                                if (!stays(record, at)) return;

@@ -21,7 +21,7 @@ public:
 
     // A stored batch and its offset.  kCorruption: nothing that cannot be read is ever dropped.
     Status learn(Bytes batch, Offset offset);
-    Status sift(Bytes batch, Offset offset);
+    Status sift(Bytes batch, Offset offset, std::int32_t leader_epoch = -1);
     // What stays, as far as it is packed; all of it when there is no more to be sifted.
     std::vector<records::Batch> take(bool is_last);
 

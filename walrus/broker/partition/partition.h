@@ -67,6 +67,9 @@ public:
     void offset_at(std::int64_t timestamp_ms, TimeCallback done) override {
         reader_.offset_at(timestamp_ms, std::move(done));
     }
+    void leader_epoch_at(Offset offset, EpochCallback done) override {
+        reader_.leader_epoch_at(offset, std::move(done));
+    }
     void delete_records(Offset offset, StatusCallback done) override;
     void end_offset(OffsetCallback done) override { reader_.end_offset(std::move(done)); }
     Assignment assignment() const override;

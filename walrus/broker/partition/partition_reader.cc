@@ -7,6 +7,7 @@
 
 #include "walrus/base/defect.h"
 #include "walrus/broker/mutants.h"
+#include "walrus/broker/partition/batch_cursor.h"
 #include "walrus/broker/partition/partition.h"
 #include "walrus/broker/partition/placed_batches.h"
 #include "walrus/broker/partition/read_leases.h"
@@ -68,12 +69,8 @@ void PartitionReader::answer_fetch(Result<Batches> batches, const FetchCallback&
         for (const member::ReadBatch& batch : *owner) {
             if (defect_on(Defect::kStaleRead) && batch.offset >= partition_.high_watermark(*read))
                 break;
-            const cluster::Segment* segment =
-                read == nullptr ? nullptr : read->segment(batch.segment);
-            const auto epoch = segment == nullptr
-                                   ? kNoClientEpoch
-                                   : static_cast<std::int32_t>(segment->leader_epoch);
-            stored.push_back({batch.offset, epoch, as_bytes(batch.data.text())});
+            stored.push_back(
+                {batch.offset, leader_epoch_of(read, batch), as_bytes(batch.data.text())});
         }
         fetched.status = place_batches(stored, owner, fetched);
     }
@@ -185,6 +182,23 @@ void PartitionReader::offset_at(std::int64_t timestamp_ms, TimeCallback done) {
         partition_, times_,
         {partition_.topic()->log_start_offset(), partition_.high_watermark(*partition_.topic())},
         timestamp_ms, std::move(done));
+}
+
+// The segments of compacted records are gone, so only their batch knows the epoch.
+void PartitionReader::leader_epoch_at(Offset offset, EpochCallback done) {
+    const cluster::Topic* const found = partition_.topic();
+    if (found == nullptr) return done(kNoClientEpoch);
+    if (offset >= found->compacted.end) return done(segment_leader_epoch(*found, offset));
+    if (compacted_epoch_ && compacted_epoch_->first == offset)
+        return done(compacted_epoch_->second);
+    auto on_fetched = [self = kept(), offset, done = std::move(done)](FetchedBatches fetched) {
+        BatchCursor cursor(std::move(fetched));
+        const auto batch = cursor.next().value_or(std::nullopt);
+        if (!batch) return done(kNoClientEpoch);
+        self->compacted_epoch_ = {offset, batch->leader_epoch()};
+        done(batch->leader_epoch());
+    };
+    partition_.fetch(offset, 1, std::move(on_fetched));
 }
 
 // --- read_committed ---

@@ -31,6 +31,7 @@ public:
     void end_offset(OffsetCallback done);
     void stable_offset(OffsetCallback done);
     void offset_at(std::int64_t timestamp_ms, TimeCallback done);
+    void leader_epoch_at(Offset offset, EpochCallback done);
 
     // Adds a committed batch to the time index and the tail cache.
     void note_committed(const cluster::Topic* found, const cluster::Batch& batch, Offset offset);
@@ -68,6 +69,8 @@ private:
     TimeIndex times_;
     bool has_replica_times_ = false;  // times_ includes what the local replicas know.
     TailCache::Tail tail_;
+    // The last compacted offset whose leader epoch was read.  Monitors keep asking for the first.
+    std::optional<std::pair<Offset, std::int32_t>> compacted_epoch_;
 };
 
 }  // namespace walrus::broker

@@ -169,4 +169,24 @@ void read_for_consumer(Core& core, Reading reading, member::ReadCallback done) {
     read_batches(core, std::move(reading), std::move(on_read));
 }
 
+std::int32_t segment_leader_epoch(const cluster::Topic& partition, Offset offset) {
+    const Offset retained = std::max(offset, partition.first().base);
+    return static_cast<std::int32_t>(
+        cluster::segment_containing(partition, retained)->leader_epoch);
+}
+
+std::int32_t leader_epoch_of(const cluster::Topic* partition, const member::ReadBatch& batch) {
+    if (partition == nullptr) return kNoClientEpoch;
+    if (!is_compacted(batch)) {
+        const cluster::Segment* const segment = partition->segment(batch.segment);
+        return segment == nullptr ? kNoClientEpoch
+                                  : static_cast<std::int32_t>(segment->leader_epoch);
+    }
+    const auto stored = records::RecordBatchView::parse(as_bytes(batch.data.text()));
+    if (stored && stored->leader_epoch() >= 0) return stored->leader_epoch();
+    // Compaction below cluster version 5 stores no epochs.  Clients only need epochs that never
+    // fall, and this one lies between the original epoch and those of all later records.
+    return segment_leader_epoch(*partition, Offset{partition->compacted.end.value - 1});
+}
+
 }  // namespace walrus::broker

@@ -31,4 +31,10 @@ inline bool is_compacted(const member::ReadBatch& batch) {
     return batch.segment == 0;
 }
 
+// Returns the leader epoch of the segment that contains `offset`, or else of the first segment.
+std::int32_t segment_leader_epoch(const cluster::Topic& partition, Offset offset);
+// Returns the leader epoch in which the batch was appended, or kNoClientEpoch if its segment has
+// just been deleted.  `partition` may be null.
+std::int32_t leader_epoch_of(const cluster::Topic* partition, const member::ReadBatch& batch);
+
 }  // namespace walrus::broker

@@ -98,6 +98,10 @@ public:
         done(TimedOffset{end_, {}});
     }
 
+    void leader_epoch_at(Offset offset, EpochCallback done) override {
+        done(offset < epoch_start ? epoch - 1 : epoch);
+    }
+
     void delete_records(Offset offset, StatusCallback done) override {
         if (offset > end_) return done(Error{Errc::kOutOfRange, "past the end"});
         start_ = std::max(start_, offset);
@@ -123,6 +127,7 @@ public:
     // Somebody keeps what he was given last.
     bool is_read() const { return !given_.expired(); }
 
+    Offset epoch_start = {};  // Earlier offsets have the previous leader epoch.
     bool hold_appends = false;
     bool hold_fetches = false;
     bool is_gone = false;

@@ -48,23 +48,34 @@ struct ListedPlace {
     bool is_committed_only;
     Offset limit = Offset{UINT64_MAX};  // No record from here on is found by its time.
 
-    void refuse(ErrorCode error) const { fill(error, -1, -1); }
-    void fill(ErrorCode error, std::int64_t offset, std::int64_t timestamp_ms) const {
+    void refuse(ErrorCode error) const { fill(error, -1, -1, broker::kNoClientEpoch); }
+    void fill(ErrorCode error, std::int64_t offset, std::int64_t timestamp_ms,
+              std::int32_t leader_epoch) const {
         ListOffsetsPartitionResponse& part = answer->response.topics[topic].partitions[partition];
         part.error = error;
         part.timestamp = timestamp_ms;
         part.offset = offset;
+        part.leader_epoch = leader_epoch;
         if (error == ErrorCode::kNone && offset >= 0) part.old_style_offsets = {offset};
+    }
+    // Reports an offset with the epoch of its record.  Tools commit this epoch with the offset, and
+    // some consumers then commit no record whose epoch is lower.
+    void report(broker::Partition& source, const broker::TimedOffset& found) const {
+        source.leader_epoch_at(found.offset, [place = *this, found](std::int32_t epoch) {
+            place.fill(ErrorCode::kNone, number(found.offset), found.timestamp_ms.value_or(-1),
+                       epoch);
+        });
     }
 };
 
-void find_time(broker::Partition& partition, std::int64_t time, const ListedPlace& place) {
-    partition.offset_at(time, [place](const Result<broker::TimedOffset>& found) {
+void find_time(const std::shared_ptr<broker::Partition>& partition, std::int64_t time,
+               const ListedPlace& place) {
+    partition->offset_at(time, [partition, place](const Result<broker::TimedOffset>& found) {
         if (!found) return place.refuse(read_error(found.error()));
         // The end of the log is no record; Kafka says that there is none.
         if (!found->timestamp_ms || found->offset >= place.limit)
             return place.refuse(ErrorCode::kNone);
-        place.fill(ErrorCode::kNone, number(found->offset), *found->timestamp_ms);
+        place.report(*partition, *found);
     });
 }
 
@@ -91,7 +102,7 @@ struct LatestTime {
         if (!best.timestamp_ms) return place.refuse(ErrorCode::kNone);  // There is no record.
         const std::int64_t known = *best.timestamp_ms;
         if (none_from - known > 1) return look(known + (none_from - known) / 2);
-        place.fill(ErrorCode::kNone, number(best.offset), known);
+        place.report(*partition, best);
     }
 };
 
@@ -106,29 +117,25 @@ void list_one(const Context& context, const std::string& topic, const ListOffset
     const broker::PartitionInfo info = partition->info();
     const ErrorCode epoch = epoch_error(asked.current_leader_epoch, info.client_epoch);
     if (epoch != ErrorCode::kNone) return place.refuse(epoch);
-    place.answer->response.topics[place.topic].partitions[place.partition].leader_epoch =
-        info.client_epoch;
+    place.refuse(ErrorCode::kRequestTimedOut);  // It stays if a callback is dropped.
     if (asked.timestamp == kLatest) {
-        place.refuse(ErrorCode::kRequestTimedOut);  // Should nobody ever say.
-        const auto tell = [place](const Result<Offset>& end) {
+        const auto tell = [place, current = info.client_epoch](const Result<Offset>& end) {
             if (!end) return place.refuse(read_error(end.error()));
-            place.fill(ErrorCode::kNone, number(*end), -1);
+            place.fill(ErrorCode::kNone, number(*end), -1, current);
         };
         return place.is_committed_only ? partition->stable_offset(tell)
                                        : partition->end_offset(tell);
     }
     if (asked.timestamp == kEarliest || asked.timestamp == kEarliestHere)
-        return place.fill(ErrorCode::kNone, number(info.log_start_offset), -1);
-    if (asked.timestamp == kCompactedEnd)
-        return place.fill(ErrorCode::kNone, number(info.compacted_end), -1);
+        return place.report(*partition, {info.log_start_offset});
+    if (asked.timestamp == kCompactedEnd) return place.report(*partition, {info.compacted_end});
     if (asked.timestamp == kLatestThere) return place.refuse(ErrorCode::kNone);
     if (asked.timestamp < kLatestTime) return place.refuse(ErrorCode::kInvalidRequest);
-    place.refuse(ErrorCode::kRequestTimedOut);  // Should nobody ever say.
     auto search = [kept = partition->shared_from_this(), place = place,
                    time = asked.timestamp](const Result<Offset>& limit) mutable {
         if (!limit) return place.refuse(read_error(limit.error()));
         place.limit = *limit;
-        if (time != kLatestTime) return find_time(*kept, time, place);
+        if (time != kLatestTime) return find_time(kept, time, place);
         LatestTime{.partition = kept, .place = place}.look(0);
     };
     place.is_committed_only ? partition->stable_offset(search) : search(place.limit);

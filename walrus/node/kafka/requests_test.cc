@@ -264,6 +264,18 @@ TEST_F(RequestsTest, OffsetsAreListedByEndAndByTime) {
     EXPECT_EQ(at(-1, 1).offset, 4);
 }
 
+TEST_F(RequestsTest, AListedOffsetHasTheLeaderEpochOfItsRecord) {
+    produce("t", {"a", "b"}, 1000);
+    broker.find("t", 0)->epoch_start = Offset{2};
+    const auto epoch_at = [&](std::int64_t time) {
+        const ListOffsetsRequest request{.topics = {{"t", {{.timestamp = time}}}}};
+        return call<ListOffsetsResponse>(10, request).topics.at(0).partitions.at(0).leader_epoch;
+    };
+    for (const std::int64_t time : {-2, -3, -4, 1001}) EXPECT_EQ(epoch_at(time), 2) << time;
+    EXPECT_EQ(epoch_at(-1), 3);
+    EXPECT_EQ(epoch_at(9000), -1);
+}
+
 TEST_F(RequestsTest, WhereNothingIsThereIsNoOffset) {
     ListOffsetsRequest request;
     request.topics = {{"t", {{.index = 7, .timestamp = -1}}}, {"u", {{.timestamp = 5}}}};
