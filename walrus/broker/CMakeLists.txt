@@ -55,6 +55,7 @@ walrus_room(broker
           partition/local_reads_test.cc upgrade/offset_record_test.cc outcomes_test.cc
           partition/placed_batches_test.cc testing/test_world.cc partition/time_index_test.cc
           timed_env_test.cc partition/times_test.cc topics/topic_names_test.cc
+          transactions/implicit_adds_test.cc
           transactions/pending_offsets_test.cc transactions/transactional_ids_test.cc
           transactions/open_transactions_test.cc transactions/producer_expiry_test.cc
           topics/topic_uuids_test.cc transactions/transactions_test.cc turns_test.cc

@@ -31,6 +31,12 @@ bool interrupts_transaction(const Core& core, cluster::TopicId partition,
     return verdict == Verdict::kNew || verdict == Verdict::kUnknownProducer;
 }
 
+Error transaction_unconfirmed() {
+    return {Errc::kBusy,
+            "cannot confirm the batch's transaction, because the transaction coordinator does not "
+            "respond; nothing was appended, so retry"};
+}
+
 auto telling(AppendCallback done) {
     return [done](const AppendResult& result) {
         if (done.function != nullptr) done.function(done.context, result);
@@ -142,15 +148,18 @@ void PartitionAppender::append_checked(cluster::Batch batch, AppendDone done) {
 void PartitionAppender::take(const cluster::Topic* found, Append&& append) {
     append.began_ns = core_.now_ns();
     append.number = ++last_number_;
-    // A marker overtakes a batch that waits for the coordinator, which may need the marker first.
-    if (held_.empty() || (append.batch.producer.is_marker() && held_.begin()->second.addition))
-        return pass_on(found, std::move(append));
-    request_addition(append);
+    if (held_.empty()) return pass_on(found, std::move(append));
     hold_back(std::move(append));
 }
 
 void PartitionAppender::pass_on(const cluster::Topic* found, Append&& append) {
-    if (append.adds_partition && found != nullptr && !await_addition(append)) return;
+    // A marker overtakes a batch that waits for the coordinator, which may need the marker first.
+    if (transaction_waits_.contains(append.batch.producer.id) &&
+        !append.batch.producer.is_marker()) {
+        set_aside(std::move(append));
+        return;
+    }
+    if (found != nullptr && needs_addition(append)) return await_addition(std::move(append));
     const Status status = partition_.usable(found);
     if (status) return submit(*found, std::move(append));
     const bool elsewhere = status.error().code == Errc::kNotLeader;
@@ -289,36 +298,22 @@ void PartitionAppender::trace(const Append& append, const AppendResult& result,
 
 // --- transactions ---
 
-void PartitionAppender::request_addition(Append& append) {
+bool PartitionAppender::needs_addition(const Append& append) const {
     const cluster::ProducerStamp& stamp = append.batch.producer;
-    if (!append.adds_partition || append.addition != nullptr || !stamp.is_transactional() ||
-        !core_.has_transaction_version_2() ||
-        partition_.transactions().check(stamp) != AppendOutcome::kNotInTransaction)
-        return;
-    append.addition = std::make_shared<std::optional<AppendResult>>();
-    core_.implicit_adds->request(
-        stamp, partition_.place().topic,
-        [self = kept(), addition = append.addition](const AppendResult& result) {
-            *addition = result;
-            self->release();
-        });
+    return append.adds_partition && !append.has_asked_coordinator && stamp.is_transactional() &&
+           core_.has_transaction_version_2() &&
+           partition_.transactions().check(stamp) == AppendOutcome::kNotInTransaction;
 }
 
-bool PartitionAppender::await_addition(Append& append) {
-    request_addition(append);
-    if (append.addition == nullptr ||
-        partition_.transactions().check(append.batch.producer) == AppendOutcome::kAppended)
-        return true;
-    const std::optional<AppendResult> result = *append.addition;
-    if (result && result->outcome == AppendOutcome::kAppended) return true;
-    if (!result) {
-        hold_back(std::move(append));
-        return false;
-    }
-    answer(append, *result);
-    // The producer will send the batch again, and its later batches must not overtake it.
-    if (!result->status) refuse_held(result->status.error());
-    return false;
+// If the coordinator rejects the producer, admit_transactional() finds the reason in the metadata.
+void PartitionAppender::await_addition(Append&& append) {
+    const cluster::ProducerStamp stamp = append.batch.producer;
+    append.has_asked_coordinator = true;
+    const std::uint64_t id = set_aside(std::move(append));
+    core_.implicit_adds->request(stamp, partition_.place().topic,
+                                 [self = kept(), stamp, id](const AppendResult& result) {
+                                     self->end_wait(stamp.id, id, result.status);
+                                 });
 }
 
 // The coordinator may have responded to the client before this broker has applied the change.
@@ -329,15 +324,60 @@ bool PartitionAppender::admit_transactional(Append& append) {
         answer(append, {.outcome = outcome});
         return false;
     }
-    hold_back(std::move(append));
-    if (std::exchange(is_informing_, true)) return false;
-    core_.member->read_barrier([self = kept(), until = last_number_](const Status& status) {
-        self->is_informing_ = false;
-        if (!status) return;
-        self->informed_until_ = until;
-        self->release();
-    });
+    const cluster::ProducerId producer = append.batch.producer.id;
+    const std::uint64_t id = set_aside(std::move(append));
+    core_.member->read_barrier(
+        [self = kept(), producer, id, until = last_number_](const Status& status) {
+            if (!status) return self->end_wait(producer, id, transaction_unconfirmed());
+            self->informed_until_ = std::max(self->informed_until_, until);
+            self->end_wait(producer, id, {});
+        });
     return false;
+}
+
+std::uint64_t PartitionAppender::set_aside(Append&& append) {
+    core_.room.add(append.batch.data.size());
+    ++core_.counters.appends_waited;
+    TransactionWait& wait = transaction_waits_[append.batch.producer.id];
+    if (wait.id == 0) wait = {++last_wait_id_, core_.loop.now_ms() + core_.options.patience_ms};
+    const std::uint64_t number = append.number;
+    wait.appends.emplace(number, std::move(append));
+    watch_the_clock();
+    return wait.id;
+}
+
+void PartitionAppender::end_wait(cluster::ProducerId producer, std::uint64_t id,
+                                 const Status& status) {
+    const auto wait = transaction_waits_.find(producer);
+    if (wait == transaction_waits_.end() || wait->second.id != id) return;
+    Appends appends = std::move(transaction_waits_.extract(wait).mapped().appends);
+    if (!status) {
+        // The producer will send the first batch again, and its later ones must not overtake it.
+        for (auto at = held_.begin(); at != held_.end();) {
+            const auto held = at++;
+            const cluster::ProducerStamp& stamp = held->second.batch.producer;
+            if (stamp.id == producer && !stamp.is_marker()) appends.insert(held_.extract(held));
+        }
+        return refuse(appends, status.error());
+    }
+    // An expired deadline would fail the held appends of other producers too.
+    for (auto& [number, append] : appends)
+        append.deadline_ms = core_.loop.now_ms() + core_.options.patience_ms;
+    held_.merge(appends);
+    release();
+    watch_the_clock();
+}
+
+void PartitionAppender::poll_waits() {
+    for (auto at = transaction_waits_.begin(); at != transaction_waits_.end();) {
+        const TransactionWait& wait = at->second;
+        const cluster::ProducerStamp stamp = wait.appends.rbegin()->second.batch.producer;
+        if (partition_.transactions().check(stamp) == AppendOutcome::kAppended)
+            end_wait(stamp.id, wait.id, {});
+        else if (wait.deadline_ms <= core_.loop.now_ms())
+            end_wait(stamp.id, wait.id, transaction_unconfirmed());
+        at = transaction_waits_.upper_bound(stamp.id);
+    }
 }
 
 // --- forwarding to the next leader ---
@@ -468,8 +508,8 @@ void PartitionAppender::release() {
     releasing_ = false;
 }
 
-void PartitionAppender::refuse_held(const Error& error) {
-    for (auto& [number, append] : std::exchange(held_, {})) {
+void PartitionAppender::refuse(const Appends& appends, const Error& error) {
+    for (const auto& [number, append] : appends) {
         core_.room.remove(append.batch.data.size());
         answer(append, {.outcome = AppendOutcome::kFailed, .status = error});
     }
@@ -478,21 +518,24 @@ void PartitionAppender::refuse_held(const Error& error) {
 // The producer will repeat an append that timed out, and later appends must not overtake it.
 void PartitionAppender::refuse_late() {
     if (held_.empty() || held_.begin()->second.deadline_ms > core_.loop.now_ms()) return;
-    refuse_held(append_result({.outcome = cluster::AppendOutcome::kBusy}).status.error());
+    refuse(std::exchange(held_, {}),
+           append_result({.outcome = cluster::AppendOutcome::kBusy}).status.error());
 }
 
 void PartitionAppender::watch_the_clock() {
-    if (clock_ != 0 || held_.empty()) return;
+    if (clock_ != 0 || (held_.empty() && transaction_waits_.empty())) return;
     clock_ = core_.loop.after_ms(kClockMs, [this] {
         clock_ = 0;
         refuse_late();
+        poll_waits();
         release();
         watch_the_clock();
     });
 }
 
 void PartitionAppender::close() {
-    refuse_held(broker_closed());
+    for (auto& [producer, wait] : std::exchange(transaction_waits_, {})) held_.merge(wait.appends);
+    refuse(std::exchange(held_, {}), broker_closed());
     for (const std::uint64_t ticket : in_flight_by_number()) {
         std::optional<Append> found = in_flight_.take(ticket);
         if (!found) continue;  // An earlier callback has completed it.

@@ -23,6 +23,9 @@ using AppendDone = std::function<void(const AppendResult&)>;
 
 // A part of a ClusterPartition.  An append is submitted to the segment, forwarded to the next
 // leader, or held back until one of these is possible.
+//
+// A held append delays all later appends.  An append that waits for its transaction delays only
+// those of its own producer.
 class PartitionAppender {
 public:
     PartitionAppender(Core& core, ClusterPartition& partition)
@@ -41,7 +44,9 @@ public:
     void space_is_gone();
     // Fails all appends.
     void close();
-    bool is_idle() const { return in_flight_.empty() && held_.empty(); }
+    bool is_idle() const {
+        return in_flight_.empty() && held_.empty() && transaction_waits_.empty();
+    }
 
 private:
     struct Append {
@@ -54,8 +59,14 @@ private:
         std::int64_t append_time_ms = -1;  // It is -1 if the records keep their timestamps.
         cluster::NodeId sent_to = cluster::kNobody;  // The broker that it was forwarded to.
         bool adds_partition = false;
-        // Set once the coordinator was asked to add the partition.  It then receives the result.
-        std::shared_ptr<std::optional<AppendResult>> addition = {};
+        bool has_asked_coordinator = false;
+    };
+    using Appends = std::map<std::uint64_t, Append>;  // By number.
+    // A producer's appends, while one of them waits for the coordinator or for newer metadata.
+    struct TransactionWait {
+        std::uint64_t id = 0;
+        std::uint64_t deadline_ms = 0;
+        Appends appends = {};
     };
 
     // Returns a pointer that keeps the partition alive.
@@ -83,16 +94,22 @@ private:
     void on_forwarded(std::uint64_t ticket, const AppendResult& result);
     std::vector<std::uint64_t> in_flight_by_number();
     void recall();
-    void refuse_held(const Error& error);
+    void refuse(const Appends& appends, const Error& error);
     void refuse_late();
     void watch_the_clock();
 
-    // Asks the coordinator to add this partition to the batch's transaction, if that is needed.
-    void request_addition(Append& append);
-    // Returns false if the append was held back for the coordinator's response, or has failed.
-    bool await_addition(Append& append);
-    // Returns false if the append was rejected or held back.
+    // Returns true if the coordinator has to add this partition to the batch's transaction.
+    bool needs_addition(const Append& append) const;
+    void await_addition(Append&& append);
+    // Returns false if the append was rejected or has to wait.
     bool admit_transactional(Append& append);
+    // Sets the append aside with those of its producer.  Returns the id of their wait.
+    std::uint64_t set_aside(Append&& append);
+    // Resumes the producer's appends, or fails them with `status`.  Does nothing if the wait is
+    // over.
+    void end_wait(cluster::ProducerId producer, std::uint64_t id, const Status& status);
+    // Ends the waits that have timed out, or whose transaction has appeared in the metadata.
+    void poll_waits();
 
     Core& core_;
     ClusterPartition& partition_;
@@ -100,7 +117,9 @@ private:
     SparseRollover sparse_rollover_;
     std::uint64_t last_number_ = 0;
     TicketTable<Append> in_flight_;
-    std::map<std::uint64_t, Append> held_;  // By number.
+    Appends held_;
+    std::map<cluster::ProducerId, TransactionWait> transaction_waits_;
+    std::uint64_t last_wait_id_ = 0;
     net::TimerId clock_ = 0;
     bool releasing_ = false;
 
@@ -111,7 +130,6 @@ private:
 
     // The local metadata is at least as new as the appends up to this number.
     std::uint64_t informed_until_ = 0;
-    bool is_informing_ = false;
 };
 
 }  // namespace walrus::broker

@@ -122,7 +122,7 @@ void TransactionCoordinator::add_for_producer(cluster::ProducerId producer, std:
     if (!is_coordinator() || stage_ == Stage::kLoading) return done(ErrorCode::kNotCoordinator, {});
     const auto id = static_cast<std::int64_t>(producer);
     const Transactor who{std::string(name_of(id)), id, static_cast<std::int16_t>(epoch)};
-    // The batch holds up its partition, so it must not wait for the previous transaction's markers.
+    // The previous transaction's markers can take long, and the batch holds up its connection.
     if (transaction_of(core_.state(), producer).is_decided())
         return done(ErrorCode::kConcurrentTransactions, {});
     if (!who.name.empty())

@@ -1,0 +1,70 @@
+// Batches that add their partition to a transaction (transaction.version 2).
+#include <deque>
+
+#include "walrus/broker/testing/test_transactions.h"
+
+namespace walrus::broker {
+namespace {
+
+class ImplicitAddsTest : public TransactionalWorld {
+protected:
+    using Pending = std::optional<AppendOutcome>;
+
+    ImplicitAddsTest() {
+        make("t");
+        EXPECT_TRUE(world_.run_until([&] { return coordinator().has_transaction_version_2(); }));
+    }
+
+    // Sends one record to "t", without waiting for the outcome.
+    const Pending& send(const Transactor& who, std::int32_t sequence, const std::string& value) {
+        records::RecordBatchBuilder builder({who.producer, who.epoch, sequence, who.producer > 0});
+        builder.add({.timestamp_ms = 1, .value = as_bytes(value)});
+        const std::string batch = std::move(builder).finish();
+        const auto store = [](void* to, const AppendResult& result) {
+            *static_cast<Pending*>(to) = result.outcome;
+        };
+        Pending& pending = outcomes_.emplace_back();
+        led("t").append_kept(as_bytes(batch), [](Bytes) { return nullptr; },
+                             {.adds_partition = true}, {store, &pending});
+        return pending;
+    }
+    Pending outcome_of(const Pending& pending) {
+        world_.run_until([&] { return pending.has_value(); });
+        return pending;
+    }
+
+private:
+    std::deque<Pending> outcomes_;
+};
+
+TEST_F(ImplicitAddsTest, OnlyTheSameProducerWaitsForTheCoordinator) {
+    const Transactor who = init("p");
+    send(who, 0, "first");
+    const Pending& second = send(who, 1, "second");
+    EXPECT_EQ(outcome_of(send({}, -1, "plain")), AppendOutcome::kAppended);
+    EXPECT_EQ(outcome_of(second), AppendOutcome::kAppended);
+    ASSERT_EQ(end(who, true), ErrorCode::kNone);
+    EXPECT_EQ(committed("t"), (Texts{"plain", "first", "second"}));
+}
+
+TEST_F(ImplicitAddsTest, AStuckTransactionFailsNoOtherProducer) {
+    const cluster::NodeId doomed = world_.controller() % 3 + 1;
+    ASSERT_TRUE(world_.create(1, {.name = "offline",
+                                  .replication_factor = 1,
+                                  .assignments = {{static_cast<BrokerId>(doomed)}}}));
+    world_.run_for(200);
+    const Transactor who = init("p");
+    write(who, "offline", "x");
+    world_.kill(doomed);
+    world_.run_for(5'000);
+    ASSERT_EQ(end(who, true), ErrorCode::kNone);
+
+    const Pending& first = send(who, 0, "first");
+    const Pending& second = send(who, 1, "second");
+    EXPECT_EQ(outcome_of(send({}, -1, "plain")), AppendOutcome::kAppended);
+    EXPECT_EQ(outcome_of(first), AppendOutcome::kFailed);
+    EXPECT_EQ(outcome_of(second), AppendOutcome::kFailed);
+}
+
+}  // namespace
+}  // namespace walrus::broker
