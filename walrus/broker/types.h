@@ -153,6 +153,8 @@ enum class AppendOutcome : std::uint8_t {
     kNotInTransaction,    // Its producer has no open transaction with this partition.
     // A record's timestamp is outside the topic's limits.  It is never sent between brokers.
     kInvalidTimestamp,
+    // No transactional id has the producer id.  Brokers send kNotInTransaction to each other.
+    kInvalidProducerIdMapping,
 };
 
 struct AppendResult {

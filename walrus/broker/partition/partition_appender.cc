@@ -12,6 +12,7 @@
 #include "walrus/broker/partition/replica_status.h"
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/broker/transactions/implicit_adds.h"
+#include "walrus/broker/transactions/transaction.h"
 
 namespace walrus::broker {
 namespace {
@@ -232,6 +233,11 @@ void PartitionAppender::on_appended(std::uint64_t ticket, const cluster::AppendD
 
 void PartitionAppender::complete(Append&& append, const AppendResult& result) {
     constexpr int kReadAttempts = 40;
+    // Clients recover from an expired transactional id, but not from an invalid state.
+    const bool has_expired = result.outcome == AppendOutcome::kNotInTransaction &&
+                             append.may_forward && core_.member != nullptr &&
+                             transaction_of(core_.state(), append.batch.producer.id).producer == 0;
+    if (has_expired) return answer(append, {.outcome = AppendOutcome::kInvalidProducerIdMapping});
     const bool is_stored =
         result.outcome == AppendOutcome::kAppended || result.outcome == AppendOutcome::kDuplicate;
     const bool lacks_time = is_stored && append.may_forward && result.append_time_ms < 0;
@@ -321,7 +327,7 @@ bool PartitionAppender::admit_transactional(Append& append) {
     const AppendOutcome outcome = partition_.transactions().check(append.batch.producer);
     if (outcome == AppendOutcome::kAppended) return true;
     if (append.number <= informed_until_ || append.batch.producer.is_marker()) {
-        answer(append, {.outcome = outcome});
+        complete(std::move(append), {.outcome = outcome});
         return false;
     }
     const cluster::ProducerId producer = append.batch.producer.id;

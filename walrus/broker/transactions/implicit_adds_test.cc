@@ -66,5 +66,11 @@ TEST_F(ImplicitAddsTest, AStuckTransactionFailsNoOtherProducer) {
     EXPECT_EQ(outcome_of(second), AppendOutcome::kFailed);
 }
 
+TEST_F(ImplicitAddsTest, AProducerWithoutATransactionalIdMustInitializeAgain) {
+    Transactor who = init("p");
+    ++who.producer;
+    EXPECT_EQ(outcome_of(send(who, 0, "x")), AppendOutcome::kInvalidProducerIdMapping);
+}
+
 }  // namespace
 }  // namespace walrus::broker

@@ -61,7 +61,7 @@ TEST_F(EvictionTest, TheProducerOfAnEvictedIdCannotDisturbItsSuccessor) {
     const Transactor successor = init("p");
     EXPECT_NE(successor.producer, evicted.producer);
     write(successor, "a", "second");
-    EXPECT_EQ(append("a", {"late"}, evicted), AppendOutcome::kNotInTransaction);
+    EXPECT_EQ(append("a", {"late"}, evicted), AppendOutcome::kInvalidProducerIdMapping);
     EXPECT_EQ(end(evicted, false), ErrorCode::kInvalidProducerIdMapping);
     EXPECT_EQ(ask(evicted, [&](const auto& done) { coordinator().init(evicted, 1'000, done); }),
               ErrorCode::kProducerFenced);

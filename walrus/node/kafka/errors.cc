@@ -41,6 +41,7 @@ ErrorCode append_error(const broker::AppendResult& result) {
         case AppendOutcome::kProducerFenced: return ErrorCode::kInvalidProducerEpoch;
         case AppendOutcome::kNotInTransaction: return ErrorCode::kInvalidTxnState;
         case AppendOutcome::kInvalidTimestamp: return ErrorCode::kInvalidTimestamp;
+        case AppendOutcome::kInvalidProducerIdMapping: return ErrorCode::kInvalidProducerIdMapping;
         case AppendOutcome::kFailed:
             return result.status ? ErrorCode::kUnknownServerError
                                  : write_error(result.status.error().code);

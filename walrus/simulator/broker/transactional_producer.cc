@@ -133,6 +133,7 @@ void TransactionalProducer::on_produced(const broker::AppendResult& result, bool
                       who_.name, who_.epoch);
     if (!is_acknowledged(result)) {
         if (result.outcome != AppendOutcome::kProducerFenced &&
+            result.outcome != AppendOutcome::kInvalidProducerIdMapping &&
             result.outcome != AppendOutcome::kNotInTransaction)
             context_.fail("batch-rejected", "a batch of '{}' got the outcome {}", who_.name,
                           static_cast<int>(result.outcome));
