@@ -50,12 +50,27 @@ bool Pace::hold_for(std::uint64_t delay_ms) {
 
 std::uint64_t Pace::throttle_ms() const {
     if (guard_.book()->limits.empty()) return 0;
-    return std::max({wait_ms(charged_, Limit::kProduced), wait_ms(charged_, Limit::kConsumed),
+    return std::max({wait_ms(charged_, Limit::kProduced), fetch_wait_ms(charged_),
                      wait_ms(charged_, Limit::kRequests)});
 }
 
-bool Pace::is_in_debt(Limit which) const {
-    return usage_ != nullptr && wait_ms(usage_->debts, which) > 0;
+bool Pace::may_fetch() const {
+    return usage_ == nullptr || fetch_wait_ms(usage_->debts) == 0;
+}
+
+void Pace::end_fetch(bool was_withheld) {
+    withheld_fetches_ = was_withheld ? withheld_fetches_ + 1 : 0;
+    charge(Limit::kConsumed, 0);
+}
+
+// Each empty response lets a connection return a little before its competitors, so they take turns.
+// The head start grows by 50 ms at first, and is bounded however many connections there are.
+std::uint64_t Pace::fetch_wait_ms(const Debts& debts) const {
+    constexpr std::uint64_t kMaxHeadStartMs = 5'000;
+    constexpr std::uint64_t kFetchesForHalf = 100;
+    const std::uint64_t wait = wait_ms(debts, Limit::kConsumed);
+    return wait - std::min(wait, kMaxHeadStartMs * withheld_fetches_ /
+                                     (withheld_fetches_ + kFetchesForHalf));
 }
 
 bool Pace::take(const std::string& user, Kind kind, std::uint64_t bytes) {

@@ -35,8 +35,10 @@ public:
     // Returns the time until the debt is paid that existed when this connection was last charged.
     // Changing or removing a quota ends that time.
     std::uint64_t throttle_ms() const;
-    // Returns true if the principal has exceeded this rate quota, on any connection.
-    bool is_in_debt(Limit which) const;
+    // Returns true if the principal's consumer quota allows this connection to get records now.
+    bool may_fetch() const;
+    // Starts the throttle time of a Fetch response.  `was_withheld`: may_fetch() was false for it.
+    void end_fetch(bool was_withheld);
     // Returns the principal's quota, or 0 if there is none.
     std::uint64_t quota(Limit which) const { return guard_.book()->limit(quota_name_, which); }
     // A request of `user` is served.  False: he has too many connections, and this one has to end.
@@ -50,6 +52,8 @@ private:
     using Debts = std::array<Guard::Debt, 3>;
 
     std::uint64_t wait_ms(const Debts& debts, Limit which) const;
+    // Returns the wait for the consumer quota, less this connection's head start.
+    std::uint64_t fetch_wait_ms(const Debts& debts) const;
     // Schedules `ask_again_` unless `delay_ms` is 0.  Returns true if the request has to wait.
     bool hold_for(std::uint64_t delay_ms);
     void leave();
@@ -63,6 +67,7 @@ private:
     Guard::Usage* usage_ = nullptr;  // Null: before his first request.
     bool reads_ = false;             // The last one does.
     net::TimerId timer_ = 0;
+    std::uint64_t withheld_fetches_ = 0;  // Counts them since the last fetch that was served.
 };
 
 }  // namespace walrus::node

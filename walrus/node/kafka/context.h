@@ -100,6 +100,7 @@ struct Call {
     std::int32_t report_throttle_ms() const;
     std::uint64_t fetch_allowance_bytes() const;
     void charge_fetch(std::uint64_t size_bytes) const;
+    void end_fetch(bool was_withheld) const;
     // Sends an encoded response.  An old request version gets it after the throttle time.
     void send(protocol::kafka::ApiKey key, net::Reply reply);
 };

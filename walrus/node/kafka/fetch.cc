@@ -175,7 +175,7 @@ void Fetches::end_reading(Pending& pending) {
     const bool is_cut_short = pending.hurry && context_.loop.now_ms() < pending.deadline_ms;
     if (pending.has_gaps && !is_cut_short) report_gaps(pending);
     if (pending.source->id() != 0) keep_news(pending);
-    pending.call.charge_fetch(pending.bytes_found);
+    pending.call.end_fetch(pending.is_over_quota);
     pending.reply.set_throttle_time_ms(pending.call.report_throttle_ms());
     pending.reply.begin(pending.call.version, pending.call.correlation_id, pending.session_error,
                         pending.request.topics.size(), pending.source->id());

@@ -10,8 +10,6 @@ namespace {
 
 using protocol::kafka::ApiKey;
 
-// As in Kafka, one Fetch response has at most this many seconds' worth of the quota.
-constexpr std::uint64_t kFetchQuotaSeconds = 10;
 // A delayed response is checked this often, because the quota can be removed meanwhile.
 constexpr std::uint64_t kRecheckMs = 1'000;
 constexpr std::uint64_t kUnlimited = std::numeric_limits<std::uint64_t>::max();
@@ -40,19 +38,12 @@ bool QuotaThrottle::charge_request(const std::string& principal, ApiKey key,
                       size_bytes);
 }
 
-// Withholding records keeps a client from evading the quota by reconnecting.  A connection that has
-// waited for its throttle time gets records in any case, so that other connections cannot starve
-// it.
+// Withholding records keeps a client from evading the quota with more connections.  A response has
+// one second's worth of the quota, so that the other connections soon get their turn.
 std::uint64_t QuotaThrottle::fetch_allowance_bytes() const {
     const std::uint64_t rate = pace_.quota(Limit::kConsumed);
     if (rate == 0) return kUnlimited;
-    if (pace_.is_in_debt(Limit::kConsumed) && !was_fetch_throttled_) return 0;
-    return std::min(rate, kUnlimited / kFetchQuotaSeconds) * kFetchQuotaSeconds;
-}
-
-void QuotaThrottle::charge_fetch(std::uint64_t size_bytes) {
-    pace_.charge(Limit::kConsumed, size_bytes);
-    was_fetch_throttled_ = pace_.is_in_debt(Limit::kConsumed);
+    return pace_.may_fetch() ? rate : 0;
 }
 
 std::int32_t QuotaThrottle::report() {
@@ -101,6 +92,10 @@ std::uint64_t Call::fetch_allowance_bytes() const {
 
 void Call::charge_fetch(std::uint64_t size_bytes) const {
     if (const auto quotas = throttle.lock()) quotas->charge_fetch(size_bytes);
+}
+
+void Call::end_fetch(bool was_withheld) const {
+    if (const auto quotas = throttle.lock()) quotas->end_fetch(was_withheld);
 }
 
 void Call::send(ApiKey key, net::Reply reply) {

@@ -36,8 +36,10 @@ public:
     // Returns how many bytes of records the next Fetch response may have.  0 means that it must
     // have no records at all.
     std::uint64_t fetch_allowance_bytes() const;
-    // Charges the records of a Fetch response.
-    void charge_fetch(std::uint64_t size_bytes);
+    // Charges records as they are added to a Fetch response.
+    void charge_fetch(std::uint64_t size_bytes) { pace_.charge(Limit::kConsumed, size_bytes); }
+    // Completes a Fetch response.  `was_withheld` is true if its allowance was 0.
+    void end_fetch(bool was_withheld) { pace_.end_fetch(was_withheld); }
 
     // Returns the throttle_time_ms of a response that is being encoded now, and counts the response
     // if it is throttled.
@@ -57,7 +59,6 @@ private:
     std::vector<std::pair<net::ReplySlot, net::Reply>> delayed_;
     net::TimerId timer_ = 0;
     bool is_ending_ = false;
-    bool was_fetch_throttled_ = false;  // The last Fetch response had a throttle time.
 };
 
 }  // namespace walrus::node::kafka

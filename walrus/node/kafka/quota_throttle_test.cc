@@ -90,14 +90,51 @@ TEST_F(QuotaThrottleTest, EveryResponseReportsTheRequestQuota) {
     EXPECT_EQ(call<MetadataResponse>(9, MetadataRequest{}).throttle_time_ms, 1'000);
 }
 
-TEST_F(QuotaThrottleTest, AFetchIsLimitedToTenSecondsOfTheQuota) {
+TEST_F(QuotaThrottleTest, AFetchIsLimitedToOneSecondOfTheQuota) {
     for (int i = 0; i < 5; ++i) send_produce(9);
-    set_quota("consumer_byte_rate", 1'100);
+    set_quota("consumer_byte_rate", 11'000);
+    call<FetchResponse>(12, fetch_request("t", 0));
     const auto response = call<FetchResponse>(12, fetch_request("t", 0));
     EXPECT_GT(record_bytes(response), 10'000U);
     EXPECT_LE(record_bytes(response), 11'000U);
-    EXPECT_NEAR(response.throttle_time_ms, 8'200, 100);
+    EXPECT_NEAR(response.throttle_time_ms, 850, 50);
     EXPECT_TRUE(is_muted());
+}
+
+TEST_F(QuotaThrottleTest, ManyConnectionsTakeTurnsWithinOneFetchQuota) {
+    send_produce(9);
+    set_quota("consumer_byte_rate", 2'500);  // A batch takes two seconds.
+    std::vector<std::unique_ptr<net::ConnectionHandler>> connections(12);
+    for (auto& connection : connections) connection = service->make_handler("10.0.0.7:40313");
+    std::vector<int> batches(connections.size());
+    for (int now_ms = 0, total = 0; now_ms < 50'000; now_ms += 20) {
+        for (std::size_t i = 0; i < connections.size(); ++i) {
+            handler.swap(connections[i]);
+            if (!is_muted() && record_bytes(call<FetchResponse>(12, fetch_request("t", 0))) > 0) {
+                ++batches[i];
+                ASSERT_LE(++total, now_ms / 2'000 + 2);
+            }
+            handler.swap(connections[i]);
+        }
+        loop.advance_ms(20);
+    }
+    for (const int count : batches) EXPECT_GE(count, 2);
+}
+
+TEST_F(QuotaThrottleTest, FetchesThatWaitAtTheEndShareTheQuota) {
+    set_quota("consumer_byte_rate", 1'000);
+    FetchRequest request = fetch_request("t", 0);
+    request.max_wait_ms = 500;
+    std::vector<std::unique_ptr<net::ConnectionHandler>> connections;
+    for (int i = 0; i < 3; ++i) {
+        ask(12, request);
+        connections.push_back(std::exchange(handler, service->make_handler("10.0.0.7:40313")));
+    }
+    send_produce(9);
+    loop.advance_ms(10);
+    std::size_t total = 0;
+    for (std::uint64_t i = 0; i < 3; ++i) total += record_bytes(reply<FetchResponse>(12, i));
+    EXPECT_EQ(total / 5'000, 1U);
 }
 
 TEST_F(QuotaThrottleTest, ReconnectingDoesNotEvadeTheFetchQuota) {

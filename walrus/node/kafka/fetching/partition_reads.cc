@@ -265,6 +265,12 @@ void Fetches::take(Pending& pending, broker::FetchedBatches batches) {
     FetchPart& found = part.found;
     part.seen = batches.high_watermark;
     if (batches.size_bytes == 0) return;
+    // Other connections may have used up the quota while this fetch was waiting or reading.
+    if (pending.bytes_found == 0 && pending.call.fetch_allowance_bytes() == 0) {
+        pending.hurry = pending.is_over_quota = true;
+        pending.bytes_left = 0;
+        return;
+    }
     const std::uint64_t room = room_for(pending, part);
     // A reader would wait in vain for the markers of what it was told is aborted.
     const bool lacks_markers = batches.is_compacted && !found.aborted.empty();
@@ -275,6 +281,7 @@ void Fetches::take(Pending& pending, broker::FetchedBatches batches) {
     }
     part.next = part.seen = batches.end;
     found.aborted.insert(found.aborted.end(), batches.aborted.begin(), batches.aborted.end());
+    pending.call.charge_fetch(batches.size_bytes);
     pending.bytes_found += batches.size_bytes;
     pending.bytes_ready += batches.size_bytes;
     pending.bytes_left -= std::min(pending.bytes_left, batches.size_bytes);
