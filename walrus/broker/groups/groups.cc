@@ -174,6 +174,7 @@ ErrorCode GroupCoordinator::check(const JoinRequest& request) {
 void GroupCoordinator::join(JoinRequest request, JoinCallback done, const TopicView& view) {
     ErrorCode error = refusal();
     if (error == ErrorCode::kNone) error = check(request);
+    if (error == ErrorCode::kNone) downgrade_if_classic(request.group);
     if (error == ErrorCode::kNone && !close_consumer_group(request.group)) {
         if (offsets_.features().has_mixed_groups && view.shape)
             return join_mixed_group(request, view, std::move(done));
@@ -211,7 +212,9 @@ void GroupCoordinator::sync(SyncRequest request, SyncCallback done) {
 
 ErrorCode GroupCoordinator::heartbeat(const MemberIdentity& who) {
     if (const ErrorCode error = refusal(); error != ErrorCode::kNone) return error;
-    if (consumer_group(who.group) != nullptr) return heartbeat_in_mixed_group(who);
+    downgrade_if_classic(who.group);
+    if (const auto mixed = consumer_groups_.find(who.group); mixed != consumer_groups_.end())
+        return mixed->second->classic_members().heartbeat(who);
     Group* group = find(who.group);
     return group == nullptr ? ErrorCode::kUnknownMemberId : group->heartbeat(who);
 }
@@ -219,9 +222,12 @@ ErrorCode GroupCoordinator::heartbeat(const MemberIdentity& who) {
 ErrorCode GroupCoordinator::leave(std::string_view name, const std::string& member_id,
                                   const std::optional<std::string>& instance_id) {
     if (const ErrorCode error = refusal(); error != ErrorCode::kNone) return error;
-    if (consumer_group(name) != nullptr)
-        return consumer_groups_.find(name)->second->expel(
+    if (consumer_group(name) != nullptr) {
+        const ErrorCode error = consumer_groups_.find(name)->second->expel(
             {.member_id = member_id, .instance_id = instance_id});
+        downgrade_if_classic(std::string(name));
+        return error;
+    }
     Group* group = find(name);
     if (group == nullptr) return ErrorCode::kUnknownMemberId;
     ErrorCode error = ErrorCode::kNone;

@@ -110,11 +110,11 @@ private:
     ErrorCode open_consumer_group(const MemberIdentity& who, const TopicView& view);
     // Turns a classic group with members into a ConsumerGroup.
     ErrorCode upgrade_group(const std::string& name, const TopicView& view);
-    // These serve a classic member of a loaded ConsumerGroup.  The heartbeat turns the group into a
-    // classic group again after the last member of the consumer protocol has left.
+    // Turns a ConsumerGroup into a classic group if only classic members are left.
+    void downgrade_if_classic(const std::string& name);
+    // These serve a classic member of a loaded ConsumerGroup.
     void join_mixed_group(const JoinRequest& request, const TopicView& view, JoinCallback done);
     void sync_mixed_group(const MemberIdentity& who, SyncCallback done);
-    ErrorCode heartbeat_in_mixed_group(const MemberIdentity& who);
     // False: a ConsumerGroup with members has the name.
     bool close_consumer_group(std::string_view name);
     ErrorCode check_commit(const MemberIdentity& who);

@@ -78,6 +78,7 @@ void GroupCoordinator::heartbeat(ConsumerHeartbeat beat, const TopicView& view,
     // The response may lead to a request that unloads the group.
     const std::shared_ptr<ConsumerGroupHost> host = consumer_groups_.at(beat.who.group);
     host->heartbeat(beat, view, std::move(done));
+    if (beat.who.generation < 0) downgrade_if_classic(beat.who.group);
     world_->give_answers();  // To the requests that waited in a classic group before its upgrade.
 }
 

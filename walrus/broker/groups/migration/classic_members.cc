@@ -76,15 +76,16 @@ bool ClassicMembers::adopt(const GroupImage& classic, const TopicView& view) {
 
 std::optional<GroupImage> ClassicMembers::as_classic_group() const {
     const Consumers& members = group_.members_;
-    const bool are_all_settled = std::ranges::all_of(members, [&](const auto& entry) {
-        return entry.second.classic && entry.second.revoking.empty() &&
-               !group_.times_.at(entry.first).sync_due_ms;
+    if (members.empty()) return std::nullopt;
+    const std::uint32_t generation = members.begin()->second.epoch;
+    const bool are_all_alike = std::ranges::all_of(members, [&](const auto& entry) {
+        return entry.second.classic && entry.second.epoch == generation;
     });
-    if (!are_all_settled || group_.state() != GroupState::kStable) return std::nullopt;
+    if (!are_all_alike) return std::nullopt;
     const GroupProtocol* const protocol =
         common_protocol(members.begin()->second.classic->protocols, "");
     if (protocol == nullptr) return std::nullopt;
-    GroupImage image{static_cast<std::int32_t>(group_.epoch_), "consumer", protocol->name,
+    GroupImage image{static_cast<std::int32_t>(generation), "consumer", protocol->name,
                      members.begin()->first};
     for (const auto& [id, member] : members)
         image.members.push_back({id, member.instance_id, member.client_id, member.client_host,

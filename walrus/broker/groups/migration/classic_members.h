@@ -21,8 +21,8 @@ public:
     // Takes over a stable classic group, with its partitions.  The ConsumerGroup must be new.
     // Returns false if the members are not consumers, or depend on their own assignor.
     bool adopt(const GroupImage& classic, const TopicView& view);
-    // Returns the equivalent classic group, once only classic members are left and all have their
-    // partitions.
+    // Returns the equivalent classic group, once only classic members are left and all have the
+    // same generation.  That group must rebalance, because some partitions may have no owner.
     std::optional<GroupImage> as_classic_group() const;
 
     // A member that has no id gets `new_id`.

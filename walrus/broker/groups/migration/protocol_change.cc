@@ -56,18 +56,15 @@ void GroupCoordinator::sync_mixed_group(const MemberIdentity& who, SyncCallback 
         });
 }
 
-ErrorCode GroupCoordinator::heartbeat_in_mixed_group(const MemberIdentity& who) {
-    const std::shared_ptr<ConsumerGroupHost> host = consumer_groups_.at(who.group);
-    const ErrorCode error = host->classic_members().heartbeat(who);
-    const std::optional<GroupImage> image =
-        error == ErrorCode::kNone ? host->classic_members().as_classic_group() : std::nullopt;
-    if (!image) return error;
+void GroupCoordinator::downgrade_if_classic(const std::string& name) {
+    if (consumer_group(name) == nullptr) return;
+    const auto image = consumer_groups_.at(name)->classic_members().as_classic_group();
+    if (!image) return;
     // The rebalance stores the group, elects a leader, and brings back the members' own assignor.
-    unload(who.group);
-    Group& group = *groups_.emplace(who.group, std::make_unique<Group>(*world_, who.group, *image))
-                        .first->second;
+    unload(name);
+    Group& group =
+        *groups_.emplace(name, std::make_unique<Group>(*world_, name, *image)).first->second;
     world_->run([&] { group.prepare_rebalance(); });
-    return ErrorCode::kRebalanceInProgress;
 }
 
 }  // namespace walrus::broker

@@ -102,11 +102,27 @@ TEST_F(ProtocolChangeTest, TheGroupIsClassicAgainWhenTheLastNewMemberHasLeft) {
     for (int i = 0; i < 8; ++i) ASSERT_EQ(poll(i % 2 == 0 ? modern : classic), ErrorCode::kNone);
     EXPECT_EQ(classic.owned.size(), 6U);
     EXPECT_EQ(groups->leave("g", modern.who.member_id), ErrorCode::kNone);
-    for (int i = 0; i < 3; ++i) ASSERT_EQ(poll(classic), ErrorCode::kNone);
+    EXPECT_FALSE(groups->consumer_group("g"));
+    ASSERT_EQ(poll(classic), ErrorCode::kNone);
     restart();
     EXPECT_FALSE(groups->consumer_group("g"));
     EXPECT_EQ(groups->heartbeat(classic.who), ErrorCode::kNone);
     EXPECT_EQ(classic.owned.size(), 12U);
+}
+
+TEST_F(ProtocolChangeTest, OneRebalanceFollowsWhenTheLastNewMemberTimesOut) {
+    Client modern{Kind::kConsumer};
+    Client classic;
+    for (int i = 0; i < 8; ++i) ASSERT_EQ(poll(i % 2 == 0 ? modern : classic), ErrorCode::kNone);
+    int rebalances = 0;
+    for (int second = 0; second < 60; ++second) {
+        loop.advance_ms(1'000);
+        const std::int32_t generation = classic.who.generation;
+        ASSERT_EQ(poll(classic), ErrorCode::kNone);
+        if (classic.who.generation != generation) ++rebalances;
+    }
+    EXPECT_EQ(rebalances, 1);
+    EXPECT_FALSE(groups->consumer_group("g"));
 }
 
 TEST_F(ProtocolChangeTest, AClassicMemberThatDoesNotRejoinLosesItsPartitions) {
