@@ -43,6 +43,9 @@ struct Batch {
     // The chain takes the size and the CRC-32C of the data, which are known where it comes from;
     // or, in segments of earlier versions, each of its bytes.
     bool is_summed = true;
+    // The producer starts each transaction at sequence 0 (KIP-890).  Only the leader's admission
+    // reads this; it is neither stored nor sent.
+    bool restarts_sequence = false;
 
     bool operator==(const Batch&) const = default;
 };

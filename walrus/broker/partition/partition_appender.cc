@@ -98,6 +98,8 @@ void PartitionAppender::append_kept(Bytes batch, const KeepBytes& keep, AppendOp
     if (status && append_now(*found, *checked, done)) return;
     cluster::Batch stored{.records = checked->records, .producer = checked->producer};
     if (defect_on(Defect::kDuplicateOnRetry)) stored.producer = {};
+    stored.restarts_sequence = options.adds_partition && stored.producer.is_transactional() &&
+                               core_.has_transaction_version_2();
     const bool is_changed = !checked->is_head_right;
     if (const auto owner = is_changed ? nullptr : keep(batch); owner != nullptr) {
         stored.data = Payload(owner, as_text(batch), crc_of(*checked));
@@ -107,10 +109,7 @@ void PartitionAppender::append_kept(Bytes batch, const KeepBytes& keep, AppendOp
         });
     }
     // acks=1 also waits for the ack quorum.
-    take(found, {.batch = std::move(stored),
-                 .done = tell,
-                 .may_forward = true,
-                 .adds_partition = options.adds_partition});
+    take(found, {.batch = std::move(stored), .done = tell, .may_forward = true});
 }
 
 // Stores the batch straight from the request's buffer, and responds before it returns.
@@ -164,7 +163,10 @@ void PartitionAppender::pass_on(const cluster::Topic* found, Append&& append) {
     const Status status = partition_.usable(found);
     if (status) return submit(*found, std::move(append));
     const bool elsewhere = status.error().code == Errc::kNotLeader;
-    if (!elsewhere || !append.may_forward || !forwards())
+    // The next leader would not know that this batch cannot be the first of its transaction.
+    const bool is_too_early =
+        append.has_asked_coordinator && append.batch.producer.first_sequence != 0;
+    if (!elsewhere || !append.may_forward || is_too_early || !forwards())
         return answer(append, {.outcome = AppendOutcome::kFailed, .status = status.error()});
     const cluster::NodeId leader = core_.leader_of(*found);
     const Status enough = leader == cluster::kNobody ? check_min_in_sync(core_, *found) : Status();
@@ -305,10 +307,9 @@ void PartitionAppender::trace(const Append& append, const AppendResult& result,
 // --- transactions ---
 
 bool PartitionAppender::needs_addition(const Append& append) const {
-    const cluster::ProducerStamp& stamp = append.batch.producer;
-    return append.adds_partition && !append.has_asked_coordinator && stamp.is_transactional() &&
-           core_.has_transaction_version_2() &&
-           partition_.transactions().check(stamp) == AppendOutcome::kNotInTransaction;
+    return append.batch.restarts_sequence && !append.has_asked_coordinator &&
+           partition_.transactions().check(append.batch.producer) ==
+               AppendOutcome::kNotInTransaction;
 }
 
 // If the coordinator rejects the producer, admit_transactional() finds the reason in the metadata.

@@ -58,7 +58,6 @@ private:
         bool may_forward = false;          // Set if the append came from a client.
         std::int64_t append_time_ms = -1;  // It is -1 if the records keep their timestamps.
         cluster::NodeId sent_to = cluster::kNobody;  // The broker that it was forwarded to.
-        bool adds_partition = false;
         bool has_asked_coordinator = false;
     };
     using Appends = std::map<std::uint64_t, Append>;  // By number.

@@ -72,5 +72,13 @@ TEST_F(ImplicitAddsTest, AProducerWithoutATransactionalIdMustInitializeAgain) {
     EXPECT_EQ(outcome_of(send(who, 0, "x")), AppendOutcome::kInvalidProducerIdMapping);
 }
 
+TEST_F(ImplicitAddsTest, ATransactionStartsAtSequenceZero) {
+    const Transactor who = init("p");
+    for (const std::int32_t sequence : {1, 2})
+        EXPECT_EQ(outcome_of(send(who, sequence, "early")), AppendOutcome::kOutOfOrderSequence);
+    for (const std::int32_t sequence : {0, 1})
+        EXPECT_EQ(outcome_of(send(who, sequence, "in order")), AppendOutcome::kAppended);
+}
+
 }  // namespace
 }  // namespace walrus::broker

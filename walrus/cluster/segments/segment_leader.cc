@@ -49,11 +49,14 @@ bool SegmentLeader::admit(std::uint64_t request, const Batch& batch, Output& out
     const ProducerTable::Check check = producers_.check(batch.producer, batch.records);
     switch (check.verdict) {
         case ProducerTable::Verdict::kNew: break;
+        case ProducerTable::Verdict::kFenced: return refuse(AppendOutcome::kProducerFenced);
         case ProducerTable::Verdict::kUnknownProducer:
             // Its first batch may have been refused by the predecessor, and would come too late.
             if (just_took_over()) return refuse(AppendOutcome::kOutcomeUnknown);
-            break;
-        case ProducerTable::Verdict::kFenced: return refuse(AppendOutcome::kProducerFenced);
+            if (!batch.restarts_sequence ||
+                producers_.transactions().open.contains(batch.producer.id))
+                break;
+            [[fallthrough]];
         case ProducerTable::Verdict::kOutOfOrder: {
             // The missing batch may be with a successor that this leader has not heard of.
             if (mutant_on(Mutant::kFinalByOldLeader)) return refuse(AppendOutcome::kOutOfOrder);
@@ -84,6 +87,7 @@ bool SegmentLeader::admit(std::uint64_t request, const Batch& batch, Output& out
 
 void SegmentLeader::append(std::uint64_t request, Batch batch, Output& out) {
     if (!admit(request, batch, out)) return;
+    batch.restarts_sequence = false;
     // The aborted transactions must be passed on even if all producers have expired.
     batch.preamble = end_.length == 0 && producers_ != ProducerTable()
                          ? Payload(producers_.encode())
