@@ -181,6 +181,7 @@ struct OffsetStoreFeatures {
     // Group metadata may use the formats of cluster version 3, and may be appended to.
     bool has_large_groups = false;
     bool has_mixed_groups = false;  // A KIP-848 group may store members of the classic protocol.
+    bool has_assignment_epochs = false;  // It may store when its members got their partitions.
     bool can_expire = false;
     // The release that created the cluster had offset expiry, so no user expects offsets to stay.
     bool expires_by_default = false;

@@ -18,6 +18,27 @@ bool update_if_sent(auto& value, const auto& sent) {
     return sent && std::exchange(value, *sent) != *sent;
 }
 
+// Assigns further partitions to the member in its current epoch.
+void assign_partitions(Consumer& member, PartitionIds&& gained) {
+    AssignmentEpochs& epochs = member.assignment_epochs;
+    if (member.assigned.empty()) epochs = {.first = member.epoch};
+    for (auto& [epoch, partitions] : epochs.later)
+        std::erase_if(partitions,
+                      [&](const auto& part) { return !member.assigned.contains(part); });
+    if (member.epoch != epochs.first)
+        epochs.later[member.epoch].insert(gained.begin(), gained.end());
+    std::erase_if(epochs.later, [](const auto& entry) { return entry.second.empty(); });
+    member.assigned.merge(gained);
+}
+
+bool has_owned_since(const Consumer& member, const PartitionId& part, std::uint32_t epoch) {
+    const AssignmentEpochs& epochs = member.assignment_epochs;
+    return (member.assigned.contains(part) || member.revoking.contains(part)) &&
+           epoch >= epochs.first &&
+           std::none_of(epochs.later.upper_bound(epoch), epochs.later.end(),
+                        [&](const auto& entry) { return entry.second.contains(part); });
+}
+
 }  // namespace
 
 ConsumerAnswer ConsumerGroup::heartbeat(const ConsumerHeartbeat& beat, const TopicView& view,
@@ -206,11 +227,13 @@ bool ConsumerGroup::reconcile(const ConsumerHeartbeat& beat, std::uint64_t now_m
         held_.release(member.revoking);
         if (std::exchange(member.epoch, epoch_) != epoch_)
             member.previous_epoch = static_cast<std::uint32_t>(beat.who.generation);
+        PartitionIds gained;
         for (const PartitionId& part : member.target) {
             if (!held_.hold(part) && !mutant_on(Mutant::kAssignsBeforeRevocation)) continue;
-            member.assigned.insert(member.assigned.end(), part);
+            gained.insert(gained.end(), part);
             has_changed = true;
         }
+        if (has_changed) assign_partitions(member, std::move(gained));
     }
     if (has_changed) changes_.members.insert(id);
     return has_changed;
@@ -282,14 +305,23 @@ void ConsumerGroup::set_empty_since_ms(std::uint64_t wall_ms) {
     changes_.group = true;
 }
 
-ErrorCode ConsumerGroup::check_commit(const MemberIdentity& who) const {
+ErrorCode ConsumerGroup::check_commit(const MemberIdentity& who,
+                                      const std::vector<OffsetCommit>& offsets) const {
     if (who.generation < 0 && members_.empty()) return ErrorCode::kNone;
     const auto found = members_.find(who.member_id);
     if (found == members_.end()) return ErrorCode::kUnknownMemberId;
-    const bool is_present =
-        !found->second.is_away && std::cmp_equal(who.generation, found->second.epoch);
-    if (is_present) return ErrorCode::kNone;
-    return found->second.classic ? ErrorCode::kIllegalGeneration : ErrorCode::kStaleMemberEpoch;
+    const Consumer& member = found->second;
+    if (!member.is_away && std::cmp_equal(who.generation, member.epoch)) return ErrorCode::kNone;
+    const auto is_still_owned = [&](const OffsetCommit& offset) {
+        const auto topic = topics().find(offset.topic);
+        return topic != topics().end() &&
+               has_owned_since(member, {topic->second.id, offset.partition},
+                               static_cast<std::uint32_t>(who.generation));
+    };
+    const bool is_older = who.generation >= 0 && std::cmp_less(who.generation, member.epoch);
+    if (is_older && !offsets.empty() && std::ranges::all_of(offsets, is_still_owned))
+        return ErrorCode::kNone;
+    return member.classic ? ErrorCode::kIllegalGeneration : ErrorCode::kStaleMemberEpoch;
 }
 
 GroupState ConsumerGroup::state() const {

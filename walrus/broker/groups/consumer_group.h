@@ -62,8 +62,10 @@ public:
     void expire(std::uint64_t now_ms);
     // Returns a time before which expire() has nothing to do.
     std::uint64_t next_expiry_ms() const { return next_expiry_ms_; }
-    // May it commit offsets?
-    ErrorCode check_commit(const MemberIdentity& who) const;
+    // Checks the member's epoch.  An older epoch may commit offsets of the partitions that the
+    // member has owned ever since (KIP-1251).  Without offsets, only the current epoch passes.
+    ErrorCode check_commit(const MemberIdentity& who,
+                           const std::vector<OffsetCommit>& offsets = {}) const;
 
     std::uint32_t epoch() const { return epoch_; }
     const Consumers& members() const { return members_; }
@@ -80,13 +82,14 @@ public:
 
     // --- persistence (consumer_group_image.cc) ---
 
-    // Returns the whole group, in the format of cluster version 3.
-    std::string image() const;
+    // Returns the whole group, in the format of cluster version 3.  The assignment epochs need
+    // cluster version 5.
+    std::string image(bool with_assignment_epochs = true) const;
     // Returns the whole group in the earlier format, which repeats the topics for each member.
     std::string legacy_image() const;
     // Returns what has changed since the previous call, or "" if nothing has.  An image() that was
     // made at the previous call, followed by these bytes, is an image of the current group.
-    std::string take_changes();
+    std::string take_changes(bool with_assignment_epochs = true);
     static bool is_image(std::string_view bytes);
     // Returns nothing if the image is corrupt.  Each member gets a whole session to reappear.
     static std::optional<ConsumerGroup> restore(std::string_view image, std::uint64_t now_ms);

@@ -25,9 +25,15 @@ TopicUuid uuid_from(wire::Reader& reader, const std::string& text) {
 }  // namespace
 
 // A later record replaces the earlier records of the same group, topic or member.
-enum class ConsumerRecord : std::uint8_t { kGroup, kSubscription, kTopic, kMember };
+enum class ConsumerRecord : std::uint8_t {
+    kGroup,
+    kSubscription,
+    kTopic,
+    kMember,
+    kAssignmentEpochs
+};
 constexpr ConsumerRecord last_of(ConsumerRecord /*kind*/) {
-    return ConsumerRecord::kMember;
+    return ConsumerRecord::kAssignmentEpochs;
 }
 
 // The encoding is that of a map from topic id to a list of partition indexes.
@@ -78,6 +84,11 @@ void fields(Io& io, wire::Like<Io, ClassicMembership>& v) {
     io(v.session_timeout_ms, v.protocols);
 }
 
+template <class Io>
+void fields(Io& io, wire::Like<Io, AssignmentEpochs>& v) {
+    io(v.first, v.later);
+}
+
 // The decoded content of an image of either format.
 struct StoredConsumerGroup {
     struct Member {
@@ -91,6 +102,7 @@ struct StoredConsumerGroup {
     TopicShapes topics = {};
     std::map<std::uint64_t, Subscription> subscriptions = {};
     std::map<std::string, Member> members = {};
+    std::map<std::string, AssignmentEpochs> assignment_epochs = {};
 
     // The fields with which a member begins in both formats.
     static void common_fields(auto& io, auto& member) {
@@ -100,7 +112,8 @@ struct StoredConsumerGroup {
 
     // Only a member that is away has its target stored.  The targets of the others are computed
     // again from what they are assigned, so a rebalance writes nothing for them in advance.
-    static void write_member(wire::Writer& writer, const std::string& id, const Consumer& member) {
+    static void write_member(wire::Writer& writer, const std::string& id, const Consumer& member,
+                             bool with_assignment_epochs) {
         static const PartitionIds kNoTarget;
         std::string bytes;
         wire::Writer body(bytes);
@@ -109,6 +122,8 @@ struct StoredConsumerGroup {
              member.is_away ? member.target : kNoTarget, member.assigned, member.revoking);
         if (member.classic) body(*member.classic);
         writer(ConsumerRecord::kMember, id, bytes);
+        if (with_assignment_epochs && member.assignment_epochs.first != member.epoch)
+            writer(ConsumerRecord::kAssignmentEpochs, id, member.assignment_epochs);
     }
 
     bool read_legacy(wire::Reader& reader) {
@@ -139,9 +154,16 @@ struct StoredConsumerGroup {
             } else if (kind == ConsumerRecord::kSubscription) {
                 reader(number);
                 reader(subscriptions[number] = {});
+            } else if (kind == ConsumerRecord::kTopic) {
+                reader(name);
+                reader(topics[name]);
+            } else if (kind == ConsumerRecord::kMember) {
+                reader(name);
+                reader(bodies[name]);
+                assignment_epochs.erase(name);
             } else {
                 reader(name);
-                kind == ConsumerRecord::kTopic ? reader(topics[name]) : reader(bodies[name]);
+                reader(assignment_epochs[name] = {});
             }
         }
         for (const auto& [id, bytes] : bodies)
@@ -173,6 +195,10 @@ struct StoredConsumerGroup {
             stored.consumer = {.target = std::move(target)};
             group.assignment_.subscribe(id, member, subscription);
             group.times_[id] = {now_ms, now_ms};
+            const auto epochs = assignment_epochs.find(id);
+            member.assignment_epochs = epochs == assignment_epochs.end()
+                                           ? AssignmentEpochs{.first = member.epoch}
+                                           : std::move(epochs->second);
             const auto hold = [&](const PartitionId& part) { return group.held_.hold(part); };
             if (!std::ranges::all_of(member.assigned, hold) ||
                 !std::ranges::all_of(member.revoking, hold) ||
@@ -192,14 +218,15 @@ struct StoredConsumerGroup {
     }
 };
 
-std::string ConsumerGroup::image() const {
+std::string ConsumerGroup::image(bool with_assignment_epochs) const {
     std::string bytes;
     wire::Writer writer(bytes);
     writer(kConsumerRecordsImage, ConsumerRecord::kGroup, epoch_, empty_since_ms_, session_ms_);
     for (const SharedSubscription& subscription : assignment_.subscriptions())
         writer(ConsumerRecord::kSubscription, subscription->number, *subscription);
     for (const auto& [name, shape] : topics()) writer(ConsumerRecord::kTopic, name, shape);
-    for (const auto& [id, member] : members_) StoredConsumerGroup::write_member(writer, id, member);
+    for (const auto& [id, member] : members_)
+        StoredConsumerGroup::write_member(writer, id, member, with_assignment_epochs);
     return bytes;
 }
 
@@ -216,7 +243,7 @@ std::string ConsumerGroup::legacy_image() const {
     return bytes;
 }
 
-std::string ConsumerGroup::take_changes() {
+std::string ConsumerGroup::take_changes(bool with_assignment_epochs) {
     if (!changes_.group && changes_.members.empty()) return {};
     const Changes changes = std::exchange(changes_, {});
     std::string bytes;
@@ -229,7 +256,7 @@ std::string ConsumerGroup::take_changes() {
             writer(ConsumerRecord::kTopic, name, topic->second);
     for (const std::string& id : changes.members) {
         if (const auto member = members_.find(id); member != members_.end())
-            StoredConsumerGroup::write_member(writer, id, member->second);
+            StoredConsumerGroup::write_member(writer, id, member->second, with_assignment_epochs);
         else
             writer(ConsumerRecord::kMember, id, std::string());
     }

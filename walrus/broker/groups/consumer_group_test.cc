@@ -66,6 +66,34 @@ TEST_F(ConsumerGroupTest, ANewcomerTakesOnlyWhatEvensItOut) {
     EXPECT_EQ(group_.check_commit({"g", before.at("1").epoch, "1"}), ErrorCode::kStaleMemberEpoch);
 }
 
+TEST_F(ConsumerGroupTest, AnOlderEpochCommitsOnlyThePartitionsThatTheMemberHasOwnedSince) {
+    beat("1");
+    const std::int32_t old_epoch = clients_["1"].epoch;
+    const auto committable = [](const ConsumerGroup& group, std::int32_t epoch) {
+        PartitionIds accepted;
+        for (std::int32_t i = 0; i < 6; ++i)
+            if (group.check_commit({"g", epoch, "1"}, {{"a", i}}) == ErrorCode::kNone)
+                accepted.emplace(TopicUuid{std::byte{'a'}}, i);
+        return accepted;
+    };
+    beat("2");
+    settle();
+    const PartitionIds kept = clients_["1"].owned;
+    EXPECT_EQ(committable(group_, old_epoch), kept);
+    group_.take_changes();
+    const std::string image = group_.image();
+    leave("2");
+    settle();
+    EXPECT_EQ(committable(group_, old_epoch), kept) << "the others had another owner meanwhile";
+    EXPECT_TRUE(committable(group_, old_epoch - 1).empty());
+    EXPECT_TRUE(committable(group_, clients_["1"].epoch + 1).empty());
+
+    const auto restored = ConsumerGroup::restore(image + group_.take_changes(), now_ms_);
+    EXPECT_EQ(committable(restored.value(), old_epoch), kept);
+    const auto without_epochs = ConsumerGroup::restore(group_.image(false), now_ms_);
+    EXPECT_TRUE(committable(without_epochs.value(), old_epoch).empty());
+}
+
 TEST_F(ConsumerGroupTest, RangesGiveTheSameNumbersOfEachTopic) {
     assignor_ = "range";
     for (const char* id : {"1", "2", "3", "4"}) clients_[id].topics = {"a", "b"};

@@ -238,27 +238,31 @@ ErrorCode GroupCoordinator::leave(std::string_view name, const std::string& memb
     return error;
 }
 
-ErrorCode GroupCoordinator::check_commit(const MemberIdentity& who) {
+ErrorCode GroupCoordinator::check_commit(const MemberIdentity& who,
+                                         const std::vector<OffsetCommit>& offsets) {
     if (who.group.empty() || who.group.size() > world_->options.max_id_bytes)
         return ErrorCode::kInvalidGroupId;
     if (const ErrorCode error = refusal(); error != ErrorCode::kNone) return error;
     if (mutant_on(Mutant::kCommitNotChecked)) return ErrorCode::kNone;
-    if (const ConsumerGroup* group = consumer_group(who.group)) return group->check_commit(who);
+    if (const ConsumerGroup* group = consumer_group(who.group))
+        return group->check_commit(who, offsets);
     if (Group* group = find(who.group)) return group->check_commit(who);
     return who.generation >= 0 ? ErrorCode::kIllegalGeneration : ErrorCode::kNone;
 }
 
 // Producers know no other codes for it, and cannot wait for the end of a rebalance.
-ErrorCode GroupCoordinator::check_transactional_commit(const MemberIdentity& who) {
+ErrorCode GroupCoordinator::check_transactional_commit(const MemberIdentity& who,
+                                                       const std::vector<OffsetCommit>& offsets) {
     if (who.generation < 0 && who.member_id.empty() && !who.instance_id) return refusal();
-    const ErrorCode error = check_commit(who);
+    const ErrorCode error = check_commit(who, offsets);
     if (error == ErrorCode::kRebalanceInProgress) return ErrorCode::kNone;
     return error == ErrorCode::kStaleMemberEpoch ? ErrorCode::kIllegalGeneration : error;
 }
 
 void GroupCoordinator::commit(const MemberIdentity& who, std::vector<OffsetCommit> offsets,
                               std::function<void(ErrorCode)> done) {
-    if (const ErrorCode error = check_commit(who); error != ErrorCode::kNone) return done(error);
+    if (const ErrorCode error = check_commit(who, offsets); error != ErrorCode::kNone)
+        return done(error);
     offsets_.commit(who.group, std::move(offsets),
                     [done = std::move(done)](const Status& status) { done(commit_error(status)); });
 }

@@ -65,7 +65,8 @@ public:
                 std::function<void(ErrorCode)> done);
 
     // The same question for offsets in a transaction, whose producer need not name a member.
-    ErrorCode check_transactional_commit(const MemberIdentity& who);
+    ErrorCode check_transactional_commit(const MemberIdentity& who,
+                                         const std::vector<OffsetCommit>& offsets);
 
     // Empty when nobody knows the group.
     std::optional<GroupDescription> describe(std::string_view group);
@@ -117,7 +118,7 @@ private:
     void sync_mixed_group(const MemberIdentity& who, SyncCallback done);
     // False: a ConsumerGroup with members has the name.
     bool close_consumer_group(std::string_view name);
-    ErrorCode check_commit(const MemberIdentity& who);
+    ErrorCode check_commit(const MemberIdentity& who, const std::vector<OffsetCommit>& offsets);
     // Null: nobody is or was in it.
     Group* find(std::string_view name);
     std::size_t active_groups() const;

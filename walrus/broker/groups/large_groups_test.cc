@@ -210,6 +210,8 @@ TEST(ConsumerGroupImage, TheBytesAreThoseOfTheFormat) {
     EXPECT_EQ(to_hex(group.legacy_image()),
               "4001000000010000000100000074" + topic_id + "0100000001000000010000006d" + member +
                   subscription + "00000000" + partitions + partitions + "00000000");
+    group.heartbeat({.who = {"g", 1, "m"}, .assignor = "range"}, view, 0);
+    EXPECT_EQ(to_hex(group.image()), to_hex(group.image(false)) + "04010000006d0100000000000000");
 }
 
 // --- classic groups ---

@@ -447,6 +447,7 @@ OffsetStoreFeatures ClusterOffsets::features() const {
         return {};
     return {.has_large_groups = true,
             .has_mixed_groups = core_.state().cluster_version() >= cluster::kClusterVersion4,
+            .has_assignment_epochs = core_.state().cluster_version() >= cluster::kClusterVersion5,
             .can_expire = true,
             .expires_by_default =
                 cluster::cluster_origin(core_.state().data()) >= cluster::kClusterVersion3};

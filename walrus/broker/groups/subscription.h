@@ -45,6 +45,12 @@ struct ClassicMembership {
     std::vector<GroupProtocol> protocols = {};  // None has a metadata_prefix.
 };
 
+// The member epochs in which a member got its partitions (KIP-1251).
+struct AssignmentEpochs {
+    std::uint32_t first = 0;  // It applies to the partitions that `later` does not list.
+    std::map<std::uint32_t, PartitionIds> later = {};
+};
+
 struct Consumer {
     std::optional<std::string> instance_id = {};
     std::optional<std::string> rack = {};
@@ -60,6 +66,7 @@ struct Consumer {
     PartitionIds assigned = {};
     PartitionIds revoking = {};
     std::optional<ClassicMembership> classic = {};
+    AssignmentEpochs assignment_epochs = {};
 };
 using Consumers = std::map<std::string, Consumer>;
 

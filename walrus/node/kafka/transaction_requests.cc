@@ -359,14 +359,15 @@ void handle(const Context& context, AddOffsetsToTxnRequest request, Call call) {
 }
 
 void handle(const Context& context, TxnOffsetCommitRequest request, Call call) {
-    ErrorCode refusal = check_group_transactor(context, call.asker, request);
+    const ErrorCode refusal = check_group_transactor(context, call.asker, request);
     const broker::MemberIdentity member = identity(request);
-    if (refusal == ErrorCode::kNone) refusal = context.groups.check_transactional_commit(member);
     const bool adds_group = call.version >= kFirstVersionOfKip890;
     const auto answer = make_waiting_answer<TxnOffsetCommitResponse>(std::move(call));
     const auto offsets =
         check_offsets(context, answer->asker(), refusal, request.topics, answer->response.topics);
     if (offsets.empty()) return;
+    const ErrorCode group_error = context.groups.check_transactional_commit(member, offsets);
+    if (group_error != ErrorCode::kNone) return set_errors(answer->response.topics, group_error);
     context.broker.transactions()->add_offsets(
         transactor(request), member.group, offsets,
         [answer](ErrorCode error, const broker::Transactor&) {

@@ -57,7 +57,7 @@ bool ClassicMembers::adopt(const GroupImage& classic, const TopicView& view) {
         group_.refresh_topics(member, true, view, now_ms_);
         group_.times_[old.id] = {now_ms_, now_ms_};
         member.classic = membership_of(old);
-        member.epoch = group_.epoch_;
+        member.assignment_epochs.first = member.epoch = group_.epoch_;
         member.assigned = std::move(assignment->partitions);
         member.revoking = *beat.owned;
         for (const PartitionId& partition : member.assigned)
