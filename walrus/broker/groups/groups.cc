@@ -247,16 +247,17 @@ ErrorCode GroupCoordinator::check_commit(const MemberIdentity& who,
     if (const ConsumerGroup* group = consumer_group(who.group))
         return group->check_commit(who, offsets);
     if (Group* group = find(who.group)) return group->check_commit(who);
-    return who.generation >= 0 ? ErrorCode::kIllegalGeneration : ErrorCode::kNone;
+    if (who.generation < 0) return ErrorCode::kNone;
+    return offsets_.has_offsets(who.group) ? ErrorCode::kUnknownMemberId
+                                           : ErrorCode::kGroupIdNotFound;
 }
 
-// Producers know no other codes for it, and cannot wait for the end of a rebalance.
+// A producer cannot wait for the end of a rebalance.
 ErrorCode GroupCoordinator::check_transactional_commit(const MemberIdentity& who,
                                                        const std::vector<OffsetCommit>& offsets) {
     if (who.generation < 0 && who.member_id.empty() && !who.instance_id) return refusal();
     const ErrorCode error = check_commit(who, offsets);
-    if (error == ErrorCode::kRebalanceInProgress) return ErrorCode::kNone;
-    return error == ErrorCode::kStaleMemberEpoch ? ErrorCode::kIllegalGeneration : error;
+    return error == ErrorCode::kRebalanceInProgress ? ErrorCode::kNone : error;
 }
 
 void GroupCoordinator::commit(const MemberIdentity& who, std::vector<OffsetCommit> offsets,

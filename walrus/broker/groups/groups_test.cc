@@ -462,7 +462,8 @@ TEST_F(GroupsTest, MembersCommitInTheirGenerationOnly) {
 TEST_F(GroupsTest, WhoNeedsNoGroupCommitsWithoutOne) {
     EXPECT_EQ(commit({.group = "alone"}, 3), ErrorCode::kNone);
     EXPECT_EQ(commit({.group = "alone", .generation = 1, .member_id = "x"}, 4),
-              ErrorCode::kIllegalGeneration);
+              ErrorCode::kUnknownMemberId);
+    EXPECT_EQ(commit({"unknown", 1, "x"}, 4), ErrorCode::kGroupIdNotFound);
     EXPECT_EQ(commit({.group = ""}, 4), ErrorCode::kInvalidGroupId)
         << "the shared cursor of the text protocol";
     ASSERT_TRUE(groups->describe("alone"));

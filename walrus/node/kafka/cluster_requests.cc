@@ -14,14 +14,25 @@ using namespace protocol::kafka;
 
 namespace {
 
-// Kafka 4.1 (4.1-IV1), whose protocol this broker offers.  Consoles derive the version from it.
-constexpr std::int16_t kMetadataVersionLevel = 27;
+// Kafka 4.4 (4.4-IV2), whose protocol this broker offers.  Consoles derive the version from it.
+constexpr std::int16_t kMetadataVersionLevel = 33;
 
 std::vector<ApiVersionRange> all_versions() {
     std::vector<ApiVersionRange> ranges;
     for (const Api& api : kApis)
         ranges.push_back({static_cast<std::int16_t>(api.key), Api::kMinVersion, api.max_version});
     return ranges;
+}
+
+// Checks that the client has reached the broker that it expects at this address (KIP-1242).
+ErrorCode check_addressee(const Context& context, const ApiVersionsRequest& request) {
+    if (request.cluster_id.has_value() != (request.node_id != -1))
+        return ErrorCode::kInvalidRequest;
+    if (!request.cluster_id) return ErrorCode::kNone;
+    const broker::ClusterDescription cluster = context.broker.cluster();
+    const bool is_expected =
+        request.cluster_id == cluster.cluster_id && request.node_id == cluster.self;
+    return is_expected ? ErrorCode::kNone : ErrorCode::kRebootstrapRequired;
 }
 
 ErrorCode not_there(const Context& context, ErrorCode unknown) {
@@ -231,9 +242,12 @@ Coordinator find_coordinator(const broker::ClusterDescription& cluster, const As
 
 }  // namespace
 
-void handle(const Context& context, ApiVersionsRequest, Call call) {
-    ApiVersionsResponse response{.api_keys = all_versions(),
-                                 .features = {{"metadata.version", kMetadataVersionLevel}}};
+void handle(const Context& context, ApiVersionsRequest request, Call call) {
+    if (const ErrorCode error = check_addressee(context, request); error != ErrorCode::kNone)
+        return call.answer(ApiVersionsResponse{.error = error});
+    ApiVersionsResponse response{
+        .api_keys = all_versions(),
+        .features = {{"group.version", 1}, {"metadata.version", kMetadataVersionLevel}}};
     const broker::TransactionCoordinator* const transactions = context.broker.transactions();
     if (transactions != nullptr && transactions->has_transaction_version_2()) {
         response.features.push_back({"transaction.version", 2});

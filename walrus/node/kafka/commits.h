@@ -15,26 +15,30 @@ broker::MemberIdentity identity(auto& request) {
 using PartitionErrors = std::vector<wire::OffsetCommitTopicResponse>;
 
 // For all that have none of their own.
-inline void set_errors(PartitionErrors& topics, ErrorCode error) {
-    for (wire::OffsetCommitTopicResponse& topic : topics)
+void set_errors(auto& topics, ErrorCode error) {
+    for (auto& topic : topics)
         for (wire::OffsetCommitPartitionResponse& part : topic.partitions)
             if (part.error == ErrorCode::kNone) part.error = error;
 }
 
 // The offsets that may be committed.  `errors` gets a place for each that was asked for; `refusal`
-// is of them all.
+// is of them all.  With `uses_topic_ids`, a topic without a name has an unknown id.
 std::vector<broker::OffsetCommit> check_offsets(const Context& context, const Asker& asker,
-                                                ErrorCode refusal, auto& topics,
-                                                PartitionErrors& errors) {
+                                                ErrorCode refusal, auto& topics, auto& errors,
+                                                bool uses_topic_ids) {
     std::vector<broker::OffsetCommit> offsets;
     for (auto& asked : topics) {
-        errors.push_back({.name = asked.name});
-        const bool may_read = asker.may(Operation::kRead, Resource::kTopic, asked.name);
+        errors.push_back({.name = asked.name, .id = asked.id});
+        const bool is_unknown_id = uses_topic_ids && asked.name.empty();
+        const bool may_read =
+            !is_unknown_id && asker.may(Operation::kRead, Resource::kTopic, asked.name);
         for (auto& part : asked.partitions) {
             ErrorCode error = ErrorCode::kNone;
             std::string metadata = std::move(part.metadata).value_or("");
             if (refusal != ErrorCode::kNone)
                 error = refusal;
+            else if (is_unknown_id)
+                error = ErrorCode::kUnknownTopicId;
             else if (!may_read)
                 error = ErrorCode::kTopicAuthorizationFailed;
             else if (context.broker.find(asked.name, part.index) == nullptr)

@@ -118,8 +118,9 @@ inline constexpr std::int16_t kTopicsById = 13;
 
 // Gives topics the names that their ids stand for; "": the id is of none.
 template <class Topic>
-void name_topics(const broker::Broker& broker, std::int16_t version, std::vector<Topic>& topics) {
-    if (version < kTopicsById) return;
+void name_topics(const broker::Broker& broker, std::int16_t version, std::vector<Topic>& topics,
+                 std::int16_t first_version_with_ids = kTopicsById) {
+    if (version < first_version_with_ids) return;
     for (Topic& topic : topics) {
         const std::string* const name = broker.topic_name(topic.id);
         topic.name = name == nullptr ? std::string() : *name;

@@ -21,6 +21,8 @@ constexpr std::int16_t kLeavesByMember = 3;
 constexpr std::int16_t kSkipsAssignment = 9;
 // From this version on one request may be about several groups.
 constexpr std::int16_t kOffsetsOfGroups = 8;
+// From this version on, OffsetCommit can report that the group does not exist.
+constexpr std::int16_t kReportsUnknownGroup = 9;
 // The retention time with which OffsetCommit asks for the broker's default.
 constexpr std::int64_t kDefaultRetentionTime = -1;
 
@@ -136,7 +138,9 @@ void handle(const Context& context, OffsetCommitRequest request, Call call) {
     OffsetCommitResponse response;
     const bool may_commit = may_use(call, request.group_id);
     const ErrorCode refusal = may_commit ? ErrorCode::kNone : ErrorCode::kGroupAuthorizationFailed;
-    auto offsets = check_offsets(context, call.asker, refusal, request.topics, response.topics);
+    name_topics(context.broker, call.version, request.topics, kOffsetsByTopicId);
+    auto offsets = check_offsets(context, call.asker, refusal, request.topics, response.topics,
+                                 call.version >= kOffsetsByTopicId);
     if (!may_commit) return call.answer(response);
     if (request.retention_time_ms != kDefaultRetentionTime)
         for (broker::OffsetCommit& offset : offsets)
@@ -146,6 +150,8 @@ void handle(const Context& context, OffsetCommitRequest request, Call call) {
     context.groups.commit(
         identity(request), std::move(offsets),
         [call = share(std::move(call)), response = std::move(response)](ErrorCode error) mutable {
+            if (error == ErrorCode::kGroupIdNotFound && call->version < kReportsUnknownGroup)
+                error = ErrorCode::kIllegalGeneration;
             set_errors(response.topics, error);
             call->answer(response);
         });
@@ -153,8 +159,9 @@ void handle(const Context& context, OffsetCommitRequest request, Call call) {
 
 namespace {
 
-OffsetFetchGroupResponse committed_of(const Context& context, const Asker& asker,
-                                      const OffsetFetchGroup& asked, bool needs_stable) {
+OffsetFetchGroupResponse committed_of(const Context& context, const Call& call,
+                                      OffsetFetchGroup asked, bool needs_stable) {
+    const Asker& asker = call.asker;
     OffsetFetchGroupResponse response{.group_id = asked.group_id};
     // The group "" is the shared cursor of the text protocol.
     response.error = asked.group_id.empty() ? ErrorCode::kInvalidGroupId : context.groups.refusal();
@@ -186,23 +193,29 @@ OffsetFetchGroupResponse committed_of(const Context& context, const Asker& asker
     };
     const broker::OffsetStore& offsets = context.offsets;
     if (asked.topics) {
+        name_topics(context.broker, call.version, *asked.topics, kOffsetsByTopicId);
         for (const OffsetFetchTopic& wanted : *asked.topics) {
             OffsetFetchTopicResponse& topic = response.topics.emplace_back();
             topic.name = wanted.name;
-            const bool may_see = asker.may(Operation::kDescribe, Resource::kTopic, wanted.name);
+            topic.id = wanted.id;
+            ErrorCode error = ErrorCode::kNone;
+            if (call.version >= kOffsetsByTopicId && wanted.name.empty())
+                error = ErrorCode::kUnknownTopicId;
+            else if (!asker.may(Operation::kDescribe, Resource::kTopic, wanted.name))
+                error = ErrorCode::kTopicAuthorizationFailed;
             for (const std::int32_t index : wanted.partitions) {
-                if (may_see)
+                if (error == ErrorCode::kNone)
                     fill(topic, index, offsets.committed(asked.group_id, wanted.name, index));
                 else
-                    topic.partitions.push_back(
-                        {.index = index, .error = ErrorCode::kTopicAuthorizationFailed});
+                    topic.partitions.push_back({.index = index, .metadata = "", .error = error});
             }
         }
     } else if (response.error == ErrorCode::kNone) {
         for (broker::OffsetCommit& known : offsets.of_group(asked.group_id)) {
             if (!asker.sees(Resource::kTopic, known.topic)) continue;
             if (response.topics.empty() || response.topics.back().name != known.topic)
-                response.topics.emplace_back().name = known.topic;
+                response.topics.push_back(
+                    {.name = known.topic, .id = context.broker.topic_uuid(known.topic)});
             fill(response.topics.back(), known.partition, std::move(known.committed));
         }
     }
@@ -214,7 +227,7 @@ OffsetFetchGroupResponse committed_of(const Context& context, const Asker& asker
 void handle(const Context& context, OffsetFetchRequest request, Call call) {
     if (call.version < kOffsetsOfGroups) {
         OffsetFetchGroupResponse group = committed_of(
-            context, call.asker,
+            context, call,
             {.group_id = std::move(request.group_id), .topics = std::move(request.topics)},
             request.require_stable);
         return call.answer(
@@ -223,12 +236,12 @@ void handle(const Context& context, OffsetFetchRequest request, Call call) {
     using List = GroupListResponse<OffsetFetchResponse>;
     auto step = [request = std::move(request), next = std::size_t{0}](List& list) mutable {
         if (next == request.groups.size()) return false;
-        const OffsetFetchGroup asked = std::move(request.groups[next++]);
+        OffsetFetchGroup asked = std::move(request.groups[next++]);
         const OffsetFetchGroupResponse group =
-            list.is_full()
-                ? OffsetFetchGroupResponse{.group_id = asked.group_id,
-                                           .error = ErrorCode::kInvalidRequest}
-                : committed_of(list.context(), list.call().asker, asked, request.require_stable);
+            list.is_full() ? OffsetFetchGroupResponse{.group_id = asked.group_id,
+                                                      .error = ErrorCode::kInvalidRequest}
+                           : committed_of(list.context(), list.call(), std::move(asked),
+                                          request.require_stable);
         list.add().write(group);
         return true;
     };

@@ -129,7 +129,8 @@ void list_one(const Context& context, const std::string& topic, const ListOffset
     if (asked.timestamp == kEarliest || asked.timestamp == kEarliestHere)
         return place.report(*partition, {info.log_start_offset});
     if (asked.timestamp == kCompactedEnd) return place.report(*partition, {info.compacted_end});
-    if (asked.timestamp == kLatestThere) return place.refuse(ErrorCode::kNone);
+    if (asked.timestamp == kLatestThere || asked.timestamp == kEarliestToMove)
+        return place.refuse(ErrorCode::kNone);
     if (asked.timestamp < kLatestTime) return place.refuse(ErrorCode::kInvalidRequest);
     auto search = [kept = partition->shared_from_this(), place = place,
                    time = asked.timestamp](const Result<Offset>& limit) mutable {

@@ -361,12 +361,17 @@ void handle(const Context& context, AddOffsetsToTxnRequest request, Call call) {
 void handle(const Context& context, TxnOffsetCommitRequest request, Call call) {
     const ErrorCode refusal = check_group_transactor(context, call.asker, request);
     const broker::MemberIdentity member = identity(request);
+    name_topics(context.broker, call.version, request.topics, kTxnOffsetsByTopicId);
+    const bool has_kip_1319 = call.version >= kTxnOffsetsByTopicId;
     const bool adds_group = call.version >= kFirstVersionOfKip890;
     const auto answer = make_waiting_answer<TxnOffsetCommitResponse>(std::move(call));
-    const auto offsets =
-        check_offsets(context, answer->asker(), refusal, request.topics, answer->response.topics);
+    const auto offsets = check_offsets(context, answer->asker(), refusal, request.topics,
+                                       answer->response.topics, has_kip_1319);
     if (offsets.empty()) return;
-    const ErrorCode group_error = context.groups.check_transactional_commit(member, offsets);
+    ErrorCode group_error = context.groups.check_transactional_commit(member, offsets);
+    if (!has_kip_1319 &&
+        (group_error == ErrorCode::kStaleMemberEpoch || group_error == ErrorCode::kGroupIdNotFound))
+        group_error = ErrorCode::kIllegalGeneration;
     if (group_error != ErrorCode::kNone) return set_errors(answer->response.topics, group_error);
     context.broker.transactions()->add_offsets(
         transactor(request), member.group, offsets,

@@ -130,6 +130,7 @@ TEST_F(VersionsTest, TheLatestRecordIsTheFirstOfTheLatestTime) {
     EXPECT_EQ(at(-4, 7).error, ErrorCode::kUnsupportedVersion);
     EXPECT_EQ(at(-5, 8).error, ErrorCode::kUnsupportedVersion);
     EXPECT_EQ(at(-6).error, ErrorCode::kUnsupportedVersion);
+    EXPECT_EQ(at(-6, 11).error, ErrorCode::kNone);
 }
 
 TEST_F(VersionsTest, WhatIsInADirectoryIsTold) {
@@ -247,6 +248,40 @@ TEST_F(VersionsTest, AMemberSaysWhatItTakesForTheGroupsProtocol) {
     const auto old = call<JoinGroupResponse>(8, join);
     EXPECT_FALSE(old.skip_assignment);
     EXPECT_NE(old.leader, old.member_id) << "an older client would assign anew";
+}
+
+TEST_F(VersionsTest, OffsetsAreCommittedAndFetchedByTopicId) {
+    const Uuid known = broker.topic_uuid("t");
+    const Uuid unknown = {std::byte{0xEE}};
+    OffsetCommitRequest commit{.group_id = "g"};
+    commit.topics = {{"", {{.committed_offset = 7}}, known},
+                     {"", {{.committed_offset = 8}}, unknown}};
+    const auto committed = call<OffsetCommitResponse>(10, commit).topics;
+    EXPECT_EQ(committed.at(0).partitions.at(0).error, ErrorCode::kNone);
+    EXPECT_EQ(committed.at(1).id, unknown);
+    EXPECT_EQ(committed.at(1).partitions.at(0).error, ErrorCode::kUnknownTopicId);
+
+    const std::vector<OffsetFetchTopic> wanted = {{"", {0}, known}, {"", {0}, unknown}};
+    const auto fetched =
+        call<OffsetFetchResponse>(10, OffsetFetchRequest{.groups = {{"g", wanted}, {"g"}}}).groups;
+    EXPECT_EQ(fetched.at(0).topics.at(1).partitions.at(0).error, ErrorCode::kUnknownTopicId);
+    for (const OffsetFetchGroupResponse& group : fetched) {
+        EXPECT_EQ(group.topics.at(0).id, known);
+        EXPECT_EQ(group.topics.at(0).partitions.at(0).committed_offset, 7);
+    }
+}
+
+TEST_F(VersionsTest, AClientThatExpectsAnotherBrokerMustBootstrapAgain) {
+    const auto error_of = [&](const std::optional<std::string>& cluster_id, std::int32_t node_id) {
+        return call<ApiVersionsResponse>(5, ApiVersionsRequest{"c", "1", cluster_id, node_id})
+            .error;
+    };
+    const auto here = broker.cluster();
+    EXPECT_EQ(error_of(std::nullopt, -1), ErrorCode::kNone);
+    EXPECT_EQ(error_of(here.cluster_id, here.self), ErrorCode::kNone);
+    EXPECT_EQ(error_of(here.cluster_id, here.self + 1), ErrorCode::kRebootstrapRequired);
+    EXPECT_EQ(error_of("another", here.self), ErrorCode::kRebootstrapRequired);
+    EXPECT_EQ(error_of(here.cluster_id, -1), ErrorCode::kInvalidRequest);
 }
 
 }  // namespace

@@ -68,7 +68,7 @@ enum class ApiKey : std::int16_t {
 inline constexpr std::int16_t kNeverFlexible = 32767;
 
 // The versions, both ends included as Kafka has it, that these codecs read and write: up to the
-// last that Kafka 4.1 offers.  They begin at 0 because librdkafka switches features off that are
+// last that Kafka 4.4 offers.  They begin at 0 because librdkafka switches features off that are
 // not offered from the start; whether an old version is also served (Produce before 3 carries other
 // batches) is the server's matter.
 struct Api {
@@ -87,10 +87,10 @@ struct Api {
 inline constexpr std::array kApis = {
     Api{ApiKey::kProduce, "Produce", 13, 9},
     Api{ApiKey::kFetch, "Fetch", 18, 12},
-    Api{ApiKey::kListOffsets, "ListOffsets", 10, 6},
+    Api{ApiKey::kListOffsets, "ListOffsets", 11, 6},
     Api{ApiKey::kMetadata, "Metadata", 13, 9},
-    Api{ApiKey::kOffsetCommit, "OffsetCommit", 9, 8},
-    Api{ApiKey::kOffsetFetch, "OffsetFetch", 9, 6},
+    Api{ApiKey::kOffsetCommit, "OffsetCommit", 10, 8},
+    Api{ApiKey::kOffsetFetch, "OffsetFetch", 10, 6},
     Api{ApiKey::kFindCoordinator, "FindCoordinator", 6, 3},
     Api{ApiKey::kJoinGroup, "JoinGroup", 9, 6},
     Api{ApiKey::kHeartbeat, "Heartbeat", 4, 4},
@@ -99,7 +99,7 @@ inline constexpr std::array kApis = {
     Api{ApiKey::kDescribeGroups, "DescribeGroups", 6, 5},
     Api{ApiKey::kListGroups, "ListGroups", 5, 3},
     Api{ApiKey::kSaslHandshake, "SaslHandshake", 1},
-    Api{ApiKey::kApiVersions, "ApiVersions", 4, 3},
+    Api{ApiKey::kApiVersions, "ApiVersions", 5, 3},
     Api{ApiKey::kCreateTopics, "CreateTopics", 7, 5},
     Api{ApiKey::kDeleteTopics, "DeleteTopics", 6, 4},
     Api{ApiKey::kDeleteRecords, "DeleteRecords", 2, 2},
@@ -108,18 +108,18 @@ inline constexpr std::array kApis = {
     Api{ApiKey::kAddPartitionsToTxn, "AddPartitionsToTxn", 5, 3},
     Api{ApiKey::kAddOffsetsToTxn, "AddOffsetsToTxn", 4, 3},
     Api{ApiKey::kEndTxn, "EndTxn", 5, 3},
-    Api{ApiKey::kWriteTxnMarkers, "WriteTxnMarkers", 1, 1},
-    Api{ApiKey::kTxnOffsetCommit, "TxnOffsetCommit", 5, 3},
+    Api{ApiKey::kWriteTxnMarkers, "WriteTxnMarkers", 2, 1},
+    Api{ApiKey::kTxnOffsetCommit, "TxnOffsetCommit", 6, 3},
     Api{ApiKey::kDescribeAcls, "DescribeAcls", 3, 2},
     Api{ApiKey::kCreateAcls, "CreateAcls", 3, 2},
     Api{ApiKey::kDeleteAcls, "DeleteAcls", 3, 2},
     Api{ApiKey::kDescribeConfigs, "DescribeConfigs", 4, 4},
     Api{ApiKey::kAlterConfigs, "AlterConfigs", 2, 2},
     Api{ApiKey::kAlterReplicaLogDirs, "AlterReplicaLogDirs", 2, 2},
-    Api{ApiKey::kDescribeLogDirs, "DescribeLogDirs", 4, 2},
+    Api{ApiKey::kDescribeLogDirs, "DescribeLogDirs", 5, 2},
     Api{ApiKey::kSaslAuthenticate, "SaslAuthenticate", 2, 2},
     Api{ApiKey::kCreatePartitions, "CreatePartitions", 3, 2},
-    Api{ApiKey::kDeleteGroups, "DeleteGroups", 2, 2},
+    Api{ApiKey::kDeleteGroups, "DeleteGroups", 3, 2},
     Api{ApiKey::kElectLeaders, "ElectLeaders", 2, 2},
     Api{ApiKey::kIncrementalAlterConfigs, "IncrementalAlterConfigs", 1, 1},
     Api{ApiKey::kAlterPartitionReassignments, "AlterPartitionReassignments", 1, 0},

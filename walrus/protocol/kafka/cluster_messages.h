@@ -11,9 +11,13 @@ struct ApiVersionsRequest {
     static constexpr ApiKey kKey = ApiKey::kApiVersions;
     std::string client_software_name = {};
     std::string client_software_version = {};
+    // The broker that the client means to reach, if the client knows it (KIP-1242).
+    std::optional<std::string> cluster_id = {};
+    std::int32_t node_id = -1;
 
     static void fields(auto& io, auto& m) {
         if (io.version() >= 3) io(m.client_software_name, m.client_software_version);
+        if (io.version() >= 5) io(m.cluster_id, m.node_id);
     }
 };
 

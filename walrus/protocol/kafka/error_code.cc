@@ -102,6 +102,7 @@ constexpr std::array kNames = {
     Name{ErrorCode::kStaleMemberEpoch, "STALE_MEMBER_EPOCH"},
     Name{ErrorCode::kMismatchedEndpointType, "MISMATCHED_ENDPOINT_TYPE"},
     Name{ErrorCode::kInvalidRegularExpression, "INVALID_REGULAR_EXPRESSION"},
+    Name{ErrorCode::kRebootstrapRequired, "REBOOTSTRAP_REQUIRED"},
 };
 
 }  // namespace

@@ -101,6 +101,7 @@ enum class ErrorCode : std::int16_t {
     kStaleMemberEpoch = 113,
     kMismatchedEndpointType = 114,
     kInvalidRegularExpression = 128,
+    kRebootstrapRequired = 129,
 };
 
 // Kafka's name, e.g. "OFFSET_OUT_OF_RANGE"; "UNKNOWN_CODE" for a number that is not in the list.

@@ -108,8 +108,12 @@ struct DeleteGroupsRequest {
 struct DeletedGroup {
     std::string group_id = {};
     ErrorCode error = ErrorCode::kNone;
+    std::optional<std::string> error_message = {};
 
-    static void fields(auto& io, auto& m) { io(m.group_id, m.error); }
+    static void fields(auto& io, auto& m) {
+        io(m.group_id, m.error);
+        if (io.version() >= 3) io(m.error_message);
+    }
 };
 
 struct DeleteGroupsResponse {

@@ -221,10 +221,12 @@ struct DescribedLogDir {
     std::vector<DescribedLogDirTopic> topics = {};
     std::int64_t total_bytes = -1;  // These two: of its disk; -1: not known.
     std::int64_t usable_bytes = -1;
+    bool is_cordoned = false;
 
     static void fields(auto& io, auto& m) {
         io(m.error, m.path, m.topics);
         if (io.version() >= 4) io(m.total_bytes, m.usable_bytes);
+        if (io.version() >= 5) io(m.is_cordoned);
     }
 };
 

@@ -7,6 +7,15 @@
 
 namespace walrus::protocol::kafka {
 
+// From this version on, OffsetCommit and OffsetFetch identify a topic by its id.
+inline constexpr std::int16_t kOffsetsByTopicId = 10;
+
+// Encodes or decodes a topic's name or id, and then its partitions.
+void topic_fields(auto& io, auto& topic, std::int16_t first_version_with_id) {
+    if (io.version() < first_version_with_id) return io(topic.name, topic.partitions);
+    io(topic.id, topic.partitions);
+}
+
 struct OffsetCommitPartition {
     std::int32_t index = 0;
     std::int64_t committed_offset = 0;
@@ -25,8 +34,9 @@ struct OffsetCommitPartition {
 struct OffsetCommitTopic {
     std::string name = {};
     std::vector<OffsetCommitPartition> partitions = {};
+    Uuid id = {};
 
-    static void fields(auto& io, auto& m) { io(m.name, m.partitions); }
+    static void fields(auto& io, auto& m) { topic_fields(io, m, kOffsetsByTopicId); }
 };
 
 struct OffsetCommitRequest {
@@ -57,8 +67,9 @@ struct OffsetCommitPartitionResponse {
 struct OffsetCommitTopicResponse {
     std::string name = {};
     std::vector<OffsetCommitPartitionResponse> partitions = {};
+    Uuid id = {};
 
-    static void fields(auto& io, auto& m) { io(m.name, m.partitions); }
+    static void fields(auto& io, auto& m) { topic_fields(io, m, kOffsetsByTopicId); }
 };
 
 struct OffsetCommitResponse {
@@ -75,8 +86,9 @@ struct OffsetCommitResponse {
 struct OffsetFetchTopic {
     std::string name = {};
     std::vector<std::int32_t> partitions = {};
+    Uuid id = {};
 
-    static void fields(auto& io, auto& m) { io(m.name, m.partitions); }
+    static void fields(auto& io, auto& m) { topic_fields(io, m, kOffsetsByTopicId); }
 };
 
 struct OffsetFetchGroup {
@@ -124,8 +136,9 @@ struct OffsetFetchPartitionResponse {
 struct OffsetFetchTopicResponse {
     std::string name = {};
     std::vector<OffsetFetchPartitionResponse> partitions = {};
+    Uuid id = {};
 
-    static void fields(auto& io, auto& m) { io(m.name, m.partitions); }
+    static void fields(auto& io, auto& m) { topic_fields(io, m, kOffsetsByTopicId); }
 };
 
 struct OffsetFetchGroupResponse {

@@ -102,9 +102,11 @@ struct TxnMarker {
     bool commits = false;
     std::vector<TopicPartitions> topics = {};
     std::int32_t coordinator_epoch = -1;
+    std::int8_t transaction_version = 0;
 
     static void fields(auto& io, auto& m) {
         io(m.producer_id, m.producer_epoch, m.commits, m.topics, m.coordinator_epoch);
+        if (io.version() >= 2) io(m.transaction_version);
     }
 };
 
@@ -142,11 +144,15 @@ struct TxnOffsetCommitPartition {
     }
 };
 
+// From this version on, TxnOffsetCommit identifies a topic by its id (KIP-1319).
+inline constexpr std::int16_t kTxnOffsetsByTopicId = 6;
+
 struct TxnOffsetCommitTopic {
     std::string name = {};
     std::vector<TxnOffsetCommitPartition> partitions = {};
+    Uuid id = {};
 
-    static void fields(auto& io, auto& m) { io(m.name, m.partitions); }
+    static void fields(auto& io, auto& m) { topic_fields(io, m, kTxnOffsetsByTopicId); }
 };
 
 struct TxnOffsetCommitRequest {
@@ -167,10 +173,18 @@ struct TxnOffsetCommitRequest {
     }
 };
 
+struct TxnOffsetCommitTopicResponse {
+    std::string name = {};
+    std::vector<OffsetCommitPartitionResponse> partitions = {};
+    Uuid id = {};
+
+    static void fields(auto& io, auto& m) { topic_fields(io, m, kTxnOffsetsByTopicId); }
+};
+
 struct TxnOffsetCommitResponse {
     static constexpr ApiKey kKey = ApiKey::kTxnOffsetCommit;
     std::int32_t throttle_time_ms = 0;
-    std::vector<OffsetCommitTopicResponse> topics = {};
+    std::vector<TxnOffsetCommitTopicResponse> topics = {};
 
     static void fields(auto& io, auto& m) { io(m.throttle_time_ms, m.topics); }
 };

@@ -1,7 +1,7 @@
 // Writes lines of kafka_clients.txt: bodies of requests and responses as Kafka's own client library
 // has them, by the schemas of its messages.
 //
-//   java -cp 'kafka-clients-4.1.1.jar:slf4j-api-1.7.36.jar' KafkaVectors.java KEY:FIRST-LAST ...
+//   java -cp 'kafka-clients-4.4.0.jar:slf4j-api-1.7.36.jar' KafkaVectors.java KEY:FIRST-LAST ...
 //
 // Every field of a version is set, in its order, from one counter: the number n, the string "s<n>",
 // the bytes "b<n>", an id that ends with n, true (which counts too).  Tagged fields are left out.
@@ -19,7 +19,7 @@ import org.apache.kafka.common.protocol.types.BoundField;
 import org.apache.kafka.common.protocol.types.Schema;
 import org.apache.kafka.common.protocol.types.Struct;
 import org.apache.kafka.common.protocol.types.Type;
-import org.apache.kafka.common.record.MemoryRecords;
+import org.apache.kafka.common.record.internal.MemoryRecords;
 
 public final class KafkaVectors {
     private final boolean full;

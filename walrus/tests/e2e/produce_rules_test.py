@@ -81,10 +81,11 @@ class ProduceRules:
             skipping = batch_at([now()], producer=(7, 0, 9))
             self.assertEqual(append(client, topic, skipping)[0], OUT_OF_ORDER_SEQUENCE)
 
-    def test_api_versions_announces_the_metadata_version_of_kafka_4_1(self) -> None:
+    def test_api_versions_announces_the_features_of_kafka_4_4(self) -> None:
         with Wire(self.servers[0].kafka) as client:
             response = client.ask(API_VERSIONS, 3, b"\0" + b"\x05test" + b"\x021" + b"\0")
-        feature = b"\x03\x11metadata.version" + struct.pack(">hh", 27, 27) + b"\0"
+        feature = b"\x04\x0egroup.version" + struct.pack(">hh", 1, 1) + b"\0"
+        feature += b"\x11metadata.version" + struct.pack(">hh", 33, 33) + b"\0"
         feature += b"\x14transaction.version" + struct.pack(">hh", 2, 2) + b"\0"
         epoch = struct.pack(">q", 1)
         size = bytes([len(feature)])
