@@ -284,7 +284,6 @@ void Group::next_generation() {
     state_ = GroupState::kCompletingRebalance;
     restart_timer(rebalance_timeout_ms(), &Group::on_sync_timeout);
     for (auto& [id, member] : members_) {
-        member.assignment.clear();
         member.has_synced = false;
         if (!member.join) continue;
         member.is_new = false;
@@ -364,6 +363,7 @@ void Group::sync(SyncRequest request, SyncCallback done) {
     member.sync = std::move(done);
     if (found->first != leader_) return;
 
+    for (auto& [id, each] : members_) each.assignment.clear();
     for (auto& [id, assignment] : request.assignments) {
         const auto assigned = members_.find(id);
         if (assigned != members_.end()) assigned->second.assignment = std::move(assignment);

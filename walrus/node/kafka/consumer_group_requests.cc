@@ -23,6 +23,19 @@ std::vector<Topic> by_topic(const broker::PartitionIds& parts) {
     return topics;
 }
 
+// Returns why the request is invalid, or null.  The coordinator checks the sizes of its fields.
+const char* heartbeat_fault(const ConsumerGroupHeartbeatRequest& request, std::int16_t version) {
+    const bool joins = request.member_epoch == broker::ConsumerHeartbeat::kJoins;
+    if (request.member_id.empty() && (version >= 1 || !joins)) return "the member id is empty";
+    if (request.instance_id && request.instance_id->empty()) return "group.instance.id is empty";
+    if (request.rack_id && request.rack_id->empty()) return "the rack id is empty";
+    if (joins && request.owned && !request.owned->empty())
+        return "a joining member must not own partitions";
+    if (request.member_epoch == broker::ConsumerHeartbeat::kWillBeBack && !request.instance_id)
+        return "only a member with a group.instance.id can leave temporarily";
+    return nullptr;
+}
+
 ConsumerGroupHeartbeatResponse response_to(const broker::ConsumerAnswer& answer, GroupTimes times) {
     ConsumerGroupHeartbeatResponse response{.error = answer.error};
     if (answer.error == ErrorCode::kGroupIdNotFound)
@@ -40,7 +53,7 @@ ConsumerGroupHeartbeatResponse response_to(const broker::ConsumerAnswer& answer,
     if (answer.error != ErrorCode::kNone) return response;
     response.member_id = answer.member_id;
     response.member_epoch = answer.epoch;
-    response.heartbeat_interval_ms = times.heartbeat_ms;
+    if (answer.epoch >= 0) response.heartbeat_interval_ms = times.heartbeat_ms;
     if (answer.assigned) response.assignment = {by_topic<HeldTopic>(*answer.assigned)};
     return response;
 }
@@ -85,8 +98,6 @@ void describe_consumers(const std::string& name, bool includes_operations,
     if (list.is_full()) described.error = ErrorCode::kInvalidRequest;
     if (!asker.may(Operation::kDescribe, Resource::kGroup, name))
         described.error = ErrorCode::kGroupAuthorizationFailed;
-    if (includes_operations)
-        described.authorized_operations = asker.operations_on(Resource::kGroup, name);
     ReplyBuilder& out = list.add();
     if (described.error != ErrorCode::kNone) return out.write(described);
     const broker::ConsumerGroup* const group = list.context().groups.consumer_group(name);
@@ -101,6 +112,8 @@ void describe_consumers(const std::string& name, bool includes_operations,
         described.error = ErrorCode::kTopicAuthorizationFailed;
         return out.write(described);
     }
+    if (includes_operations)
+        described.authorized_operations = asker.operations_on(Resource::kGroup, name);
     described.state = broker::group_state_name(group->state());
     described.group_epoch = described.assignment_epoch = static_cast<std::int32_t>(group->epoch());
     described.assignor = group->assignor();
@@ -143,6 +156,8 @@ void handle(const Context& context, const Client& client, ConsumerGroupHeartbeat
     };
     if (request.topics && !std::ranges::all_of(*request.topics, may_see))
         return call.answer(Response{.error = ErrorCode::kTopicAuthorizationFailed});
+    if (const char* const fault = heartbeat_fault(request, call.version))
+        return call.answer(Response{.error = ErrorCode::kInvalidRequest, .error_message = fault});
     if (const std::string fault = request.pattern ? NamePattern(*request.pattern).fault() : "";
         !fault.empty())
         return call.answer(Response{.error = ErrorCode::kInvalidRegularExpression,

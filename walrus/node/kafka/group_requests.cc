@@ -21,8 +21,10 @@ constexpr std::int16_t kLeavesByMember = 3;
 constexpr std::int16_t kSkipsAssignment = 9;
 // From this version on one request may be about several groups.
 constexpr std::int16_t kOffsetsOfGroups = 8;
-// From this version on, OffsetCommit can report that the group does not exist.
-constexpr std::int16_t kReportsUnknownGroup = 9;
+// From this version on, SyncGroup must name the protocol and its type.
+constexpr std::int16_t kSyncNamesProtocol = 5;
+// From this version on, OffsetCommit can report STALE_MEMBER_EPOCH and GROUP_ID_NOT_FOUND.
+constexpr std::int16_t kCommitOfKip848 = 9;
 // The retention time with which OffsetCommit asks for the broker's default.
 constexpr std::int64_t kDefaultRetentionTime = -1;
 
@@ -37,6 +39,13 @@ std::uint64_t milliseconds(std::int32_t value) {
 // As a member of it.
 bool may_use(const Call& call, std::string_view group) {
     return call.asker.may(Operation::kRead, Resource::kGroup, group);
+}
+
+bool uses_consumer_protocol(const Context& context, const OffsetCommitRequest& request) {
+    if (context.groups.refusal() != ErrorCode::kNone) return false;
+    const broker::ConsumerGroup* const group = context.groups.consumer_group(request.group_id);
+    return group != nullptr && group->members().contains(request.member_id) &&
+           !group->members().at(request.member_id).classic;
 }
 
 // The leader's response has the metadata of all members, whose topic lists are not copied.
@@ -93,6 +102,8 @@ void handle(const Context& context, const Client& client, JoinGroupRequest reque
 }
 
 void handle(const Context& context, SyncGroupRequest request, const SharedCall& call) {
+    if (call->version >= kSyncNamesProtocol && (!request.protocol_type || !request.protocol_name))
+        return call->answer(SyncGroupResponse{.error = ErrorCode::kInconsistentGroupProtocol});
     if (!may_use(*call, request.group_id))
         return call->answer(SyncGroupResponse{.error = ErrorCode::kGroupAuthorizationFailed});
     broker::SyncRequest sync{.member = identity(request),
@@ -105,7 +116,7 @@ void handle(const Context& context, SyncGroupRequest request, const SharedCall& 
     context.groups.sync(std::move(sync), [call, response = std::move(response)](
                                              const broker::SyncAnswer& synced) mutable {
         if (!call->slot) return;
-        response.error = synced.error;
+        if (synced.error != ErrorCode::kNone) response = {.error = synced.error};
         response.assignment = as_bytes(synced.assignment);
         call->answer(response);
     });
@@ -142,6 +153,10 @@ void handle(const Context& context, OffsetCommitRequest request, Call call) {
     auto offsets = check_offsets(context, call.asker, refusal, request.topics, response.topics,
                                  call.version >= kOffsetsByTopicId);
     if (!may_commit) return call.answer(response);
+    if (call.version < kCommitOfKip848 && uses_consumer_protocol(context, request)) {
+        set_errors(response.topics, ErrorCode::kUnsupportedVersion);
+        return call.answer(response);
+    }
     if (request.retention_time_ms != kDefaultRetentionTime)
         for (broker::OffsetCommit& offset : offsets)
             offset.committed.expire_time_ms =
@@ -150,7 +165,7 @@ void handle(const Context& context, OffsetCommitRequest request, Call call) {
     context.groups.commit(
         identity(request), std::move(offsets),
         [call = share(std::move(call)), response = std::move(response)](ErrorCode error) mutable {
-            if (error == ErrorCode::kGroupIdNotFound && call->version < kReportsUnknownGroup)
+            if (error == ErrorCode::kGroupIdNotFound && call->version < kCommitOfKip848)
                 error = ErrorCode::kIllegalGeneration;
             set_errors(response.topics, error);
             call->answer(response);
@@ -251,26 +266,29 @@ void handle(const Context& context, OffsetFetchRequest request, Call call) {
 void handle(const Context& context, OffsetDeleteRequest request, Call call) {
     if (!call.asker.may(Operation::kDelete, Resource::kGroup, request.group_id))
         return call.answer(OffsetDeleteResponse{.error = ErrorCode::kGroupAuthorizationFailed});
-    for (const OffsetDeleteTopic& topic : request.topics)
+    OffsetDeleteResponse response;
+    std::vector<broker::TopicPartition> places;
+    for (const OffsetDeleteTopic& topic : request.topics) {
         if (!call.asker.may(Operation::kRead, Resource::kTopic, topic.name))
             return call.answer(OffsetDeleteResponse{.error = ErrorCode::kTopicAuthorizationFailed});
-    std::vector<broker::TopicPartition> places;
-    for (const OffsetDeleteTopic& topic : request.topics)
-        for (const OffsetDeletePartition& partition : topic.partitions)
-            places.push_back({topic.name, partition.index});
-    const std::string group = std::move(request.group_id);
+        response.topics.push_back({.name = topic.name});
+        for (const OffsetDeletePartition& partition : topic.partitions) {
+            const bool exists = context.broker.find(topic.name, partition.index) != nullptr;
+            if (exists) places.push_back({topic.name, partition.index});
+            response.topics.back().partitions.push_back(
+                {partition.index, exists ? ErrorCode::kNone : ErrorCode::kUnknownTopicOrPartition});
+        }
+    }
     context.groups.forget_offsets(
-        group, std::move(places),
-        [call = share(std::move(call)), topics = std::move(request.topics)](
-            ErrorCode error, const std::vector<ErrorCode>& errors) {
-            OffsetDeleteResponse response{.error = error};
+        request.group_id, std::move(places),
+        [call = share(std::move(call)), response = std::move(response)](
+            ErrorCode error, const std::vector<ErrorCode>& errors) mutable {
+            if (error != ErrorCode::kNone)
+                return call->answer(OffsetDeleteResponse{.error = error});
             std::size_t next = 0;
-            for (const OffsetDeleteTopic& topic : topics) {
-                if (error != ErrorCode::kNone) break;
-                response.topics.push_back({.name = topic.name});
-                for (const OffsetDeletePartition& partition : topic.partitions)
-                    response.topics.back().partitions.push_back({partition.index, errors[next++]});
-            }
+            for (auto& topic : response.topics)
+                for (auto& partition : topic.partitions)
+                    if (partition.error == ErrorCode::kNone) partition.error = errors[next++];
             call->answer(response);
         });
 }

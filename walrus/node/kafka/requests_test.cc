@@ -636,5 +636,36 @@ TEST_F(RequestsTest, RequestsAreCountedByApi) {
     EXPECT_EQ(service->counters().requests[18], 2u);
 }
 
+TEST_F(RequestsTest, ARebalancingGroupIsDescribedWithoutAProtocol) {
+    const JoinGroupResponse joined = join(5);
+    const auto describe = [&] {
+        return call<DescribeGroupsResponse>(5, DescribeGroupsRequest{.groups = {"g"}}).groups.at(0);
+    };
+    EXPECT_EQ(describe().protocol_data, "");
+    EXPECT_TRUE(describe().members.at(0).metadata.empty());
+    EXPECT_EQ(call<SyncGroupResponse>(5, SyncGroupRequest{.group_id = "g"}).error,
+              ErrorCode::kInconsistentGroupProtocol);
+    sync(joined);
+    EXPECT_EQ(describe().protocol_data, "range");
+}
+
+TEST_F(RequestsTest, AMemberOfTheConsumerProtocolMustFollowItsRules) {
+    ConsumerGroupHeartbeatRequest request{.group_id = "g", .rebalance_timeout_ms = 1'000};
+    request.topics = std::vector<std::string>{"t"};
+    EXPECT_EQ(call<ConsumerGroupHeartbeatResponse>(1, request).error, ErrorCode::kInvalidRequest);
+    OffsetCommitRequest commit = commit_request(1);
+    commit.member_id = request.member_id = "m";
+    commit.generation_id = call<ConsumerGroupHeartbeatResponse>(1, request).member_epoch;
+    EXPECT_EQ(call<OffsetCommitResponse>(8, commit).topics.at(0).partitions.at(0).error,
+              ErrorCode::kUnsupportedVersion);
+    EXPECT_EQ(call<OffsetCommitResponse>(9, commit).topics.at(0).partitions.at(0).error,
+              ErrorCode::kNone);
+
+    const OffsetDeleteRequest deletion{.group_id = "g", .topics = {{"t", {{99}, {1}}}}};
+    const auto deleted = call<OffsetDeleteResponse>(0, deletion).topics.at(0).partitions;
+    EXPECT_EQ(deleted.at(0).error, ErrorCode::kUnknownTopicOrPartition);
+    EXPECT_EQ(deleted.at(1).error, ErrorCode::kGroupSubscribedToTopic);
+}
+
 }  // namespace
 }  // namespace walrus::node::kafka

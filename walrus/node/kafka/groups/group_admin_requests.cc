@@ -72,6 +72,15 @@ void describe_group(const std::string& name, bool includes_operations,
     }
     described.state = broker::group_state_name(group->state);
     described.protocol_type = group->protocol_type;
+    // During a rebalance, the members have not agreed on a protocol yet.
+    if (group->state == broker::GroupState::kPreparingRebalance ||
+        group->state == broker::GroupState::kCompletingRebalance) {
+        group->protocol.clear();
+        for (broker::MemberDescription& member : group->members) {
+            member.metadata.clear();
+            member.metadata_prefix = nullptr;
+        }
+    }
     described.protocol_data = group->protocol;
     if (includes_operations)
         described.authorized_operations = asker.operations_on(Resource::kGroup, name);
