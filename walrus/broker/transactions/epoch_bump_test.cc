@@ -78,5 +78,13 @@ TEST(EpochBumpTest, ALaterCommitDoesNotConfirmATransactionThatTimedOut) {
     EXPECT_EQ(transaction.end(at_epoch(3), true), ErrorCode::kProducerFenced);
 }
 
+TEST(EpochBumpTest, AProducerThatInitializesAgainHasNoTransactionToEnd) {
+    Transaction transaction = open_at_epoch(3);
+    EXPECT_EQ(transaction.init(at_epoch(3), 1000, 0, 0), ErrorCode::kConcurrentTransactions);
+    transaction.finish(0);
+    EXPECT_EQ(transaction.init(at_epoch(3), 1000, 0, 0), ErrorCode::kNone);
+    EXPECT_EQ(transaction.end(at_epoch(4), false), ErrorCode::kInvalidTxnState);
+}
+
 }  // namespace
 }  // namespace walrus::broker

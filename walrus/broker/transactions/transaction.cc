@@ -66,7 +66,10 @@ ErrorCode Transaction::init(const Transactor& who, std::uint64_t new_timeout_ms,
     if (goes_on && !asks_again && !speaks_as(who, producer, epoch))
         return ErrorCode::kProducerFenced;
     if (is_decided()) return ErrorCode::kConcurrentTransactions;
-    if (asks_again && epoch <= kLastEpoch) return ErrorCode::kNone;
+    if (asks_again && epoch <= kLastEpoch) {
+        if (state == TransactionState::kAborted) state = TransactionState::kEmpty;
+        return ErrorCode::kNone;
+    }
 
     if (state == TransactionState::kOngoing)
         fence();

@@ -667,5 +667,11 @@ TEST_F(RequestsTest, AMemberOfTheConsumerProtocolMustFollowItsRules) {
     EXPECT_EQ(deleted.at(1).error, ErrorCode::kGroupSubscribedToTopic);
 }
 
+TEST_F(RequestsTest, UnknownTransactionStatesAreReported) {
+    const ListTransactionsRequest request{.states = {"Ongoing", "Open"}};
+    EXPECT_EQ(call<ListTransactionsResponse>(0, request).unknown_states,
+              std::vector<std::string>{"Open"});
+}
+
 }  // namespace
 }  // namespace walrus::node::kafka

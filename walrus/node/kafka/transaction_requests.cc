@@ -80,9 +80,16 @@ void add_partitions(const Context& context, const Asker& asker, const AddedTrans
 DescribedTransaction describe_transaction(const Context& context, const Asker& asker,
                                           const std::string& name) {
     const ErrorCode error = check_transactor(context, asker, name, Operation::kDescribe);
-    if (error != ErrorCode::kNone) return {error, name};
+    const auto failure = [&](ErrorCode code) {
+        return DescribedTransaction{.error = code,
+                                    .transactional_id = name,
+                                    .began_ms = 0,
+                                    .producer_id = 0,
+                                    .producer_epoch = 0};
+    };
+    if (error != ErrorCode::kNone) return failure(error);
     const auto found = context.broker.transactions()->describe(name);
-    if (!found) return {ErrorCode::kTransactionalIdNotFound, name};
+    if (!found) return failure(ErrorCode::kTransactionalIdNotFound);
     DescribedTransaction out{.transactional_id = name,
                              .state = std::string(found->state),
                              .timeout_ms = static_cast<std::int32_t>(found->timeout_ms),
@@ -188,6 +195,14 @@ bool lists_only_unfinished(const ListTransactionsRequest& request) {
            (!request.states.empty() && std::ranges::none_of(request.states, is_finished));
 }
 
+// Returns the state filters that name none of Kafka's transaction states.
+std::vector<std::string> unknown_states(std::set<std::string, std::less<>> states) {
+    for (const char* known : {"Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit",
+                              "CompleteAbort", "Dead", "PrepareEpochFence"})
+        states.erase(known);
+    return {states.begin(), states.end()};
+}
+
 // A ListTransactions request in progress.  There can be millions of transactional ids, so it
 // examines one slice of them per event-loop iteration.
 class TransactionListing : public std::enable_shared_from_this<TransactionListing> {
@@ -216,7 +231,7 @@ public:
         listed_.append(call_, slice);
         if (names.size() < kRequestSliceIds)
             return listed_.send(call_, ApiKey::kListTransactions, ErrorCode::kNone,
-                                std::vector<std::string>());
+                                unknown_states(states_));
         context_.loop.after_ms(
             1, [self = shared_from_this(), last = names.back()] { self->continue_after(last); });
     }
@@ -410,7 +425,8 @@ void handle(const Context& context, ListTransactionsRequest request, Call call) 
         return hold_commits(context, request.states[0] == kHoldCommits, std::move(call));
     const ErrorCode error = context.groups.refusal();
     if (error == ErrorCode::kNotCoordinator || context.broker.transactions() == nullptr)
-        return call.answer(ListTransactionsResponse{});
+        return call.answer(ListTransactionsResponse{
+            .unknown_states = unknown_states({request.states.begin(), request.states.end()})});
     if (error != ErrorCode::kNone) return call.answer(ListTransactionsResponse{.error = error});
     std::make_shared<TransactionListing>(context, request, std::move(call))->continue_after("");
 }
