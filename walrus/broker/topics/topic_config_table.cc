@@ -114,6 +114,7 @@ const std::vector<std::string_view>& words_of(const ConfigRule& rule) {
 // "1:2,1:3" or "*", as Kafka takes it.
 bool is_list_of_replicas(std::string_view text) {
     if (text.empty() || text == "*") return true;
+    if (text.find('-') != std::string_view::npos) return false;
     for (std::size_t at = 0; at <= text.size();) {
         const std::size_t end = std::min(text.find(',', at), text.size());
         const std::string_view pair = text.substr(at, end - at);
@@ -165,6 +166,9 @@ ConfigEntry canonical_config(const ConfigRule& rule, ConfigEntry entry) {
         const bool has_plus = value.starts_with('+') && !value.starts_with("+-");
         if (const auto number = config_number(value.substr(has_plus ? 1 : 0)))
             value = std::to_string(*number);
+    } else if (rule.kind == ConfigKind::kDouble && is_ratio(value)) {
+        value = fmt::format("{}", std::strtod(value.c_str(), nullptr));
+        if (value == "0" || value == "1") value += ".0";
     } else if (rule.kind == ConfigKind::kList) {
         std::set<std::string_view> seen;
         std::vector<std::string_view> words;
@@ -223,6 +227,8 @@ Status check_config(const ConfigRule& rule, const ConfigEntry& entry) {
         return is_list_of_replicas(entry.value) ? Status{} : bad("PARTITION:BROKER,... or *");
     if (rule.kind == ConfigKind::kDouble)
         return is_ratio(entry.value) ? Status{} : bad("a number from 0 to 1");
+    if (rule.name == "compression.gzip.level" && entry.value == "0")
+        return bad("-1, or a number from 1 to 9");
     if (is_number_in_range(rule, entry.value)) return {};
     if (rule.least == INT64_MIN) return bad("a number");
     return bad("a number from " + std::to_string(rule.least) +

@@ -138,8 +138,7 @@ Alteration alter(const Context& context, const AlterConfigsResource& asked) {
     std::set<std::string_view> named;
     for (const AlterableConfig& config : asked.configs) {
         named.insert(config.name);
-        alteration.configs.push_back(
-            {config.name, config.value.value_or(""), !config.value.has_value()});
+        alteration.configs.push_back({config.name, *config.value});
     }
     const Result<broker::TopicDescription> topic = context.broker.describe(asked.name);
     const bool is_topic = asked.type == kTopicResource;
@@ -178,7 +177,7 @@ Alteration alter(const Context& context, const IncrementalAlterConfigsResource& 
         const bool is_list = rule != nullptr && rule->kind == broker::ConfigKind::kList;
         const bool changes_list =
             is_list && (config.operation == kAppend || config.operation == kSubtract);
-        const bool sets = (config.operation == kSet || changes_list) && config.value.has_value();
+        const bool sets = config.operation == kSet || changes_list;
         if (!sets && config.operation != kBackToDefault)
             return {
                 ErrorCode::kInvalidConfig,
@@ -192,6 +191,14 @@ Alteration alter(const Context& context, const IncrementalAlterConfigsResource& 
         alteration.configs.push_back({config.name, std::move(value), !sets});
     }
     return alteration;
+}
+
+bool lacks_value(const AlterableConfig& config) {
+    return !config.value;
+}
+
+bool lacks_value(const ConfigOperation& config) {
+    return !config.value && config.operation != kBackToDefault;
 }
 
 template <class Resource>
@@ -217,6 +224,10 @@ Alteration checked(const Context& context, const std::vector<Resource>& all,
         if (!names.insert(config.name).second)
             return {ErrorCode::kInvalidRequest,
                     fmt::format("config {}: the request contains it more than once", config.name)};
+    for (const auto& config : asked.configs)
+        if (lacks_value(config))
+            return {ErrorCode::kInvalidRequest,
+                    fmt::format("config {}: the value must not be null", config.name)};
     return alter(context, asked);
 }
 

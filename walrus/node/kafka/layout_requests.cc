@@ -15,9 +15,10 @@ PagedTopic paged_topic(const broker::Broker& broker, const Asker& asker, const s
     if (!asker.may(Operation::kDescribe, Resource::kTopic, name))
         return {ErrorCode::kTopicAuthorizationFailed, name};
     if (broker.find(name, 0) == nullptr)
-        return {is_topic_name(name) ? ErrorCode::kUnknownTopicOrPartition
-                                    : ErrorCode::kInvalidTopicException,
-                name};
+        return {.error = is_topic_name(name) ? ErrorCode::kUnknownTopicOrPartition
+                                             : ErrorCode::kInvalidTopicException,
+                .name = name,
+                .authorized_operations = asker.operations_on(Resource::kTopic, name)};
     return {.name = name,
             .id = broker.topic_uuid(name),
             .is_internal = name == broker::kOffsetsTopic,

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "walrus/base/log.h"
@@ -64,8 +65,16 @@ Refusal make_spec(const Context& context, const broker::ClusterDescription& clus
     if (context.broker.find(topic.name, 0) != nullptr)
         return {ErrorCode::kTopicAlreadyExists,
                 fmt::format("topic '{}' already exists", topic.name)};
-    for (const CreateTopicConfig& config : topic.configs)
-        if (config.value) spec.configs.push_back({config.name, *config.value});
+    std::map<std::string, std::string> configs;  // The last value of a repeated name counts.
+    for (const CreateTopicConfig& config : topic.configs) {
+        if (!config.value)
+            return {ErrorCode::kInvalidConfig,
+                    fmt::format("config {}: the value must not be null; leave the config out to "
+                                "use its default",
+                                config.name.substr(0, kMaxMessage))};
+        configs[config.name] = *config.value;
+    }
+    for (const auto& [name, value] : configs) spec.configs.push_back({name, value});
     if (!topic.assignments.empty()) {
         spec.partitions = static_cast<std::uint32_t>(topic.assignments.size());
         Refusal refusal = check_assignments(cluster, topic);
@@ -76,6 +85,8 @@ Refusal make_spec(const Context& context, const broker::ClusterDescription& clus
         spec.replication_factor = static_cast<std::uint32_t>(spec.assignments.front().size());
         return {};
     }
+    if (topic.replication_factor == 0 || topic.replication_factor < -1)
+        return {ErrorCode::kInvalidReplicationFactor, "the replication factor must be at least 1"};
     if (topic.num_partitions == 0 || topic.num_partitions < -1)
         return {ErrorCode::kInvalidPartitions, "the number of partitions must be at least 1"};
     spec.partitions = topic.num_partitions == -1 ? context.options.default_partitions
@@ -83,7 +94,7 @@ Refusal make_spec(const Context& context, const broker::ClusterDescription& clus
     const std::size_t brokers = cluster.brokers.size();
     const std::int16_t factor = topic.replication_factor;
     if (factor == -1) return {};  // As the broker thinks best.
-    if (factor < 1 || static_cast<std::size_t>(factor) > brokers)
+    if (static_cast<std::size_t>(factor) > brokers)
         return {ErrorCode::kInvalidReplicationFactor, "the replication factor must be 1 to " +
                                                           std::to_string(brokers) +
                                                           ", the number of brokers"};
@@ -108,12 +119,17 @@ void describe_created(const Asker& asker, const broker::TopicSpec& spec,
                                    .source = config.is_default ? kDefaultConfig : kTopicConfig});
 }
 
-std::set<std::string> names_given_twice(const CreateTopicsRequest& request) {
-    std::set<std::string> seen;
-    std::set<std::string> twice;
-    for (const CreatableTopic& topic : request.topics)
-        if (!seen.insert(topic.name).second) twice.insert(topic.name);
-    return twice;
+// Keeps only the first topic with each key, and returns the keys that were repeated.
+template <class Topic, class KeyOf>
+auto remove_repeated(std::vector<Topic>& topics, KeyOf key_of) {
+    std::set<decltype(key_of(topics.front()))> seen;
+    decltype(seen) repeated;
+    std::erase_if(topics, [&](const Topic& topic) {
+        const auto [key, is_new] = seen.insert(key_of(topic));
+        if (!is_new) repeated.insert(*key);
+        return !is_new;
+    });
+    return repeated;
 }
 
 }  // namespace
@@ -137,7 +153,7 @@ std::optional<std::string> warn(const std::string& what, const std::string& warn
 }
 
 void handle(const Context& context, CreateTopicsRequest request, Call call) {
-    const std::set<std::string> twice = names_given_twice(request);
+    const auto twice = remove_repeated(request.topics, [](const auto& each) { return each.name; });
     const broker::ClusterDescription cluster = context.broker.cluster();
     auto answer = make_waiting_answer<CreateTopicsResponse>(std::move(call));
     answer->response.topics.resize(request.topics.size());
@@ -200,8 +216,16 @@ DeleteTopicResult authorize_deletion(const Context& context, const Asker& asker,
 void handle(const Context& context, DeleteTopicsRequest request, Call call) {
     for (std::string& name : request.topic_names) request.topics.push_back({std::move(name)});
     auto answer = make_waiting_answer<DeleteTopicsResponse>(std::move(call));
+    const auto key_of = [](const DeletableTopic& each) { return std::pair(each.name, each.id); };
+    const auto twice = remove_repeated(request.topics, key_of);
     for (const DeletableTopic& topic : request.topics)
-        answer->response.topics.push_back(authorize_deletion(context, answer->asker(), topic));
+        answer->response.topics.push_back(
+            twice.contains(key_of(topic))
+                ? DeleteTopicResult{.name = topic.name,
+                                    .error = ErrorCode::kInvalidRequest,
+                                    .error_message = "the request names the topic twice",
+                                    .id = topic.id}
+                : authorize_deletion(context, answer->asker(), topic));
     for (std::size_t i = 0; i < request.topics.size(); ++i) {
         DeleteTopicResult& result = answer->response.topics[i];
         if (result.error != ErrorCode::kNone) continue;
@@ -240,8 +264,7 @@ Refusal check_growth(const Context& context, const CreatePartitionsTopic& topic)
 }  // namespace
 
 void handle(const Context& context, CreatePartitionsRequest request, Call call) {
-    std::multiset<std::string> names;
-    for (const CreatePartitionsTopic& topic : request.topics) names.insert(topic.name);
+    const auto twice = remove_repeated(request.topics, [](const auto& each) { return each.name; });
     auto answer = make_waiting_answer<CreatePartitionsResponse>(std::move(call));
     answer->response.results.resize(request.topics.size());
     for (std::size_t i = 0; i < request.topics.size(); ++i) {
@@ -249,7 +272,7 @@ void handle(const Context& context, CreatePartitionsRequest request, Call call) 
         CreatePartitionsResult& result = answer->response.results[i];
         result.name = topic.name;
         Refusal refusal = check_growth(context, topic);
-        if (names.count(topic.name) > 1)
+        if (twice.contains(topic.name))
             refusal = {ErrorCode::kInvalidRequest, "the request names the topic twice"};
         if (!answer->asker().may(Operation::kAlter, Resource::kTopic, topic.name))
             refusal = {ErrorCode::kTopicAuthorizationFailed,
