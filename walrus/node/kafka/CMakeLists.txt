@@ -12,7 +12,7 @@ walrus_room(node_kafka
   PRIVATE_DEPS fmt::fmt PkgConfig::re2
   TESTS   access_test.cc admin_requests_test.cc errors_test.cc fetch_test.cc golden_requests_test.cc
           ordering_test.cc produce_test.cc requests_test.cc sasl_test.cc users_test.cc
-          versions_test.cc authorization_test.cc quota_throttle_test.cc
+          versions_test.cc authorization_test.cc quota_throttle_test.cc conformance_test.cc
           memory/fetch_memory_test.cc producing/deferred_request_test.cc
   TEST_DEPS walrus::testing OpenSSL::Crypto
   FUZZERS kafka_handler_fuzz.cc sasl_fuzz.cc

@@ -293,11 +293,12 @@ void handle(const Context& context, MetadataRequest request, Call call) {
 
 void handle(const Context& context, DescribeClusterRequest request, Call call) {
     constexpr std::int8_t kBrokers = 1;
+    constexpr std::int8_t kControllers = 2;
     if (request.endpoint_type != kBrokers)
         return call.answer(DescribeClusterResponse{
             .error = ErrorCode::kMismatchedEndpointType,
-            .error_message = "unsupported endpoint type: Walrus has only broker endpoints (type 1)",
-            .endpoint_type = request.endpoint_type});
+            .error_message =
+                "unsupported endpoint type: Walrus has only broker endpoints (type 1)"});
     broker::ClusterDescription known = cluster_at(context.broker, context.listener);
     DescribeClusterResponse response{.cluster_id = std::move(known.cluster_id),
                                      .controller_id = known.controller};

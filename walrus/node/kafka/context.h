@@ -127,8 +127,10 @@ void name_topics(const broker::Broker& broker, std::int16_t version, std::vector
     }
 }
 
-inline ErrorCode unknown_topic(std::int16_t version) {
-    return version < kTopicsById ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kUnknownTopicId;
+// Returns the error for a missing partition.  `topic` is empty if its id could not be resolved.
+inline ErrorCode unknown_partition(std::int16_t version, std::string_view topic) {
+    return version >= kTopicsById && topic.empty() ? ErrorCode::kUnknownTopicId
+                                                   : ErrorCode::kUnknownTopicOrPartition;
 }
 
 // Who asks, as a coordinator wants to know it.

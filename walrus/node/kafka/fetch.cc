@@ -60,7 +60,8 @@ Status Fetches::handle(const RequestFrame& frame, Call& call, Source source) {
                                                      pending.fetches.wake(pending);
                                              });
     pending.request_number = source->request_count();
-    pending.has_idle_partitions = source->has_idle_partitions();
+    pending.has_idle_partitions =
+        pending.session_error == ErrorCode::kNone && source->has_idle_partitions();
     name_topics(context_.broker, frame.version, pending.request.topics);
     pending.call = std::move(call);
     pending.source = source;
@@ -178,7 +179,8 @@ void Fetches::end_reading(Pending& pending) {
     pending.call.end_fetch(pending.is_over_quota);
     pending.reply.set_throttle_time_ms(pending.call.report_throttle_ms());
     pending.reply.begin(pending.call.version, pending.call.correlation_id, pending.session_error,
-                        pending.request.topics.size(), pending.source->id());
+                        pending.request.topics.size(),
+                        pending.session_error == ErrorCode::kNone ? pending.source->id() : 0);
 }
 
 // As if the client had asked for no other partitions.
@@ -302,7 +304,7 @@ void Fetches::answer_one(Pending& pending) {
     }
     Part& part = pending.parts[pending.next++];
     if (part.watch != 0) part.source->unwatch(std::exchange(part.watch, 0));
-    pending.reply.add(part.found);
+    pending.reply.add(part.found, pending.request.isolation_level != 0);
 }
 
 void Fetches::send(Pending& pending) {

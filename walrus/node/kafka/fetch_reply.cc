@@ -37,7 +37,7 @@ void FetchReply::end_topic() {
     if (has_topic_ && is_flexible_) writer().tags();
 }
 
-void FetchReply::add(FetchPart& part) {
+void FetchReply::add(FetchPart& part, bool is_read_committed) {
     Writer out = writer();
     FetchPartitionResponse head{
         .index = part.index,
@@ -46,7 +46,7 @@ void FetchReply::add(FetchPart& part) {
         .last_stable_offset = part.last_stable_offset.value_or(part.high_watermark),
         .log_start_offset = part.log_start_offset,
         .preferred_read_replica = part.preferred_replica};
-    if (!part.aborted.empty()) {
+    if (!part.aborted.empty() || (is_read_committed && part.error == ErrorCode::kNone)) {
         // One that reaches over several reads was told by each, the soonest beginning first.
         std::ranges::stable_sort(part.aborted, {}, &records::AbortedRange::marker);
         part.aborted.erase(

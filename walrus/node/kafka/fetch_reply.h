@@ -40,7 +40,7 @@ public:
     // As it was asked for, with that many partitions.
     void add_topic(const protocol::kafka::FetchTopic& asked);
     // The topic's next partition; what the part holds is taken.
-    void add(FetchPart& part);
+    void add(FetchPart& part, bool is_read_committed = false);
     net::Reply finish();
 
 private:

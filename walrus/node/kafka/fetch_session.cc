@@ -100,13 +100,13 @@ ErrorCode FetchSession::complete(FetchRequest& request, std::size_t max_partitio
         return ErrorCode::kNone;
     }
     const bool is_known = id() != 0 && request.session_id == id();
-    const bool is_next =
-        is_known && request.session_epoch == next_epoch_ && update(request, max_partitions);
+    const bool is_next = is_known && request.session_epoch == next_epoch_;
+    const bool is_updated = is_next && update(request, max_partitions);
     request.topics.clear();
-    if (!is_next) {
-        close();
+    // As in Kafka, a session survives a wrong epoch, and ends with its last partition.
+    if (is_next && (!is_updated || known_.empty())) close();
+    if (!is_updated)
         return is_known ? ErrorCode::kInvalidFetchSessionEpoch : ErrorCode::kFetchSessionIdNotFound;
-    }
     request.topics = to_topics(listed_);
     return ErrorCode::kNone;
 }

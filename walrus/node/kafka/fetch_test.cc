@@ -459,6 +459,11 @@ TEST(FetchSessions, RequestsAndAnswersNameOnlyWhatHasMoved) {
     next.forgotten_topics = {{"b", {0}}};
     EXPECT_EQ(served(), "");
     EXPECT_EQ(kafka.call<FetchResponse>(12, next).error, ErrorCode::kInvalidFetchSessionEpoch);
+    next.forgotten_topics = {{"a", {0}}};
+    ++next.session_epoch;
+    const auto last = kafka.call<FetchResponse>(12, next);
+    EXPECT_EQ(last.error, ErrorCode::kNone) << "a wrong epoch does not end the session";
+    EXPECT_EQ(last.session_id, 0) << "a session ends with its last partition";
     EXPECT_EQ(kafka.call<FetchResponse>(12, next).error, ErrorCode::kFetchSessionIdNotFound);
 }
 

@@ -30,8 +30,18 @@ std::int16_t version_of(std::int64_t timestamp) {
         case kEarliestHere: return 8;
         case kLatestThere: return 9;
         case kEarliestToMove: return 11;
-        default: return 0;
+        case kCompactedEnd: return 0;
+        default: return timestamp < kEarliest ? INT16_MAX : 0;
     }
+}
+
+// Checks the client's leader epoch, and that this broker leads the partition, in Kafka's order.
+ErrorCode leader_error(const broker::PartitionInfo& info, broker::BrokerId self,
+                       std::int32_t client_epoch) {
+    const ErrorCode error = epoch_error(client_epoch, info.client_epoch);
+    if (info.leader == self) return error;
+    const bool is_replica = std::ranges::count(info.replicas, self) > 0;
+    return is_replica && error != ErrorCode::kNone ? error : ErrorCode::kNotLeaderOrFollower;
 }
 
 std::int64_t number(Offset offset) {
@@ -106,8 +116,8 @@ struct LatestTime {
     }
 };
 
-void list_one(const Context& context, const std::string& topic, const ListOffsetsPartition& asked,
-              const ListedPlace& place) {
+void list_one(const Context& context, broker::BrokerId self, const std::string& topic,
+              const ListOffsetsPartition& asked, const ListedPlace& place) {
     if (place.version < version_of(asked.timestamp))
         return place.refuse(ErrorCode::kUnsupportedVersion);
     if (!place.answer->asker().may(Operation::kDescribe, Resource::kTopic, topic))
@@ -115,8 +125,8 @@ void list_one(const Context& context, const std::string& topic, const ListOffset
     broker::Partition* partition = context.broker.find(topic, asked.index);
     if (partition == nullptr) return place.refuse(ErrorCode::kUnknownTopicOrPartition);
     const broker::PartitionInfo info = partition->info();
-    const ErrorCode epoch = epoch_error(asked.current_leader_epoch, info.client_epoch);
-    if (epoch != ErrorCode::kNone) return place.refuse(epoch);
+    const ErrorCode error = leader_error(info, self, asked.current_leader_epoch);
+    if (error != ErrorCode::kNone) return place.refuse(error);
     place.refuse(ErrorCode::kRequestTimedOut);  // It stays if a callback is dropped.
     if (asked.timestamp == kLatest) {
         const auto tell = [place, current = info.client_epoch](const Result<Offset>& end) {
@@ -131,7 +141,6 @@ void list_one(const Context& context, const std::string& topic, const ListOffset
     if (asked.timestamp == kCompactedEnd) return place.report(*partition, {info.compacted_end});
     if (asked.timestamp == kLatestThere || asked.timestamp == kEarliestToMove)
         return place.refuse(ErrorCode::kNone);
-    if (asked.timestamp < kLatestTime) return place.refuse(ErrorCode::kInvalidRequest);
     auto search = [kept = partition->shared_from_this(), place = place,
                    time = asked.timestamp](const Result<Offset>& limit) mutable {
         if (!limit) return place.refuse(read_error(limit.error()));
@@ -146,6 +155,7 @@ void list_one(const Context& context, const std::string& topic, const ListOffset
 
 void handle(const Context& context, ListOffsetsRequest request, Call call) {
     const std::int16_t version = call.version;
+    const broker::BrokerId self = context.broker.cluster().self;
     auto answer = make_waiting_answer<ListOffsetsResponse>(std::move(call));
     answer->response.topics.resize(request.topics.size());
     for (std::size_t t = 0; t < request.topics.size(); ++t) {
@@ -156,7 +166,7 @@ void handle(const Context& context, ListOffsetsRequest request, Call call) {
         for (std::size_t p = 0; p < asked.partitions.size(); ++p)
             topic.partitions[p].index = asked.partitions[p].index;
         for (std::size_t p = 0; p < asked.partitions.size(); ++p)
-            list_one(context, asked.name, asked.partitions[p],
+            list_one(context, self, asked.name, asked.partitions[p],
                      {answer, version, t, p, request.isolation_level != 0});
     }
 }
@@ -183,11 +193,9 @@ void handle(const Context& context, OffsetForLeaderEpochRequest request, Call ca
                 continue;
             }
             const broker::PartitionInfo info = partition->info();
-            end.error = info.leader == self
-                            ? epoch_error(part.current_leader_epoch, info.client_epoch)
-                            : ErrorCode::kNotLeaderOrFollower;
+            end.error = leader_error(info, self, part.current_leader_epoch);
             const bool is_known = info.client_epoch < 0 || part.leader_epoch <= info.client_epoch;
-            if (end.error != ErrorCode::kNone || !is_known) continue;
+            if (end.error != ErrorCode::kNone || !is_known || part.leader_epoch < 0) continue;
             end.leader_epoch = part.leader_epoch;
             end.end_offset = number(info.high_watermark);
         }

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "walrus/base/big_endian.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/node/kafka/producing/deferred_request.h"
 
@@ -19,7 +20,8 @@ constexpr std::uint64_t kClockMs = 500;
 // A request with more partitions than the first number is appended in steps of the second.
 constexpr std::size_t kAppendsInOneStep = 1000;
 constexpr std::size_t kAppendsPerStep = 250;
-constexpr std::int16_t kFirstProduceVersion = 3;              // Of record batches as we store them.
+constexpr std::int16_t kFirstProduceVersion = 3;  // Of record batches as we store them.
+constexpr std::int16_t kVersionWithAbortableError = 11;
 constexpr std::int16_t kFirstVersionThatAddsPartitions = 12;  // KIP-890
 
 enum : std::int16_t { kAcksAll = -1, kAcksNone = 0, kAcksLeader = 1 };
@@ -34,6 +36,15 @@ ErrorCode produce_error(const Context& context, Resends* resends,
                                 resends->has_retried_for_long(context.loop.now_ms()) &&
                                 context.broker.cluster().controller < 0;
     return should_refresh ? ErrorCode::kNotLeaderOrFollower : error;
+}
+
+// Returns true if the bytes end inside their first batch.  Clients would retry CORRUPT_MESSAGE.
+bool is_truncated(Bytes batch) {
+    constexpr std::size_t kLengthAt = 8;
+    constexpr std::size_t kLengthEnd = kLengthAt + sizeof(std::int32_t);
+    if (batch.size() < kLengthEnd) return true;
+    const auto length = load_be<std::int32_t>(&batch[kLengthAt]);
+    return std::cmp_greater(length, batch.size() - kLengthEnd);
 }
 
 bool starts_in_other_shard(const Context& context, const ProduceRequest& request) {
@@ -239,7 +250,7 @@ ErrorCode Produces::check(const Append& append, const ProducePartition& asked,
     const std::string& topic = request.topics[append.topic].name;
     if (!topic.empty() && !pending.call.asker.may(Operation::kWrite, Resource::kTopic, topic))
         return ErrorCode::kTopicAuthorizationFailed;
-    if (!asked.records) return ErrorCode::kInvalidRecord;
+    if (!asked.records || is_truncated(*asked.records)) return ErrorCode::kInvalidRecord;
     if (pending.resends->empty()) return ErrorCode::kNone;
     return pending.resends->check(pending.place(append), append.stamp, context_.loop.now_ms());
 }
@@ -255,7 +266,8 @@ void Produces::append(Append& append, const ProducePartition& asked,
     broker::Partition* partition =
         context_.broker.find(request.topics[append.topic].name, asked.index);
     if (partition == nullptr) {
-        note_error(append, unknown_topic(pending.call.version));
+        note_error(append,
+                   unknown_partition(pending.call.version, request.topics[append.topic].name));
         return done_one(pending);
     }
     if (pending.resends->may_be_moving() && pending.resends->is_moving(context_.loop.now_ms()) &&
@@ -292,7 +304,10 @@ void Produces::on_append(void* context, const broker::AppendResult& result) {
     Pending& pending = *append.pending;
     append.waits = false;
     if (pending.call.slot) {  // Else its time was over.
-        const ErrorCode error = produce_error(pending.owner->context_, pending.resends, result);
+        ErrorCode error = produce_error(pending.owner->context_, pending.resends, result);
+        if (error == ErrorCode::kInvalidTxnState && append.stamp.is_transactional &&
+            pending.call.version == kVersionWithAbortableError)
+            error = ErrorCode::kTransactionAbortable;
         ProducePartitionResponse& part = pending.part(append);
         if (result.outcome != broker::AppendOutcome::kFailed)
             part.log_start_offset = static_cast<std::int64_t>(result.log_start_offset.value);

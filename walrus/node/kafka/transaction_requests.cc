@@ -379,6 +379,7 @@ void handle(const Context& context, TxnOffsetCommitRequest request, Call call) {
     name_topics(context.broker, call.version, request.topics, kTxnOffsetsByTopicId);
     const bool has_kip_1319 = call.version >= kTxnOffsetsByTopicId;
     const bool adds_group = call.version >= kFirstVersionOfKip890;
+    const bool knows_abortable = call.version == kFirstVersionOfKip890 - 1;
     const auto answer = make_waiting_answer<TxnOffsetCommitResponse>(std::move(call));
     const auto offsets = check_offsets(context, answer->asker(), refusal, request.topics,
                                        answer->response.topics, has_kip_1319);
@@ -390,7 +391,9 @@ void handle(const Context& context, TxnOffsetCommitRequest request, Call call) {
     if (group_error != ErrorCode::kNone) return set_errors(answer->response.topics, group_error);
     context.broker.transactions()->add_offsets(
         transactor(request), member.group, offsets,
-        [answer](ErrorCode error, const broker::Transactor&) {
+        [answer, knows_abortable](ErrorCode error, const broker::Transactor&) {
+            if (error == ErrorCode::kInvalidTxnState && knows_abortable)
+                error = ErrorCode::kTransactionAbortable;
             if (error == ErrorCode::kConcurrentTransactions)
                 error = ErrorCode::kCoordinatorLoadInProgress;
             set_errors(answer->response.topics, in_words_of(false, error));

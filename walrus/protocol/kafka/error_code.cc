@@ -101,6 +101,8 @@ constexpr std::array kNames = {
     Name{ErrorCode::kUnsupportedAssignor, "UNSUPPORTED_ASSIGNOR"},
     Name{ErrorCode::kStaleMemberEpoch, "STALE_MEMBER_EPOCH"},
     Name{ErrorCode::kMismatchedEndpointType, "MISMATCHED_ENDPOINT_TYPE"},
+    Name{ErrorCode::kUnsupportedEndpointType, "UNSUPPORTED_ENDPOINT_TYPE"},
+    Name{ErrorCode::kTransactionAbortable, "TRANSACTION_ABORTABLE"},
     Name{ErrorCode::kInvalidRegularExpression, "INVALID_REGULAR_EXPRESSION"},
     Name{ErrorCode::kRebootstrapRequired, "REBOOTSTRAP_REQUIRED"},
 };

@@ -100,6 +100,8 @@ enum class ErrorCode : std::int16_t {
     kUnsupportedAssignor = 112,
     kStaleMemberEpoch = 113,
     kMismatchedEndpointType = 114,
+    kUnsupportedEndpointType = 115,
+    kTransactionAbortable = 120,
     kInvalidRegularExpression = 128,
     kRebootstrapRequired = 129,
 };

@@ -64,8 +64,8 @@ bool Fetches::read_one(Pending& pending, std::size_t& work) {
         return refuse(pending, part, ErrorCode::kTopicAuthorizationFailed);
     // Looked up each time: while it waited, the topic may have been deleted.
     part.source = context_.broker.find(topic, asked.index);
-    if (part.source == nullptr) return refuse(pending, part, unknown_topic(pending.call.version));
-    if (asked.fetch_offset < 0) return refuse(pending, part, ErrorCode::kOffsetOutOfRange);
+    if (part.source == nullptr)
+        return refuse(pending, part, unknown_partition(pending.call.version, topic));
     // The first batch is given however large it is, or its reader would never get on.
     bool room = !pending.is_out_of_memory &&
                 (pending.bytes_left > 0 || (pending.bytes_found == 0 && !pending.is_over_quota));
@@ -74,6 +74,7 @@ bool Fetches::read_one(Pending& pending, std::size_t& work) {
             epoch_error(asked.current_leader_epoch, part.source->client_epoch());
         if (epoch != ErrorCode::kNone) return refuse(pending, part, epoch);
     }
+    if (asked.fetch_offset < 0) return refuse(pending, part, ErrorCode::kOffsetOutOfRange);
     if (room && part.source->remote_bytes(part.next) > 0 && start_parallel_reads(pending))
         return false;
     if (!pending.request.rack_id.empty() && redirect(pending, part)) return true;

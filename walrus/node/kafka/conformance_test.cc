@@ -1,0 +1,115 @@
+// Unusual requests.  The expected responses are those of Kafka 4.4 in scripts/diff_kafka.py.
+#include <gtest/gtest.h>
+
+#include <string>
+#include <utility>
+
+#include "walrus/broker/topics/topic_config_table.h"
+#include "walrus/node/kafka/test_kafka.h"
+
+namespace walrus::node::kafka {
+namespace {
+
+class ConformanceTest : public ::testing::Test, protected KafkaFixture {
+protected:
+    ConformanceTest() { create("t"); }
+
+    ErrorCode error_of_produce(std::int32_t partition, const std::string& batch) {
+        const auto request = produce_request("t", partition, batch);
+        return call<wire::ProduceResponse>(13, request).topics.at(0).partitions.at(0).error;
+    }
+    wire::FetchPartitionResponse fetched(const wire::FetchRequest& request) {
+        return call<wire::FetchResponse>(13, request).topics.at(0).partitions.at(0);
+    }
+    ErrorCode error_of_list(std::int64_t timestamp) {
+        wire::ListOffsetsRequest request;
+        request.topics = {{"t", {{.timestamp = timestamp}}}};
+        return call<wire::ListOffsetsResponse>(7, request).topics.at(0).partitions.at(0).error;
+    }
+};
+
+TEST_F(ConformanceTest, AMissingPartitionDoesNotMakeItsTopicIdUnknown) {
+    EXPECT_EQ(error_of_produce(9, batch_of({"a"})), ErrorCode::kUnknownTopicOrPartition);
+    wire::FetchRequest request = fetch_request("t", 0);
+    request.topics[0].partitions[0].index = 9;
+    EXPECT_EQ(fetched(request).error, ErrorCode::kUnknownTopicOrPartition);
+    EXPECT_EQ(fetched(fetch_request("missing", 0)).error, ErrorCode::kUnknownTopicId);
+}
+
+TEST_F(ConformanceTest, ATruncatedBatchGetsAnErrorThatClientsDoNotRetry) {
+    const std::string batch = batch_of({"a"});
+    for (std::size_t size = 0; size < batch.size(); ++size)
+        EXPECT_EQ(error_of_produce(0, batch.substr(0, size)), ErrorCode::kInvalidRecord) << size;
+}
+
+TEST_F(ConformanceTest, ABatchOutsideItsTransactionIsAbortableIfTheClientKnowsThatError) {
+    records::RecordBatchBuilder builder({7, 0, 0, true});
+    builder.add({.timestamp_ms = 1});
+    const std::string batch = std::move(builder).finish();
+    wire::ProduceRequest request = produce_request("t", 0, batch);
+    request.transactional_id = "id";
+    const auto error_in = [&](std::int16_t version) {
+        broker.find("t", 0)->next_outcome = broker::AppendOutcome::kNotInTransaction;
+        return call<wire::ProduceResponse>(version, request).topics.at(0).partitions.at(0).error;
+    };
+    EXPECT_EQ(error_in(10), ErrorCode::kInvalidTxnState);
+    EXPECT_EQ(error_in(11), ErrorCode::kTransactionAbortable);
+}
+
+TEST_F(ConformanceTest, OnlyReadCommittedGetsAListOfAbortedTransactions) {
+    wire::FetchRequest request = fetch_request("t", 0);
+    EXPECT_FALSE(fetched(request).aborted_transactions.has_value());
+    request.isolation_level = 1;
+    EXPECT_TRUE(fetched(request).aborted_transactions.has_value());
+}
+
+TEST_F(ConformanceTest, OnlyTheLeaderListsTheEarliestOffset) {
+    EXPECT_EQ(error_of_list(-2), ErrorCode::kNone);
+    broker.find("t", 0)->leader = 2;
+    EXPECT_EQ(error_of_list(-2), ErrorCode::kNotLeaderOrFollower);
+}
+
+TEST_F(ConformanceTest, AnUnknownSpecialTimestampIsUnsupported) {
+    EXPECT_EQ(error_of_list(-7), ErrorCode::kUnsupportedVersion);
+}
+
+TEST_F(ConformanceTest, TheUndefinedLeaderEpochHasNoEndOffset) {
+    wire::OffsetForLeaderEpochRequest request;
+    request.topics = {{"t", {{.leader_epoch = -1}}}};
+    const auto response = call<wire::OffsetForLeaderEpochResponse>(3, request);
+    EXPECT_EQ(response.topics.at(0).partitions.at(0).end_offset, -1);
+}
+
+TEST_F(ConformanceTest, ATopicThatIsNamedTwiceIsNotDeleted) {
+    wire::DeleteTopicsRequest request;
+    request.topic_names = {"t", "t"};
+    const auto response = call<wire::DeleteTopicsResponse>(5, request);
+    ASSERT_EQ(response.topics.size(), 1U);
+    EXPECT_EQ(response.topics[0].error, ErrorCode::kInvalidRequest);
+    EXPECT_NE(broker.find("t", 0), nullptr);
+}
+
+TEST_F(ConformanceTest, ANullConfigValueDoesNotSelectTheDefault) {
+    wire::AlterConfigsRequest alter;
+    alter.resources = {{.type = 2, .name = "t", .configs = {{.name = "retention.ms"}}}};
+    EXPECT_EQ(call<wire::AlterConfigsResponse>(1, alter).responses.at(0).error,
+              ErrorCode::kInvalidRequest);
+    wire::CreateTopicsRequest creation;
+    creation.topics = {{.name = "new", .configs = {{.name = "retention.ms"}}}};
+    EXPECT_EQ(call<wire::CreateTopicsResponse>(5, creation).topics.at(0).error,
+              ErrorCode::kInvalidConfig);
+}
+
+TEST(ConfigConformanceTest, ValuesAreCheckedAndReportedAsInKafka) {
+    const auto is_valid = [](const std::string& name, const std::string& value) {
+        return broker::check_config(*broker::find_config_rule(name), {name, value}).has_value();
+    };
+    EXPECT_FALSE(is_valid("compression.gzip.level", "0"));
+    EXPECT_FALSE(is_valid("leader.replication.throttled.replicas", "-1:2"));
+    const broker::ConfigRule& ratio = *broker::find_config_rule("min.cleanable.dirty.ratio");
+    EXPECT_EQ(broker::canonical_config(ratio, {"", ".50"}).value, "0.5");
+    EXPECT_EQ(broker::canonical_config(ratio, {"", "1"}).value, "1.0");
+}
+
+}  // namespace
+}  // namespace walrus::node::kafka
