@@ -296,7 +296,8 @@ void handle(const Context& context, DescribeClusterRequest request, Call call) {
     constexpr std::int8_t kControllers = 2;
     if (request.endpoint_type != kBrokers)
         return call.answer(DescribeClusterResponse{
-            .error = ErrorCode::kMismatchedEndpointType,
+            .error = request.endpoint_type == kControllers ? ErrorCode::kMismatchedEndpointType
+                                                           : ErrorCode::kUnsupportedEndpointType,
             .error_message =
                 "unsupported endpoint type: Walrus has only broker endpoints (type 1)"});
     broker::ClusterDescription known = cluster_at(context.broker, context.listener);

@@ -89,6 +89,12 @@ TEST_F(ConformanceTest, ATopicThatIsNamedTwiceIsNotDeleted) {
     EXPECT_NE(broker.find("t", 0), nullptr);
 }
 
+TEST_F(ConformanceTest, AnUnknownEndpointTypeIsUnsupported) {
+    const wire::DescribeClusterRequest request{.endpoint_type = 7};
+    EXPECT_EQ(call<wire::DescribeClusterResponse>(1, request).error,
+              ErrorCode::kUnsupportedEndpointType);
+}
+
 TEST_F(ConformanceTest, ANullConfigValueDoesNotSelectTheDefault) {
     wire::AlterConfigsRequest alter;
     alter.resources = {{.type = 2, .name = "t", .configs = {{.name = "retention.ms"}}}};
