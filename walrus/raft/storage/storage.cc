@@ -392,6 +392,12 @@ Status Storage::do_chores() {
 }
 
 Status Storage::move_head(Offset to) {
+    if (options_.threading == wal::Threading::kBackground && options_.run_cleanup) {
+        // The truncation waits for the disk.  A failed write poisons the WAL, which the next append
+        // reports.  After any other failure, the next checkpoint reclaims the space.
+        clean_up([this, to] { static_cast<void>(wal_->truncate_head(kTopic, to)); });
+        return {};
+    }
     WALRUS_RETURN_IF_ERROR(wal_->truncate_head(kTopic, to));
     if (options_.threading == wal::Threading::kBackground) return {};  // Its keeper does it.
     const Result<std::uint64_t> recycled = wal_->run_retention();

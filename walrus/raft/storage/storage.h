@@ -38,7 +38,8 @@ struct Options {
     // submit() and flush().  Must not block or call the store, but for durable_batch().
     std::function<void()> on_progress;
     // Runs a cleanup that may take long, such as removing a large snapshot, on another thread.  It
-    // may drop the cleanup, and must not run it once `env` is gone.  Null: cleanups run in place.
+    // may drop the cleanup, and must not run it after close() or destruction.
+    // Null: cleanups run in place.
     std::function<void(std::function<void()>)> run_cleanup;
 
     // The seams; null means the real one.  They must outlive the store.
