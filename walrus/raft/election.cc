@@ -1,4 +1,5 @@
 // Elections: pre-vote, vote, leader stickiness, becoming and ceasing to be leader ([D] 3.4, 9.6).
+#include <algorithm>
 #include <utility>
 
 #include "walrus/raft/mutants.h"
@@ -117,6 +118,7 @@ void Raft::become_leader() {
     self_vote_batch_ = 0;
     reset_election_timer();
     heartbeat_elapsed_ = 0;
+    ticks_without_quorum_ = 0;
     uncommitted_bytes_ = 0;
     progress_.clear();
     sync_progress();
@@ -130,7 +132,25 @@ void Raft::become_leader() {
 // its CheckQuorum counts as hearing itself.
 bool Raft::hears_leader() const {
     if (mutant_on(Mutant::kNoLeaderStickiness)) return false;
-    return leader_ != kNobody && election_elapsed_ < options_.election_ticks;
+    return leader_ != kNobody &&
+           election_elapsed_ < options_.election_ticks + options_.leader_grace_ticks;
+}
+
+bool Raft::is_unhealthy(NodeId node) const {
+    return std::ranges::count(unhealthy_, node) > 0;
+}
+
+void Raft::transfer_to_healthy() {
+    if (transferring() || ticks_ < next_transfer_tick_) return;
+    std::vector<NodeId> candidates;
+    for (const auto& [id, progress] : progress_) {
+        const bool is_current = progress.recent_active && progress.match() >= log_.commit_index();
+        if (is_current && conf().is_voter(id) && !is_unhealthy(id)) candidates.push_back(id);
+    }
+    if (candidates.empty()) return;
+    // A transfer blocks proposals, so a failed one is not repeated immediately.
+    next_transfer_tick_ = ticks_ + std::uint64_t{2} * options_.election_ticks;
+    static_cast<void>(transfer_leader(candidates[random_.get().below(candidates.size())]));
 }
 
 // A node votes whether or not its own configuration names it or the candidate: its configuration

@@ -13,6 +13,9 @@ struct Options {
     // A follower that hears nothing campaigns after [election_ticks, 2 * election_ticks).
     std::uint32_t election_ticks = 10;
     std::uint32_t heartbeat_ticks = 1;  // Must be less than election_ticks.
+    // A known leader may be silent for this much longer, and so may a leader's quorum.  Elections
+    // without a leader, such as after a start or forget_leader(), do not wait for it.
+    std::uint32_t leader_grace_ticks = 0;
 
     std::uint64_t max_payload_bytes = 4ULL << 20;       // Of one proposal.
     std::uint64_t max_message_bytes = 1ULL << 20;       // Of entries; one entry always fits.

@@ -133,12 +133,15 @@ Status Raft::dispatch(Message& message) {
 
 void Raft::tick() {
     ++ticks_;
+    write_stall_.tick(persisted_batch_ < batch_, persisted_batch_);
     if (role_ == Role::kLeader) {
         tick_leader();
         return;
     }
     ++election_elapsed_;
-    if (election_elapsed_ >= election_timeout_) campaign();
+    const std::uint32_t grace = leader_ != kNobody ? options_.leader_grace_ticks : 0;
+    const std::uint32_t handicap = is_unhealthy(options_.id) ? 4 * options_.election_ticks : 0;
+    if (election_elapsed_ >= election_timeout_ + grace + handicap) campaign();
 }
 
 void Raft::tick_leader() {
@@ -150,6 +153,7 @@ void Raft::tick_leader() {
         if (role_ != Role::kLeader) return;
     }
     if (++heartbeat_elapsed_ >= options_.heartbeat_ticks) send_heartbeats();
+    if (is_unhealthy(options_.id)) transfer_to_healthy();
     if (options_.auto_promote) auto_promote();
 }
 
@@ -212,6 +216,7 @@ Ready Raft::ready() {
 
 void Raft::persisted(std::uint64_t batch) {
     WALRUS_ASSERT(batch <= batch_);
+    persisted_batch_ = std::max(persisted_batch_, batch);
     log_.persisted(batch);
     if (self_vote_batch_ != 0 && batch >= self_vote_batch_) {
         self_vote_batch_ = 0;

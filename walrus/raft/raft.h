@@ -29,6 +29,7 @@
 
 #include "walrus/base/random.h"
 #include "walrus/base/result.h"
+#include "walrus/base/stall_timer.h"
 #include "walrus/raft/confchange.h"
 #include "walrus/raft/message.h"
 #include "walrus/raft/options.h"
@@ -74,6 +75,9 @@ public:
     // The driver knows that `node` has ended.  A follower of it forgets it as its leader, so that
     // it lets others be elected before an election timeout has passed.  True: it did.
     bool forget_leader(NodeId node);
+    // Names the nodes that should not lead.  If this node is among them, it transfers its
+    // leadership to a voter that is not, and campaigns only after the others have had their chance.
+    void set_unhealthy(const std::vector<NodeId>& nodes) { unhealthy_ = nodes; }
 
     bool has_ready();
     Ready ready();
@@ -109,6 +113,8 @@ public:
     // The configuration after `index`, for a snapshot there.
     const ConfState& conf_at(Index index) const { return confs_.at(index); }
     bool transferring() const { return transfer_to_ != kNobody; }
+    // Returns for how many ticks batches have waited without any of them being persisted.
+    std::uint32_t stalled_ticks() const { return write_stall_.ticks(); }
     // A leader's view of its followers; empty otherwise.
     const std::map<NodeId, Progress>& progress() const { return progress_; }
     // Learners that have caught up ([D] 4.2.1), leader only.
@@ -127,6 +133,9 @@ private:
     void record_vote(NodeId from, bool granted);
     bool may_campaign() const;
     bool hears_leader() const;
+    bool is_unhealthy(NodeId node) const;
+    // Starts a transfer to a healthy voter that has all committed entries, if there is one.
+    void transfer_to_healthy();
     bool grants(const Message& message, const VoteRequest& request) const;
     void reset_election_timer();
     void leave_leadership();
@@ -209,6 +218,7 @@ private:
     std::uint32_t heartbeat_elapsed_ = 0;
     std::uint32_t election_timeout_ = 0;  // Randomised anew for every wait.
     std::uint64_t ticks_ = 0;
+    std::vector<NodeId> unhealthy_;
 
     // Elections.
     std::map<NodeId, bool> votes_;
@@ -220,6 +230,8 @@ private:
     NodeId transfer_to_ = kNobody;
     std::uint32_t transfer_ticks_ = 0;
     bool transfer_sent_ = false;
+    std::uint64_t next_transfer_tick_ = 0;  // For transfer_to_healthy().
+    std::uint32_t ticks_without_quorum_ = 0;
     ReadQueue reads_;
     bool dirty_ = false;  // flush() has something to look at.
 
@@ -229,6 +241,8 @@ private:
     Ready next_;
     HardState handed_hard_state_;
     std::uint64_t batch_ = 0;  // Last batch handed out.
+    std::uint64_t persisted_batch_ = 0;
+    StallTimer write_stall_;
 };
 
 }  // namespace walrus::raft

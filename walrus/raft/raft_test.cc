@@ -30,6 +30,38 @@ TEST(Raft, SomebodyIsElectedWithoutBeingAsked) {
     EXPECT_NE(cluster.elect_any(), kNobody);
 }
 
+TEST(Raft, AnUnhealthyLeaderTransfersToAHealthyVoterWithoutUsingItsDisk) {
+    TestCluster cluster(5);
+    cluster.elect(1);
+    cluster.hold_disk(1);
+    cluster.propose(1, "a");
+    cluster.tick_all(8);
+    EXPECT_GE(cluster.raft(1).stalled_ticks(), 7U);
+    cluster.raft(1).set_unhealthy({1, 2});
+    cluster.tick_all(3);
+    EXPECT_GT(cluster.leader(), 2U);
+}
+
+TEST(Raft, ASilentLeaderIsReplacedOnlyAfterItsGrace) {
+    TestCluster cluster(3, 0, {.leader_grace_ticks = 20});
+    cluster.elect(1);
+    cluster.isolate(1);
+    cluster.tick_all(29);
+    for (const NodeId id : {1U, 2U, 3U}) EXPECT_EQ(cluster.raft(id).leader(), 1U);
+    cluster.raft(2).set_unhealthy({2});
+    cluster.tick_all(12);
+    EXPECT_EQ(cluster.leader(), 3U);
+}
+
+TEST(Raft, FollowersOfALeaderThatHearsNothingDoNotWaitForASecondGrace) {
+    TestCluster cluster(3, 0, {.leader_grace_ticks = 20});
+    cluster.elect(1);
+    cluster.cut(2, 1);
+    cluster.cut(3, 1);
+    cluster.tick_all(41);
+    EXPECT_GT(cluster.leader(), 1U);
+}
+
 // The leader's messages leave before its own write is done ([D] 10.2.1).
 TEST(Raft, TheLeaderSendsInParallelWithItsDisk) {
     TestCluster cluster(3);

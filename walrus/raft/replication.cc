@@ -235,7 +235,13 @@ void Raft::check_quorum() {
         return id == options_.id || (found != progress_.end() && found->second.recent_active);
     });
     for (auto& [id, progress] : progress_) progress.recent_active = false;
-    if (!active && !mutant_on(Mutant::kNoCheckQuorum)) become_follower(term_, kNobody);
+    ticks_without_quorum_ = active ? 0 : ticks_without_quorum_ + options_.election_ticks;
+    if (ticks_without_quorum_ < options_.election_ticks + options_.leader_grace_ticks ||
+        mutant_on(Mutant::kNoCheckQuorum))
+        return;
+    // Followers that still hear this leader would otherwise begin their grace period only now.
+    if (options_.leader_grace_ticks > 0) return resign_to_best();
+    become_follower(term_, kNobody);
 }
 
 }  // namespace walrus::raft
