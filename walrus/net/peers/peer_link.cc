@@ -201,6 +201,8 @@ void PeerLink::close() {
 
 void PeerLink::on_broken(std::string_view why) {
     const auto self = shared_from_this();
+    // A proxy in front of a dead broker accepts the connection and then closes it.
+    if (state_ == State::kGreeting) tell_lost();
     retry(why);
 }
 
@@ -277,6 +279,7 @@ void PeerLink::on_pong(std::string_view payload) {
     const auto sent_ms = load_le<std::uint64_t>(as_bytes(payload).data());
     const std::uint64_t now_ms = context_->loop.now_ms();
     round_trip_ms_ = now_ms - std::min(now_ms, sent_ms);
+    pong_at_ms_ = now_ms;
 }
 
 void PeerLink::sweep(std::uint64_t now_ms) {
@@ -297,7 +300,8 @@ PeerStatus PeerLink::status() const {
             .is_connected = state_ == State::kOpen,
             .has_control_connection = control_ != nullptr && control_->state_ == State::kOpen,
             .unsent_bytes = wire_ == nullptr ? 0 : wire_->unsent_bytes(),
-            .round_trip_ms = round_trip_ms_};
+            .round_trip_ms = round_trip_ms_,
+            .since_pong_ms = pong_at_ms_ ? context_->loop.now_ms() - *pong_at_ms_ : UINT64_MAX};
 }
 
 }  // namespace walrus::net

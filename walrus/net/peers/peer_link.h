@@ -80,6 +80,7 @@ private:
     bool may_be_lost_ = false;      // It was open, and is not again.
     bool is_nobody_there_ = false;  // The last attempt was refused by the machine.
     std::uint64_t round_trip_ms_ = 0;
+    std::optional<std::uint64_t> pong_at_ms_;
     // What was told already, so that it is told once.
     std::optional<PeerRefusalReason> told_refusal_;
     std::string told_insecure_;

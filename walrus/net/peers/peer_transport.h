@@ -105,7 +105,8 @@ struct PeerStatus {
     bool is_accepted = false;   // It sends to us.
     bool has_control_connection = false;
     std::uint64_t unsent_bytes = 0;
-    std::uint64_t round_trip_ms = 0;  // Of the last ping.
+    std::uint64_t round_trip_ms = 0;           // Of the last ping.
+    std::uint64_t since_pong_ms = UINT64_MAX;  // Since the peer last responded to a ping.
 };
 
 // Everything on the loop.  The destructor closes what is open, without waiting; callbacks of ask()
