@@ -372,6 +372,7 @@ void Connection::close() {
     }
     // The connection may outlive its server and the loop; these may not.
     host_.sockets().remove(waiting_);
+    host_.release_socket(socket_.fd());
     socket_.close();
     request_claim_.cancel();
     in_memory_.release();

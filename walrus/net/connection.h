@@ -51,6 +51,8 @@ public:
     virtual void report_stall(const std::string& host, const std::string& why) = 0;
     // Calls flush() at the end of this turn of the loop.
     virtual void flush_later(Connection& connection) = 0;
+    // Must be called before the socket of a connection is closed.
+    virtual void release_socket(int socket) = 0;
     // Forgets the connection; it may be destroyed by this.
     virtual void closed(Connection& connection) = 0;
 };

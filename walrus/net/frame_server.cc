@@ -3,15 +3,18 @@
 #include <netinet/tcp.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 #include <asio/post.hpp>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
 #include "walrus/base/log.h"
+#include "walrus/base/mutex.h"
 #include "walrus/net/connection.h"
 #include "walrus/net/listener.h"
 #include "walrus/net/seldom.h"
@@ -59,6 +62,8 @@ public:
     std::uint16_t port() const { return listener_->port(); }
     Status set_tls(ServerTls tls);
     void set_accepting(bool is_accepting) { listener_->set_accepting(is_accepting); }
+    void set_rejecting(bool is_rejecting);
+    void interrupt_clients();
     void shake_off();
     void drain(std::uint64_t deadline_ms, std::function<void()> done);
     void shut();
@@ -74,10 +79,12 @@ public:
     const std::shared_ptr<MemoryBudget>& memory() const override { return memory_; }
     void report_stall(const std::string& host, const std::string& why) override;
     void flush_later(Connection& connection) override;
+    void release_socket(int socket) override;
     void closed(Connection& connection) override;
 
 private:
     void admit(tcp::socket socket, const std::string& from);
+    void close_listener();
     void sweep_later();
     void sweep();
     void flush_all();
@@ -102,6 +109,10 @@ private:
     TimerId drain_timer_ = 0;
     TimerId farewell_timer_ = 0;
     std::function<void()> drained_;
+    bool is_rejecting_ = false;
+    Mutex sockets_mutex_;  // Guards the next two fields, which interrupt_clients() uses.
+    std::unordered_set<int> client_sockets_;
+    int listening_socket_ = -1;
 };
 
 // --- accepting ---
@@ -116,6 +127,7 @@ Status Server::listen() {
                        });
     if (!listener) return listener.error();
     listener_ = *std::move(listener);
+    listening_socket_ = listener_->descriptor();
     return {};
 }
 
@@ -143,7 +155,7 @@ void Server::report_stall(const std::string& host, const std::string& why) {
 void Server::admit(tcp::socket socket, const std::string& from) {
     asio::error_code error;
     socket.non_blocking(true, error);
-    if (error) return;
+    if (error || is_rejecting_) return;
     const bool is_short_of_files =
         uses_reserved_descriptor(socket.native_handle(), stats_.connections);
     // Those that are refused take a descriptor until they have been told why.
@@ -155,6 +167,10 @@ void Server::admit(tcp::socket socket, const std::string& from) {
     tune(socket);
     const int taken = socket.release(error);
     if (error) return;
+    {
+        const MutexLock lock(sockets_mutex_);
+        client_sockets_.insert(taken);
+    }
     auto connection = std::make_shared<Connection>(*this, StreamSocket(taken));
     const bool is_refused = is_short_of_files || stats_.connections >= options_.max_connections;
     connection->index = connections_.size();
@@ -222,6 +238,32 @@ void Server::sweep() {
 
 // --- the end ---
 
+void Server::set_rejecting(bool is_rejecting) {
+    is_rejecting_ = is_rejecting;
+    while (is_rejecting && !connections_.empty()) connections_.back()->close();
+}
+
+void Server::interrupt_clients() {
+    const MutexLock lock(sockets_mutex_);
+    for (const int client : std::exchange(client_sockets_, {})) ::shutdown(client, SHUT_RDWR);
+    for (int i = 0; i < SOMAXCONN && listening_socket_ >= 0; ++i) {
+        const int waiting = ::accept4(listening_socket_, nullptr, nullptr, SOCK_CLOEXEC);
+        if (waiting < 0) break;
+        ::close(waiting);
+    }
+}
+
+void Server::release_socket(int socket) {
+    const MutexLock lock(sockets_mutex_);
+    client_sockets_.erase(socket);
+}
+
+void Server::close_listener() {
+    const MutexLock lock(sockets_mutex_);
+    listening_socket_ = -1;
+    listener_->close();
+}
+
 void Server::shake_off() {
     for (const auto& connection : connections_)
         if (connection->clings()) connection->take_leave();
@@ -229,7 +271,7 @@ void Server::shake_off() {
 }
 
 void Server::drain(std::uint64_t deadline_ms, std::function<void()> done) {
-    listener_->close();
+    close_listener();
     drained_ = std::move(done);
     if (options_.farewell_ms > 0)
         for (const auto& connection : connections_) connection->take_leave();
@@ -263,7 +305,7 @@ void Server::finish_drain() {
 }
 
 void Server::shut() {
-    listener_->close();
+    close_listener();
     loop_.cancel(sweep_timer_);
     loop_.cancel(drain_timer_);
     loop_.cancel(farewell_timer_);
@@ -280,6 +322,8 @@ public:
     const ServerStats& stats() const override { return server_->counters(); }
     Status set_tls(ServerTls tls) override { return server_->set_tls(std::move(tls)); }
     void set_accepting(bool is_accepting) override { server_->set_accepting(is_accepting); }
+    void set_rejecting(bool is_rejecting) override { server_->set_rejecting(is_rejecting); }
+    void interrupt_clients() override { server_->interrupt_clients(); }
     void shake_off() override { server_->shake_off(); }
     void drain(std::uint64_t deadline_ms, std::function<void()> done) override {
         server_->drain(deadline_ms, std::move(done));

@@ -101,6 +101,11 @@ public:
 
     // While this is false, new connections wait in the kernel's backlog.  Open ones are served.
     virtual void set_accepting(bool is_accepting) = 0;
+    // While this is true, every connection is closed immediately, without pending responses.
+    virtual void set_rejecting(bool is_rejecting) = 0;
+    // Shuts down the sockets of all connected and waiting clients.  Any thread may call it, so it
+    // works while the loop is blocked.  The loop frees the connections later.
+    virtual void interrupt_clients() = 0;
 
     // Ends the connections of clients that cling (ConnectionHandler) as drain() would, and goes on
     // accepting: such a client comes back, and is served while it looks around.

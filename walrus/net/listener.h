@@ -25,6 +25,8 @@ public:
                                                   const std::string& host, std::uint16_t port,
                                                   OnAccept on_accept);
     std::uint16_t port() const { return port_; }
+    // Returns the non-blocking listening socket, or -1 after close().
+    int descriptor() { return acceptor_ ? acceptor_->native_handle() : -1; }
     // While this is false, new connections wait in the kernel's backlog.
     void set_accepting(bool is_accepting);
     void close();
