@@ -115,10 +115,11 @@ TEST(SimSegmentMutants, EachHasAChecker) {
     for (int i = 1; i < static_cast<int>(Mutant::kCount); ++i) {
         // Stores of class disk forget nothing, so no reply of theirs is lossy; and commands
         // compare, so that most of them do nothing the second time:
-        // cluster/segments/mutants_test.cc has these two.
+        // cluster/segments/mutants_test.cc has these two, and the hung broker.
         const auto mutant = static_cast<Mutant>(i);
-        const bool elsewhere =
-            mutant == Mutant::kLossyReplyCounts || mutant == Mutant::kCommandsNotRemembered;
+        const bool elsewhere = mutant == Mutant::kLossyReplyCounts ||
+                               mutant == Mutant::kCommandsNotRemembered ||
+                               mutant == Mutant::kSickCountsAsHealthy;
         EXPECT_TRUE(elsewhere || is_listed(mutant)) << "mutant " << i;
     }
     for (int i = 1; i < static_cast<int>(StoreMutant::kCount); ++i) {

@@ -1,5 +1,6 @@
 #include "walrus/simulator/sim_segments.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "walrus/cluster/metadata/command_codec.h"
@@ -130,7 +131,11 @@ void SimSegments::tick() {
         if (!maintained) return host_.fail(maintained.error());
     }
     if (store_->out_of_space()) wait_for_disk();
+    node_->set_disk_status(
+        {.stalled_ticks = std::max(store_->tick_stall(), raft_.raft().stalled_ticks()),
+         .is_full = store_->out_of_space()});
     node_->tick(host_.clock().wall_ms());
+    raft_.raft().set_unhealthy(node_->health().excluded());
     handled();
     work();
     const auto checkpoint = store_->next_checkpoint(replica_store::trusted_by(*node_));

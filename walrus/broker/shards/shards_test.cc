@@ -113,7 +113,7 @@ TEST_F(ShardsTest, OtherBrokersTakeOverFromABrokerWithAStalledShard) {
     world_.run_for(6'000);
     ASSERT_NE(world_.leader("t"), 1U);
     EXPECT_EQ(world_.produce(world_.leader("t"), "t", {"a"}).outcome, AppendOutcome::kAppended);
-    run_both_loops(300);
+    run_both_loops(700);  // This includes the probation.
     EXPECT_EQ(world_.member(2).state().node(1)->state, cluster::NodeState::kLive);
 }
 

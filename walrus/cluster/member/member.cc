@@ -129,6 +129,16 @@ bool ClusterMember::is_unreachable(cluster::NodeId node) const {
     return impl_->segments_->node().controller().is_unreachable(node);
 }
 
+// --- health ---
+
+const cluster::ClusterHealth& ClusterMember::health() const {
+    return impl_->segments_->node().health();
+}
+
+const HealthReporter& ClusterMember::health_report() const {
+    return *impl_->health_reporter_;
+}
+
 // --- between nodes ---
 
 void ClusterMember::call(cluster::NodeId to, std::string request, std::uint64_t timeout_ms,

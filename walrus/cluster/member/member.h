@@ -30,7 +30,13 @@
 #include "walrus/wal/options.h"
 #include "walrus/wal/wal.h"
 
+namespace walrus::cluster {
+class ClusterHealth;
+}  // namespace walrus::cluster
+
 namespace walrus::member {
+
+class HealthReporter;
 
 struct MemberOptions {
     std::string directory;  // Of this node's part of the cluster alone.
@@ -165,6 +171,10 @@ public:
     // Like propose(), but the command is never applied after a command of a later controller.
     // kNotLeader: `term` has ended, and the outcome is unknown.  A `term` of 0 sets no condition.
     void propose_in_term(std::uint64_t term, cluster::CommandBody body, ProposeCallback done);
+
+    // --- health ---
+    const cluster::ClusterHealth& health() const;
+    const HealthReporter& health_report() const;
 
     // --- between nodes ---
     using CallHandler = std::function<void(cluster::NodeId from, std::string_view request,

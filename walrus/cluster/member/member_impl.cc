@@ -1,5 +1,6 @@
 #include "walrus/cluster/member/member_impl.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "walrus/base/log.h"
@@ -156,6 +157,7 @@ void ClusterMember::Impl::make_parts() {
     calls_.emplace(options_.id, options_.random->next(), transport_, kCallsChannel);
     operator_calls_.emplace(options_.id, options_.random->next(), transport_, kOperatorsChannel);
     proposals_.emplace(boot_);
+    health_reporter_.emplace(options_.id, state_, segments_->node().health(), options_.tick_ms);
     admission_.emplace(Admission::Parts{
         .self = {file_.cluster, options_.id},
         .timeout_ms = options_.propose_timeout_ms,
@@ -235,13 +237,10 @@ void ClusterMember::Impl::tick() {
     ++ticks_;
     const std::uint64_t now = loop_.now_ms();
     const std::uint64_t wall_ms = calendar_.at(loop_.wall_ms(), now);
-    // With a stalled shard the broker sends no heartbeats, so that other brokers take over.
     const bool is_responsive = shards_ == nullptr || shards_->tick(wall_ms);
     if (!running()) return;
-    if (is_responsive) {
-        raft_->tick();
-        segments_->tick(wall_ms);
-    }
+    // Below cluster version 5, a broker can report a stalled shard only by falling silent.
+    if (is_responsive || state_.cluster_version() >= cluster::kClusterVersion5) tick_cores(wall_ms);
     proposals_->tick(now, raft_->raft());
     calls_->tick(now);
     for (const auto& [id, node] : state_.data().nodes)
@@ -261,6 +260,21 @@ void ClusterMember::Impl::tick() {
     turn();
     const bool had_space = std::exchange(has_space_, !segments_->out_of_space());
     if (had_space && !has_space_) watcher_.space_is_gone();
+}
+
+void ClusterMember::Impl::tick_cores(std::uint64_t wall_ms) {
+    const cluster::SegmentNode& node = segments_->node();
+    raft_->tick();
+    segments_->watch_disk(node.health().wants_disk_probes());
+    ShardHealth sum{segments_->disk_status(), node.replica_rollovers()};
+    if (!raft_->out_of_space())
+        sum.disk.stalled_ticks = std::max(sum.disk.stalled_ticks, raft_->raft().stalled_ticks());
+    const std::string* const slowest = shards_ == nullptr ? nullptr : shards_->add_health(sum);
+    segments_->set_broker_disk_status(sum.disk);
+    segments_->tick(wall_ms);
+    raft_->raft().set_unhealthy(node.health().excluded());
+    health_reporter_->tick(slowest != nullptr ? *slowest : options_.directory,
+                           sum.replica_rollovers);
 }
 
 // --- the turn ---
@@ -311,10 +325,7 @@ void ClusterMember::Impl::notice_leader() {
         controller_changed_ = true;
     }
     if (raft.leader() == leader_ && raft.term() == leader_term_) return;
-    log(LogLevel::kDebug,
-        "metadata: term " + std::to_string(raft.term()) + ", led by " +
-            (raft.leader() == raft::kNobody ? std::string("no broker")
-                                            : "broker " + std::to_string(raft.leader())));
+    health_reporter_->on_controller(raft.leader(), raft.term());
     leader_ = raft.leader();
     leader_term_ = raft.term();
     if (shards_ != nullptr) shards_->send_facts();
@@ -402,6 +413,7 @@ void ClusterMember::Impl::apply(const raft::Entry& command) {
     // Before it has registered, a broker replays old commands much faster than they happened.
     if (registered_)
         repair_rate_.applied(loop_.now_ms(), state_, as_bytes(command.data.text()), result);
+    if (registered_) health_reporter_->on_applied(body, result);
     proposals_->applied(command, result);
 }
 

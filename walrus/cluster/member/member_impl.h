@@ -18,6 +18,7 @@
 #include "walrus/cluster/member/calls.h"
 #include "walrus/cluster/member/claims.h"
 #include "walrus/cluster/member/departure.h"
+#include "walrus/cluster/member/health/health_reporter.h"
 #include "walrus/cluster/member/jobs.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/cluster/member/member_file.h"
@@ -58,6 +59,8 @@ private:
     void stop_listening();
     void start_timer();
     void tick();
+    // Ticks Raft and the main shard, and passes the health of the disks and brokers between them.
+    void tick_cores(std::uint64_t wall_ms);
     void turn();
     Status work(SegmentEffects& effects);
     void tell(SegmentEffects& effects);
@@ -107,6 +110,7 @@ private:
     std::optional<Calls> operator_calls_;
     std::optional<Operators> operators_;
     std::optional<Claims> claims_;
+    std::optional<HealthReporter> health_reporter_;
     std::optional<VersionUpgrade> version_upgrade_;
     cluster::RepairRateMeter repair_rate_;
 

@@ -117,6 +117,10 @@ Status RaftHost::receive(net::PeerId from, std::string_view frame) {
         return Error{Errc::kCorruption, "raft: a message falsely names its sender as broker " +
                                             std::to_string(message->from)};
     }
+    // A chunk is written on the loop, which must not wait for a hung disk.  The leader repeats it.
+    if (std::holds_alternative<raft::SnapshotChunk>(message->body) &&
+        raft_->stalled_ticks() >= options_.raft.election_ticks)
+        return {};
     return raft_->step(*std::move(message));
 }
 
@@ -134,6 +138,8 @@ Status RaftHost::work() {
     settle_reads();
     // The store must have every earlier batch, such as an install, before it hears of a snapshot.
     if (!waiting_.empty()) return {};
+    // Creating the file of a snapshot would block the loop on a hung disk.
+    if (raft_->stalled_ticks() >= options_.raft.election_ticks) return {};
     return taker_->work(machine_.state().data(), sender_->is_sending());
 }
 

@@ -67,6 +67,11 @@ void SegmentHost::tick(std::uint64_t wall_ms) {
     write_checkpoint();
 }
 
+void SegmentHost::watch_disk(bool wants_probes) {
+    disk_status_ = {.stalled_ticks = std::max(store_->tick_stall(), probe_.tick(wants_probes)),
+                    .is_full = out_of_space() || logged_capacity_ == Capacity::kExhausted};
+}
+
 Status SegmentHost::receive(net::PeerId from, const Payload& frame) {
     Result<cluster::Message> message = cluster::decode_message(frame);
     if (!message) return message.error();

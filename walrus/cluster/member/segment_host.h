@@ -12,6 +12,7 @@
 
 #include "walrus/base/ring_queue.h"
 #include "walrus/base/ticket_table.h"
+#include "walrus/cluster/member/health/disk_probe.h"
 #include "walrus/cluster/member/jobs.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/cluster/member/trace.h"
@@ -74,6 +75,11 @@ public:
     void start(cluster::DiskId disk);
 
     void tick(std::uint64_t wall_ms);
+    // Measures this shard's disk for disk_status().  Call it once per tick.
+    void watch_disk(bool wants_probes);
+    cluster::DiskStatus disk_status() const { return disk_status_; }
+    void set_broker_disk_status(cluster::DiskStatus worst) { node_->set_disk_status(worst); }
+    void set_full_brokers(const std::vector<cluster::NodeId>& ids) { node_->set_full_brokers(ids); }
     // kCorruption: no message of `from`; it was dropped.
     Status receive(net::PeerId from, const Payload& frame);
     // Takes a message of another shard of this broker.
@@ -157,6 +163,8 @@ private:
     const SegmentHostOptions options_;
     const cluster::ClusterState& state_;
     Jobs& jobs_;
+    DiskProbe probe_{*options_.store.env, options_.store.directory, jobs_};
+    cluster::DiskStatus disk_status_;
     std::unique_ptr<cluster::Output> spare_output_;  // Memory for the next output.
     std::unique_ptr<replica_store::ReplicaStore> store_;
     std::unique_ptr<cluster::SegmentNode> node_;

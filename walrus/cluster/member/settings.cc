@@ -93,6 +93,8 @@ raft::Options raft_options(const MemberOptions& options) {
     raft::Options raft;
     raft.id = options.id;
     raft.election_ticks = options.election_ticks;
+    raft.leader_grace_ticks =
+        std::max(options.suspect_ticks, options.election_ticks) - options.election_ticks;
     return raft;
 }
 

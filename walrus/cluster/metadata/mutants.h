@@ -41,6 +41,7 @@ enum class Mutant : std::uint8_t {
     kCommandsNotRemembered,     // A command that comes twice is applied twice.
     kIdsOfTheProcess,           // Ids come from a counter of the process, not from the state.
     kSnapshotForgets,           // A restored state does not know which commands it has seen.
+    kSickCountsAsHealthy,       // [progress] A hung broker counts as healthy and receives leaders.
     kCount,
 };
 

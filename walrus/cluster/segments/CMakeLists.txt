@@ -6,13 +6,14 @@ set(cluster_segments_sources
   repair/rate_meter.cc repair/receiver.cc repair/retention_planner.cc repair/sender.cc
   repair/throttle.cc
 
+  health/cluster_health.cc
   absent_followers.cc failovers.cc leader_catch_up.cc partition_window.cc
   node_producers.cc node_replicas.cc producer_scan.cc retired_replicas.cc
   segment_leader.cc segment_node.cc tail_copier.cc)
 
 walrus_room(cluster_segments
   HEADERS absent_followers.h balance.h failovers.h partition_window.h producer_scan.h
-          retired_replicas.h
+          retired_replicas.h health/cluster_health.h
           controller.h copy_proof.h read_rounds.h lost_ends.h message.h message_codec.h output.h
           replica.h rollover.h seal_coordinator.h segment_leader.h segment_node.h tail_copier.h
           lag_limit.h balancing/disk_balancer.h balancing/follower_balancer.h
@@ -22,7 +23,7 @@ walrus_room(cluster_segments
           repair/throttle.h retention.h
   SOURCES ${cluster_segments_sources}
   DEPS    walrus::base walrus::cluster_metadata walrus::records
-  TESTS   catch_up_test.cc failovers_test.cc retired_replicas_test.cc
+  TESTS   catch_up_test.cc failovers_test.cc retired_replicas_test.cc health/health_test.cc
           balance_test.cc read_rounds_test.cc lost_ends_test.cc message_codec_test.cc
           direct_append_test.cc rollover_test.cc segment_node_test.cc segment_protocol_test.cc
           tail_copier_test.cc testing/producer_scenario.cc testing/test_nodes.cc

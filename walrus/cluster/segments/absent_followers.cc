@@ -35,7 +35,8 @@ void AbsentFollowers::tick(Output& out) {
     std::erase_if(reported_,
                   [&](const auto& entry) { return ticks_ - entry.second > kReportLifetimeTicks; });
     LaggingFollowers report;
-    for (const auto& [id, tick] : seen_lagging_) report.followers.push_back(id);
+    if (state_.cluster_version() >= kClusterVersion3)
+        for (const auto& [id, tick] : seen_lagging_) report.followers.push_back(id);
     for (const auto& [id, node] : state_.data().nodes) {
         if (node.serves()) {
             down_since_.erase(id);
@@ -83,7 +84,11 @@ bool AbsentFollowers::check(const Topic& topic, SegmentLeader& leader, Output& o
         }
         if (const Node* known = node == self_ ? nullptr : state_.node(node))
             leader.note_boot(node, known->boot);
-        if (leader.is_lagging(node)) seen_lagging_[node] = ticks_;
+        const ReplicaTrouble trouble = leader.replica_trouble(node);
+        const bool is_left_behind =
+            trouble == (node == self_ ? ReplicaTrouble::kLost : ReplicaTrouble::kStalled) &&
+            leader.durable_length(replica.disk) < leader.high_watermark();
+        if (leader.is_lagging(node) || is_left_behind) seen_lagging_[node] = ticks_;
     }
     return may_continue;
 }

@@ -10,6 +10,7 @@ Controller::Controller(const ControllerOptions& options, NodeId self, const Clus
     : options_(options),
       self_(self),
       state_(state),
+      health_(self, state, options.suspect_ticks),
       repairs_({.monitor_ticks = options.monitor_ticks, .repair = options.repair}, self, state) {}
 
 void Controller::set_active(bool active, Output& out) {
@@ -20,34 +21,19 @@ void Controller::set_active(bool active, Output& out) {
     repairs_.reset();
     seen_.clear();
     if (!active) return;
-    // Who was heard as a follower counts, so that a node that died together with the former
-    // controller is not waited for twice; but nobody is taken for dead for what was missed before.
-    const std::uint64_t grace = std::min(options_.grace_ticks, options_.suspect_ticks);
-    const std::uint64_t silence = options_.suspect_ticks - grace;
-    for (const auto& [id, node] : state_.data().nodes) {
-        Heard& heard = heard_.try_emplace(id, Heard{node.boot, ticks_}).first->second;
-        if (ticks_ - heard.tick > silence) heard.tick = ticks_ - silence;
-        // It hears nothing of itself, and its run may have been registered since the last reign.
-        if (id == self_) heard = {node.boot, ticks_};
-    }
+    active_since_ = ticks_;
     failovers_.emplace(Failovers::Options{.suspect_ticks = options_.suspect_ticks,
                                           .propose_ticks = options_.propose_ticks,
                                           .restart_ticks = options_.restart_ticks,
                                           .loss_ticks = options_.loss_ticks,
                                           .window = options_.failover_window,
                                           .coordinator = options_.coordinator},
-                       self_, state_, wall_ms_);
+                       self_, state_, health_, wall_ms_);
     notice_nodes(out);
 }
 
-void Controller::heard(NodeId node, const NodeHeartbeat& heartbeat) {
-    heard_[node] = {heartbeat.boot, ticks_};
-}
-
 void Controller::lost(NodeId node, Output& out) {
-    const auto found = heard_.find(node);
-    if (found == heard_.end()) return;
-    found->second.lost = true;
+    health_.on_lost(node);
     notice_nodes(out);
 }
 
@@ -55,20 +41,27 @@ void Controller::update_nodes(Output& out) {
     notice_nodes(out);
 }
 
-bool Controller::silent(NodeId node) const {
-    if (node == self_) return false;
-    const auto found = heard_.find(node);
-    return found == heard_.end() || found->second.lost ||
-           ticks_ - found->second.tick >= options_.suspect_ticks;
+bool Controller::is_unavailable(NodeId node) const {
+    constexpr std::uint64_t kResignTicks = 30;
+    if (node == self_) return false;  // A sick controller resigns, and its successor decides.
+    if (health_.is_lost(node) || health_.is_excluded(node)) return true;
+    const std::uint64_t silence = health_.silent_ticks(node);
+    if (silence < options_.suspect_ticks) return false;
+    // Silence from before this term counts, so that a broker that died together with the former
+    // controller is not waited for twice.
+    const std::uint64_t grace =
+        health_.heard_boot(node) ? options_.grace_ticks : options_.suspect_ticks;
+    if (ticks_ - active_since_ < grace) return false;
+    // A controller that merely cannot hear would fail over all healthy brokers before it resigns.
+    return silence >= options_.suspect_ticks + kResignTicks || !health_.doubts_itself();
 }
 
 // Writes are rejected on this evidence, so a short pause must not count.
 bool Controller::is_unreachable(NodeId node) const {
-    constexpr std::uint64_t kSuspectPeriods = 4;
-    if (node == self_) return false;
-    const auto found = heard_.find(node);
-    const Heard last = found == heard_.end() ? Heard() : found->second;
-    return last.lost || ticks_ - last.tick >= kSuspectPeriods * options_.suspect_ticks;
+    constexpr std::uint32_t kMarginTicks = 10;
+    constexpr std::uint32_t kMinTicks = 40;
+    return health_.is_lost(node) ||
+           health_.silent_ticks(node) >= std::max(options_.suspect_ticks + kMarginTicks, kMinTicks);
 }
 
 void Controller::notice_nodes(Output& out) {
@@ -76,10 +69,8 @@ void Controller::notice_nodes(Output& out) {
     std::map<NodeId, Seen> now;
     std::set<NodeId> silent_nodes;
     for (const auto& [id, node] : state_.data().nodes) {
-        // A node that registers is heard of from then on.
-        const Heard& heard = heard_.try_emplace(id, Heard{node.boot, ticks_}).first->second;
-        now[id] = {silent(id), heard.boot, node.version};
-        if (silent(id)) silent_nodes.insert(id);
+        now[id] = {is_unavailable(id), health_.heard_boot(id).value_or(node.boot), node.version};
+        if (now[id].is_unavailable) silent_nodes.insert(id);
     }
     if (std::exchange(seen_, now) == now) return;
     seen_tick_ = ticks_;
@@ -92,6 +83,7 @@ void Controller::notice_nodes(Output& out) {
 void Controller::tick(std::uint64_t wall_ms, Output& out) {
     ++ticks_;
     wall_ms_ = wall_ms;
+    health_.tick(active());
     if (!failovers_) return;
     failovers_->tick(wall_ms, out);
     notice_nodes(out);
@@ -112,7 +104,8 @@ void Controller::balance(Output& out) {
     if (!balance_ || !balance_->collect(state_.data(), kPartitionsPerTick)) return;
     const std::size_t limit =
         std::max<std::size_t>(options_.balance_moves, state_.data().topics.size() / kRounds);
-    const std::vector<LeaderMove> moves = balance_->plan(state_.data(), limit);
+    std::vector<LeaderMove> moves = balance_->plan(state_.data(), limit);
+    std::erase_if(moves, [&](const LeaderMove& move) { return !health_.may_lead(move.to); });
     for (const LeaderMove& move : moves)
         out.messages.push_back({self_, move.from, HandOver{move.key, move.to}});
     balance_.reset();
@@ -125,6 +118,7 @@ void Controller::balance(Output& out) {
 void Controller::balance_followers(Output& out) {
     if (!follower_balance_->advance(state_.data())) return;
     for (const MoveFollower& move : follower_balance_->moves()) {
+        if (!health_.may_lead(move.to)) continue;
         if (const Segment* segment = state_.segment(move.key))
             out.messages.push_back({self_, segment->leader.node, move});
         is_balancing_unfinished_ = true;
@@ -134,12 +128,15 @@ void Controller::balance_followers(Output& out) {
 
 void Controller::watch_nodes(Output& out) {
     for (const auto& [id, node] : state_.data().nodes) {
-        const bool gone = silent(id);
+        const bool gone = is_unavailable(id);
         if (gone && node.serves()) {
             out.proposals.emplace_back(SetNodeState{id, NodeState::kDown, node.version});
         }
-        const bool same_run = heard_[id].boot == node.boot;
-        if (!gone && same_run && node.state == NodeState::kDown) {
+        const bool same_run = id == self_ || health_.heard_boot(id) == node.boot;
+        // A heartbeat from before the broker was marked down may arrive late, and proves nothing.
+        const bool is_well = health_.silent_ticks(id) < options_.suspect_ticks &&
+                             !health_.is_excluded(id) && health_.has_applied(id, node.version);
+        if (!gone && is_well && same_run && node.state == NodeState::kDown) {
             out.proposals.emplace_back(SetNodeState{id, NodeState::kLive, node.version});
         }
     }

@@ -13,6 +13,7 @@
 #include "walrus/cluster/segments/balance.h"
 #include "walrus/cluster/segments/balancing/follower_balancer.h"
 #include "walrus/cluster/segments/failovers.h"
+#include "walrus/cluster/segments/health/cluster_health.h"
 #include "walrus/cluster/segments/output.h"
 #include "walrus/cluster/segments/repair_planner.h"
 #include "walrus/cluster/segments/seal_coordinator.h"
@@ -47,11 +48,13 @@ public:
     bool active() const { return failovers_.has_value(); }
     RepairPlanner& repair_planner() { return repairs_; }
 
-    void heard(NodeId node, const NodeHeartbeat& heartbeat);
+    // Every broker tracks the health of the others, also while it is not the controller.
+    ClusterHealth& health() { return health_; }
+    const ClusterHealth& health() const { return health_; }
     // The node's process has ended, says the network.  Believed until the node is heard again.
     void lost(NodeId node, Output& out);
     // Returns true if the broker's process has ended or its heartbeats have been missing for
-    // several times suspect_ticks.  Every broker can tell, also when no controller is elected.
+    // longer than suspect_ticks.  Every broker can tell, also when no controller is elected.
     bool is_unreachable(NodeId node) const;
     // A node registered, or its state changed.
     void update_nodes(Output& out);
@@ -70,7 +73,8 @@ public:
 
 private:
     bool due(std::uint64_t every) const { return ticks_ % every == 0; }
-    bool silent(NodeId node) const;
+    // Returns true if the broker is dead, silent or sick, and should therefore be marked down.
+    bool is_unavailable(NodeId node) const;
     // Checks the brokers, and all partitions if a broker has changed.
     void notice_nodes(Output& out);
     void watch_nodes(Output& out);
@@ -82,16 +86,12 @@ private:
     NodeId self_;
     const ClusterState& state_;
     std::uint64_t ticks_ = 0;
-    std::uint64_t wall_ms_ = 0;  // Of the last tick.
-    struct Heard {
-        BootId boot = 0;
-        std::uint64_t tick = 0;
-        bool lost = false;
-    };
-    std::map<NodeId, Heard> heard_;
+    std::uint64_t wall_ms_ = 0;       // Of the last tick.
+    std::uint64_t active_since_ = 0;  // In ticks.
+    ClusterHealth health_;
     // What was known of the nodes when segments were looked at.
     struct Seen {
-        bool silent = false;
+        bool is_unavailable = false;
         BootId heard_boot = 0;
         Index version = 0;
 

@@ -1,7 +1,10 @@
 #include "walrus/cluster/segments/failovers.h"
 
 #include <algorithm>
+#include <tuple>
 #include <vector>
+
+#include "walrus/cluster/metadata/reassignment.h"
 
 namespace walrus::cluster {
 namespace {
@@ -21,22 +24,29 @@ SegmentKey last_key(const Topic& topic) {
 }  // namespace
 
 Failovers::Failovers(const Options& options, NodeId self, const ClusterState& state,
-                     std::uint64_t wall_ms)
+                     ClusterHealth& health, std::uint64_t wall_ms)
     : options_(options),
       self_(self),
       state_(state),
+      health_(health),
       active_since_(state.applied_index()),
       wall_ms_(wall_ms),
       window_(options.window, kWindowTimeout * options.propose_ticks),
       lost_ends_(options.loss_ticks) {}
 
 void Failovers::brokers_changed(std::set<NodeId> silent, Output& out) {
-    silent_ = std::move(silent);
+    const std::set<NodeId> before = std::exchange(silent_, std::move(silent));
+    const auto has_just_gone = [&](const ReplicaId& replica) {
+        return silent_.contains(replica.node) && !before.contains(replica.node);
+    };
     // A command in flight may name a broker whose state has changed, and would be rejected.
     const std::map<TopicId, std::uint64_t> admitted = window_.admitted();
     for (const auto& [id, since] : admitted) {
         const Topic* topic = state_.topic(id);
-        if (topic != nullptr && topic->last().state != SegmentState::kOpen) step(*topic, out);
+        if (topic == nullptr || topic->last().state == SegmentState::kOpen) continue;
+        if (std::ranges::any_of(topic->last().replicas, has_just_gone))
+            failovers_[id].has_lost_replica = true;
+        step(*topic, out);
     }
     scan_next_ = 0;
     continue_scan(out);
@@ -139,8 +149,15 @@ void Failovers::step(const Topic& topic, Output& out) {
                        ? first_wait
                        : std::min(2 * failover.retry_wait, kLongestRetryWait * first_wait));
     // The BeginSeal of a blocked partition still counts, because it takes the log's capacity.
-    if (is_blocked(topic) && (failover.coordinator || last.state == SegmentState::kSealed))
+    if (is_blocked(topic) && (failover.coordinator || last.state == SegmentState::kSealed)) {
         window_.leave(topic.id);
+        request_sick_brokers(last);
+    }
+}
+
+void Failovers::request_sick_brokers(const Segment& last) {
+    for (const NodeId id : health_.excluded())
+        if (last.state == SegmentState::kSealed || last.has_replica(id)) health_.mark_needed(id);
 }
 
 void Failovers::schedule_retry(TopicId id, Failover& failover, std::uint64_t wait) {
@@ -167,6 +184,7 @@ void Failovers::start_seal(const Topic& topic, Failover& failover, Output& out) 
     coordinator.set_serving(serving());
     coordinator.start(out);
     failover.sealing_since = ticks_;
+    failover.has_lost_replica = false;
 }
 
 void Failovers::continue_seal(const Topic& topic, Failover& failover, Output& out) {
@@ -176,8 +194,9 @@ void Failovers::continue_seal(const Topic& topic, Failover& failover, Output& ou
     coordinator.set_serving(serving());
     // Also when something was found: a holder may have gone.  A new epoch cannot help a seal whose
     // replicas are down, and would cost each of the others a synced write.
-    const bool is_overdue = ticks_ - failover.sealing_since >= options_.restart_ticks &&
-                            (coordinator.fenced() || !is_blocked(topic));
+    const bool is_overdue =
+        (failover.has_lost_replica || ticks_ - failover.sealing_since >= options_.restart_ticks) &&
+        (coordinator.fenced() || !is_blocked(topic));
     if (propose_unclean(topic, coordinator, out)) return;
     if (coordinator.superseded() || is_overdue) {
         out.proposals.emplace_back(BeginSeal{last_key(topic), topic.last().epoch});
@@ -206,6 +225,20 @@ void Failovers::propose_seal(const Topic& topic, const SealCoordinator::Found& f
                                     .wall_ms = wall_ms_});
 }
 
+NodeId Failovers::choose_leader(const Topic& topic, const NodeLoads& loads) const {
+    if (is_pinned(topic.config)) return kNobody;
+    const NodeId previous = topic.last().leader.node;
+    std::vector<NodeId> candidates;
+    for (const auto& [id, node] : state_.data().nodes)
+        if (node.state == NodeState::kLive && !silent_.contains(id)) candidates.push_back(id);
+    if (candidates.empty()) return kNobody;
+    return std::ranges::min(candidates, {}, [&](NodeId id) {
+        const auto load = loads.find(id);
+        return std::tuple(!health_.may_lead(id), !topic.last().has_replica(id), id == previous,
+                          load == loads.end() ? 0 : load->second.leads, id < previous, id);
+    });
+}
+
 std::optional<NextSegment> Failovers::place_next(const Topic& topic) {
     // A draining broker may be about to be removed, and must not get new replicas.
     const bool keeps_absent =
@@ -213,10 +246,12 @@ std::optional<NextSegment> Failovers::place_next(const Topic& topic) {
             const Node* node = state_.node(replica.node);
             return node != nullptr && node->state == NodeState::kDraining;
         });
+    const NodeLoads& loads = loads_.at(ticks_, state_.data());
     return loads_.count(place_segment(state_.data(), {.config = topic.config,
                                                       .previous = &topic.last(),
+                                                      .leader = choose_leader(topic, loads),
                                                       .wall_ms = wall_ms_,
-                                                      .loads = &loads_.at(ticks_, state_.data()),
+                                                      .loads = &loads,
                                                       .keeps_absent = keeps_absent}));
 }
 
@@ -280,6 +315,8 @@ void Failovers::pass_on(NodeId from, const Reply& reply, Output& out) {
 }
 
 void Failovers::on(NodeId from, const FenceReply& reply, Output& out) {
+    // A sick broker may respond, but a seal that names it as a complete replica would be rejected.
+    if (from != self_ && health_.is_excluded(from)) return;
     if (reply.status != FenceStatus::kLacksEnd) return pass_on(from, reply, out);
     const Segment* segment = state_.segment(reply.key);
     if (segment == nullptr || segment->state != SegmentState::kSealed) return;

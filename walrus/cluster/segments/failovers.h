@@ -14,6 +14,7 @@
 
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/segments/health/cluster_health.h"
 #include "walrus/cluster/segments/lost_ends.h"
 #include "walrus/cluster/segments/output.h"
 #include "walrus/cluster/segments/partition_window.h"
@@ -21,8 +22,8 @@
 
 namespace walrus::cluster {
 
-// Used by one thread at a time.  It lives for one term of the controller, and `state` must outlive
-// it.
+// Used by one thread at a time.  It lives for one term of the controller, and `state` and `health`
+// must outlive it.
 class Failovers {
 public:
     // The durations are those of ControllerOptions.
@@ -34,7 +35,7 @@ public:
         std::size_t window = 0;
         CoordinatorOptions coordinator = {};
     };
-    Failovers(const Options& options, NodeId self, const ClusterState& state,
+    Failovers(const Options& options, NodeId self, const ClusterState& state, ClusterHealth& health,
               std::uint64_t wall_ms);
 
     // Starts to check all partitions, because the brokers have changed.  `silent` are the brokers
@@ -60,6 +61,7 @@ private:
         std::uint64_t sealing_since = 0;  // These three are in ticks.
         std::uint64_t retry_at = 0;
         std::uint64_t retry_wait = 0;
+        bool has_lost_replica = false;  // A replica went down after the coordinator had started.
     };
 
     bool lacks_leader(const Topic& topic) const;
@@ -76,6 +78,10 @@ private:
     // Gives up the end of the segment if a power cut has taken it, and returns whether it did.
     bool propose_unclean(const Topic& topic, const SealCoordinator& coordinator, Output& out);
     void propose_seal(const Topic& topic, const SealCoordinator::Found& found, Output& out);
+    // Returns the healthy replica with the fewest leaders, or kNobody to let placement choose.
+    NodeId choose_leader(const Topic& topic, const NodeLoads& loads) const;
+    // Asks for the return of the sick brokers without which the partition stays offline.
+    void request_sick_brokers(const Segment& last);
     std::optional<NextSegment> place_next(const Topic& topic);
     void schedule_retry(TopicId id, Failover& failover, std::uint64_t wait);
     void tick_coordinators(Output& out);
@@ -85,6 +91,7 @@ private:
     Options options_;
     NodeId self_;
     const ClusterState& state_;
+    ClusterHealth& health_;
     Index active_since_;  // Seals that began later are this controller's, or as good as.
     std::uint64_t wall_ms_;
     std::uint64_t ticks_ = 0;

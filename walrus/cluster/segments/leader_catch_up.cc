@@ -34,6 +34,12 @@ void SegmentLeader::note_boot(NodeId node, BootId boot) {
     }
 }
 
+void SegmentLeader::fall_behind(Peer& peer) {
+    // The leader's own replica is the source of every catch-up.
+    peer.lost = peer.id.node == segment_.leader.node || peer.presence != Presence::kPresent;
+    if (!peer.lost) set_absent(peer.id.node);
+}
+
 bool SegmentLeader::is_absent(NodeId node) const {
     const Peer* peer = follower(node);
     return peer != nullptr && peer->presence == Presence::kAbsent;
@@ -58,7 +64,7 @@ bool SegmentLeader::has_catch_up() const {
 void SegmentLeader::begin_catch_up(NodeId node, Output& out) {
     for (Peer& peer : peers_) {
         if (&peer != follower(node) || peer.presence != Presence::kAbsent) continue;
-        peer.lost = peer.lost || lag_bytes(node) > options_.max_catch_up_bytes;
+        peer.is_far_behind = lag_bytes(node) > options_.max_catch_up_bytes;
         peer.presence = is_lagging(node) ? Presence::kCatchingUp : Presence::kPresent;
         peer.idle_ticks = peer.catch_up_ticks = 0;
         if (peer.presence == Presence::kCatchingUp && !peer.lost && !fenced_) probe(peer, out);
@@ -119,10 +125,10 @@ void SegmentLeader::on(NodeId from, const ReadReply& reply, Output& out) {
 }
 
 void SegmentLeader::tick_catch_up(Peer& peer, Output& out) {
-    peer.lost = ++peer.catch_up_ticks >= options_.catch_up_ticks;
+    if (++peer.catch_up_ticks >= options_.catch_up_ticks) peer.is_far_behind = true;
     // A piece is large and may wait for two disks, so it is not repeated as soon as a probe.
     const std::uint32_t timeout = peer.is_probed ? options_.resend_ticks : options_.trouble_ticks;
-    if (!peer.lost && ++peer.idle_ticks % timeout == 0) probe(peer, out);
+    if (++peer.idle_ticks % timeout == 0) probe(peer, out);
 }
 
 }  // namespace walrus::cluster

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <variant>
 #include <vector>
@@ -177,7 +178,8 @@ struct HandOver {
 };
 
 // A leader tells every broker, with each heartbeat, which of its followers are absent from an open
-// segment or still catching up.  It is sent from cluster version 3 on, and only if there are any.
+// segment, stalled or catching up.  It names itself if its own replica cannot keep up.
+// It is sent from cluster version 3 on, and only if there are any.
 struct LaggingFollowers {
     std::vector<NodeId> followers = {};
 
@@ -194,10 +196,32 @@ struct MoveFollower {
     bool operator==(const MoveFollower&) const = default;
 };
 
+// The worst condition among a broker's disks.
+struct DiskStatus {
+    std::uint32_t stalled_ticks = 0;  // Pending writes have made no progress for so long.
+    bool is_full = false;             // It lacks space, or capacity for further replicas.
+
+    bool operator==(const DiskStatus&) const = default;
+};
+
+// Replaces NodeHeartbeat from cluster version 5 on, and also reports the sender's progress.
+struct HealthHeartbeat {
+    BootId boot = 0;
+    Index applied_index = 0;
+    bool is_controller = false;
+    DiskStatus disk = {};
+    // The sender has applied no metadata for so long, although another broker is ahead.
+    std::uint32_t stuck_ticks = 0;
+    std::map<NodeId, std::uint64_t> silent_ticks = {};  // The brokers whose heartbeats are late.
+    std::vector<NodeId> down = {};  // The brokers that are marked down at `applied_index`.
+
+    bool operator==(const HealthHeartbeat&) const = default;
+};
+
 using MessageBody =
     std::variant<AppendRequest, AppendReply, FenceRequest, FenceReply, ReadRequest, ReadReply,
                  ConfirmRequest, ConfirmReply, ProducersRequest, ProducersReply, NodeHeartbeat,
-                 CopyRequest, HandOver, LaggingFollowers, MoveFollower>;
+                 CopyRequest, HandOver, LaggingFollowers, MoveFollower, HealthHeartbeat>;
 
 struct Message {
     NodeId from = kNobody;

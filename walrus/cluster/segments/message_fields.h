@@ -54,6 +54,11 @@ void fields(Io& io, Like<Io, NodeHeartbeat>& v) {
     io(v.boot, v.disk);
 }
 template <class Io>
+void fields(Io& io, Like<Io, HealthHeartbeat>& v) {
+    io(v.boot, v.applied_index, v.is_controller, v.disk.stalled_ticks, v.disk.is_full);
+    io(v.stuck_ticks, v.silent_ticks, v.down);
+}
+template <class Io>
 void fields(Io& io, Like<Io, CopyRequest>& v) {
     io(v.key);
 }

@@ -10,6 +10,7 @@
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/segments/testing/producer_scenario.h"
 #include "walrus/cluster/segments/testing/seal_search.h"
+#include "walrus/cluster/segments/testing/test_nodes.h"
 
 namespace walrus::cluster {
 namespace {
@@ -112,11 +113,28 @@ TEST(ClusterMutants, ACommandThatTakesEffectTwiceIsCaught) {
     EXPECT_NE(command_twice(), "");
 }
 
+bool hung_follower_gets_to_lead() {
+    TestNodes nodes(3);
+    nodes.set_cluster_version(kClusterVersion5);
+    const TopicId topic = nodes.create_topic(2);
+    nodes.disk(3).write_ticks = TestDisk::kHung;
+    nodes.append(topic, "a");
+    nodes.run(100);
+    return nodes.last(topic).leader.node == 3;
+}
+
+TEST(ClusterMutants, AHungBrokerThatCountsAsHealthyIsCaught) {
+    EXPECT_FALSE(hung_follower_gets_to_lead());
+    const WithMutant on(Mutant::kSickCountsAsHealthy);
+    EXPECT_TRUE(hung_follower_gets_to_lead());
+}
+
 TEST(ClusterMutants, EachHasAChecker) {
     for (int i = 1; i < static_cast<int>(Mutant::kCount); ++i) {
         const auto mutant = static_cast<Mutant>(i);
         const bool covered =
             mutant == Mutant::kProducersForgotten || mutant == Mutant::kCommandsNotRemembered ||
+            mutant == Mutant::kSickCountsAsHealthy ||
             std::ranges::count(kInWholeNodes, mutant) == 1 ||
             std::ranges::any_of(kBySearch, [&](const auto& row) { return row.mutant == mutant; });
         EXPECT_TRUE(covered) << "mutant " << i;

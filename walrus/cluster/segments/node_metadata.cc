@@ -110,9 +110,14 @@ void SegmentNode::update_reign(const Topic& topic) {
     const bool other = found != reigns_.end() && (found->second.key != key || !leads);
     std::optional<std::uint32_t> settle_ticks;
     std::shared_ptr<const ProducerTable> previous_producers;
+    std::uint64_t lag_rollover_from = 0;
     if (other) {
-        // After a graceful rollover without a leader change, no batch is with another leader.
         const Reign& previous = found->second;
+        const bool had_trouble = previous.has_replica_trouble && previous.stopped_at != 0;
+        replica_rollovers_ += had_trouble ? 1 : 0;
+        lag_rollover_from =
+            had_trouble ? ticks_ + options_.lag_rollover_ticks : previous.lag_rollover_from;
+        // After a graceful rollover without a leader change, no batch is with another leader.
         if (previous.key.segment + 1 == key.segment && previous.leader &&
             previous.leader->drained()) {
             settle_ticks = previous.leader->settle_ticks_left();
@@ -132,6 +137,7 @@ void SegmentNode::update_reign(const Topic& topic) {
     Reign& reign = reigns_[topic.id];
     reign.key = key;
     reign.seen_at = ticks_;
+    reign.lag_rollover_from = lag_rollover_from;
     reign.settle_ticks = settle_ticks;
     reign.previous_producers = std::move(previous_producers);
     wake(reign);

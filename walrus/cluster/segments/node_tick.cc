@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/cluster/metadata/mutants.h"
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/segments/rollover.h"
@@ -22,12 +23,6 @@ bool lacks_quorum(const ClusterData& data, const Segment& segment) {
 void SegmentNode::tick(std::uint64_t wall_ms) {
     ++ticks_;
     wall_ms_ = wall_ms;
-    if (options_.is_main_shard && ticks_ % options_.heartbeat_ticks == 0) {
-        for (const auto& [id, node] : state_.data().nodes) {
-            if (id == options_.id || node.state == NodeState::kRemoved) continue;
-            send(id, NodeHeartbeat{options_.boot, options_.disk});
-        }
-    }
     rollovers_.tick();
     absent_.tick(out_);
     tick_reigns();
@@ -35,8 +30,20 @@ void SegmentNode::tick(std::uint64_t wall_ms) {
     continue_sweep();
     retire_idle_copies();
     tick_copies();
-    controller_.tick(wall_ms, out_);
+    if (options_.is_main_shard) {
+        controller_.tick(wall_ms, out_);
+        full_brokers_ = health().full_brokers();
+        if (ticks_ % options_.heartbeat_ticks == 0) send_heartbeats();
+    }
     settle();
+}
+
+void SegmentNode::send_heartbeats() {
+    MessageBody body = NodeHeartbeat{options_.boot, options_.disk};
+    if (state_.cluster_version() >= kClusterVersion5)
+        body.emplace<HealthHeartbeat>(health().heartbeat()).boot = options_.boot;
+    for (const auto& [id, node] : state_.data().nodes)
+        if (id != options_.id && node.state != NodeState::kRemoved) send(id, body);
 }
 
 void SegmentNode::wake(Reign& reign) {
@@ -125,6 +132,35 @@ NodeId SegmentNode::successor_for_restart(const Topic& topic) const {
     return best == nullptr ? kNobody : best->id;
 }
 
+bool SegmentNode::is_worth_rollover(const Reign& reign, const Segment& segment, NodeId node) const {
+    const SegmentLeader& leader = *reign.leader;
+    switch (leader.replica_trouble(node)) {
+        case ReplicaTrouble::kNone: return false;
+        case ReplicaTrouble::kLost: return true;
+        case ReplicaTrouble::kFarBehind: return ticks_ >= reign.lag_rollover_from;
+        case ReplicaTrouble::kStalled: break;
+    }
+    if (segment.replicas.size() == 1) return false;  // No broker could take over.
+    if (!is_live_copy(state_.data(), *segment.replica(node))) return true;
+    if (mutant_on(Mutant::kSickCountsAsHealthy)) return true;
+    // A leader cannot tell a sick broker from a full link or from a cluster of slow disks, so the
+    // controller decides.  It marks no broker down for a full disk, or below cluster version 5.
+    if (state_.cluster_version() >= kClusterVersion5 &&
+        std::ranges::count(full_brokers_, node) == 0)
+        return false;
+    const auto working = std::ranges::count_if(segment.replicas, [&](const ReplicaId& replica) {
+        return leader.replica_trouble(replica.node) == ReplicaTrouble::kNone &&
+               !leader.is_absent(replica.node);
+    });
+    return node == options_.id || static_cast<std::size_t>(working) < segment.ack_quorum;
+}
+
+bool SegmentNode::is_fit_to_lead(const Reign& reign, const ReplicaId& replica) const {
+    const Node* const node = state_.node(replica.node);
+    return node != nullptr && node->state == NodeState::kLive &&
+           reign.leader->durable_length(replica.disk) >= reign.leader->high_watermark();
+}
+
 void SegmentNode::roll_over_if_due(Reign& reign, const Topic& topic, bool lacks_follower) {
     const SegmentLeader& leader = *reign.leader;
     const Segment& last = topic.last();
@@ -132,23 +168,27 @@ void SegmentNode::roll_over_if_due(Reign& reign, const Topic& topic, bool lacks_
     const bool needs_other_copies = lacks_follower || reign.thin_ticks >= options_.heal_ticks ||
                                     lacks_quorum(state_.data(), last) ||
                                     leans_on_draining(state_.data(), topic);
+    const bool has_trouble = std::ranges::any_of(last.replicas, [&](const ReplicaId& replica) {
+        return is_worth_rollover(reign, last, replica.node);
+    });
     const SegmentUsage usage{
         .records = leader.full() ? last.max_records : leader.end().length,
         .bytes = leader.end().bytes,
         .opened_ms = last.opened_ms,
         .draining = self != nullptr && self->state == NodeState::kDraining,
-        .replica_trouble = leader.replica_trouble() || needs_other_copies,
+        .replica_trouble = has_trouble || needs_other_copies,
     };
     SegmentLimits limits = topic.config.limits;
     limits.max_records = last.max_records;
     limits.max_age_ms = segment_max_age_ms(topic.config);
     const auto reason = why_roll_over(limits, usage, wall_ms_);
     if (!reason) return;
+    reign.has_replica_trouble = reason == RolloverReason::kReplicaTrouble;
     // Whoever sets Kafka's segment.ms or segment.bytes does not expect leaders to move by it.  And
-    // where other nodes have come or gone, another leader would be no better.
+    // unless this broker's own replica is in trouble, another leader would be no better.
     const bool stays = reason == RolloverReason::kAge || reason == RolloverReason::kBytes ||
-                       (reason == RolloverReason::kReplicaTrouble &&
-                        (needs_other_copies || !dead_copies(state_.data(), last).empty()));
+                       (reign.has_replica_trouble && !is_worth_rollover(reign, last, options_.id) &&
+                        !mutant_on(Mutant::kSickCountsAsHealthy));
     if (stays && reign.successor == kNobody && !is_pinned(topic.config) &&
         can_place(state_.data(), topic.config))
         reign.successor = options_.id;
@@ -204,6 +244,9 @@ void SegmentNode::handle(NodeId, const HandOver& body) {
     if (topic == nullptr || found == reigns_.end()) return;
     Reign& reign = found->second;
     if (!reign.leader || reign.key != body.key) return;
+    const bool is_behind = reign.leader->is_lagging(body.to) ||
+                           reign.leader->replica_trouble(body.to) != ReplicaTrouble::kNone;
+    if (is_behind && body.to != options_.id) return;  // The sender asks again.
     reign.successor = body.to;
     reign.is_handed_over = true;
     if (reign.stopped_at == 0) begin_rollover(reign, *topic);
@@ -230,14 +273,31 @@ std::optional<NextSegment> SegmentNode::place_next(const Reign& reign, const Top
     const bool is_full =
         reign.leader->full() || reign.leader->end().length >= topic.last().max_records;
     const SegmentEnd end = is_full ? SegmentEnd::kFull : SegmentEnd::kLeaderLeaves;
-    return loads_.count(place_segment(state_.data(), {.config = topic.config,
-                                                      .previous = &topic.last(),
-                                                      .leader = reign.successor,
-                                                      .wall_ms = wall_ms_,
-                                                      .loads = &loads_.at(ticks_, state_.data()),
-                                                      .keeps_absent = keeps_absent,
-                                                      .move = reign.move,
-                                                      .end = end}));
+    PlacementRequest request{.config = topic.config,
+                             .previous = &topic.last(),
+                             .leader = reign.successor,
+                             .wall_ms = wall_ms_,
+                             .loads = &loads_.at(ticks_, state_.data()),
+                             .keeps_absent = keeps_absent,
+                             .move = reign.move,
+                             .end = end};
+    std::optional<NextSegment> next = place_segment(state_.data(), request);
+    // A follower that lacks committed records may be hung, and would never learn that it leads.
+    const ReplicaId* const chosen = next ? topic.last().replica(next->leader.node) : nullptr;
+    const auto is_fit = [&](const ReplicaId& replica) { return is_fit_to_lead(reign, replica); };
+    // The target of a hand-over was checked on arrival.  Overriding it would only repeat the
+    // request.
+    const bool is_requested =
+        chosen != nullptr &&
+        (chosen->node == options_.id ? !is_worth_rollover(reign, topic.last(), options_.id)
+                                     : reign.is_handed_over && chosen->node == reign.successor);
+    if (chosen != nullptr && !is_requested && !is_fit(*chosen) &&
+        !mutant_on(Mutant::kSickCountsAsHealthy)) {
+        const auto fit = std::ranges::find_if(topic.last().replicas, is_fit);
+        if (fit != topic.last().replicas.end()) request.leader = fit->node;
+        next = place_segment(state_.data(), request);
+    }
+    return loads_.count(std::move(next));
 }
 
 void SegmentNode::propose_rollover(const Reign& reign, const Topic& topic) {

@@ -182,7 +182,7 @@ void SegmentLeader::send_batches(Peer& peer, Output& out) {
     while (peer.next < end_.length &&
            bytes_between(peer.durable, peer.next) < options_.max_inflight_bytes) {
         if (index == window_.size() || window_[index].before.length != peer.next) {
-            peer.lost = true;  // It needs what is no longer at hand.
+            fall_behind(peer);
             return;
         }
         AppendRequest request = request_at(window_[index].before);
@@ -445,14 +445,16 @@ std::uint64_t SegmentLeader::durable_length(DiskId disk) const {
     return found == peers_.end() ? 0 : found->durable;
 }
 
-bool SegmentLeader::replica_trouble() const {
-    // Without its only copy nobody could take over: its disk may be full, and readers go on.
-    const bool is_only = peers_.size() == 1;
-    return std::ranges::any_of(peers_, [&](const Peer& peer) {
-        const bool stalls =
-            peer.presence == Presence::kPresent && peer.idle_ticks >= options_.trouble_ticks;
-        return peer.lost || (!is_only && stalls);
-    });
+ReplicaTrouble SegmentLeader::replica_trouble(NodeId node) const {
+    for (const Peer& peer : peers_) {
+        if (peer.id.node != node) continue;
+        if (peer.lost) return ReplicaTrouble::kLost;
+        if (peer.presence == Presence::kCatchingUp && peer.is_far_behind)
+            return ReplicaTrouble::kFarBehind;
+        if (peer.presence == Presence::kPresent && peer.idle_ticks >= options_.trouble_ticks)
+            return ReplicaTrouble::kStalled;
+    }
+    return ReplicaTrouble::kNone;
 }
 
 }  // namespace walrus::cluster

@@ -32,8 +32,8 @@ struct LeaderOptions {
     std::uint64_t max_message_bytes = std::uint64_t{1} << 20;
     // What a copy can store as one: a batch, with the producers' table if it is a segment's first.
     std::uint64_t max_batch_bytes = ~std::uint64_t{0};
-    // Acknowledged batches kept for followers that are behind; who needs older ones is lost to
-    // this segment and repaired after the seal.
+    // Acknowledged batches kept for followers that are behind; a follower that needs older ones
+    // catches up from the disk.
     std::uint64_t max_window_bytes = std::uint64_t{128} << 20;
     std::shared_ptr<LagLimit> lag_limit = {};  // The same for all leaders together; may be null.
     std::uint32_t resend_ticks = 3;    // Without progress, what is unanswered is sent again.
@@ -42,9 +42,16 @@ struct LeaderOptions {
     // order.
     std::uint32_t settle_ticks = 300;
     // A returning follower catches up if it lacks at most so many bytes, and does so in this time.
-    // Otherwise the segment rolls over, so that new records have all their replicas immediately.
+    // Otherwise it counts as ReplicaTrouble::kFarBehind.
     std::uint64_t max_catch_up_bytes = std::uint64_t{64} << 20;
     std::uint32_t catch_up_ticks = 600;
+};
+
+enum class ReplicaTrouble : std::uint8_t {
+    kNone,
+    kStalled,    // It has made no progress for trouble_ticks.
+    kFarBehind,  // It catches up from the disk, but a new segment would be replicated sooner.
+    kLost,       // It cannot continue in this segment.
 };
 
 // One thread at a time.
@@ -119,8 +126,7 @@ public:
     std::uint64_t high_watermark() const { return committed_.length; }
     // What the copy on `disk` is known to have durable; 0 for strangers.
     std::uint64_t durable_length(DiskId disk) const;
-    // Some replica failed, is lost or makes no progress.
-    bool replica_trouble() const;
+    ReplicaTrouble replica_trouble(NodeId node) const;
     const ProducerTable& producers() const { return producers_; }
 
     // All of the state as bytes, but for the batches' data.  For comparing.
@@ -135,7 +141,7 @@ private:
         std::uint64_t told = 0;                    // High watermark it was told.
         std::uint64_t gap_at = ~std::uint64_t{0};  // A gap that is being closed.
         std::uint32_t idle_ticks = 0;              // Without progress while something is open.
-        bool lost = false;  // Failed, on another chain, or behind the window.
+        bool lost = false;                         // It has failed, or is on another chain.
         Presence presence = Presence::kPresent;
         BootId boot = 0;
         bool has_restarted = false;  // It has not responded since `boot` changed.
@@ -143,6 +149,7 @@ private:
         std::uint64_t durable_bytes = 0;  // When it became absent.
         std::uint64_t piece_end = 0;      // The end of the batches last sent from the disk.
         std::uint32_t catch_up_ticks = 0;
+        bool is_far_behind = false;
         bool is_probed = false;   // It was asked for its end and has not replied.
         bool is_reading = false;  // Its next piece is being read.
     };
@@ -165,6 +172,8 @@ private:
     Peer* peer(NodeId node, DiskId disk);
     const Peer* follower(NodeId node) const;
     void send_batches(Peer& peer, Output& out);
+    // Handles a replica that needs batches which are no longer in memory.
+    void fall_behind(Peer& peer);
     // Asks the follower where it is.
     void probe(Peer& peer, Output& out);
     void on_catch_up(Peer& peer, const AppendReply& reply, Output& out);

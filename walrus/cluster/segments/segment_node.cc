@@ -210,7 +210,16 @@ void SegmentNode::handle(NodeId from, const ConfirmReply& body) {
 }
 
 void SegmentNode::handle(NodeId from, const NodeHeartbeat& body) {
-    controller_.heard(from, body);
+    controller_.health().on(from, body);
+}
+
+void SegmentNode::handle(NodeId from, HealthHeartbeat body) {
+    controller_.health().on(from, std::move(body));
+}
+
+void SegmentNode::handle(NodeId from, const LaggingFollowers& body) {
+    absent_.on(from, body);
+    if (std::ranges::count(body.followers, from) > 0) controller_.health().withhold_leaders(from);
 }
 
 // --- disk ---

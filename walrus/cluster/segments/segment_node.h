@@ -57,6 +57,8 @@ struct SegmentNodeOptions {
     std::uint32_t drain_ticks = 50;
     // A follower that no broker could replace keeps its place for so long while it is down.
     std::uint32_t absence_ticks = 6000;
+    // A partition rolls over for a follower that is far behind at most once in this time.
+    std::uint32_t lag_rollover_ticks = 24'000;
     std::size_t rollover_window = 256;  // Segments that roll over at a time, unless they are full.
     // Kafka: producer.id.expiration.ms.  It has no effect below cluster version 3.
     std::uint64_t producer_id_expiration_ms = 86'400'000;
@@ -84,6 +86,10 @@ public:
     void set_controller(bool active);
     // The process of another node has ended, says the network.  It may be wrong.
     void node_lost(NodeId node);
+    // The driver calls this on the main shard before each tick, with the worst of all its disks.
+    void set_disk_status(DiskStatus status) { controller_.health().set_disk_status(status); }
+    // The driver passes the main shard's ClusterHealth::full_brokers() to the other shards.
+    void set_full_brokers(std::vector<NodeId> brokers) { full_brokers_ = std::move(brokers); }
 
     void step(Message message);
     // One unit of time passed.
@@ -131,6 +137,9 @@ public:
     std::size_t damaged_copies() const;
     const SegmentLeader* leader(TopicId topic) const;
     const Controller& controller() const { return controller_; }
+    const ClusterHealth& health() const { return controller_.health(); }
+    // Returns how many segments this node has ended because of the condition of a replica.
+    std::uint64_t replica_rollovers() const { return replica_rollovers_; }
     const AbsentFollowers& absent_followers() const { return absent_; }
 
 private:
@@ -148,6 +157,9 @@ private:
         std::uint64_t seen_at = 0;            // Tick of the last look.
         bool is_awake = false;                // It is among awake_.
         bool is_unsent = false;               // It is among unsent_.
+        bool has_replica_trouble = false;     // That is why it ends.
+        // The first tick at which a follower that is far behind may end it.
+        std::uint64_t lag_rollover_from = 0;
         // Replaces LeaderOptions::settle_ticks if this broker led the previous segment to its end.
         std::optional<std::uint32_t> settle_ticks;
         // In the same case, the table of that leader, until `leader` has taken over its expiry.
@@ -169,7 +181,8 @@ private:
     void handle(NodeId from, const CopyRequest& body);
     void handle(NodeId from, const HandOver& body);
     void handle(NodeId from, const MoveFollower& body);
-    void handle(NodeId from, const LaggingFollowers& body) { absent_.on(from, body); }
+    void handle(NodeId from, const LaggingFollowers& body);
+    void handle(NodeId from, HealthHeartbeat body);
 
     // Acts if a broker has registered or changed its state since the last call.
     void nodes_changed();
@@ -227,6 +240,11 @@ private:
     void look_at(Reign& reign, std::uint32_t ticks);
     // Starts the catch-ups and rollovers that have waited for their turn.
     void admit_waiting();
+    void send_heartbeats();
+    // Returns true if the condition of this replica is a reason to end the segment.
+    bool is_worth_rollover(const Reign& reign, const Segment& segment, NodeId node) const;
+    // Returns true if the replica's broker is live and has all committed records.
+    bool is_fit_to_lead(const Reign& reign, const ReplicaId& replica) const;
     void roll_over_if_due(Reign& reign, const Topic& topic, bool lacks_follower = false);
     NodeId successor_for_restart(const Topic& topic) const;
     // Stops admitting, as soon as the window of rollovers has space.
@@ -291,6 +309,8 @@ private:
     KnownLoads loads_;
     PartitionWindow rollovers_;
     AbsentFollowers absent_;
+    std::vector<NodeId> full_brokers_;
+    std::uint64_t replica_rollovers_ = 0;
     Controller controller_;
     Output out_;
     std::size_t settled_ = 0;  // So many messages at the front of `out_` are for other brokers.

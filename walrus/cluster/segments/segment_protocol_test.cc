@@ -402,9 +402,9 @@ TEST_F(LeaderTest, AFollowerThatNeverAnswersIsTroubleAndOneThatIsBehindIsNot) {
     durable(1, 1);
     durable(2, 1);
     for (int i = 0; i < 5; ++i) leader_.tick(out_);
-    EXPECT_FALSE(leader_.replica_trouble());
+    EXPECT_EQ(leader_.replica_trouble(3), ReplicaTrouble::kNone);
     for (int i = 0; i < 20; ++i) leader_.tick(out_);
-    EXPECT_TRUE(leader_.replica_trouble());
+    EXPECT_EQ(leader_.replica_trouble(3), ReplicaTrouble::kStalled);
     leader_.stop_admitting();
     EXPECT_TRUE(leader_.drained());
     EXPECT_EQ(leader_.holders(), (std::vector{copy_on(1), copy_on(2)}));

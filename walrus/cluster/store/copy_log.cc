@@ -5,6 +5,7 @@
 
 #include "walrus/base/assert.h"
 #include "walrus/cluster/store/mutants.h"
+#include "walrus/wal/space.h"
 
 namespace walrus::replica_store {
 namespace {
@@ -89,6 +90,12 @@ Status CopyLog::status() const {
     if (!acks_.has_failed.load(std::memory_order_acquire)) return {};
     const MutexLock lock(acks_.mutex);
     return acks_.status;
+}
+
+std::uint32_t CopyLog::tick_stall() {
+    const std::uint64_t done = acknowledged();
+    return std::max(write_stall_.tick(done < sent_count_ && wal::space_of(*wal_).has_value(), done),
+                    sync_stall_.tick(is_syncing_, synced_));
 }
 
 void CopyLog::take_done(std::vector<Done>& done) {

@@ -19,6 +19,7 @@
 #include "walrus/base/mutex.h"
 #include "walrus/base/result.h"
 #include "walrus/base/ring_queue.h"
+#include "walrus/base/stall_timer.h"
 #include "walrus/cluster/metadata/types.h"
 #include "walrus/wal/wal.h"
 
@@ -88,6 +89,8 @@ public:
     // All of it, in place.
     Status flush();
 
+    // As in ReplicaStore.
+    std::uint32_t tick_stall();
     Status status() const;
 
 private:
@@ -123,6 +126,8 @@ private:
     std::map<cluster::SegmentKey, std::uint64_t> holding_;  // Frames that these copies wait for.
     std::uint64_t wanted_sync_ = 0;
     std::uint64_t synced_ = 0;
+    StallTimer write_stall_;
+    StallTimer sync_stall_;
     bool is_syncing_ = false;
     bool has_released_ = false;
     std::unique_ptr<wal::Wal> wal_;  // Goes before the rest, which its threads use.

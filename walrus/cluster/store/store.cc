@@ -292,6 +292,16 @@ void ReplicaStore::split(const cluster::DiskWrite& write, cluster::StoreBatches&
     waiting_.push_back(std::move(frame));
 }
 
+std::uint32_t ReplicaStore::tick_stall() {
+    std::uint32_t longest = 0;
+    std::uint64_t sent = 0;
+    for (const auto& log : logs_->all()) {
+        longest = std::max(longest, log->tick_stall());
+        sent += log->sent();
+    }
+    return std::max(longest, ring_stall_.tick(waits_for_room(), sent));
+}
+
 void ReplicaStore::retry() {
     submit_waiting();
     resume_deferred();

@@ -143,6 +143,9 @@ public:
     bool has_done() const;
     // What promises in logs of weaker classes wait for, unless flush() is called.
     std::optional<CopyLog::Sync> next_sync();
+    // Advances by one tick, and returns for how many ticks some WAL has completed none of its
+    // pending writes.  Waiting for disk space does not count.
+    std::uint32_t tick_stall();
     // Tries again what found no space.
     void retry();
     bool out_of_space() const { return !space_; }
@@ -379,6 +382,7 @@ private:
     std::string head_;                                // Of write_now().
     std::vector<std::optional<std::uint32_t>> crcs_;  // Of the rests.
     Status space_;
+    StallTimer ring_stall_;
     std::array<std::uint64_t, 3> replica_counts_ = {};  // By durability class.
     std::map<cluster::SegmentKey, std::vector<Frame>> deferred_;
     std::uint64_t deferred_bytes_ = 0;

@@ -21,6 +21,8 @@ struct ClusterFacts {
     std::vector<cluster::NodeId> unreachable = {};
     std::vector<cluster::NodeId> known_at_start = {};
     std::vector<std::pair<cluster::NodeId, cluster::NodeId>> lagging = {};  // Leader and follower.
+    std::vector<cluster::NodeId> full_brokers = {};
+    bool wants_disk_probes = false;
     bool is_metadata_log_full = false;
     bool is_tracing = false;
 };

@@ -212,9 +212,12 @@ void ShardSet::expect_restart() {
 
 ClusterFacts ShardSet::facts() const {
     const PartitionHost& host = *services_.host;
+    const cluster::ClusterHealth& health = parts_.segments.node().health();
     ClusterFacts facts{.controller = host.controller(),
                        .voters = host.voters(),
                        .lagging = parts_.segments.node().absent_followers().reports(),
+                       .full_brokers = health.full_brokers(),
+                       .wants_disk_probes = health.wants_disk_probes(),
                        .is_metadata_log_full = parts_.raft.out_of_space(),
                        .is_tracing = host.trace().is_on()};
     for (const auto& [id, node] : parts_.state.data().nodes) {
@@ -251,9 +254,9 @@ bool ShardSet::tick(std::uint64_t wall_ms) {
         is_responsive = is_responsive && missed < kStalledTicks;
         if (missed == kStalledTicks)
             log(LogLevel::kWarn,
-                fmt::format("shard {} has not responded for {} ms, so this broker suspends its "
-                            "heartbeats; check the CPU load and the disk of {}",
-                            each->number, missed * parts_.options.tick_ms, each->directory.store));
+                fmt::format(
+                    "shard {} has not responded for {} ms; check the CPU load and the disk of {}",
+                    each->number, missed * parts_.options.tick_ms, each->directory.store));
         if (missed > 0) continue;
         each->to_shard->send(
             [&handle = *each, now, wall_ms, shares, sent_ms = parts_.loop.now_ms()] {
@@ -268,6 +271,22 @@ bool ShardSet::tick(std::uint64_t wall_ms) {
             });
     }
     return is_responsive;
+}
+
+const std::string* ShardSet::add_health(ShardHealth& sum) const {
+    const std::string* slowest = nullptr;
+    for (const auto& each : shards_) {
+        const ShardHealth& health = each->status.health;
+        sum.replica_rollovers += health.replica_rollovers;
+        sum.disk.is_full = sum.disk.is_full || health.disk.is_full;
+        // The current tick has only just been sent.
+        const std::uint64_t missed = std::max<std::uint64_t>(each->unanswered_ticks, 1) - 1;
+        const auto stalled = static_cast<std::uint32_t>(health.disk.stalled_ticks + missed);
+        if (stalled <= sum.disk.stalled_ticks) continue;
+        sum.disk.stalled_ticks = stalled;
+        slowest = &each->directory.store;
+    }
+    return slowest;
 }
 
 void ShardSet::add_status(StorageStatus& sum) const {

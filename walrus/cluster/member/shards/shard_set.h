@@ -67,6 +67,9 @@ public:
     void step(cluster::Message message);
     void read(cluster::TopicId id, Offset from, std::uint64_t max_bytes, ReadCallback done);
 
+    // Adds the shards to `sum`, counting one that does not respond as a stalled disk.  Returns the
+    // directory with the longest stall, or null if no stall exceeds the one that `sum` had.
+    const std::string* add_health(ShardHealth& sum) const;
     void add_status(StorageStatus& sum) const;
     // kNoSpace: some shard has reached the limit of segment replicas.
     Status check_capacity(cluster::Durability durability) const;

@@ -48,6 +48,7 @@ StorageStatus status_of(const SegmentHost& segments) {
                          .repair = segments.node().repair_stats(),
                          .wals = segments.log_stats(),
                          .cold_reads = segments.cold_reads()};
+    status.health = {segments.disk_status(), segments.node().replica_rollovers()};
     status.wal_count = status.wals.size();
     using enum cluster::Durability;
     for (const cluster::Durability each : {kProcess, kOsInterval, kDisk})

@@ -11,6 +11,12 @@
 
 namespace walrus::member {
 
+// The worst disk status of some shards, and the sum of their rollovers for replicas.
+struct ShardHealth {
+    cluster::DiskStatus disk = {};
+    std::uint64_t replica_rollovers = 0;
+};
+
 struct StorageStatus {
     Status space = {};
     replica_store::ReplicaUsage usage = {};  // A sum has that of the fullest shard.
@@ -21,6 +27,7 @@ struct StorageStatus {
     std::vector<std::pair<std::string, wal::Stats>> wals = {};  // By durability class.
     std::size_t wal_count = 0;
     std::uint64_t cold_reads = 0;
+    ShardHealth health = {};  // It is not summed.
 
     void add(const StorageStatus& other);
 };

@@ -31,6 +31,7 @@ TestNodes::TestNodes(NodeId count, const SegmentNodeOptions& options)
 
 void TestNodes::start(NodeId id) {
     Member& member = members_[id];
+    member.pending.clear();
     const BootId before = member.boot;
     member.boot = before == 0 ? 100 + id : before + 1000;
     std::map<SegmentKey, RestoredReplica> restored;
@@ -86,10 +87,22 @@ std::optional<ReadDone> TestNodes::read_done(std::uint64_t request) const {
 void TestNodes::run(int ticks) {
     for (int i = 0; i < ticks; ++i) {
         for (auto& [id, member] : members_) {
-            if (member.node) member.node->tick(wall_ms);
+            if (!member.node) continue;
+            tick_disk(id);
+            member.node->tick(wall_ms);
         }
         settle();
     }
+}
+
+// An idle disk stalls too, as it does under a broker's probes.
+void TestNodes::tick_disk(NodeId id) {
+    Member& member = members_.at(id);
+    if (++member.stalled_ticks >= member.disk.write_ticks) {
+        member.stalled_ticks = 0;
+        for (const DiskWrite& operation : std::exchange(member.pending, {})) write(id, operation);
+    }
+    member.node->set_disk_status({.stalled_ticks = member.stalled_ticks});
 }
 
 void TestNodes::settle() {
@@ -112,7 +125,12 @@ bool TestNodes::collect(NodeId id) {
     if (!is_up(id) || !node(id).has_output()) return false;
     Output out = node(id).take_output();
     for (Message& message : out.messages) network_.push_back(std::move(message));
-    for (const DiskWrite& operation : out.writes) write(id, operation);
+    for (const DiskWrite& operation : out.writes) {
+        if (disk(id).write_ticks == 0 && members_.at(id).pending.empty())
+            write(id, operation);
+        else
+            members_.at(id).pending.push_back(operation);
+    }
     for (const DiskRead& operation : out.reads) read(id, operation);
     for (const AppendDone& done : out.appends) appends_[done.request] = done;
     for (const ReadDone& done : out.reads_done) reads_[done.request] = done;

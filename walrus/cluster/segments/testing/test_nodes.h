@@ -24,6 +24,9 @@ struct TestDisk {
         bool lossy = false;
     };
     std::map<SegmentKey, Copy> copies;
+    // Unless this is 0, the pending writes complete together once in so many ticks.
+    std::uint32_t write_ticks = 0;
+    static constexpr std::uint32_t kHung = UINT32_MAX;
 };
 
 class TestNodes {
@@ -72,9 +75,12 @@ private:
         BootId boot = 0;
         TestDisk disk = {};
         std::unique_ptr<SegmentNode> node = nullptr;
+        std::vector<DiskWrite> pending = {};
+        std::uint32_t stalled_ticks = 0;
     };
 
     bool collect(NodeId id);
+    void tick_disk(NodeId id);
     void write(NodeId id, const DiskWrite& write);
     void read(NodeId id, const DiskRead& read);
 

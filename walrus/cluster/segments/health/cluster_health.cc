@@ -1,0 +1,305 @@
+#include "walrus/cluster/segments/health/cluster_health.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "walrus/cluster/metadata/mutants.h"
+
+namespace walrus::cluster {
+namespace {
+
+// A healthy disk can need most of a second, however short the session timeout is.
+constexpr std::uint32_t kMinSymptomTicks = 20;
+// A shorter silence is normal, and is left out of heartbeats.
+constexpr std::uint64_t kReportedSilenceTicks = 4;
+// A sick broker must be free of symptoms for these times before it gets replicas and leaders.  Each
+// relapse doubles the first time and quadruples the second.
+constexpr std::uint64_t kProbationTicks = 100;
+constexpr std::uint64_t kLeaderProbationTicks = 600;
+constexpr std::uint32_t kMaxRelapses = 2;
+constexpr std::uint64_t kRelapseMemoryTicks = 24'000;
+// A broker that returns from a pause is marked live within this time, and keeps its clients.
+constexpr std::uint64_t kFenceTicks = 10;
+
+}  // namespace
+
+ClusterHealth::ClusterHealth(NodeId self, const ClusterState& state, std::uint32_t session_ticks)
+    : self_(self), state_(state), timeout_(std::max(session_ticks, kMinSymptomTicks)) {
+    brokers_[self];
+}
+
+// --- inputs ---
+
+void ClusterHealth::on(NodeId from, const NodeHeartbeat& heartbeat) {
+    on(from, HealthHeartbeat{.boot = heartbeat.boot});
+}
+
+void ClusterHealth::on(NodeId from, HealthHeartbeat heartbeat) {
+    Broker& broker = brokers_[from];
+    if (broker.boot != heartbeat.boot) broker = {.boot = heartbeat.boot};
+    broker.report = std::move(heartbeat);
+    broker.heard_at = ticks_;
+    broker.is_lost = false;
+}
+
+void ClusterHealth::on_lost(NodeId node) {
+    if (node == self_ || state_.node(node) == nullptr) return;
+    brokers_.try_emplace(node, Broker{.heard_at = ticks_}).first->second.is_lost = true;
+}
+
+void ClusterHealth::mark_needed(NodeId node) {
+    if (is_excluded(node)) brokers_.at(node).is_needed = true;
+}
+
+void ClusterHealth::withhold_leaders(NodeId node) {
+    const auto found = brokers_.find(node);
+    if (found == brokers_.end()) return;
+    Broker& broker = found->second;
+    const std::uint64_t healthy_ticks = ticks_ - broker.withheld_at.value_or(ticks_);
+    if (healthy_ticks >= kRelapseMemoryTicks)
+        broker.relapses = 0;
+    else if (healthy_ticks >= kProbationTicks)
+        broker.relapses = std::min(broker.relapses + 1, kMaxRelapses);
+    broker.withheld_at = ticks_;
+}
+
+void ClusterHealth::tick(bool is_controller) {
+    members_ = 0;
+    for (const auto& [id, node] : state_.data().nodes) {
+        if (node.state != NodeState::kRemoved) {
+            brokers_.try_emplace(id, Broker{.heard_at = ticks_});
+            ++members_;
+        } else if (id != self_) {
+            brokers_.erase(id);
+        }
+    }
+    brokers_.at(self_).heard_at = ++ticks_;
+    if (state_.cluster_version() < kClusterVersion5 || mutant_on(Mutant::kSickCountsAsHealthy))
+        return;
+    observe_self(is_controller);
+    for (auto& [id, broker] : brokers_) {
+        const bool is_running = !broker.is_lost && shortest_silence(id) < timeout_ / 2;
+        broker.running_ticks = is_running ? broker.running_ticks + 1 : 0;
+        if (ticks_ % timeout_ == 0) broker.peak_stalls = {0, broker.peak_stalls[0]};
+        broker.peak_stalls[0] = std::max(broker.peak_stalls[0], broker.report.disk.stalled_ticks);
+    }
+    check_links();
+    for (auto& [id, broker] : brokers_) check_progress(id, broker);
+    choose_excluded();
+}
+
+// --- diagnosis ---
+
+void ClusterHealth::observe_self(bool is_controller) {
+    HealthHeartbeat report{
+        .applied_index = state_.applied_index(), .is_controller = is_controller, .disk = disk_};
+    for (const auto& [id, node] : state_.data().nodes)
+        if (node.state == NodeState::kDown) report.down.push_back(id);
+    const HealthHeartbeat* newest = &report;
+    bool hears_any = false;
+    for (auto& [id, broker] : brokers_) {
+        if (id == self_) continue;
+        if (is_controller) broker.report.is_controller = false;  // Its report may be old.
+        if (silent_ticks(id) >= kReportedSilenceTicks) report.silent_ticks[id] = silent_ticks(id);
+        if (!broker.boot || broker.is_lost || silent_ticks(id) >= timeout_) continue;
+        hears_any = true;
+        if (broker.report.applied_index > newest->applied_index) newest = &broker.report;
+    }
+    down_ticks_ = hears_any && std::ranges::count(newest->down, self_) > 0 ? down_ticks_ + 1 : 0;
+    report.stuck_ticks = metadata_stall_.tick(newest != &report, report.applied_index);
+    brokers_.at(self_).report = std::move(report);
+}
+
+bool ClusterHealth::is_fresh(const Broker& broker) const {
+    return broker.report.applied_index > 0 && !broker.is_lost &&
+           ticks_ - broker.heard_at < timeout_ / 2;
+}
+
+std::uint64_t ClusterHealth::shortest_silence(NodeId node) const {
+    std::uint64_t shortest = silent_ticks(node);
+    if (shortest < kReportedSilenceTicks) return shortest;
+    for (const auto& [id, witness] : brokers_) {
+        if (id == node || !is_fresh(witness)) continue;
+        const auto found = witness.report.silent_ticks.find(node);
+        const std::uint64_t silence =
+            found == witness.report.silent_ticks.end() ? 0 : found->second;
+        shortest = std::min(shortest, silence + silent_ticks(id));
+    }
+    return shortest;
+}
+
+// A disk that needs longer than `timeout_` shows peaks from `timeout_` up to its real latency.  The
+// factor of four therefore counts only against disks that are clearly faster than that.
+bool ClusterHealth::is_outlier(std::uint64_t stalled_ticks) const {
+    const std::uint64_t fast_ticks =
+        std::max(std::min(stalled_ticks / 4, timeout_ / 2), stalled_ticks / 40);
+    const auto fast = std::ranges::count_if(brokers_, [&](const auto& entry) {
+        return is_fresh(entry.second) && std::ranges::max(entry.second.peak_stalls) <= fast_ticks;
+    });
+    return 2 * static_cast<std::size_t>(fast) > members_;
+}
+
+void ClusterHealth::check_progress(NodeId id, Broker& broker) {
+    if (is_fresh(broker)) {
+        const std::uint64_t stalled = broker.report.disk.stalled_ticks;
+        // Applying an entry can wait for two writes.
+        const std::uint64_t stuck = broker.report.stuck_ticks / 2;
+        // A sick disk has little to write, so it must be well within the limit to recover.
+        const bool was_stalled =
+            broker.sickness && broker.sickness->symptom == Symptom::kStalledDisk;
+        if (stalled >= (was_stalled ? timeout_ / 6 : timeout_) && is_outlier(stalled))
+            diagnose(id, {Symptom::kStalledDisk}, stalled >= timeout_);
+        else if (stuck >= timeout_ && is_outlier(stuck))
+            diagnose(id, broker.sickness.value_or(Sickness{Symptom::kStuckMetadata}), true);
+    }
+    if (ticks_ - broker.symptom_at < kProbationTicks << broker.relapses) return;
+    broker.sickness.reset();
+    broker.is_needed = false;
+}
+
+void ClusterHealth::check_links() {
+    std::set<NodeId> blamed;
+    while (blame_one_link(blamed)) {
+    }
+}
+
+bool ClusterHealth::blame_one_link(std::set<NodeId>& blamed) {
+    // Links that are about to time out count too, because one fault rarely shows in a single tick.
+    std::map<NodeId, std::set<NodeId>> cut_off;
+    std::map<NodeId, Sickness> suspects;
+    for (const auto& [to, receiver] : brokers_) {
+        if (!is_fresh(receiver) || blamed.contains(to)) continue;
+        for (const auto& [from, silence] : receiver.report.silent_ticks) {
+            const Broker* const sender = find(from);
+            if (sender == nullptr || blamed.contains(from)) continue;
+            const std::uint64_t blocked =
+                std::min({silence, sender->running_ticks, receiver.running_ticks});
+            if (blocked < timeout_ / 2) continue;
+            cut_off[from].insert(to);
+            cut_off[to].insert(from);
+            if (blocked < timeout_) continue;
+            suspects[to] = {Symptom::kBlockedLink, from, to};
+            suspects.try_emplace(from, suspects[to]);
+        }
+    }
+    if (suspects.empty()) return false;
+    // Either end of a single link will do, so the choice avoids a failover and an election.
+    const auto is_controller = [&](NodeId id) { return brokers_.at(id).report.is_controller; };
+    const auto worst = std::ranges::max_element(suspects, {}, [&](const auto& suspect) {
+        const NodeId id = suspect.first;
+        const Node* const node = state_.node(id);
+        return std::tuple(cut_off[id].size(), node == nullptr || !node->serves(),
+                          !is_controller(id), suspect.second.to == id, id);
+    });
+    const NodeId id = worst->first;
+    diagnose(id, worst->second,
+             is_controller(id) || std::ranges::any_of(cut_off[id], is_controller));
+    blamed.insert(id);
+    return true;
+}
+
+void ClusterHealth::diagnose(NodeId id, const Sickness& sickness, bool is_unusable) {
+    Broker& broker = brokers_.at(id);
+    broker.sickness = sickness;
+    broker.symptom_at = ticks_;
+    if (is_unusable) broker.unusable_at = ticks_;
+    withhold_leaders(id);
+}
+
+void ClusterHealth::choose_excluded() {
+    excluded_.clear();
+    std::size_t running = 0;
+    for (const auto& [id, broker] : brokers_) {
+        if (broker.is_lost || state_.node(id) == nullptr || shortest_silence(id) >= timeout_)
+            continue;
+        ++running;
+        if (broker.sickness && (!broker.is_needed || broker.unusable_at == ticks_))
+            excluded_.push_back(id);
+    }
+    std::ranges::sort(excluded_, {}, [&](NodeId id) {
+        return std::pair(ticks_ - brokers_.at(id).unusable_at, id);
+    });
+    while (!excluded_.empty() && 2 * (running - excluded_.size()) <= members_) excluded_.pop_back();
+}
+
+// --- results ---
+
+const ClusterHealth::Broker* ClusterHealth::find(NodeId node) const {
+    const auto found = brokers_.find(node);
+    return found == brokers_.end() ? nullptr : &found->second;
+}
+
+std::uint64_t ClusterHealth::silent_ticks(NodeId node) const {
+    if (const Broker* const broker = find(node)) return ticks_ - broker->heard_at;
+    const Node* const known = state_.node(node);
+    return known != nullptr && known->state != NodeState::kRemoved ? 0 : ticks_;
+}
+
+bool ClusterHealth::is_lost(NodeId node) const {
+    const Broker* const broker = find(node);
+    return broker != nullptr && broker->is_lost;
+}
+
+std::optional<BootId> ClusterHealth::heard_boot(NodeId node) const {
+    const Broker* const broker = find(node);
+    return broker != nullptr ? broker->boot : std::nullopt;
+}
+
+bool ClusterHealth::doubts_itself() const {
+    if (!is_fresh(brokers_.at(self_))) return false;  // The cluster version has no health reports.
+    const auto heard = std::ranges::count_if(
+        brokers_, [&](const auto& entry) { return ticks_ - entry.second.heard_at < timeout_ / 3; });
+    return is_excluded(self_) || 2 * static_cast<std::size_t>(heard) <= members_;
+}
+
+std::map<NodeId, Sickness> ClusterHealth::sick() const {
+    std::map<NodeId, Sickness> found;
+    for (const auto& [id, broker] : brokers_)
+        if (broker.sickness) found.emplace(id, *broker.sickness);
+    return found;
+}
+
+bool ClusterHealth::is_excluded(NodeId node) const {
+    return std::ranges::count(excluded_, node) > 0;
+}
+
+bool ClusterHealth::may_lead(NodeId node) const {
+    const Broker* const broker = find(node);
+    if (broker == nullptr) return true;
+    if (broker->report.disk.is_full) return false;
+    return !broker->withheld_at || ticks_ - *broker->withheld_at >= kLeaderProbationTicks
+                                                                        << (2 * broker->relapses);
+}
+
+bool ClusterHealth::has_applied(NodeId node, Index index) const {
+    const Broker* const broker = find(node);
+    const Index applied = broker == nullptr ? 0 : broker->report.applied_index;
+    return applied == 0 || applied >= index;  // A NodeHeartbeat has no index.
+}
+
+std::vector<NodeId> ClusterHealth::full_brokers() const {
+    std::vector<NodeId> full;
+    for (const auto& [id, broker] : brokers_)
+        if (broker.report.disk.is_full) full.push_back(id);
+    return full;
+}
+
+HealthHeartbeat ClusterHealth::heartbeat() const {
+    return brokers_.at(self_).report;
+}
+
+bool ClusterHealth::is_fenced() const {
+    return down_ticks_ >= (is_excluded(self_) ? 1 : kFenceTicks);
+}
+
+bool ClusterHealth::wants_disk_probes() const {
+    return members_ > 2 && std::ranges::any_of(brokers_, [&](const auto& entry) {
+               const Broker& broker = entry.second;
+               return is_fresh(broker) &&
+                      (std::ranges::max(broker.peak_stalls) >= timeout_ / 3 ||
+                       (broker.sickness && broker.sickness->symptom == Symptom::kStalledDisk));
+           });
+}
+
+}  // namespace walrus::cluster

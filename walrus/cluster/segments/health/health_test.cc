@@ -1,0 +1,214 @@
+// Slow disks, hung disks and links that are blocked in one direction.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/segments/testing/test_nodes.h"
+
+namespace walrus::cluster {
+namespace {
+
+// The parameter is the number of brokers.  Broker 1 is the controller.
+class SickBroker : public ::testing::TestWithParam<NodeId> {
+protected:
+    SickBroker() {
+        nodes_.set_cluster_version(kClusterVersion5);
+        for (NodeId i = 0; i < 2 * GetParam(); ++i) create(1 + i % GetParam());
+        nodes_.lose = [this](const Message& message) {
+            return blocked_.contains({message.from, message.to});
+        };
+        run(40);
+    }
+
+    TopicId create(NodeId leader, const TopicConfig& config = {}) {
+        const auto next =
+            place_segment(nodes_.state().data(), {.config = config, .leader = leader});
+        const CommandResult result =
+            nodes_.apply(CreateTopic{std::to_string(partitions_.size()), config, next.value()});
+        return partitions_.emplace_back(result.topic);
+    }
+    // Returns true if every partition acknowledges a record without any delay.
+    bool write_all() {
+        bool all = true;
+        for (const TopicId id : partitions_) {
+            const auto done = nodes_.done(nodes_.append(id, "x"));
+            all = all && done && done->outcome == AppendOutcome::kCommitted;
+        }
+        return all;
+    }
+    void run(int ticks) {
+        for (int i = 0; i < ticks; i += 10) {
+            write_all();
+            nodes_.run(10);
+        }
+    }
+    std::map<NodeId, int> leaders() const {
+        std::map<NodeId, int> counts;
+        for (const TopicId id : partitions_) ++counts[nodes_.last(id).leader.node];
+        return counts;
+    }
+    SegmentNumber most_segments() const {
+        SegmentNumber most = 0;
+        for (const TopicId id : partitions_) most = std::max(most, nodes_.last(id).number);
+        return most;
+    }
+    std::set<NodeId> down() const {
+        std::set<NodeId> ids;
+        for (const auto& [id, node] : nodes_.state().data().nodes)
+            if (!node.serves()) ids.insert(id);
+        return ids;
+    }
+
+    TestNodes nodes_{GetParam(), {.controller = {.suspect_ticks = 30}}};
+    std::vector<TopicId> partitions_;
+    std::set<std::pair<NodeId, NodeId>> blocked_;
+};
+
+TEST_P(SickBroker, AHungDiskLosesItsLeadersAndGetsThemBackOnlyAfterProbation) {
+    nodes_.disk(3).write_ticks = TestDisk::kHung;
+    run(40);
+    EXPECT_EQ(down(), std::set<NodeId>{3});
+    EXPECT_TRUE(nodes_.node(3).health().is_fenced());
+    EXPECT_FALSE(leaders().contains(3));
+    for (const auto& [id, count] : leaders()) EXPECT_LE(count, 3) << "broker " << id;
+    EXPECT_TRUE(write_all());
+
+    nodes_.disk(3).write_ticks = 0;
+    run(80);
+    EXPECT_EQ(down(), std::set<NodeId>{3});
+    nodes_.run(400);
+    EXPECT_TRUE(down().empty());
+    EXPECT_FALSE(nodes_.node(3).health().is_fenced());
+    EXPECT_FALSE(leaders().contains(3));
+    nodes_.run(400);
+    EXPECT_EQ(leaders()[3], 2);
+}
+
+TEST_P(SickBroker, ASlowDiskDoesNotRollSegmentsAgainAndAgain) {
+    for (const std::uint32_t latency : {25U, 35U, 10U}) {
+        nodes_.disk(3).write_ticks = latency;
+        run(250);
+        EXPECT_EQ(down().size(), latency == 25 ? 0U : 1U);
+        EXPECT_TRUE(write_all());
+    }
+    EXPECT_EQ(most_segments(), 2U);
+}
+
+TEST_P(SickBroker, LeadersStayIfAllDisksAreSlow) {
+    for (NodeId id = 1; id <= GetParam(); ++id)
+        nodes_.disk(id).write_ticks = static_cast<std::uint32_t>(20 + 25 * id);
+    run(400);
+    EXPECT_TRUE(down().empty());
+    EXPECT_EQ(most_segments(), 1U);
+}
+
+TEST_P(SickBroker, ASlowBrokerReturnsIfTheMajorityNeedsIt) {
+    nodes_.disk(3).write_ticks = 40;
+    run(50);
+    ASSERT_TRUE(down().contains(3));
+    for (NodeId id = 2; id < GetParam(); id += 2) nodes_.stop(id);
+    run(80);
+    EXPECT_FALSE(down().contains(3));
+}
+
+TEST_P(SickBroker, TheOnlyReplicaOfAPartitionSkipsProbation) {
+    create(3, {.replication_factor = 1, .ack_quorum = 1, .min_ack = 1});
+    nodes_.disk(3).write_ticks = TestDisk::kHung;
+    run(50);
+    nodes_.disk(3).write_ticks = 0;
+    run(20);
+    EXPECT_TRUE(write_all());
+}
+
+TEST_P(SickBroker, OneBlockedLinkCostsOneBrokerThatIsNotTheController) {
+    for (const auto& link : {std::pair<NodeId, NodeId>{1, 3}, {3, 1}, {2, 3}}) {
+        blocked_ = {link};
+        run(50);
+        EXPECT_EQ(down(), std::set<NodeId>{3}) << link.first << " to " << link.second;
+        EXPECT_TRUE(nodes_.node(3).health().is_fenced());
+        EXPECT_TRUE(write_all());
+        blocked_.clear();
+        nodes_.run(450);
+        EXPECT_TRUE(down().empty());
+    }
+}
+
+TEST_P(SickBroker, AControllerWithSeveralBlockedLinksIsBlamedAndMarksNoBrokerDown) {
+    blocked_ = {{2, 1}, {3, 1}};
+    run(50);
+    EXPECT_TRUE(down().empty());
+    EXPECT_EQ(nodes_.node(2).health().excluded(), std::vector<NodeId>{1});
+}
+
+TEST_P(SickBroker, AFullLinkAndAShortPauseAreNoSickness) {
+    nodes_.lose = [](const Message& message) { return key_of(message) != nullptr; };
+    run(100);
+    nodes_.lose = [](const Message& message) { return message.from == 3 || message.to == 3; };
+    run(20);
+    nodes_.lose = nullptr;
+    run(50);
+    EXPECT_TRUE(nodes_.node(1).health().sick().empty());
+    EXPECT_EQ(most_segments(), 1U);
+}
+
+TEST_P(SickBroker, ARestartedBrokerHasNoProbation) {
+    nodes_.stop(3);
+    run(100);
+    nodes_.start(3);
+    run(10);
+    EXPECT_TRUE(down().empty());
+}
+
+INSTANTIATE_TEST_SUITE_P(Brokers, SickBroker, ::testing::Values(3, 5));
+
+TEST(StuckMetadata, IsReportedByTheBrokerThatIsBehind) {
+    TestNodes nodes(3);
+    nodes.set_cluster_version(kClusterVersion5);
+    ClusterHealth health(3, nodes.state(), 30);
+    for (int i = 0; i < 70; ++i) {
+        EXPECT_TRUE(i > 55 || health.sick().empty());
+        for (const NodeId id : {1U, 2U})
+            health.on(id, HealthHeartbeat{.boot = id, .applied_index = 1'000});
+        health.tick(false);
+    }
+    ASSERT_EQ(health.excluded(), std::vector<NodeId>{3});
+    EXPECT_EQ(health.sick().at(3).symptom, Symptom::kStuckMetadata);
+}
+
+TEST(SlowFollower, DoesNotLeadEvenIfItIsAskedTo) {
+    TestNodes nodes(3);
+    const TopicId topic = nodes.create_topic(2);
+    nodes.disk(3).write_ticks = TestDisk::kHung;
+    nodes.append(topic, "x");
+    nodes.run(25);
+    nodes.node(2).transfer(topic, 3);
+    nodes.run(20);
+    EXPECT_EQ(nodes.last(topic).number, 1U);
+}
+
+TEST(SlowFollower, CatchesUpFromTheDiskAfterOneRollover) {
+    TestNodes nodes(
+        3, {.leader = {
+                .max_inflight_bytes = 200, .max_window_bytes = 1'000, .max_catch_up_bytes = 100}});
+    nodes.set_cluster_version(kClusterVersion5);
+    const TopicId topic = nodes.create_topic(2);
+    nodes.disk(3).write_ticks = 15;
+    for (int i = 0; i < 200; ++i) {
+        nodes.append(topic, std::string(200, 'x'));
+        nodes.run();
+    }
+    nodes.disk(3).write_ticks = 0;
+    nodes.run(60);
+    EXPECT_EQ(nodes.last(topic).number, 2U);
+    EXPECT_EQ(nodes.last(topic).leader.node, 2U);
+    EXPECT_EQ(nodes.node(3).stored_end({topic, 2}), nodes.node(2).stored_end({topic, 2}));
+}
+
+}  // namespace
+}  // namespace walrus::cluster
