@@ -21,6 +21,7 @@
 #include "walrus/net/tls_hello.h"
 #include "walrus/node/admin/admin_server.h"
 #include "walrus/node/admin/limit_usage.h"
+#include "walrus/node/cluster/client_fence.h"
 #include "walrus/node/cluster/open_storage.h"
 #include "walrus/node/config/door_settings.h"
 #include "walrus/node/config/group_settings.h"
@@ -88,6 +89,8 @@ kafka::KafkaOptions kafka_options(const Config& config, const std::string& addre
         {.name = "advertised.listeners", .value = protocol + "://" + address},
         {.name = "auto.create.topics.enable",
          .value = config.auto_create_topics ? "true" : "false"},
+        {.name = "broker.session.timeout.ms",
+         .value = std::to_string(config.broker_session_timeout_ms)},
         {.name = "group.max.session.timeout.ms",
          .value = std::to_string(config.group_max_session_timeout_ms)},
         {.name = "group.min.session.timeout.ms",
@@ -143,6 +146,7 @@ private:
     Status open_storage();
     void serve();
     StorageParts storage_parts();
+    std::string not_ready() const;
     void tell_ready();
     // Serves the connections and admin requests that have been waiting since the start.
     void finish_startup();
@@ -180,6 +184,7 @@ private:
     SecurityWarnings warnings_;
     LimitWarnings limit_warnings_;
     std::vector<std::unique_ptr<net::FrameServer>> doors_;
+    std::optional<ClientFence> fence_;  // It exists while the listeners accept clients.
     std::unique_ptr<AdminServer> admin_;
     net::TimerId startup_timer_ = 0;
     net::TimerId ready_timer_ = 0;
@@ -457,7 +462,7 @@ void NodeServer::serve() {
     admin_source_.offsets = &storage_->broker().offsets();
     admin_source_.groups = &kafka_->groups();
     admin_source_.cluster = &storage_->admin();
-    admin_source_.not_ready = [this] { return storage_->not_ready(); };
+    admin_source_.not_ready = [this] { return not_ready(); };
     admin_source_.disk = [this]() -> const DiskWatch& { return look_at_disk(); };
     admin_source_.text = text_.get();
     admin_source_.syncs = &sync_times_;
@@ -472,8 +477,15 @@ void NodeServer::serve() {
     tell_ready();
 }
 
+std::string NodeServer::not_ready() const {
+    return fence_ && !fence_->reason().empty() ? fence_->reason() : storage_->not_ready();
+}
+
 void NodeServer::finish_startup() {
     loop_.cancel(std::exchange(startup_timer_, 0));
+    if (!fence_)
+        fence_.emplace(ClientFence::Parts{loop_, storage_->cluster_member(), storage_->transport(),
+                                          doors_, config_.broker_session_timeout_ms});
     for (const auto& door : doors_) door->set_accepting(true);
     if (admin_ != nullptr) admin_->finish_startup();
 }
@@ -492,7 +504,7 @@ void NodeServer::watch() {
         log(LogLevel::kWarn, message);
     look_at_disk();
     memory_.tick(storage_->wal_count());
-    if (!admin_source_.is_draining) ready_watch_.look(storage_->not_ready());
+    if (!admin_source_.is_draining) ready_watch_.look(not_ready());
     tell_trouble();
     watch_timer_ = loop_.after_ms(kWatchMs, [this] { watch(); });
 }
@@ -540,6 +552,7 @@ void NodeServer::shut_down(std::function<void(Status)> done) {
 }
 
 void NodeServer::drain() {
+    fence_.reset();
     draining_ = doors_.size();
     // What stepping aside has left.
     const std::uint64_t now_ms = loop_.now_ms();

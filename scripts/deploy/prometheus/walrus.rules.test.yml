@@ -102,6 +102,18 @@ tests:
         eval_time: 1h
         exp_samples: [{labels: '{alertname="WalrusNodeDown", instance="a"}', value: 1}]
 
+  - name: a hung disk raises alerts within two minutes
+    interval: 1m
+    input_series:
+      - {series: 'walrus_sick_brokers{job="walrus", instance="a"}', values: '0 1 1 1'}
+      - {series: 'walrus_disk_stall_seconds{job="walrus", instance="b"}', values: '0+60x3'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="WalrusSickBroker"}', value: 1}
+          - {labels: '{alertname="WalrusDiskStalled"}', value: 1}
+
   - name: only a limit that is nearly reached raises an alert
     interval: 1m
     input_series:

@@ -34,6 +34,28 @@ groups:
           summary: "Broker {{ $labels.instance }} is down"
           description: "Check its server log (journalctl -u walrusd). The manual page walrusd(1) explains the exit codes."
 
+      - alert: WalrusSickBroker
+        expr: max by (job, namespace) (walrus_sick_brokers) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "Cluster {{ $labels.job }} has {{ $value }} brokers that run but make no progress"
+          description: "A disk hangs or a peer port is blocked. Do not stop another broker. Run walrus-cli doctor, which names the broker and the cause."
+
+      - alert: WalrusDiskStalled
+        expr: walrus_disk_stall_seconds > 10
+        labels: {severity: page}
+        annotations:
+          summary: "A disk of broker {{ $labels.instance }} has completed no write for {{ $value }} seconds"
+          description: "The server log names the directory. Check the volume and the kernel log."
+
+      - alert: WalrusBrokersFlapping
+        expr: max by (job, namespace) (increase(walrus_brokers_marked_down_total[1h])) > 3 * max by (job, namespace) (walrus_nodes)
+        labels: {severity: ticket}
+        annotations:
+          summary: "Brokers of cluster {{ $labels.job }} were marked down {{ $value }} times in an hour"
+          description: "The server log of the controller gives each reason. If the hosts merely pause, raise broker_session_timeout_ms."
+
       - alert: WalrusNoController
         expr: sum by (job, namespace) (walrus_is_controller) != 1
         for: 1m

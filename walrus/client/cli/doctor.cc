@@ -181,7 +181,10 @@ private:
             {{"address", address->to_string()}, {"status", ready->status}});
         if (is_ready) check_details(ready->body);
         check_node(*address);
-        check_racks();
+        const auto nodes = context_.get("/v1/nodes");
+        Json brokers = Json::parse(nodes ? nodes->body : "", nullptr, false);
+        check_brokers(brokers);
+        check_racks(brokers);
         check_cluster_version();
         check_version(*address);
         check_clock(ready->date, before_ms, after_ms);
@@ -241,10 +244,26 @@ private:
                 *fullest);
     }
 
+    // Reports the brokers in /v1/nodes that are sick or down.
+    void check_brokers(Json& document) {
+        if (!document.contains("nodes")) return;
+        for (Json& node : document["nodes"]) {
+            const Json id = node["node_id"];
+            if (node["sickness"].is_string())
+                add("health", Verdict::kFailure,
+                    fmt::format("broker {} is sick: {}", id.dump(), field_text(node, "sickness")),
+                    {{"node_id", id}});
+            else if (node["state"] == "down")
+                add("health", Verdict::kWarning,
+                    fmt::format("broker {} is marked down; check that it runs and can reach the "
+                                "peer ports of the other brokers",
+                                id.dump()),
+                    {{"node_id", id}});
+        }
+    }
+
     // Reports whether the cluster survives the loss of a rack, if any broker has a rack.
-    void check_racks() {
-        const auto answer = context_.get("/v1/nodes");
-        Json document = Json::parse(answer ? answer->body : "", nullptr, false);
+    void check_racks(Json& document) {
         if (!document.contains("rack_risks")) return;
         std::set<std::string> racks;
         std::vector<std::string> without_rack;

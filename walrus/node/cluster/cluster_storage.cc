@@ -9,6 +9,7 @@
 
 #include "walrus/base/log.h"
 #include "walrus/cluster/member/batch_limit.h"
+#include "walrus/cluster/member/health/health_reporter.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/net/peers/peer_transport.h"
 #include "walrus/node/cluster/peer_options.h"
@@ -200,12 +201,12 @@ std::string ClusterStorage::not_ready() const {
     const cluster::Node* const self = member_->state().node(config_.node_id);
     if (self == nullptr || self->boot != member_->self().boot)
         return "this broker is registering with the controller";
-    return {};
+    return member_->health_report().not_ready();
 }
 
 void ClusterStorage::step_aside(std::uint64_t timeout_ms, std::function<void()> handed_over,
                                 std::function<void()> done) {
-    constexpr std::uint64_t kLingerMs = 1'000;
+    constexpr std::uint64_t kProducersMoveMs = 1'000;
     const std::uint64_t deadline_ms = parts_.loop.now_ms() + timeout_ms;
     member_->step_aside(timeout_ms, [this, deadline_ms, handed_over = std::move(handed_over),
                                      done = std::move(done)](const Status& status) {
@@ -215,7 +216,7 @@ void ClusterStorage::step_aside(std::uint64_t timeout_ms, std::function<void()> 
         const cluster::Node* const self = member_->state().node(member_->self().node);
         if (self == nullptr || self->state != cluster::NodeState::kDraining) return done();
         handed_over();
-        linger(std::min(deadline_ms, parts_.loop.now_ms() + kLingerMs), done);
+        linger(std::min(deadline_ms, parts_.loop.now_ms() + kProducersMoveMs), done);
     });
 }
 

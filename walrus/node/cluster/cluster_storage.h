@@ -32,6 +32,8 @@ public:
     Status check();
 
     broker::ClusterBroker& broker() { return *broker_; }
+    const member::ClusterMember& cluster_member() const { return *member_; }
+    const net::PeerTransport& transport() const { return *transport_; }
     MemberAdmin& admin() { return *admin_; }
     // kNoSpace: writes wait or are rejected until the disk has space again.
     Status space() const { return member_->space(); }

@@ -2,12 +2,40 @@
 #include <cstdint>
 #include <string>
 
+#include "walrus/cluster/member/health/health_reporter.h"
 #include "walrus/node/admin/exposition.h"
 #include "walrus/node/cluster/cluster_facts.h"
 #include "walrus/node/cluster/member_admin.h"
 #include "walrus/node/cluster/repair_progress.h"
 
 namespace walrus::node {
+namespace {
+
+void add_health_metrics(Exposition& out, const member::HealthReporter& health) {
+    const member::HealthCounters& counters = health.counters();
+    out.one("walrus_sick_brokers", kGauge,
+            "Number of running brokers with overdue disk writes, a blocked peer connection or "
+            "stuck metadata, as this broker sees them.",
+            health.sick().size());
+    out.one("walrus_disk_stall_seconds", kGauge,
+            "Time for which the slowest disk of this broker has completed no pending write.",
+            static_cast<double>(health.disk_stall_ms()) / 1000);
+    out.one("walrus_brokers_marked_down_total", kCounter,
+            "Number of times that any broker was marked down since this broker started.",
+            counters.marked_down);
+    out.one("walrus_controller_elections_total", kCounter,
+            "Number of times that a new controller was elected since this broker started.",
+            counters.elections);
+    out.one("walrus_partition_failovers_total", kCounter,
+            "Number of partition failovers in the cluster since this broker started.",
+            counters.failovers);
+    out.one("walrus_replica_rollovers_total", kCounter,
+            "Number of segments that this broker rolled because a replica was missing, failed or "
+            "far behind.",
+            counters.replica_rollovers);
+}
+
+}  // namespace
 
 std::string MemberAdmin::metrics(const ClusterFacts& facts) const {
     Exposition out;
@@ -36,6 +64,7 @@ std::string MemberAdmin::metrics(const ClusterFacts& facts) const {
             "Number of brokers in the cluster, including those that are down.", facts.nodes);
     out.one("walrus_live_nodes", kGauge,
             "Number of brokers in the cluster that are up and serving.", facts.live_nodes);
+    add_health_metrics(out, member_.health_report());
     out.one("walrus_segments", kGauge, "Number of segments of all partitions in the cluster.",
             facts.segments);
     out.one(

@@ -1,12 +1,16 @@
 // What a member of a cluster knows of it, as JSON.
+#include <fmt/format.h>
+
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "walrus/cluster/member/health/health_reporter.h"
 #include "walrus/cluster/metadata/racks.h"
 #include "walrus/node/admin/admin_json.h"
 #include "walrus/node/cluster/cluster_facts.h"
@@ -118,6 +122,8 @@ public:
           node_(node),
           may_stop_(std::move(may_stop)),
           is_lost_(member.controller() == cluster::kNobody),
+          is_fenced_(member.health().is_fenced()),
+          sick_(member.health_report().sick()),
           check_(member.state(), member.metadata_facts().voters, node) {}
 
     bool gather() override {
@@ -134,12 +140,19 @@ public:
             if (follower == node_ || lagging == nullptr || !lagging->serves()) continue;
             reasons.push_back("broker " + std::to_string(follower) +
                               " has not caught up with the records that were written while it "
-                              "was down");
+                              "was down or slow");
         }
+        for (const auto& [id, cause] : sick_)
+            if (id != node_) reasons.push_back(fmt::format("broker {} is sick: {}", id, cause));
         if (is_lost_)
             reasons = {
                 "cannot check because no controller is known: fewer than a majority of the brokers "
                 "are up and reachable"};
+        if (is_fenced_ && node_ == member_.identity().node)
+            reasons.clear();  // The cluster already runs without this broker.
+        else if (is_fenced_)
+            reasons.emplace_back(
+                "cannot check on a broker that is marked down; ask another broker");
         *may_stop_ = reasons.empty();
         return json_document({{"node_id", node_},
                               {"may_stop", reasons.empty()},
@@ -152,6 +165,8 @@ private:
     const cluster::NodeId node_;
     const SharedFlag may_stop_;
     const bool is_lost_;
+    const bool is_fenced_;
+    const std::map<cluster::NodeId, std::string> sick_;
     bool is_known_ = false;
     StopCheck check_;
 };
@@ -203,6 +218,7 @@ std::string MemberAdmin::cluster_json(const ClusterFacts& facts) const {
 
 std::string MemberAdmin::nodes_json(const ClusterFacts& facts) const {
     const std::vector<net::PeerStatus> links = transport_.peers();
+    const std::map<cluster::NodeId, std::string>& sick = member_.health_report().sick();
     Json nodes = Json::array();
     for (const auto& [id, node] : member_.state().data().nodes) {
         const net::PeerStatus* found = nullptr;
@@ -213,6 +229,7 @@ std::string MemberAdmin::nodes_json(const ClusterFacts& facts) const {
         const std::string_view rack = rack_of(member_.state().data(), id);
         nodes.push_back({{"node_id", id},
                          {"state", node_state_name(node.state)},
+                         {"sickness", sick.contains(id) ? Json(sick.at(id)) : Json()},
                          {"is_controller", id == member_.controller()},
                          {"is_self", id == member_.identity().node},
                          {"peer_address", node.peer_address},

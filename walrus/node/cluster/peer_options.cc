@@ -46,6 +46,8 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
     options.kafka_address = parts.kafka_address;
     options.rack = config.rack;
     options.repair.balances_replicas = config.balance_replicas;
+    options.suspect_ticks =
+        static_cast<std::uint32_t>(config.broker_session_timeout_ms / options.tick_ms);
     options.monitor_ticks = static_cast<std::uint32_t>(
         std::max<std::uint64_t>(1, config.monitor_check_ms / options.tick_ms));
     options.repair.rate_bytes_per_second = config.repair_rate_bytes;

@@ -111,6 +111,8 @@ struct Config {
     std::string peer_tls_key;
     std::string peer_tls_ca;
     std::uint64_t first_start_wait_ms = 5'000;
+    // docs/operations/failure-detection.md has the measurements behind this default.
+    std::uint64_t broker_session_timeout_ms = 1'500;
     std::uint64_t monitor_check_ms = 10'000;
     std::uint64_t repair_rate_bytes = 64 << 20;  // Per second.
     std::uint32_t repair_concurrency = 4;

@@ -502,6 +502,12 @@ std::vector<Setting> cluster_settings() {
             "contact this broker before creating a new cluster. This detects a lost or unmounted "
             "disk. Applies only if the peer, Kafka or text listener is bound to a non-loopback "
             "address. 0 disables the wait."),
+        number<&C::broker_session_timeout_ms, 500, 600'000>(
+            "broker_session_timeout_ms",
+            "A broker is marked down, and its partitions fail over, after it has sent no heartbeat "
+            "or completed no disk write for this many milliseconds. A broker whose process has "
+            "ended is detected immediately. Use the same value on all brokers (Kafka: "
+            "broker.session.timeout.ms)."),
         number<&C::monitor_check_ms, 10, kDayMs>(
             "monitor_check_ms",
             "Interval at which the cluster checks for segments to roll, replicas to repair and "

@@ -59,6 +59,7 @@ set(programs
   producers_test
   quota_throttling_test
   racks_test
+  sick_broker_test
   released_features_test
   released_test
   released_transactions_test
