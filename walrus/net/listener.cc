@@ -34,7 +34,8 @@ Result<std::shared_ptr<Listener>> Listener::open(AsioLoop& loop, std::string nam
     const auto found = resolver.resolve(
         host, std::to_string(port), tcp::resolver::passive | tcp::resolver::numeric_service, error);
     if (error)
-        return Error{Errc::kInvalidArgument, name + ": host '" + host + "': " + error.message()};
+        return Error{Errc::kInvalidArgument,
+                     name + ": host '" + host + "': the DNS lookup failed: " + error.message()};
     Status status = Error{Errc::kInvalidArgument, name + ": host '" + host + "' has no address"};
     auto listener = std::make_shared<Listener>(loop, std::move(name), std::move(on_accept));
     for (const auto& entry : found) {

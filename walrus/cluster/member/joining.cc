@@ -13,6 +13,8 @@ namespace walrus::member {
 namespace {
 
 constexpr std::uint64_t kAskAgainMs = 200;
+// Slow DNS lookups extend the join timeout by at most this much.
+constexpr std::uint64_t kMaxDnsWaitMs = 60'000;
 
 std::uint64_t draw(Random& random) {
     std::uint64_t number = 0;
@@ -34,6 +36,7 @@ public:
     void start() {
         if (const Status prepared = prepare(); !prepared) return finish(prepared);
         deadline_ms_ = loop_.now_ms() + options_.join_timeout_ms;
+        latest_deadline_ms_ = deadline_ms_ + kMaxDnsWaitMs;
         last_error_ = {Errc::kTimeout, "no broker responded"};
         max_version_ = options_.max_cluster_version;
         ask(addresses_.front());
@@ -100,6 +103,12 @@ private:
             if (code == Errc::kUnsupported || code == Errc::kInvalidArgument)
                 return finish(bytes.error());
             last_error_ = bytes.error();
+            const bool is_resolving = code == Errc::kBusy;
+            if (is_resolving) {
+                last_error_.code = Errc::kTimeout;
+                deadline_ms_ =
+                    std::min(loop_.now_ms() + options_.join_timeout_ms, latest_deadline_ms_);
+            }
             // A node that was named may be gone; the cluster finds another leader.
             return ask_again();
         }
@@ -153,6 +162,7 @@ private:
     net::Transport& transport_;
     std::function<void(Status)> done_;
     std::uint64_t deadline_ms_ = 0;
+    std::uint64_t latest_deadline_ms_ = 0;
     Error last_error_ = {};
     std::uint64_t cluster_ = 0;
     cluster::BootId boot_ = 0;

@@ -8,6 +8,7 @@
 #include "walrus/base/random.h"
 #include "walrus/net/asio_loop.h"
 #include "walrus/net/peers/peer_transport.h"
+#include "walrus/net/peers/resolver.h"
 #include "walrus/net/seldom.h"
 #include "walrus/net/tls_context.h"
 
@@ -20,6 +21,7 @@ struct PeerContext {
     PeerTransportOptions options;
     std::uint64_t incarnation = 0;
     std::shared_ptr<const TlsContext> tls = {};  // Null: plain TCP.
+    std::unique_ptr<Resolver> resolver = {};     // Null once the transport is gone.
 
     std::uint64_t cluster = 0;  // 0: no identity yet.
     PeerId self = 0;

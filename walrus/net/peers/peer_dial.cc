@@ -2,6 +2,9 @@
 
 #include <asio/connect.hpp>
 #include <utility>
+#include <vector>
+
+#include "walrus/base/text.h"
 
 namespace walrus::net {
 
@@ -10,37 +13,45 @@ using asio::ip::tcp;
 PeerDial::PeerDial(AsioLoop& loop, std::string address, Done done)
     : loop_(loop), address_(std::move(address)), done_(std::move(done)) {}
 
-std::shared_ptr<PeerDial> PeerDial::start(AsioLoop& loop, const std::string& address,
-                                          std::uint64_t timeout_ms, Done done) {
+std::shared_ptr<PeerDial> PeerDial::start(AsioLoop& loop, Resolver& resolver,
+                                          const std::string& address, std::uint64_t timeout_ms,
+                                          Done done) {
     auto dial = std::make_shared<PeerDial>(loop, address, std::move(done));
-    dial->timer_ = loop.after_ms(
-        timeout_ms, [dial] { dial->finish(dial->error_of(Errc::kTimeout, "no response")); });
-    dial->resolve();
+    dial->resolve(resolver, timeout_ms);
     return dial;
 }
 
-void PeerDial::resolve() {
+void PeerDial::resolve(Resolver& resolver, std::uint64_t timeout_ms) {
     const std::size_t colon = address_.rfind(':');
     std::string host = address_.substr(0, colon == std::string::npos ? 0 : colon);
     if (host.size() > 2 && host.front() == '[' && host.back() == ']')
         host = host.substr(1, host.size() - 2);
-    if (host.empty() || colon + 1 == address_.size()) {
+    const auto port = parse_number<std::uint16_t>(address_.substr(colon + 1));
+    if (host.empty() || !port) {
         loop_.post([self = shared_from_this()] {
             self->finish(self->error_of(Errc::kInvalidArgument, "must be host:port"));
         });
         return;
     }
-    resolver_.emplace(loop_.context());
-    resolver_->async_resolve(
-        host, address_.substr(colon + 1), tcp::resolver::numeric_service,
-        [self = shared_from_this()](const asio::error_code& error, const auto& found) {
+    resolver.resolve(
+        host, [self = shared_from_this(), port, timeout_ms](const Result<IpAddresses>& found) {
             if (!self->done_) return;
-            if (error) return self->finish(self->error_of(Errc::kIo, error.message()));
-            self->connect(found);
+            if (!found)
+                return self->finish(self->error_of(found.error().code, found.error().message));
+            self->connect(*found, *port, timeout_ms);
         });
 }
 
-void PeerDial::connect(const tcp::resolver::results_type& found) {
+void PeerDial::connect(const IpAddresses& addresses, std::uint16_t port, std::uint64_t timeout_ms) {
+    std::vector<tcp::endpoint> found;
+    for (const std::string& text : addresses) {
+        asio::error_code malformed;
+        const auto address = asio::ip::make_address(text, malformed);
+        if (!malformed) found.emplace_back(address, port);
+    }
+    timer_ = loop_.after_ms(timeout_ms, [self = shared_from_this()] {
+        self->finish(self->error_of(Errc::kTimeout, "no response"));
+    });
     socket_.emplace(loop_.context());
     asio::async_connect(
         *socket_, found, [self = shared_from_this()](const asio::error_code& error, const auto&) {
@@ -64,7 +75,6 @@ void PeerDial::finish(Result<tcp::socket> result) {
 
 void PeerDial::cancel() {
     done_ = nullptr;
-    resolver_.reset();
     // async_connect() may still be at work on the socket: closed, but kept until it is told.
     if (socket_) {
         asio::error_code error;

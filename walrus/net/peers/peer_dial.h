@@ -10,6 +10,7 @@
 
 #include "walrus/base/result.h"
 #include "walrus/net/asio_loop.h"
+#include "walrus/net/peers/resolver.h"
 
 namespace walrus::net {
 
@@ -20,24 +21,25 @@ public:
 
     // Resolves `address` ("host:port", "[::1]:port") and tries what it finds.  `done` runs once,
     // later, unless it is cancelled.  kInvalidArgument: not an address; kNotFound: nobody listens
-    // there; kIo: the host is not known, or cannot be reached; kTimeout.
-    static std::shared_ptr<PeerDial> start(AsioLoop& loop, const std::string& address,
-                                           std::uint64_t timeout_ms, Done done);
+    // there; kIo: the host is not known, or cannot be reached; kBusy: the DNS lookup is still
+    // running; kTimeout: connecting took more than `timeout_ms`.
+    static std::shared_ptr<PeerDial> start(AsioLoop& loop, Resolver& resolver,
+                                           const std::string& address, std::uint64_t timeout_ms,
+                                           Done done);
     // Also from inside of `done`.
     void cancel();
 
     PeerDial(AsioLoop& loop, std::string address, Done done);
 
 private:
-    void resolve();
-    void connect(const asio::ip::tcp::resolver::results_type& found);
+    void resolve(Resolver& resolver, std::uint64_t timeout_ms);
+    void connect(const IpAddresses& addresses, std::uint16_t port, std::uint64_t timeout_ms);
     void finish(Result<asio::ip::tcp::socket> result);
     Error error_of(Errc code, const std::string& cause) const;
 
     AsioLoop& loop_;
     const std::string address_;
     Done done_;  // Null: over.
-    std::optional<asio::ip::tcp::resolver> resolver_;
     std::optional<asio::ip::tcp::socket> socket_;
     TimerId timer_ = 0;
 };

@@ -49,7 +49,8 @@ void PeerLink::hurry() {
 void PeerLink::dial() {
     context_->loop.cancel(std::exchange(retry_timer_, 0));
     state_ = State::kDialing;
-    dial_ = PeerDial::start(context_->loop, address_, context_->options.connect_timeout_ms,
+    dial_ = PeerDial::start(context_->loop, *context_->resolver, address_,
+                            context_->options.connect_timeout_ms,
                             [weak = weak_from_this()](Result<asio::ip::tcp::socket> socket) {
                                 if (const auto self = weak.lock())
                                     self->on_dialed(std::move(socket));

@@ -12,21 +12,22 @@ PeerQuestion::PeerQuestion(PeerContextPtr context, std::string address, std::str
       done_(std::move(done)) {}
 
 void PeerQuestion::start(std::uint64_t timeout_ms) {
-    timer_ = context_->loop.after_ms(timeout_ms, [self = shared_from_this()] {
-        self->finish(self->error_of(Errc::kTimeout, "no response"));
-    });
-    dial_ = PeerDial::start(context_->loop, address_, timeout_ms,
-                            [self = shared_from_this()](Result<asio::ip::tcp::socket> socket) {
-                                self->on_dialed(std::move(socket));
-                            });
+    dial_ = PeerDial::start(
+        context_->loop, *context_->resolver, address_, timeout_ms,
+        [self = shared_from_this(), timeout_ms](Result<asio::ip::tcp::socket> socket) {
+            self->on_dialed(std::move(socket), timeout_ms);
+        });
 }
 
-void PeerQuestion::on_dialed(Result<asio::ip::tcp::socket> socket) {
+void PeerQuestion::on_dialed(Result<asio::ip::tcp::socket> socket, std::uint64_t timeout_ms) {
     dial_.reset();
     // Nobody there now may be somebody soon.
     if (!socket && socket.error().code == Errc::kNotFound)
         return finish(Error{Errc::kIo, socket.error().message});
     if (!socket) return finish(socket.error());
+    timer_ = context_->loop.after_ms(timeout_ms, [self = shared_from_this()] {
+        self->finish(self->error_of(Errc::kTimeout, "no response"));
+    });
     wire_ = std::make_shared<PeerWire>(context_, *std::move(socket), TlsSide::kDialer,
                                        context_->options.max_frame_bytes);
     wire_->start(*this);

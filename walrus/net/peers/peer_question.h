@@ -28,7 +28,7 @@ public:
     void on_insecure(std::string_view why) override;
 
 private:
-    void on_dialed(Result<asio::ip::tcp::socket> socket);
+    void on_dialed(Result<asio::ip::tcp::socket> socket, std::uint64_t timeout_ms);
     void on_refusal(std::string_view payload);
     void finish(Result<std::string> result);
     Error error_of(Errc code, const std::string& cause) const;

@@ -22,6 +22,7 @@ public:
         : context_(std::make_shared<PeerContext>(
               PeerContext{.loop = loop, .random = random, .options = std::move(options)})) {
         context_->incarnation = random.next();
+        context_->resolver = std::make_unique<Resolver>(loop, context_->options.dns);
     }
     ~Transporter() override;
 
@@ -127,6 +128,7 @@ Transporter::~Transporter() {
     for (const auto& visitor : visitors) visitor->close();
     for (const auto& weak : questions_)
         if (const auto question = weak.lock()) question->cancel();
+    context_->resolver.reset();
     context_->handlers = {};
 }
 

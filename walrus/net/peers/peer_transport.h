@@ -43,6 +43,17 @@ struct PeerEvent {
 // All of them, or none: then peers talk without TLS.
 using PeerTlsFiles = TlsFiles;
 
+using IpAddresses = std::vector<std::string>;
+
+struct DnsOptions {
+    // A connection attempt waits so long for the first lookup of a name.
+    std::uint64_t timeout_ms = 2000;
+    // A connection attempt starts a new lookup if the last result is older than this.
+    std::uint64_t refresh_ms = 500;
+    // Replaces the system's resolver.  It may block, and may run after the transport is gone.
+    std::function<Result<IpAddresses>(const std::string& host)> lookup = {};
+};
+
 struct PeerTransportOptions {
     std::string host = "127.0.0.1";
     std::uint16_t port = 0;            // 0: any free one.
@@ -62,7 +73,8 @@ struct PeerTransportOptions {
     std::uint32_t max_strangers = 64;
     std::uint32_t max_question_bytes = 64 << 10;
 
-    std::uint64_t connect_timeout_ms = 1000;
+    DnsOptions dns = {};
+    std::uint64_t connect_timeout_ms = 1000;  // It starts when the name is resolved.
     std::uint64_t greeting_timeout_ms = 2000;
     // Who begins on an empty disk counts on being dialed that often (cluster/member/claims.h).
     std::uint64_t retry_min_ms = 50;

@@ -114,13 +114,11 @@ Result<std::uint16_t> HttpListener::open(const std::string& host, std::uint16_t 
     const int bound = port == 0 ? bind_to_any_port(host) : bind_to_port(host, port) ? port : -1;
     if (bound <= 0) {
         const bool is_in_use = errno == EADDRINUSE;
-        return Error{
-            is_in_use ? Errc::kBusy : Errc::kInvalidArgument,
-            fmt::format(
-                "admin: cannot listen on {}:{}: {}", host, port,
-                is_in_use
-                    ? "Address already in use"
-                    : "admin_host is not an address of this host, or the port is privileged")};
+        return Error{is_in_use ? Errc::kBusy : Errc::kInvalidArgument,
+                     fmt::format("admin: cannot listen on {}:{}: {}", host, port,
+                                 is_in_use ? "Address already in use"
+                                           : "admin_host is not an address of this host, its DNS "
+                                             "lookup failed, or the port is privileged")};
     }
     wake_fd_ = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     // Listening again raises the library's backlog of 5, at which a burst of clients delays probes.
