@@ -49,6 +49,9 @@ public:
     }
     Status preallocate(std::uint64_t size) override { return file_->preallocate(size); }
     Status truncate(std::uint64_t size) override { return file_->truncate(size); }
+    void evict_pages(std::uint64_t position, std::uint64_t size_bytes) override {
+        file_->evict_pages(position, size_bytes);
+    }
     Result<std::uint64_t> size() override { return file_->size(); }
     env::FileSystemFacts file_system() const override { return file_->file_system(); }
 

@@ -57,6 +57,9 @@ public:
     virtual Status truncate(std::uint64_t size) = 0;
     virtual Result<std::uint64_t> size() = 0;
     virtual FileSystemFacts file_system() const { return {}; }
+    // Asks the kernel to drop its cached pages of this range, so that the next read goes to the
+    // disk.  Pages that are not written back yet stay.
+    virtual void evict_pages(std::uint64_t position, std::uint64_t size_bytes) = 0;
 };
 
 // Memory that is mapped twice in a row: bytes [0, size) stand again at [size, 2 * size), so that a

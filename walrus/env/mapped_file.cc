@@ -65,6 +65,14 @@ Result<std::uint64_t> MappedFile::size() {
     return file_.size();
 }
 
+// The kernel keeps pages that are mapped.  Unmapping a page of a shared mapping loses no store.
+void MappedFile::evict_pages(std::uint64_t position, std::uint64_t size_bytes) {
+    const std::shared_lock lock(mutex_);
+    if (position < mapped_bytes_)
+        ::madvise(begin_ + position, std::min(size_bytes, mapped_bytes_ - position), MADV_DONTNEED);
+    file_.evict_pages(position, size_bytes);
+}
+
 // Makes [0, size) part of the file and of the mapping.  What is added gets blocks of its own: a
 // full disk could refuse a store into a hole only by a signal.
 Status MappedFile::grow(std::uint64_t size) {

@@ -25,6 +25,7 @@ public:
     Status preallocate(std::uint64_t size) override;
     Status truncate(std::uint64_t size) override;
     Result<std::uint64_t> size() override;
+    void evict_pages(std::uint64_t position, std::uint64_t size_bytes) override;
     // A durable write is an msync, which every file system takes for a sync.
     FileSystemFacts file_system() const override { return file_.file_system(); }
 

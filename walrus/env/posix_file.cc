@@ -145,4 +145,9 @@ Result<std::uint64_t> PosixFile::size() {
     return static_cast<std::uint64_t>(facts.st_size);
 }
 
+void PosixFile::evict_pages(std::uint64_t position, std::uint64_t size_bytes) {
+    ::posix_fadvise(fd(), static_cast<off_t>(position), static_cast<off_t>(size_bytes),
+                    POSIX_FADV_DONTNEED);
+}
+
 }  // namespace walrus::env

@@ -21,6 +21,7 @@ public:
     Status preallocate(std::uint64_t size) override;
     Status truncate(std::uint64_t size) override;
     Result<std::uint64_t> size() override;
+    void evict_pages(std::uint64_t position, std::uint64_t size_bytes) override;
     FileSystemFacts file_system() const override;
 
     int fd() const { return fd_.get(); }

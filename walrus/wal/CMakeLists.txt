@@ -1,5 +1,6 @@
 walrus_room(wal
   HEADERS format.h journal_file.h many_topics.h options.h read_cache.h record.h verify.h wal.h
+          scrub.h
   SOURCES format.cc frame.cc write/group_gate.cc log_directory.cc read/log_fetcher.cc log_files.cc
           read/log_index.cc read/log_reader.cc recovery/log_walk.cc write/log_writer.cc
           write/log_writer_commit.cc options.cc recovery/recovery.cc recovery/repair.cc shard.cc
@@ -9,7 +10,7 @@ walrus_room(wal
           catalog/shard_catalog.cc catalog/topic_catalog.cc catalog/volume_finder.cc journal_file.cc
           rewrite/volume_uses.cc read/cache_loader.cc read/read_cache.cc write/commit_groups.cc
           write/committer.cc write/file_supply.cc write/write_pipeline.cc read/reader_pool.cc
-          read/shard_index.cc rewrite/rewriter.cc
+          read/shard_index.cc rewrite/rewriter.cc read/shard_scrub.cc
   DEPS    walrus::base walrus::env
   TESTS   file_zeros_test.cc format_test.cc frame_test.cc write/group_gate_test.cc log_files_test.cc
           read/log_index_test.cc read/log_reader_test.cc read/mixed_read_test.cc options_test.cc

@@ -64,6 +64,8 @@ public:
                              std::uint64_t max_records);
     Result<RecordBatch> read_at(std::string_view topic, Offset offset, std::uint64_t max_bytes,
                                 bool memory_only = false);
+    Result<Scrubbed> scrub(std::string_view topic, Offset from, Offset end,
+                           std::uint64_t max_bytes);
     Result<bool> wait_for(std::string_view topic, Offset offset, std::uint64_t timeout_ms);
 
     Result<Offset> position(std::string_view topic, std::string_view consumer);
@@ -110,6 +112,9 @@ private:
     };
 
     explicit Shard(ShardConfig config);
+
+    // Continues the log in the next file, if file `number` is the current one.
+    Status leave_file(std::uint64_t number);
 
     // --- LogOwner ---
     std::uint64_t roll_bytes() override {

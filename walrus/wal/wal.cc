@@ -359,6 +359,12 @@ void request_topic_catalog(Wal& log) {
     for (const auto& shard : static_cast<WalImpl&>(log).shards()) shard->request_catalog();
 }
 
+Result<Scrubbed> scrub(Wal& log, std::string_view topic, Offset from, Offset end,
+                       std::uint64_t max_bytes) {
+    const auto& shards = static_cast<WalImpl&>(log).shards();
+    return shards[shard_of(topic, shards.size())]->scrub(topic, from, end, max_bytes);
+}
+
 bool has_topic_catalog(const Wal& log) {
     return std::ranges::all_of(static_cast<const WalImpl&>(log).shards(),
                                [](const auto& shard) { return shard->has_catalog(); });

@@ -69,6 +69,7 @@ bool LogFetcher::fetch_from_ring(Lsn lsn, std::uint64_t least) {
         const MutexLock lock(writer_.mutex());
         const Lsn file_end = files_.base(files_.number_of(lsn) + 1);
         const Lsn end = std::min(writer_.staging().end(), file_end);
+        if (config_.uncached_reads != nullptr && lsn < writer_.written()) return false;
         if (lsn >= end || !writer_.pin(lsn)) return false;
         length = std::min(end - lsn, useful(lsn, least, kRingCopy));
         from = writer_.staging().at(lsn);
@@ -117,6 +118,15 @@ Result<std::unique_ptr<LogFetcher::Window>> LogFetcher::plan(Lsn begin, std::uin
 }
 
 Status LogFetcher::load(Window& window) {
+    if (config_.uncached_reads != nullptr) {
+        ++config_.uncached_reads->count;
+        config_.uncached_reads->bytes += window.length;
+        // The kernel caches a file in units of up to 2 MiB, and evicts only whole units.
+        constexpr std::uint64_t kFolioBytes = 2 << 20;
+        const std::uint64_t begin = align_down(window.request.position, kFolioBytes);
+        const std::uint64_t end = align_up(window.request.position + window.length, kFolioBytes);
+        if (!files_.config().direct) window.file->file->evict_pages(begin, end - begin);
+    }
     if (config_.cache != nullptr) config_.cache->count_disk_read(window.length);
     const Result<std::size_t> got =
         window.file->file->read_at(window.request.bytes, window.request.position);

@@ -14,6 +14,7 @@
 #include "walrus/wal/read/buffer_pool.h"
 #include "walrus/wal/read/cache_loader.h"
 #include "walrus/wal/read/log_index.h"
+#include "walrus/wal/scrub.h"
 #include "walrus/wal/write/log_writer.h"
 
 namespace walrus::wal {
@@ -23,6 +24,9 @@ struct FetchConfig {
     env::QueueKind queue = env::QueueKind::kInline;
     std::uint64_t read_ahead_bytes = 0;
     CacheLoader* cache = nullptr;  // Null if the log has no read cache.
+    // If set, everything that the files hold is read from the disk, and the reads are counted here.
+    // There must be no cache and no read-ahead then.
+    DiskReads* uncached_reads = nullptr;
 };
 
 // Used by one thread at a time; `files`, `writer` and `pool` must outlive it.

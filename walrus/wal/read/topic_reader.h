@@ -35,6 +35,7 @@ public:
 
     std::uint32_t topic_id() const { return topic_id_; }
     std::uint64_t buffered_bytes() const { return fetcher_.buffered_bytes(); }
+    Lsn lsn() const { return cursor_.lsn(); }  // After an error, this is where the read failed.
     // The offset that continues without the index.
     std::optional<Offset> position() const { return next_; }
 

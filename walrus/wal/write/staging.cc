@@ -162,6 +162,10 @@ void Staging::pad_to_block() {
     short_pad(align_up(end_.value, env::kBlockSize) - end_.value);
 }
 
+void Staging::pad_to_next_block() {
+    short_pad(env::kBlockSize - end_.value % env::kBlockSize);
+}
+
 Lsn Staging::seal(Lsn durable_upto) {
     const std::uint64_t left = left_in_file();
     const Lsn next_file = end_ + left;

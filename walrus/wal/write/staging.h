@@ -73,6 +73,8 @@ public:
     Placed control(FrameHeader header, Bytes body, Lsn durable_upto);
     // Fills up to the next block boundary.
     void pad_to_block();
+    // Does the same, but pads a whole block if the end is at a block boundary.
+    void pad_to_next_block();
     // Ends the file: the log goes on in the next one.  Returns the block boundary up to which the
     // file must be written.
     Lsn seal(Lsn durable_upto);
