@@ -60,7 +60,7 @@ void SegmentNode::begin_proof() {
         const Segment* segment = state_.segment(key);
         const bool is_ill =
             segment != nullptr && segment->state == SegmentState::kSealed && is_member(*segment);
-        if (is_ill && !can_spare(*segment)) {
+        if (is_ill && !can_spare(*segment) && !must_rebuild_in_place(*segment)) {
             if (!asked) ask_for_another(key, *segment);
             asked = true;
             continue;
@@ -100,6 +100,10 @@ void SegmentNode::end_proof() {
 }
 
 void SegmentNode::give_up_copy(const SegmentKey& key, const Segment& segment) {
+    if (must_rebuild_in_place(segment)) {
+        remove_copy(key);
+        return copies_.request(key, out_);
+    }
     out_.proposals.emplace_back(
         ChangeReplicas{.key = key, .expect_version = segment.version, .remove = {self_}});
 }
@@ -109,6 +113,16 @@ bool SegmentNode::can_spare(const Segment& segment) const {
         return copy != self_ && is_live_copy(state_.data(), copy);
     });
     return static_cast<std::size_t>(others) >= segment.ack_quorum;
+}
+
+bool SegmentNode::must_rebuild_in_place(const Segment& segment) const {
+    if (segment.state != SegmentState::kSealed || can_spare(segment)) return false;
+    return segment.replicas.size() > 1 &&
+           std::ranges::all_of(state_.data().nodes, [&](const auto& entry) {
+               const Node& node = entry.second;
+               return node.state == NodeState::kRemoved ||
+                      (node.serves() && segment.has_replica(node.id));
+           });
 }
 
 // Of the same node until it has it: nothing is counted as placed.

@@ -44,6 +44,12 @@ void SegmentNode::handle(NodeId from, const ReadRequest& body) {
     const Segment* segment = state_.segment(body.key);
     const bool is_repair = segment != nullptr && segment->state == SegmentState::kSealed &&
                            from != options_.id && body.first < segment->length;
+    // Two corrupt replicas must not verify each other from their caches, and then both be deleted.
+    if (is_repair && damaged_.contains(body.key) && must_rebuild_in_place(*segment))
+        return send(from, ReadReply{.key = body.key,
+                                    .epoch = body.epoch,
+                                    .status = ReadStatus::kFailed,
+                                    .first = body.first});
     if (is_repair) {
         sender_.enqueue({body.key, from, body.epoch, body.first, body.max_bytes});
         return start_repair_reads();

@@ -278,6 +278,9 @@ private:
     const ReplicaId* another_holder(const Segment& segment);
     void give_up_copy(const SegmentKey& key, const Segment& segment);
     bool can_spare(const Segment& segment) const;
+    // Returns true if the ack quorum needs every replica and every broker has one.  The metadata
+    // then cannot drop a corrupt replica, so its broker deletes it and copies it again.
+    bool must_rebuild_in_place(const Segment& segment) const;
     void ask_for_another(const SegmentKey& key, const Segment& segment);
 
     SegmentNodeOptions options_;

@@ -372,6 +372,23 @@ TEST(SegmentNode, ADamagedCopyStaysWhileTheOthersAreTooFew) {
     EXPECT_GT(reads, 0U);
 }
 
+TEST(SegmentNode, ACorruptReplicaThatTheQuorumNeedsIsRebuiltOnlyFromASoundOne) {
+    TestNodes nodes(2);
+    const TopicId topic =
+        nodes.create_topic(1, {.replication_factor = 2, .limits = {.max_records = 2}});
+    nodes.append(topic, "a");
+    nodes.append(topic, "b");
+    nodes.run(2);
+    const SegmentKey key{topic, 1};
+    nodes.node(1).found_damaged(key);
+    nodes.run(500);
+    EXPECT_TRUE(nodes.node(1).holds_complete(key));
+
+    for (const NodeId id : {1U, 2U}) nodes.node(id).found_damaged(key);
+    nodes.run(500);
+    for (const NodeId id : {1U, 2U}) EXPECT_EQ(nodes.node(id).damaged_copies(), 1U);
+}
+
 TEST(SegmentNode, AnOpenSegmentWithADamagedCopyIsSucceeded) {
     TestNodes nodes(3);
     const TopicId topic = nodes.create_topic(1);
