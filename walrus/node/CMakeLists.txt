@@ -18,6 +18,7 @@ walrus_room(node
           cluster/upgrade/lone_producers.cc cluster/member_metrics.cc cluster/member_pages.cc
           cluster/open_storage.cc cluster/operations.cc cluster/peer_options.cc
           cluster/client_fence.cc cluster/rack_check.cc cluster/repair_progress.cc
+          cluster/scrub_report.cc
           cluster/stop_check.cc cluster/trace_page.cc cluster/version_admin.cc
           memory/memory_limit.cc memory/memory_manager.cc memory/memory_plan.cc
           memory/memory_report.cc cgroups.cc usable_cores.cc

@@ -1,10 +1,11 @@
 walrus_room(cluster_member
   HEADERS batch_limit.h claims.h first_member.h member.h partition_host.h trace.h
-          shards/shard_link.h health/health_reporter.h
+          shards/shard_link.h health/health_reporter.h scrub/scrub_types.h
   SOURCES admission.cc calls.cc claims.cc departure.cc first_member.cc join_message.cc joining.cc
           member.cc member_file.cc member_impl.cc operation_codec.cc operators.cc proposals.cc
           raft_host.cc raft_reads.cc segment_host.cc segment_reads.cc settings.cc
           health/health_reporter.cc trace.cc version_upgrade.cc voter_selection.cc
+          scrub/replica_scrub.cc scrub/scrubber.cc
           snapshots/snapshot_taker.cc snapshots/snapshot_transfer.cc partition_host.cc
           shards/shard.cc shards/shard_layout.cc shards/shard_set.cc shards/storage_status.cc
           shards/shard_map.cc
@@ -16,6 +17,7 @@ walrus_room(cluster_member
 if(WALRUS_BUILD_TESTS)
   walrus_test(walrus_cluster_member_test LABEL unit
               SOURCES claims_test.cc departure_test.cc join_test.cc member_test.cc operators_test.cc
+                      scrub/scrubber_test.cc
                       replica_limit_test.cc test_members.cc trace_test.cc version_upgrade_test.cc
                       snapshots/metadata_log_test.cc voter_selection_test.cc jobs_test.cc
                       shards/shard_map_test.cc

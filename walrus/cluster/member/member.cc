@@ -208,6 +208,10 @@ std::size_t ClusterMember::damaged_copies() const {
     return impl_->storage_status().corrupt_replicas;
 }
 
+ScrubStatus ClusterMember::scrub_status() const {
+    return impl_->scrubber_->status();
+}
+
 cluster::RepairStats ClusterMember::repair_stats() const {
     return impl_->storage_status().repair;
 }

@@ -20,6 +20,7 @@
 
 #include "walrus/base/result.h"
 #include "walrus/cluster/member/partition_host.h"
+#include "walrus/cluster/member/scrub/scrub_types.h"
 #include "walrus/cluster/member/shards/shard_link.h"
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/segments/output.h"
@@ -80,6 +81,7 @@ struct MemberOptions {
     // The cluster version is not raised while this broker runs.  A new cluster starts at version 1.
     bool hold_cluster_version = false;
     ShardOptions shards = {};
+    ScrubOptions scrub = {};
 
     // Blocking reads run here and come back by themselves; null: in place.
     std::function<void(std::function<void()>)> run_elsewhere;
@@ -104,12 +106,16 @@ enum class OperationKind : std::uint8_t {
     kTransferController,  // `node` leads the metadata.
     kRepair,              // Missing copies are made now, and not at the next look.
     kUncleanSeal,         // `topic` gives up what only unreachable copies may have.
+    // The result of these two is an encoded ScrubStatus.
+    kStartScrub,   // `node` starts a scrub pass.
+    kScrubStatus,  // `node` reports its progress.
 };
 struct Operation {
     OperationKind kind = OperationKind::kDrain;
     cluster::NodeId node = cluster::kNobody;
-    std::string topic = {};   // As the metadata names it.
-    std::string reason = {};  // Of an unclean seal; recorded.
+    std::string topic = {};                        // As the metadata names it.
+    std::string reason = {};                       // Of an unclean seal; recorded.
+    std::optional<std::uint64_t> rate_bytes = {};  // Overrides the rate for one scrub pass.
 };
 using OperationCallback = std::function<void(Result<std::string>)>;
 
@@ -214,6 +220,7 @@ public:
     std::uint64_t cold_reads() const;  // Reads of records that went to the disk.
     // This node's copies that cannot be read whole, and are not replaced yet.
     std::size_t damaged_copies() const;
+    ScrubStatus scrub_status() const;
     cluster::RepairStats repair_stats() const;  // Of this broker.
     cluster::RepairRate repair_rate() const;    // Of the whole cluster.
 

@@ -68,6 +68,7 @@ Status ClusterMember::Impl::open(MemberFile file) {
     peers_at_start_ = file_.peers;
     while (boot_ == 0) boot_ = options_.random->next();
     WALRUS_RETURN_IF_ERROR(open_hosts());
+    make_scrubber();
     make_parts();
     for (const auto& [node, address] : file_.peers) transport_.set_peer(node, address);
     transport_.set_handlers({
@@ -148,6 +149,15 @@ StorageStatus ClusterMember::Impl::storage_status() const {
     return status;
 }
 
+void ClusterMember::Impl::make_scrubber() {
+    const auto ask_shard = [this](const ScrubRequest& request, ScrubCallback done) {
+        if (shards_ != nullptr && shards_->shard_of(request.key.topic) != 0)
+            return shards_->scrub(request, std::move(done));
+        segments_->scrub(request, std::move(done));
+    };
+    scrubber_.emplace(Scrubber::Parts{options_, state_, loop_, jobs_, boot_, ask_shard});
+}
+
 void ClusterMember::Impl::make_parts() {
     const auto propose = [this](cluster::CommandBody body, ProposeCallback done) {
         proposals_->add(std::move(body), loop_.now_ms() + options_.propose_timeout_ms,
@@ -185,6 +195,7 @@ void ClusterMember::Impl::make_parts() {
                                         .raft = *raft_,
                                         .segments = *segments_,
                                         .admission = *admission_,
+                                        .scrubber = *scrubber_,
                                         .calls = *operator_calls_,
                                         .propose = propose,
                                         .now_ms = [this] { return loop_.now_ms(); },
@@ -217,6 +228,7 @@ Status ClusterMember::Impl::close() {
     stop_listening();
     if (driver_) driver_->stop();
     jobs_.stop();
+    scrubber_->close();
     const Status raft = raft_->close();
     const Status segments = segments_->close();
     if (shards_ != nullptr) WALRUS_RETURN_IF_ERROR(shards_->close());
@@ -249,6 +261,7 @@ void ClusterMember::Impl::tick() {
     departure_->tick(now, registered_);
     operator_calls_->tick(now);
     operators_->tick();
+    if (registered_) scrubber_->tick();
     if (registered_) version_upgrade_->tick(leads_);
     drop_departed();
     constexpr std::size_t kOffsetsReclaimedPerTick = 4096;

@@ -56,6 +56,7 @@ private:
     // Returns the sum over all shards.  That of another shard can be two ticks old.
     StorageStatus storage_status() const;
     void make_parts();
+    void make_scrubber();
     void stop_listening();
     void start_timer();
     void tick();
@@ -108,6 +109,7 @@ private:
     std::optional<Admission> admission_;
     std::optional<Departure> departure_;
     std::optional<Calls> operator_calls_;
+    std::optional<Scrubber> scrubber_;
     std::optional<Operators> operators_;
     std::optional<Claims> claims_;
     std::optional<HealthReporter> health_reporter_;

@@ -12,11 +12,12 @@ struct OperationAnswer {
 };
 
 constexpr OperationKind last_of(OperationKind) {
-    return OperationKind::kUncleanSeal;
+    return OperationKind::kScrubStatus;
 }
 template <class Io>
 void fields(Io& io, wire::Like<Io, OperationQuestion>& v) {
     io(v.operation.kind, v.operation.node, v.operation.topic, v.operation.reason, v.timeout_ms);
+    if (v.operation.kind == OperationKind::kStartScrub) io(v.operation.rate_bytes);
 }
 template <class Io>
 void fields(Io& io, wire::Like<Io, OperationAnswer>& v) {

@@ -25,6 +25,10 @@ std::string name_of(NodeId node) {
     return "broker " + std::to_string(node);
 }
 
+bool is_scrub(OperationKind kind) {
+    return kind == OperationKind::kStartScrub || kind == OperationKind::kScrubStatus;
+}
+
 Error not_leader() {
     return {Errc::kNotLeader, kNoController};
 }
@@ -50,6 +54,7 @@ Operators::Operators(Parts parts) : parts_(std::move(parts)) {
 // --- where it was asked for ---
 
 NodeId Operators::responsible(const Operation& operation) const {
+    if (is_scrub(operation.kind)) return operation.node;
     if (operation.kind != OperationKind::kTransferTopic) return parts_.raft.raft().leader();
     const cluster::Topic* topic = find_topic(parts_.state, operation.topic);
     if (topic == nullptr) return parts_.raft.raft().leader();  // Which knows best.
@@ -58,6 +63,13 @@ NodeId Operators::responsible(const Operation& operation) const {
 }
 
 void Operators::ask(Operation operation, std::uint64_t timeout_ms, OperationCallback done) {
+    if (is_scrub(operation.kind) && operation.node != parts_.self.node) {
+        if (auto wrong = need_node(operation.node)) return done(*wrong);
+        if (parts_.state.cluster_version() < cluster::kClusterVersion5)
+            return done(Error{Errc::kBusy,
+                              "scrubbing another broker requires cluster version 5; finish the "
+                              "upgrade, or send the request to that broker's own admin listener"});
+    }
     auto asked = std::make_shared<Asked>();
     asked->operation = std::move(operation);
     asked->deadline_ms = parts_.now_ms() + timeout_ms;
@@ -130,6 +142,9 @@ void Operators::tick() {
 // --- where it is carried out ---
 
 void Operators::begin(Operation operation, std::uint64_t deadline_ms, OperationCallback done) {
+    if (operation.kind == OperationKind::kStartScrub)
+        parts_.scrubber.start_pass(operation.rate_bytes);
+    if (is_scrub(operation.kind)) return done(encode(parts_.scrubber.status()));
     auto running = std::make_shared<Running>();
     running->operation = std::move(operation);
     running->deadline_ms = deadline_ms;
@@ -149,6 +164,8 @@ Operators::Step Operators::step(const RunningPtr& running) {
         case OperationKind::kRemove: return remove(running);
         case OperationKind::kRepair: return repair();
         case OperationKind::kUncleanSeal: return unclean_seal(running);
+        case OperationKind::kStartScrub:
+        case OperationKind::kScrubStatus:
         case OperationKind::kTransferTopic:
         case OperationKind::kTransferController: break;
     }

@@ -5,6 +5,7 @@
 // Every operation looks at what is there first, so asking again is safe.
 //
 //   question   version u8 (1) | kind u8 | node u64 | topic str | reason str | timeout_ms u64
+//              | kStartScrub only: optional rate u64
 //   answer     version u8 (1) | 0: done, or 1 + Errc, u8 | text str
 #pragma once
 
@@ -20,6 +21,7 @@
 #include "walrus/cluster/member/admission.h"
 #include "walrus/cluster/member/calls.h"
 #include "walrus/cluster/member/raft_host.h"
+#include "walrus/cluster/member/scrub/scrubber.h"
 #include "walrus/cluster/member/segment_host.h"
 #include "walrus/cluster/metadata/segment_cursor.h"
 
@@ -45,6 +47,7 @@ public:
         RaftHost& raft;
         SegmentHost& segments;
         Admission& admission;
+        Scrubber& scrubber;
         Calls& calls;  // Of the operators' channel alone.
         std::function<void(cluster::CommandBody, ProposeCallback)> propose;
         std::function<std::uint64_t()> now_ms;

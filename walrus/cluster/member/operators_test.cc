@@ -228,7 +228,7 @@ TEST(OperationCodec, KeepsEveryFieldAndRefusesTheRest) {
     EXPECT_EQ(decode_operation(bytes.substr(1)).error().code, Errc::kUnsupported);
     EXPECT_EQ(decode_operation(bytes + "x").error().code, Errc::kCorruption);
     std::string unknown = bytes;
-    unknown[1] = 7;
+    unknown[1] = 99;
     EXPECT_EQ(decode_operation(unknown).error().code, Errc::kCorruption);
 
     EXPECT_EQ(decode_operation_answer(encode_operation_answer(std::string("done"))).value(),

@@ -103,6 +103,8 @@ public:
     Offset readable_end(cluster::TopicId topic) const;
     void read(cluster::TopicId topic, Offset from, std::uint64_t max_bytes, ReadCallback done);
     std::vector<TimedStretch> times(cluster::TopicId topic) const;
+    // Verifies a piece of a replica on the disk, and starts its repair if it is corrupt.
+    void scrub(const ScrubRequest& request, ScrubCallback done);
 
     cluster::DiskId disk() const { return store_->disk(); }
     const cluster::SegmentNode& node() const { return *node_; }

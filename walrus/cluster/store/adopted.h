@@ -74,6 +74,7 @@ public:
     Status open(const AdoptedStretch& stretch);
     // As ReplicaStore::read() and read_recent().
     Result<Found> read(const ReadPlan& plan, bool recent) const;
+    wal::Wal& log_of(const AdoptedStretch& stretch) const { return *logs_.at(stretch.log); }
     // Gives up what is not needed.  kNoSpace: not all of it, for now.
     Status release(const NeededTopics& needed) const;
     Status close();

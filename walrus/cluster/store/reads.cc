@@ -201,6 +201,21 @@ std::optional<CopyIndex> ReplicaStore::index(const cluster::SegmentKey& key) con
     return std::nullopt;
 }
 
+std::optional<StoredRange> ReplicaStore::stored_range(const cluster::SegmentKey& key) const {
+    if (const auto found = copies_.find(key); found != copies_.end()) {
+        const Copy& copy = found->second;
+        if (copy.adopted == nullptr) return StoredRange{&copy.log->wal(), copy.topic, {}, copy.end};
+        const AdoptedStretch& stretch = *copy.adopted;
+        return StoredRange{&adopted_->log_of(stretch), stretch.topic,
+                           std::max(stretch.first, stretch.kept),
+                           stretch.first + stretch.end.length};
+    }
+    const RetiredCopy* retired = retired_.find(key);
+    if (retired == nullptr) return std::nullopt;
+    return StoredRange{
+        &retired->log->wal(), topic_name({key, retired->life}), {}, retired->stream_end};
+}
+
 cluster::DiskReadDone ReplicaStore::read(const cluster::DiskRead& request) const {
     cluster::DiskReadDone done{.request = request};
     const Result<ReadPlan> where = plan(request.key, request.first, request.max_bytes);

@@ -75,6 +75,14 @@ struct Options {
     Random* random = nullptr;
 };
 
+// The WAL records that hold a replica.  `log` lives as long as the store.
+struct StoredRange {
+    wal::Wal* log = nullptr;
+    std::string topic = {};
+    Offset begin = {};
+    Offset end = {};
+};
+
 // Memory that a write takes until it is durable, about.
 std::uint64_t cost_bytes(const cluster::DiskWrite& write);
 
@@ -209,6 +217,7 @@ public:
     cluster::DiskReadDone read(const cluster::DiskRead& request) const;
     // Returns nothing if there is no such replica.
     std::optional<CopyIndex> index(const cluster::SegmentKey& key) const;
+    std::optional<StoredRange> stored_range(const cluster::SegmentKey& key) const;
 
 private:
     struct Copy {

@@ -127,7 +127,7 @@ HttpQueue classify(std::string_view method, std::string_view path) {
     if (path == "/readyz" || path == "/healthz") return HttpQueue::kReadiness;
     const bool needs_metadata = method == "POST" || path.starts_with("/v1/topics") ||
                                 path == "/v1/groups" || path == "/v1/segments" ||
-                                path == kAccessPath;
+                                path == kAccessPath || path.starts_with("/v1/nodes/");
     return needs_metadata ? HttpQueue::kAfterStartup : HttpQueue::kGeneral;
 }
 
@@ -452,9 +452,16 @@ void HttpServer::route_operations() {
         return request.has_param(name) ? request.get_param_value(name) : std::string();
     };
     http_.Post(R"(/v1/nodes/([^/]+)/([^/]+))",
-               [this](const httplib::Request& request, httplib::Response& response) {
-                   operate({.verb = request.matches[2], .node = request.matches[1]}, response);
+               [this, param](const httplib::Request& request, httplib::Response& response) {
+                   operate({.verb = request.matches[2],
+                            .node = request.matches[1],
+                            .rate_bytes = param(request, "rate_bytes")},
+                           response);
                });
+    http_.Get(R"(/v1/nodes/([^/]+)/scrub)",
+              [this](const httplib::Request& request, httplib::Response& response) {
+                  operate({.verb = "scrub-status", .node = request.matches[1]}, response);
+              });
     http_.Post(R"(/v1/topics/([^/]+)/([^/]+))",
                [this, param](const httplib::Request& request, httplib::Response& response) {
                    operate({.verb = request.matches[2],

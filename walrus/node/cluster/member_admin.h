@@ -28,6 +28,7 @@ struct OperationRequest {
     std::string to = {};      // ?to=N, of a transfer.
     std::string reason = {};  // ?reason=..., of an unclean seal.
     std::string partition = {};
+    std::string rate_bytes = {};  // Overrides the rate of a scrub.
 };
 
 // What a member knows of its cluster: JSON, and families of /metrics.

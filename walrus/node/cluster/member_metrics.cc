@@ -7,6 +7,7 @@
 #include "walrus/node/cluster/cluster_facts.h"
 #include "walrus/node/cluster/member_admin.h"
 #include "walrus/node/cluster/repair_progress.h"
+#include "walrus/node/cluster/scrub_report.h"
 
 namespace walrus::node {
 namespace {
@@ -82,6 +83,7 @@ std::string MemberAdmin::metrics(const ClusterFacts& facts) const {
             member_.damaged_copies());
     out.alias("walrus_damaged_copies");
     add_repair_metrics(out, member_, facts);
+    add_scrub_metrics(out, member_.scrub_status());
     out.one("walrus_cluster_version", kGauge,
             "Cluster version in effect, which decides the formats that the brokers write.",
             member_.state().cluster_version());

@@ -17,6 +17,7 @@
 #include "walrus/node/cluster/member_admin.h"
 #include "walrus/node/cluster/operations.h"
 #include "walrus/node/cluster/repair_progress.h"
+#include "walrus/node/cluster/scrub_report.h"
 #include "walrus/node/cluster/stop_check.h"
 #include "walrus/node/cluster/version_admin.h"
 
@@ -251,8 +252,10 @@ void MemberAdmin::operate(const OperationRequest& request, JsonCallback done) {
     const auto operation = parse_operation(request);
     if (!operation) return done(operation.error());
     member_.operate(*operation, kPatienceMs,
-                    [done = std::move(done)](const Result<std::string>& answer) {
+                    [done = std::move(done), is_scrub = request.verb.starts_with("scrub")](
+                        const Result<std::string>& answer) {
                         if (!answer) return done(answer.error());
+                        if (is_scrub) return done(scrub_document(*answer));
                         done(json_document(Json{{"message", *answer}}));
                     });
 }

@@ -26,10 +26,19 @@ Result<member::Operation> parse_node_operation(const OperationRequest& request) 
         return member::Operation{.kind = OperationKind::kDrain, .node = *node};
     if (request.verb == "undrain")
         return member::Operation{.kind = OperationKind::kUndrain, .node = *node};
+    if (request.verb == "scrub-status")
+        return member::Operation{.kind = OperationKind::kScrubStatus, .node = *node};
+    if (request.verb == "scrub") {
+        const auto rate = parse_number<std::uint64_t>(request.rate_bytes);
+        if (!rate && !request.rate_bytes.empty())
+            return wrong("query parameter rate_bytes must be a non-negative integer");
+        return member::Operation{
+            .kind = OperationKind::kStartScrub, .node = *node, .rate_bytes = rate};
+    }
     if (request.verb == "remove")
         return member::Operation{.kind = OperationKind::kRemove, .node = *node};
-    return wrong(
-        fmt::format("unknown broker operation '{}'; use drain, undrain or remove", request.verb));
+    return wrong(fmt::format("unknown broker operation '{}'; use scrub, drain, undrain or remove",
+                             request.verb));
 }
 
 Result<member::Operation> parse_transfer(const OperationRequest& request, OperationKind kind) {

@@ -52,6 +52,7 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
         std::max<std::uint64_t>(1, config.monitor_check_ms / options.tick_ms));
     options.repair.rate_bytes_per_second = config.repair_rate_bytes;
     options.repair.concurrency = config.repair_concurrency;
+    options.scrub = {config.scrub_interval_ms, config.scrub_rate_bytes};
     options.ring_size_bytes = config.ring_size_bytes;
     options.log_file_bytes = config.log_file_bytes;
     options.max_segment_replicas = config.max_segment_replicas;

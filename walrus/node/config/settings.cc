@@ -521,6 +521,15 @@ std::vector<Setting> cluster_settings() {
             "repair_concurrency",
             "Number of segments that this broker copies from other brokers at a time. Segments "
             "smaller than 256 KiB count in proportion to their size."),
+        number<&C::scrub_interval_ms, 0, 365 * kDayMs>(
+            "scrub_interval_ms",
+            "Time between the starts of two scrub passes, in milliseconds. A pass reads all of "
+            "this broker's replicas from the disk and repairs corrupt ones. 0 disables background "
+            "passes."),
+        number<&C::scrub_rate_bytes, 0, 1'048'576 * kMiB>(
+            "scrub_rate_bytes",
+            "Maximum bytes per second that the scrubber reads from all of this broker's disks. A "
+            "read counts as at least 32 KiB. 0 means no limit."),
         on_off<&C::balance_replicas>("balance_replicas",
                                      "Move replicas in the background, so that they are spread "
                                      "over the racks and all brokers store about the same amount. "

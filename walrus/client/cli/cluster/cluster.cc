@@ -10,6 +10,7 @@
 #include "walrus/client/cli/cluster/cluster_operate.h"
 #include "walrus/client/cli/cluster/cluster_version.h"
 #include "walrus/client/cli/cluster/may_stop.h"
+#include "walrus/client/cli/cluster/scrub.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/verbs.h"
 
@@ -238,6 +239,7 @@ void add_cluster(CLI::App& app, Context& context) {
     add_cluster_version(*noun, context);
     add_may_stop(*noun, context);
     add_cluster_operations(*noun, context);
+    add_cluster_scrub(*noun, context);
 }
 
 }  // namespace walrus::client

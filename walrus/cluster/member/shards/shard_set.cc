@@ -388,4 +388,12 @@ void ShardSet::read(cluster::TopicId id, Offset from, std::uint64_t max_bytes, R
     });
 }
 
+void ShardSet::scrub(const ScrubRequest& request, ScrubCallback done) {
+    Handle& owner = owner_of(request.key.topic);
+    owner.to_shard->send(
+        [&shard = *owner.shard, request, reply = owner.callbacks.wrap(std::move(done))] {
+            shard.segments().scrub(request, reply);
+        });
+}
+
 }  // namespace walrus::member

@@ -65,6 +65,7 @@ public:
     bool route(net::PeerId from, const Payload& frame);
     // Passes a message of the main shard to the shard of its segment.
     void step(cluster::Message message);
+    void scrub(const ScrubRequest& request, ScrubCallback done);
     void read(cluster::TopicId id, Offset from, std::uint64_t max_bytes, ReadCallback done);
 
     // Adds the shards to `sum`, counting one that does not respond as a stalled disk.  Returns the
