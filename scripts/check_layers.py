@@ -35,7 +35,9 @@ ROOMS = {
     " cluster/store",
     "broker": "env records net protocol wal cluster/metadata cluster/segments cluster/member",
     # The programs' verbs on a log are the engine's own; only client/cli uses them.
-    "client": "env records net protocol wal/tool",
+    "client": "env records net protocol wal/tool recovery",
+    "recovery": "env records wal raft raft/storage cluster/metadata cluster/store cluster/member"
+    " broker",
     "node": "env records net protocol wal raft raft/storage cluster/metadata cluster/segments"
     " cluster/store cluster/member broker client",
     "testing": "env net",

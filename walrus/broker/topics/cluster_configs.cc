@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "walrus/broker/topics/topic_config_table.h"
+#include "walrus/cluster/member/min_in_sync_restorer.h"
 #include "walrus/cluster/metadata/leader_rotation.h"
 #include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/segments/rollover.h"
@@ -322,6 +323,9 @@ Result<cluster::TopicConfig> ClusterConfigs::changed(
     const auto standard = defaults(copies);
     if (!standard) return standard.error();
     Draft draft = with_copies(config, *standard);
+    // An operator's new value replaces the one from before a recovery.
+    if (has_entry(changes, kMinInSync) || copies != config.replication_factor)
+        draft.config.settings.erase(member::kOriginalMinInSyncSetting);
     for (const ConfigEntry& change : entries) {
         ConfigEntry entry = change;
         if (entry.is_default) {

@@ -7,12 +7,12 @@ add_library(walrus_client_cli STATIC
   doctor.cc groups.cc health.cc json_text.cc line_source.cc cluster/may_stop.cc offsets.cc print.cc
   produce.cc quotas.cc record_text.cc repl/line_editor.cc repl/repl.cc repl/repl_session.cc
   round_trip.cc server_time.cc shared_cursors.cc start_position.cc text_verbs.cc topics.cc
-  cluster/trace.cc cluster/scrub.cc
+  cluster/trace.cc cluster/scrub.cc cluster/recover.cc
   users.cc wal.cc)
 walrus_target(walrus_client_cli COLD)
 target_link_libraries(walrus_client_cli
   PUBLIC  walrus::client walrus::client_backup fmt::fmt nlohmann_json::nlohmann_json
-  PRIVATE walrus::wal_tool CLI11::CLI11 PkgConfig::libedit PkgConfig::httplib)
+  PRIVATE walrus::wal_tool walrus::recovery CLI11::CLI11 PkgConfig::libedit PkgConfig::httplib)
 
 add_executable(walrus-cli main.cc)
 walrus_target(walrus-cli COLD)

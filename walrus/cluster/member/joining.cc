@@ -177,8 +177,13 @@ Result<std::optional<MemberIdentity>> ClusterMember::identify(const MemberOption
     const Result<std::optional<MemberFile>> file =
         read_member_file(*options.env, options.directory);
     if (!file) return file.error();
+    if (*file && (*file)->phase == MemberPhase::kRecovering)
+        return Error{Errc::kInvalidArgument, options.directory +
+                                                 ": a recovery was interrupted; run `walrus-cli "
+                                                 "cluster recover` again to complete it"};
     if (!*file || (*file)->phase != MemberPhase::kMade) return std::optional<MemberIdentity>();
-    return std::optional(MemberIdentity{(*file)->cluster, (*file)->node});
+    return std::optional(
+        MemberIdentity{(*file)->current_cluster(), (*file)->node, (*file)->former_clusters()});
 }
 
 Status ClusterMember::bootstrap(const MemberOptions& options) {

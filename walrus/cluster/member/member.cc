@@ -75,7 +75,7 @@ std::vector<cluster::NodeId> ClusterMember::voters() const {
 }
 
 MemberIdentity ClusterMember::identity() const {
-    return {impl_->file_.cluster, impl_->options_.id};
+    return {impl_->file_.current_cluster(), impl_->options_.id};
 }
 
 cluster::NodeId ClusterMember::controller() const {

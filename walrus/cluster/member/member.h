@@ -93,8 +93,9 @@ struct MemberOptions {
 
 // What a member knows that the directory did not say.
 struct MemberIdentity {
-    std::uint64_t cluster = 0;  // Drawn when the cluster was made.
+    std::uint64_t cluster = 0;  // Drawn when the cluster was made, or last recovered.
     cluster::NodeId node = cluster::kNobody;
+    std::vector<std::uint64_t> former_clusters = {};  // Only identify() fills it in.
 };
 
 // What an operator may want.  Each is safe to ask for again.

@@ -10,7 +10,8 @@ namespace {
 constexpr std::string_view kMagic = "WMBR";
 constexpr std::uint8_t kFileVersionOfClusterVersion1 = 4;
 constexpr std::uint8_t kFileVersionWithoutShards = 5;
-constexpr std::uint8_t kFileVersion = 6;
+constexpr std::uint8_t kFileVersionWithShards = 6;
+constexpr std::uint8_t kFileVersion = 7;
 constexpr const char* kFileName = "member";
 
 Error damaged(const std::string& cause) {
@@ -20,19 +21,28 @@ Error damaged(const std::string& cause) {
 }  // namespace
 
 constexpr MemberPhase last_of(MemberPhase) {
-    return MemberPhase::kMade;
+    return MemberPhase::kRecovering;
 }
 template <class Io>
 void fields(Io& io, wire::Like<Io, MemberFile>& v) {
     io(v.phase, v.drained, v.cluster, v.node, v.peers);
     if (io.version() >= kFileVersionWithoutShards) io(v.cluster_version);
-    if (io.version() >= kFileVersion) io(v.shard_disks);
+    if (io.version() >= kFileVersionWithShards) io(v.shard_disks);
+    if (io.version() >= kFileVersion) io(v.recoveries);
+}
+
+std::vector<std::uint64_t> MemberFile::former_clusters() const {
+    std::vector<std::uint64_t> former = {cluster};
+    for (const std::uint64_t number : recoveries) former.push_back(number);
+    former.pop_back();
+    return former;
 }
 
 std::string encode(const MemberFile& file) {
     const bool is_old = file.cluster_version == cluster::kClusterVersion1;
     std::uint8_t version = is_old ? kFileVersionOfClusterVersion1 : kFileVersionWithoutShards;
-    if (!file.shard_disks.empty()) version = kFileVersion;
+    if (!file.shard_disks.empty()) version = kFileVersionWithShards;
+    if (!file.recoveries.empty()) version = kFileVersion;
     std::string out = std::string(kMagic) + wire::encode(version, file);
     put(out, crc32c(as_bytes(out)));
     return out;

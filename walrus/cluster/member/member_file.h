@@ -2,13 +2,14 @@
 //
 //   "WMBR" version u8 | phase u8 | drained u8 | cluster u64 | node u64 | peers u32 |
 //   peers x (node u64 | address length u32 | address) | cluster version u32 |
-//   shards u32 | shards x (disk id u64) | CRC-32C of all before u32
+//   shards u32 | shards x (disk id u64) | recoveries u32 | recoveries x (cluster u64) |
+//   CRC-32C of all before u32
 //
 // Versions 1 to 4 have no cluster version.  Version 4 is written for cluster version 1, so that the
-// broker can be rolled back, and version 5 for any higher one.  Only version 6 has the list of
-// shards, and it is written only if that list is not empty.  A build that does not know the file's
-// version does not open the directory.  Little-endian.  The file is replaced as a whole: temporary
-// name, sync, rename, sync of the directory.
+// broker can be rolled back, and version 5 for any higher one.  Version 6 adds the list of
+// shards and version 7 that of recoveries.  Each is written only if its list is not empty.  A build
+// that does not know the file's version does not open the directory.  Little-endian.  The file is
+// replaced as a whole: temporary name, sync, rename, sync of the directory.
 #pragma once
 
 #include <cstdint>
@@ -28,19 +29,28 @@ enum class MemberPhase : std::uint8_t {
     kBootstrapping,  // The first member of a new cluster is being made.
     kJoining,        // A member is being made; the cluster may know it already.
     kMade,
+    kRecovering,  // A recovery from a lost majority has begun, and has to be completed.
 };
 
 struct MemberFile {
     MemberPhase phase = MemberPhase::kMade;
-    bool drained = false;  // Only for a stop: the next start ends it.
-    std::uint64_t cluster = 0;
+    bool drained = false;       // Only for a stop: the next start ends it.
+    std::uint64_t cluster = 0;  // The number with which the stores are marked.
     cluster::NodeId node = cluster::kNobody;
     std::map<cluster::NodeId, std::string> peers = {};  // "host:port", of the transport.
     // Only a build that supports this cluster version may open the directory.
     cluster::ClusterVersion cluster_version = cluster::kClusterVersion1;
     // The disk id of the store of each shard, from shard 1 on.
     std::vector<cluster::DiskId> shard_disks = {};
+    // The cluster's new number after each recovery from a lost majority.
+    std::vector<std::uint64_t> recoveries = {};
     bool of_older_build = false;  // Not stored.  An older build may open it.
+
+    // Returns the number by which the brokers recognise each other.
+    std::uint64_t current_cluster() const {
+        return recoveries.empty() ? cluster : recoveries.back();
+    }
+    std::vector<std::uint64_t> former_clusters() const;
 
     bool operator==(const MemberFile&) const = default;
 };

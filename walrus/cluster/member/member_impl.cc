@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::uint64_t kRegisterTicks = 10;
 constexpr std::uint64_t kDepartTicks = 40;
+constexpr std::uint64_t kRestoreBacklogEntries = 256;
 constexpr std::uint64_t kFileRetryTicks = 200;
 
 MemberOptions with_env(MemberOptions options, env::Env& env) {
@@ -169,7 +170,7 @@ void ClusterMember::Impl::make_parts() {
     proposals_.emplace(boot_);
     health_reporter_.emplace(options_.id, state_, segments_->node().health(), options_.tick_ms);
     admission_.emplace(Admission::Parts{
-        .self = {file_.cluster, options_.id},
+        .self = {file_.current_cluster(), options_.id},
         .timeout_ms = options_.propose_timeout_ms,
         .state = state_,
         .raft = raft_->raft(),
@@ -262,6 +263,11 @@ void ClusterMember::Impl::tick() {
     operator_calls_->tick(now);
     operators_->tick();
     if (registered_) scrubber_->tick();
+    // Commands must not pile up while earlier ones wait for their commit.
+    if (leads_ &&
+        raft_->raft().log().last_index() - raft_->applied_index() < kRestoreBacklogEntries)
+        for (cluster::CommandBody& body : min_in_sync_restorer_.next_commands(state_))
+            proposals_->propose_once(raft_->raft(), std::move(body));
     if (registered_) version_upgrade_->tick(leads_);
     drop_departed();
     constexpr std::size_t kOffsetsReclaimedPerTick = 4096;

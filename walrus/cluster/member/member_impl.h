@@ -22,6 +22,7 @@
 #include "walrus/cluster/member/jobs.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/cluster/member/member_file.h"
+#include "walrus/cluster/member/min_in_sync_restorer.h"
 #include "walrus/cluster/member/operators.h"
 #include "walrus/cluster/member/proposals.h"
 #include "walrus/cluster/member/raft_host.h"
@@ -113,6 +114,7 @@ private:
     std::optional<Operators> operators_;
     std::optional<Claims> claims_;
     std::optional<HealthReporter> health_reporter_;
+    MinInSyncRestorer min_in_sync_restorer_;
     std::optional<VersionUpgrade> version_upgrade_;
     cluster::RepairRateMeter repair_rate_;
 

@@ -31,6 +31,9 @@ public:
     std::uint16_t port() const override { return listener_->port(); }
     const std::string& address() const override { return context_->address; }
     void set_identity(std::uint64_t cluster, PeerId self) override;
+    void set_former_clusters(std::vector<std::uint64_t> clusters) override {
+        former_clusters_ = std::move(clusters);
+    }
     Status renew_tls() override;
     std::int64_t tls_expires_s() const override {
         return context_->tls == nullptr ? 0 : context_->tls->expires_s();
@@ -81,6 +84,7 @@ private:
     std::shared_ptr<Listener> listener_;
     std::map<PeerId, Peer> peers_;
     std::set<PeerId> removed_;
+    std::vector<std::uint64_t> former_clusters_;
     std::set<std::shared_ptr<PeerVisitor>> visitors_;
     std::vector<std::weak_ptr<PeerQuestion>> questions_;
     std::set<std::pair<PeerId, PeerRefusalReason>> told_;  // What was refused and logged.
@@ -258,6 +262,9 @@ void Transporter::on_control_hello(PeerVisitor& visitor) {
 
 void Transporter::on_hello(PeerVisitor& visitor) {
     if (visitor.is_control()) return on_control_hello(visitor);
+    if (visitor.hello().to == context_->self &&
+        std::ranges::count(former_clusters_, visitor.hello().cluster) > 0)
+        return refuse(visitor, PeerRefusalReason::kRemoved);
     tell_claim(visitor.hello());
     if (const auto reason = objection(visitor.hello())) return refuse(visitor, *reason);
     const auto self = visitor.shared_from_this();

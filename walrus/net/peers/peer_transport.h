@@ -135,6 +135,9 @@ public:
     virtual const std::string& address() const = 0;  // What peers are told.
     // From now on it talks to peers, as this node.  Once.
     virtual void set_identity(std::uint64_t cluster, PeerId self) = 0;
+    // Names the clusters that this broker has left by a recovery.  Their brokers are told that they
+    // were removed, which stops them.
+    virtual void set_former_clusters(std::vector<std::uint64_t> clusters) = 0;
     // Reads the files of TLS again.  Connections that are open go on with what they have.
     // kInvalidArgument: the files cannot be used, and what was read before holds.
     virtual Status renew_tls() = 0;

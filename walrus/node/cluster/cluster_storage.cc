@@ -62,6 +62,7 @@ Status ClusterStorage::open() {
     const auto identity = member::ClusterMember::identify(options);
     if (!identity) return identity.error();
     transport_->set_identity((*identity)->cluster, (*identity)->node);
+    transport_->set_former_clusters((*identity)->former_clusters);
 
     broker::ClusterBrokerOptions for_broker = broker_options(config_);
     for_broker.coordinator_changed = parts_.coordinator_changed;

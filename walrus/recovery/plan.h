@@ -1,0 +1,27 @@
+// Computes the state of a recovered cluster.  The rules are in spec/recovery.md.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "walrus/raft/ready.h"
+#include "walrus/recovery/inventory.h"
+#include "walrus/recovery/report.h"
+
+namespace walrus::recovery {
+
+struct Plan {
+    Inventories inventories = {};  // In the order of the broker ids.
+    std::uint64_t cluster = 0;
+    raft::SnapshotMeta snapshot = {};
+    std::string metadata = {};
+    std::map<cluster::NodeId, std::string> peer_addresses = {};
+    Report report = {};
+};
+
+// The result does not depend on the order of `inventories`.
+// kInvalidArgument: they do not describe distinct members of one cluster.
+Result<Plan> make_plan(Inventories inventories);
+
+}  // namespace walrus::recovery

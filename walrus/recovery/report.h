@@ -1,0 +1,33 @@
+// What a recovery keeps and what it gives up.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace walrus::recovery {
+
+// The offsets [begin, end) of a partition, which consumers will skip.
+struct LostRange {
+    std::string topic = {};
+    std::int32_t partition = 0;
+    std::uint64_t begin = 0;
+    std::uint64_t end = 0;
+    // False: the range is the rest of an open segment, and may never have been written.
+    bool is_certain = false;
+
+    bool operator==(const LostRange&) const = default;
+};
+
+struct Report {
+    std::vector<std::uint64_t> survivors = {};
+    std::vector<std::uint64_t> lost_brokers = {};
+    std::uint64_t partitions = 0;
+    std::uint64_t kept_bytes = 0;
+    std::vector<LostRange> losses = {};
+    std::uint64_t lowered_min_in_sync = 0;  // These two count partitions.
+    std::uint64_t cleared_assignments = 0;
+    std::uint64_t aborted_transactions = 0;
+};
+
+}  // namespace walrus::recovery
