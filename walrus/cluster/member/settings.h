@@ -6,8 +6,9 @@
 
 #include "walrus/cluster/member/member.h"
 #include "walrus/cluster/member/member_file.h"
-#include "walrus/cluster/member/raft_host.h"
-#include "walrus/cluster/member/segment_host.h"
+#include "walrus/cluster/store/store.h"
+#include "walrus/raft/options.h"
+#include "walrus/raft/storage/storage.h"
 
 namespace walrus::member {
 

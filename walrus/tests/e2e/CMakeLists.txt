@@ -38,6 +38,7 @@ set(programs
   containers_test
   data_directories_test
   deploy_test
+  disaster_recovery_test
   doors_test
   early_requests_test
   event_loops_test

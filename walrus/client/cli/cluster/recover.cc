@@ -230,8 +230,7 @@ void add_cluster_recover(CLI::App& cluster, Context& context) {
         "  walrus-cli cluster recover --data-dir DIR --export 1.inv\n"
         "  walrus-cli cluster recover --data-dir DIR --inventory 1.inv --inventory 2.inv\n\n"
         "Acknowledged records can be lost. If the command is interrupted, run it again.\n\n"
-        "Exit codes: 0 success, 1 failure, 2 usage error or not confirmed, 4 the broker is "
-        "running.");
+        "Exit codes: 0 success, 1 failure or a running broker, 2 usage error or not confirmed.");
     app->callback([&context, arguments] {
         context.work = [&context, arguments] { return run_recovery(context, *arguments); };
     });
