@@ -29,6 +29,7 @@ constexpr const char* kPage = "report.html";
 constexpr const char* kManifest = "manifest.json";
 constexpr std::size_t kShownProblems = 10;  // Per file.
 constexpr int kLastFormatWithAllRatios = 6;
+constexpr int kFormatThatIgnoredUnfinishedWarmUps = 7;
 
 constexpr const char* kRewrite = "write it again with `walrus-harness report --write BUNDLE`";
 
@@ -94,8 +95,7 @@ public:
         for (const std::string& what : contradictions(*result)) problem(kResult, what);
         check_scenario(json::parse(*text).at("scenario"));
         const std::vector<Line> lines = summarise(*result);
-        check_figures(
-            figures_json(*result, has_all_ratios() ? summarise_with_all_ratios(*result) : lines));
+        check_figures(figures_json(*result, is_older() ? summarise_as_then(*result) : lines));
         check_text(kMarkdown, render_markdown(*result, lines));
         check_text(kPage, render_html(*result, lines));
         return found_;
@@ -178,7 +178,16 @@ private:
 
     bool is_older() const { return page_format_ > 0 && page_format_ < kPageFormat; }
 
-    bool has_all_ratios() const { return is_older() && page_format_ <= kLastFormatWithAllRatios; }
+    // Returns the lines with the ratios that the bundle's page format gave.
+    std::vector<Line> summarise_as_then(RunResult result) const {
+        if (page_format_ <= kLastFormatWithAllRatios) return summarise_with_all_ratios(result);
+        if (page_format_ != kFormatThatIgnoredUnfinishedWarmUps) return summarise(result);
+        for (RowResult& row : result.rows)
+            for (SystemResult& system : row.systems)
+                for (Repetition& repetition : system.repetitions)
+                    repetition.write.effective_config.erase("warm_up");
+        return summarise(result);
+    }
 
     // Figures have been added since, and what follows from them is judged anew; the old ones are as
     // they were.

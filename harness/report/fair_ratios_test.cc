@@ -61,6 +61,14 @@ TEST_F(FairRatiosTest, ABusyCompilerRemovesTheRatioAndEveryReportSaysWhy) {
                 HasSubstr("theirs still warming up"));
 }
 
+TEST_F(FairRatiosTest, AWarmUpThatEndedAtItsTimeLimitRemovesTheRatio) {
+    use_row(kMaximumRate);
+    theirs()[0].write.effective_config["warm_up"] = "stable after 100 s";
+    EXPECT_EQ(compared().judgement, Judgement::kFaster);
+    theirs()[0].write.effective_config["warm_up"] = "not yet stable after 156 s";
+    EXPECT_EQ(compared().no_ratio, "theirs still warming up");
+}
+
 TEST_F(FairRatiosTest, SteadyImprovementIsAWarmUpButNoiseIsNot) {
     use_row(kMaximumRate);
     const auto reason_for = [&](const std::vector<std::uint64_t>& records) {

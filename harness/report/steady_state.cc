@@ -69,6 +69,12 @@ std::string warm_up_evidence(const RunResult& result, const Line& line) {
                            line.compiler_share * 100);
     }
     const RowResult& row = result.rows[line.row_index];
+    for (const Repetition& repetition : row.systems[line.system_index].repetitions) {
+        const Settings& config = repetition.write.effective_config;
+        const auto warm_up = config.find("warm_up");
+        if (warm_up != config.end() && warm_up->second.starts_with("not yet stable"))
+            return fmt::format("it was {}; raise the setting warm_up", warm_up->second);
+    }
     // A system that is started again for each round cannot carry anything into the next one.
     if (!keeps_servers(row.row)) return "";
     const double gain = gain_over_rounds(goodnesses(row.row, row.systems[line.system_index], 0.5));
