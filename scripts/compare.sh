@@ -6,7 +6,7 @@
 #   compare.sh --quick            takes fewer and shorter measurements, and gives no verdicts
 #   compare.sh --data /mnt/disk   measures another disk
 #   compare.sh --published        writes the bundles of results/README.md into results/reference,
-#                                 which takes about 40 minutes on an otherwise idle machine
+#                                 which takes about 30 minutes on an otherwise idle machine
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
