@@ -39,16 +39,20 @@ Progress::Progress(const Options& options, Index last_index)
 bool Progress::may_send() const {
     switch (state_) {
         case ProgressState::kProbe: return !probe_sent_;
-        case ProgressState::kReplicate: return !inflight_.full();
+        case ProgressState::kReplicate: return !inflight_.full() || poke;
         case ProgressState::kSnapshot: return false;
     }
     return false;
 }
 
+bool Progress::may_send_entries() const {
+    return state_ == ProgressState::kProbe ? !has_probed_ : !inflight_.full();
+}
+
 void Progress::sent(std::size_t count, std::uint64_t bytes) {
     poke = false;
     if (state_ == ProgressState::kProbe) {
-        probe_sent_ = true;
+        probe_sent_ = has_probed_ = true;
         return;
     }
     if (count == 0) return;
@@ -84,7 +88,6 @@ bool Progress::rejected(Index rejected_prev, Index hint) {
 void Progress::heard() {
     recent_active = true;
     probe_sent_ = false;
-    if (inflight_.full()) inflight_.free_oldest();
 }
 
 void Progress::begin_snapshot(const SnapshotMeta& meta) {
@@ -96,7 +99,7 @@ void Progress::begin_snapshot(const SnapshotMeta& meta) {
 
 void Progress::become_probe() {
     state_ = ProgressState::kProbe;
-    probe_sent_ = false;
+    probe_sent_ = has_probed_ = false;
     next_ = match_ + 1;
     inflight_.clear();
     transfer_ = {};

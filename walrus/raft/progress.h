@@ -15,6 +15,7 @@
 #include <optional>
 #include <vector>
 
+#include "walrus/base/backoff.h"
 #include "walrus/raft/message.h"
 #include "walrus/raft/options.h"
 
@@ -31,11 +32,11 @@ public:
     void add(Index last_index, std::uint64_t bytes);
     // Everything up to `index` was answered.
     void free_through(Index index);
-    // Makes room for one message whose answer was probably lost.
-    void free_oldest();
     void clear();
 
 private:
+    void free_oldest();
+
     struct Sent {
         Index last_index;
         std::uint64_t bytes;
@@ -55,7 +56,8 @@ struct SnapshotTransfer {
     std::uint64_t offset = 0;          // Next byte the follower wants.
     std::optional<std::uint64_t> end;  // The snapshot's size, once known.
     bool chunk_in_flight = false;      // Asked of the driver or sent, not answered.
-    std::uint32_t idle_ticks = 0;      // Since the chunk in flight was asked for.
+    // It is never reset: on a slow link, every later chunk would be sent twice as well.
+    Backoff resends;
 };
 
 // Catch-up of a learner in rounds ([D] 4.2.1): each round replicates what the leader's log held
@@ -77,8 +79,11 @@ public:
     const SnapshotTransfer& transfer() const { return transfer_; }
     const InflightWindow& inflight() const { return inflight_; }
 
-    // Whether an append with entries may be sent now.
+    // Whether an append may be sent now.
     bool may_send() const;
+    // Returns false if that append must be empty, because the earlier entries may still be in a
+    // queue.  If they were lost, the response to the empty append shows it.
+    bool may_send_entries() const;
     // An append of `count` entries from next() was sent.
     void sent(std::size_t count, std::uint64_t bytes);
     // The follower is durable and equal up to `match`.  Stale replies change nothing.
@@ -105,6 +110,7 @@ private:
     Index match_ = 0;  // Never falls during a term.  Invariant: match_ < next_.
     Index next_;
     bool probe_sent_ = false;
+    bool has_probed_ = false;  // At the current value of next_.
     InflightWindow inflight_;
     SnapshotTransfer transfer_;
     CatchUp catch_up_;

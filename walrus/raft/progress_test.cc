@@ -22,6 +22,17 @@ TEST(RaftProgress, AProbeSendsOneMessagePerSignOfLife) {
     EXPECT_TRUE(progress.may_send());
 }
 
+TEST(RaftProgress, AFollowerThatOnlyRespondsToHeartbeatsGetsNoFurtherEntries) {
+    for (Progress progress : {Progress(kOptions, 10), replicating(10)}) {
+        ASSERT_TRUE(progress.may_send_entries());
+        progress.sent(1, 100);
+        progress.heard();
+        progress.poke = true;
+        EXPECT_TRUE(progress.may_send());
+        EXPECT_FALSE(progress.may_send_entries());
+    }
+}
+
 TEST(RaftProgress, TheWindowBoundsMessagesInFlight) {
     Progress progress = replicating(10);
     progress.sent(1, 10);

@@ -189,7 +189,9 @@ void Raft::send_append(NodeId to, Progress& progress, Term prev_term) {
     request.prev_index = progress.next() - 1;
     request.prev_term = prev_term;
     request.commit = log_.commit_index();
-    request.entries = log_.slice(progress.next(), log_.last_index(), options_.max_message_bytes);
+    if (progress.may_send_entries())
+        request.entries =
+            log_.slice(progress.next(), log_.last_index(), options_.max_message_bytes);
     std::uint64_t bytes = 0;
     for (const Entry& entry : request.entries) bytes += cost_bytes(entry);
     progress.sent(request.entries.size(), bytes);

@@ -21,7 +21,7 @@ void Raft::flush_snapshot(NodeId to, Progress& progress) {
     SnapshotTransfer& transfer = progress.transfer();
     if (transfer.chunk_in_flight) return;
     transfer.chunk_in_flight = true;
-    transfer.idle_ticks = 0;
+    transfer.resends.restart();
     next_.snapshot_reads.push_back(
         {to, transfer.meta.index, transfer.offset, options_.snapshot_chunk_bytes});
 }
@@ -65,7 +65,7 @@ void Raft::on(const Message& message, const SnapshotReply& reply) {
     // Wanting what is under way is a duplicate's wish; answering it would double all that follows.
     if (transfer.chunk_in_flight && reply.next_offset == transfer.offset) return;
     transfer.offset = reply.next_offset;
-    transfer.idle_ticks = 0;
+    transfer.resends.restart();
     // After the last chunk the follower installs; its AppendReply ends the transfer.
     transfer.chunk_in_flight = transfer.end == reply.next_offset;
     dirty_ = true;
@@ -76,7 +76,7 @@ void Raft::tick_transfers() {
     for (auto& [id, progress] : progress_) {
         if (progress.state() != ProgressState::kSnapshot) continue;
         SnapshotTransfer& transfer = progress.transfer();
-        if (++transfer.idle_ticks < options_.election_ticks) continue;
+        if (!transfer.resends.tick(options_.election_ticks, 8 * options_.election_ticks)) continue;
         transfer.chunk_in_flight = false;
         dirty_ = true;
     }
