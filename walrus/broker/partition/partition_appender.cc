@@ -416,11 +416,17 @@ void PartitionAppender::forward(cluster::NodeId leader, Append&& append) {
     core_.room.add(append.batch.data.size());
     const std::uint64_t ticket = in_flight_.add(std::move(append));
     ++forwarding_;
-    core_.member->call(leader, std::move(call), core_.options.call_timeout_ms,
-                       [self = kept(), ticket](const Result<std::string>& bytes) {
-                           self->on_forwarded(ticket, append_answer(bytes));
-                           self->release();
-                       });
+    // Forwarding saves the client a metadata refresh, but takes capacity that a full link lacks.
+    constexpr std::uint64_t kSlowForwardMs = 1'000;
+    const std::uint64_t slow_at_ms = core_.loop.now_ms() + kSlowForwardMs;
+    core_.member->call(
+        leader, std::move(call), core_.options.call_timeout_ms,
+        [self = kept(), ticket, slow_at_ms](const Result<std::string>& bytes) {
+            if (self->in_flight_.find(ticket) != nullptr && self->core_.loop.now_ms() >= slow_at_ms)
+                self->forward_until_ms_ = 0;
+            self->on_forwarded(ticket, append_answer(bytes));
+            self->release();
+        });
 }
 
 void PartitionAppender::space_is_gone() {

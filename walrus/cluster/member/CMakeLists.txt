@@ -22,6 +22,7 @@ if(WALRUS_BUILD_TESTS)
                       replica_limit_test.cc test_members.cc trace_test.cc version_upgrade_test.cc
                       snapshots/metadata_log_test.cc voter_selection_test.cc jobs_test.cc
                       shards/shard_map_test.cc
+                      calls_test.cc
               DEPS walrus::cluster_member walrus::testing)
   walrus_test(walrus_cluster_threads_test LABEL unit SOURCES test_members.cc threads_test.cc
               DEPS walrus::cluster_member walrus::testing)

@@ -1,5 +1,6 @@
 #include "walrus/cluster/member/calls.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -7,6 +8,9 @@
 
 namespace walrus::member {
 namespace {
+
+// Kafka clients give up a request after this time by default.
+constexpr std::uint64_t kLongestCallMs = 30'000;
 
 enum Kind : std::uint8_t { kQuestion, kAnswer, kNobody };
 
@@ -24,7 +28,7 @@ std::string frame_of(Kind kind, std::uint64_t id, std::string_view bytes) {
 void Calls::call(cluster::NodeId to, std::string request, std::uint64_t deadline_ms,
                  CallCallback done) {
     const std::uint64_t id = next_id_++;
-    open_.emplace(id, Open{to, deadline_ms, std::move(done)});
+    open_.emplace(id, Open{to, now_ms_, std::move(done)});
     deadlines_.emplace(deadline_ms, id);
     if (to == self_) return handle(self_, id, request);
     transport_.send(to, channel_, frame_of(kQuestion, id, request));
@@ -39,6 +43,7 @@ Status Calls::receive(net::PeerId from, std::string_view frame) {
     if (kind == kQuestion) {
         handle(from, id, as_text(fields.take_rest()));
     } else if (kind == kAnswer) {
+        measure(id, from);
         finish(id, from, std::string(as_text(fields.take_rest())));
     } else {
         finish(id, from,
@@ -70,13 +75,38 @@ void Calls::finish(std::uint64_t id, cluster::NodeId from, Result<std::string> a
     done(std::move(answer));
 }
 
+void Calls::measure(std::uint64_t id, cluster::NodeId from) {
+    std::uint64_t sent_ms = 0;
+    if (const auto late = timed_out_.extract(id))
+        sent_ms = late.mapped();
+    else if (slow_peers_.contains(from) && open_.contains(id))
+        sent_ms = open_.at(id).sent_ms;
+    else
+        return;
+    const std::uint64_t timeout_ms = std::min(2 * (now_ms_ - sent_ms), kLongestCallMs);
+    SlowPeer& slow = slow_peers_[from];
+    if (2 * timeout_ms < slow.timeout_ms) return;
+    slow = {std::max(slow.timeout_ms, timeout_ms), now_ms_ + timeout_ms};
+}
+
 void Calls::tick(std::uint64_t now_ms) {
+    now_ms_ = now_ms;
+    std::erase_if(slow_peers_, [&](const auto& each) { return each.second.until_ms < now_ms; });
+    while (!timed_out_.empty() && now_ms - timed_out_.begin()->second > 2 * kLongestCallMs)
+        timed_out_.erase(timed_out_.begin());
     while (!deadlines_.empty() && deadlines_.begin()->first <= now_ms) {
         const std::uint64_t id = deadlines_.begin()->second;
         deadlines_.erase(deadlines_.begin());
         const auto found = open_.find(id);
         if (found == open_.end()) continue;
         const cluster::NodeId to = found->second.to;
+        const std::uint64_t sent_ms = found->second.sent_ms;
+        const auto slow = slow_peers_.find(to);
+        if (slow != slow_peers_.end() && sent_ms + slow->second.timeout_ms > now_ms) {
+            deadlines_.emplace(sent_ms + slow->second.timeout_ms, id);
+            continue;
+        }
+        timed_out_.emplace(id, sent_ms);
         finish(id, to,
                Error{Errc::kTimeout, "broker " + std::to_string(to) +
                                          " did not respond in time; the outcome is unknown"});

@@ -1,6 +1,9 @@
 // Calls: questions between the nodes of a cluster, each answered at most once.
 //
 //   frame   kind u8 (0 question, 1 answer, 2 nobody answers here) | id u64 | bytes
+//
+// A call that times out in a full link's queue is repeated by its caller, which fills the link
+// further.  So a response that arrives too late extends the timeouts of that peer for a while.
 #pragma once
 
 #include <cstdint>
@@ -37,9 +40,16 @@ public:
 private:
     struct Open {
         cluster::NodeId to;
-        std::uint64_t deadline_ms;
+        std::uint64_t sent_ms;
         CallCallback done;
     };
+    struct SlowPeer {
+        std::uint64_t timeout_ms = 0;
+        std::uint64_t until_ms = 0;
+    };
+
+    // Extends the peer's timeouts if the response to call `id` was late, or nearly so.
+    void measure(std::uint64_t id, cluster::NodeId from);
 
     void handle(cluster::NodeId from, std::uint64_t id, std::string_view request);
     void finish(std::uint64_t id, cluster::NodeId from, Result<std::string> answer);
@@ -51,6 +61,9 @@ private:
     ClusterMember::CallHandler handler_;
     std::map<std::uint64_t, Open> open_;
     std::multimap<std::uint64_t, std::uint64_t> deadlines_;  // Ids; also of answered calls.
+    std::map<std::uint64_t, std::uint64_t> timed_out_;       // When each of these calls was sent.
+    std::map<cluster::NodeId, SlowPeer> slow_peers_;
+    std::uint64_t now_ms_ = 0;  // Of the last tick.
     // Answers may come when this is gone.
     std::shared_ptr<Calls*> alive_ = std::make_shared<Calls*>(this);
 };

@@ -13,7 +13,7 @@
 namespace walrus::member {
 namespace {
 
-constexpr net::PeerClaim kNoClaim = {};
+const net::PeerClaim kNoClaim = {};
 
 net::PeerClaim a_claim() {
     return {.cluster = 0xABC, .from = 1, .address = "one:6000", .node = 2};

@@ -86,7 +86,8 @@ void Proposals::applied(const raft::Entry& entry, const cluster::CommandResult& 
 bool Proposals::check_lost(std::uint64_t sequence, Open& open, const raft::Raft& raft) const {
     if (open.made.forwarded) {
         const std::uint64_t queued_tick = sequence > last_applied_ ? progress_tick_ : 0;
-        if (ticks_ - std::max(open.made_tick, queued_tick) < kAgainTicks) return false;
+        if (ticks_ - std::max(open.made_tick, queued_tick) < kAgainTicks << open.doublings)
+            return false;
         if (open.overdue_at == 0) open.overdue_at = raft.log().last_index();
         return raft.log().applied_index() >= open.overdue_at;
     }
@@ -107,6 +108,7 @@ void Proposals::tick(std::uint64_t now_ms, const raft::Raft& raft) {
         }
         if (open.due || !check_lost(here->first, open, raft)) continue;
         open.due = true;
+        open.doublings = std::min(open.doublings + 1, 2U);
         first_due_ = std::min(first_due_, here->first);
     }
 }

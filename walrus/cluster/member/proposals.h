@@ -44,6 +44,7 @@ private:
         std::uint64_t deadline_ms = 0;
         ProposeCallback done;
         raft::Term leader_term = 0;
+        std::uint32_t doublings = 0;  // Of the time before the command is forwarded again.
         bool due = true;
         raft::Proposed made = {};
         std::uint64_t made_tick = 0;
