@@ -13,6 +13,7 @@ cluster::SegmentNodeOptions node_options(std::uint64_t seed) {
     options.drain_ticks = 20;
     options.leader.max_unacked_bytes = 4'000;
     options.leader.max_inflight_bytes = seed % 2 == 0 ? 300 : 2'000;
+    if (seed % 5 < 2) options.send_window = {.min_bytes = 100, .max_bytes = 1'500};
     options.leader.max_message_bytes = seed % 3 == 0 ? 1 : 1'000;
     options.leader.max_window_bytes = seed % 5 == 0 ? 1'000 : 10'000;
     options.controller.suspect_ticks = 20;

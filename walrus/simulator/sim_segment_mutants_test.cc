@@ -120,6 +120,7 @@ TEST(SimSegmentMutants, EachHasAChecker) {
         const bool elsewhere = mutant == Mutant::kLossyReplyCounts ||
                                mutant == Mutant::kCommandsNotRemembered ||
                                mutant == Mutant::kSickCountsAsHealthy;
+        if (mutant == Mutant::kResendsOnTimeout) continue;  // See broker/sim_progress_test.cc.
         EXPECT_TRUE(elsewhere || is_listed(mutant)) << "mutant " << i;
     }
     for (int i = 1; i < static_cast<int>(StoreMutant::kCount); ++i) {

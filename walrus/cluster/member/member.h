@@ -25,6 +25,7 @@
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/segments/output.h"
 #include "walrus/cluster/segments/repair/options.h"
+#include "walrus/cluster/segments/send_window.h"
 #include "walrus/cluster/store/replica_limit.h"
 #include "walrus/net/loop.h"
 #include "walrus/net/peers/transport.h"
@@ -74,6 +75,12 @@ struct MemberOptions {
     std::string adopted_directory = {};
     cluster::ProducerStamp (*stamp_of)(std::string_view data) = nullptr;
     std::uint64_t snapshot_entries = 10'000;  // Between two snapshots of a small metadata state.
+    cluster::SendWindowOptions send_window = {};  // For each peer.
+    // With inline threading, a store is flushed only if this function returns true for its
+    // directory, so that a simulation can delay it.  It is asked again by the next tick.
+    std::function<bool(const std::string& directory)> may_flush = [](const std::string&) {
+        return true;
+    };
     std::uint64_t join_timeout_ms = 10'000;
     bool is_new = false;  // The cluster was made for this run, on an empty disk (claims.h).
     // The highest cluster version that this broker supports.  Only tests change it.

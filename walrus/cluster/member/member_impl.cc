@@ -310,14 +310,17 @@ void ClusterMember::Impl::turn() {
     driver_->after_work();
     if (options_.threading != wal::Threading::kInline) return;
     // A full disk is tried again at the next tick.
-    const bool raft_waits = raft_->unsynced() && !raft_->out_of_space();
-    if (raft_waits || (segments_->unsynced() && !segments_->out_of_space())) (*wake_)();
+    const bool raft_waits = raft_->unsynced() && !raft_->out_of_space() && !raft_is_delayed_;
+    if (raft_waits || (segments_->unsynced() && !segments_->out_of_space() && !store_is_delayed_))
+        (*wake_)();
 }
 
 Status ClusterMember::Impl::work(SegmentEffects& effects) {
     if (options_.threading == wal::Threading::kInline) {
-        if (raft_->unsynced()) WALRUS_RETURN_IF_ERROR(raft_->flush());
-        if (segments_->unsynced()) WALRUS_RETURN_IF_ERROR(segments_->flush());
+        raft_is_delayed_ = raft_->unsynced() && !options_.may_flush(options_.directory);
+        store_is_delayed_ = segments_->unsynced() && !options_.may_flush(segments_->directory());
+        if (raft_->unsynced() && !raft_is_delayed_) WALRUS_RETURN_IF_ERROR(raft_->flush());
+        if (segments_->unsynced() && !store_is_delayed_) WALRUS_RETURN_IF_ERROR(segments_->flush());
     }
     if (proposals_->make(raft_->raft())) (*wake_)();
     do {

@@ -139,6 +139,10 @@ private:
     std::optional<cluster::TopicId> next_to_announce_;  // See announce_partitions().
     bool controller_changed_ = false;
     std::vector<std::function<void()>> answers_;
+    // MemberOptions::may_flush has held back the last flush of the metadata log, or of the
+    // replicas.
+    bool raft_is_delayed_ = false;
+    bool store_is_delayed_ = false;
     bool has_space_ = true;                          // When last looked at.
     std::unique_ptr<SegmentEffects> spare_effects_;  // Memory for the next turn.
 

@@ -152,7 +152,7 @@ void SegmentHost::take_output(SegmentEffects& effects) {
 
 void SegmentHost::send(const std::vector<cluster::Message>& messages) {
     for (const cluster::Message& message : messages) {
-        SegmentFrame frame{.to = message.to, .is_control = key_of(message) == nullptr};
+        SegmentFrame frame{.to = message.to, .is_control = cluster::is_control(message)};
         frame.rest = cluster::encode(message, frame.front);
         options_.send(std::move(frame));
     }

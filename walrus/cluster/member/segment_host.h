@@ -124,6 +124,7 @@ public:
     bool waits_for_room() const { return store_->waits_for_room(); }
 
     // Something waits for the disk, with Threading::kInline for flush().
+    const std::string& directory() const { return options_.store.directory; }
     bool unsynced() const { return written_bytes_ > store_->deferred_bytes(); }
     // A full disk is no error.
     Status flush();

@@ -92,6 +92,9 @@ replica_store::Options replica_store_options(const MemberOptions& options, std::
 raft::Options raft_options(const MemberOptions& options) {
     raft::Options raft;
     raft.id = options.id;
+    // Heartbeats share a connection with the entries.  At 16 Mbit/s, this window lasts 0.25 s.
+    raft.max_message_bytes = 64 << 10;
+    raft.max_inflight_bytes = 512 << 10;
     raft.election_ticks = options.election_ticks;
     raft.leader_grace_ticks =
         std::max(options.suspect_ticks, options.election_ticks) - options.election_ticks;
@@ -102,6 +105,9 @@ cluster::SegmentNodeOptions segment_options(const MemberOptions& options, std::s
     cluster::SegmentNodeOptions node;
     node.id = options.id;
     node.producer_id_expiration_ms = options.producer_id_expiration_ms;
+    // The shards of a broker share its connections.
+    node.send_window = {options.send_window.min_bytes / shards,
+                        options.send_window.max_bytes / shards};
     if (options.max_follower_lag_bytes > 0)
         node.leader.lag_limit = std::make_shared<cluster::LagLimit>(
             cluster::LagLimit{.max_bytes = options.max_follower_lag_bytes / shards});

@@ -42,6 +42,7 @@ enum class Mutant : std::uint8_t {
     kIdsOfTheProcess,           // Ids come from a counter of the process, not from the state.
     kSnapshotForgets,           // A restored state does not know which commands it has seen.
     kSickCountsAsHealthy,       // [progress] A hung broker counts as healthy and receives leaders.
+    kResendsOnTimeout,          // [progress] A leader resends batches that are merely queued.
     kCount,
 };
 

@@ -9,7 +9,7 @@ set(cluster_segments_sources
   health/cluster_health.cc
   absent_followers.cc failovers.cc leader_catch_up.cc partition_window.cc
   node_producers.cc node_replicas.cc producer_scan.cc retired_replicas.cc
-  segment_leader.cc segment_node.cc tail_copier.cc)
+  leader_flow.cc send_window.cc segment_leader.cc segment_node.cc tail_copier.cc)
 
 walrus_room(cluster_segments
   HEADERS absent_followers.h balance.h failovers.h partition_window.h producer_scan.h
@@ -17,7 +17,7 @@ walrus_room(cluster_segments
           controller.h copy_proof.h read_rounds.h lost_ends.h message.h message_codec.h output.h
           replica.h rollover.h seal_coordinator.h segment_leader.h segment_node.h tail_copier.h
           lag_limit.h balancing/disk_balancer.h balancing/follower_balancer.h
-          balancing/topic_spread.h
+          balancing/topic_spread.h send_window.h
           repair_planner.h repair/copy_schedule.h repair/missing_replicas.h repair/options.h
           repair/rate_meter.h repair/receiver.h repair/retention_planner.h repair/sender.h
           repair/throttle.h retention.h
@@ -27,7 +27,7 @@ walrus_room(cluster_segments
           balance_test.cc read_rounds_test.cc lost_ends_test.cc message_codec_test.cc
           direct_append_test.cc rollover_test.cc segment_node_test.cc segment_protocol_test.cc
           tail_copier_test.cc testing/producer_scenario.cc testing/test_nodes.cc
-          lag_limit_test.cc balancing/balancing_test.cc
+          lag_limit_test.cc flow_control_test.cc balancing/balancing_test.cc
           repair/repair_test.cc repair/planner_test.cc
   TEST_DEPS walrus::testing
   FUZZERS command_fuzz.cc replica_fuzz.cc

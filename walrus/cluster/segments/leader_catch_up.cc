@@ -22,6 +22,7 @@ void SegmentLeader::set_absent(NodeId node) {
         if (peer.presence == Presence::kPresent)
             peer.durable_bytes = end_.bytes - bytes_between(peer.durable, end_.length);
         peer.presence = Presence::kAbsent;
+        if (peer.flow) peer.flow->rewind(0);
         prune();
     }
 }
@@ -67,6 +68,7 @@ void SegmentLeader::begin_catch_up(NodeId node, Output& out) {
         peer.is_far_behind = lag_bytes(node) > options_.max_catch_up_bytes;
         peer.presence = is_lagging(node) ? Presence::kCatchingUp : Presence::kPresent;
         peer.idle_ticks = peer.catch_up_ticks = 0;
+        peer.probes.reset();
         if (peer.presence == Presence::kCatchingUp && !peer.lost && !fenced_) probe(peer, out);
     }
 }
@@ -82,8 +84,10 @@ void SegmentLeader::on_catch_up(Peer& peer, const AppendReply& reply, Output& ou
     // A power cut has taken records for which the follower has answered.
     peer.lost = peer.lost || reply.length < peer.durable || reply.length > end_.length;
     if (peer.lost) return;
-    if (std::exchange(peer.is_probed, false)) {
-        peer.next = reply.length;
+    // Any other reply acknowledges batches before the probe, and more of them may be on their way.
+    const bool responds_to_probe = reply.status == AppendStatus::kGap || reply.length >= peer.next;
+    if (responds_to_probe && std::exchange(peer.is_probed, false)) {
+        rewind(peer, reply.length);
         peer.piece_end = 0;
     }
     const std::uint64_t in_memory = window_.empty() ? end_.length : window_[0].before.length;
@@ -95,7 +99,7 @@ void SegmentLeader::on_catch_up(Peer& peer, const AppendReply& reply, Output& ou
 }
 
 void SegmentLeader::read_for(Peer& peer, Output& out) const {
-    if (peer.durable < peer.piece_end) return;
+    if (peer.durable < peer.piece_end || (peer.flow && !peer.flow->acquire())) return;
     peer.is_reading = true;
     const NodeId self = segment_.leader.node;
     out.messages.push_back({self, self,
@@ -116,7 +120,12 @@ void SegmentLeader::on(NodeId from, const ReadReply& reply, Output& out) {
         if (peer.lost) continue;
         AppendRequest request = request_at({.length = reply.first, .chain = reply.prev_chain});
         request.batches = reply.batches;
-        for (const Batch& batch : reply.batches) peer.next += batch.records;
+        std::uint64_t bytes = 0;
+        for (const Batch& batch : reply.batches) {
+            peer.next += batch.records;
+            bytes += cost_bytes(batch);
+        }
+        if (peer.flow) peer.flow->sent(peer.next, bytes);
         peer.piece_end = peer.next;
         peer.idle_ticks = 0;
         out.messages.push_back({from, peer.id.node, std::move(request)});
@@ -127,8 +136,10 @@ void SegmentLeader::on(NodeId from, const ReadReply& reply, Output& out) {
 void SegmentLeader::tick_catch_up(Peer& peer, Output& out) {
     if (++peer.catch_up_ticks >= options_.catch_up_ticks) peer.is_far_behind = true;
     // A piece is large and may wait for two disks, so it is not repeated as soon as a probe.
-    const std::uint32_t timeout = peer.is_probed ? options_.resend_ticks : options_.trouble_ticks;
-    if (++peer.idle_ticks % timeout == 0) probe(peer, out);
+    const bool is_due = peer.is_probed
+                            ? peer.probes.tick(options_.resend_ticks, options_.trouble_ticks)
+                            : ++peer.idle_ticks % options_.trouble_ticks == 0;
+    if (is_due) probe(peer, out);
 }
 
 }  // namespace walrus::cluster

@@ -244,4 +244,13 @@ inline const SegmentKey* key_of(const Message& message) {
         message.body);
 }
 
+// Returns true for a small message that must not wait behind records, and whose order relative to
+// them does not matter.  A probe is not one of these, because it must arrive after the records.
+inline bool is_control(const Message& message) {
+    return !std::holds_alternative<AppendRequest>(message.body) &&
+           !std::holds_alternative<ReadRequest>(message.body) &&
+           !std::holds_alternative<ReadReply>(message.body) &&
+           !std::holds_alternative<ProducersReply>(message.body);
+}
+
 }  // namespace walrus::cluster

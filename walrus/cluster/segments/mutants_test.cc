@@ -72,7 +72,7 @@ constexpr BySearch kBySearch[] = {
 constexpr Mutant kInWholeNodes[] = {
     Mutant::kDropByOldMetadata, Mutant::kFinalByOldLeader, Mutant::kConfirmsWhileRollingOver,
     Mutant::kOpenWithoutCas,    Mutant::kCursorWithoutCas, Mutant::kIdsOfTheProcess,
-    Mutant::kSnapshotForgets,
+    Mutant::kSnapshotForgets,   Mutant::kResendsOnTimeout,
 };
 
 class ClusterMutantBySearch : public ::testing::TestWithParam<BySearch> {};

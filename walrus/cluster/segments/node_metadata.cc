@@ -154,8 +154,8 @@ void SegmentNode::begin_reign(Reign& reign, ProducerTable producers) {
     if (before != nullptr && before->lost_records > 0) options.settle_ticks = 0;
     if (const auto previous = std::exchange(reign.previous_producers, nullptr))
         producers.copy_expiry(*previous);
-    expire_producers(
-        reign.leader.emplace(options, reign.key.topic, *segment, std::move(producers)));
+    expire_producers(reign.leader.emplace(options, reign.key.topic, *segment, std::move(producers),
+                                          &send_windows_));
 }
 
 void SegmentNode::expire_producers(SegmentLeader& leader) const {

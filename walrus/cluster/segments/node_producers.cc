@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "walrus/base/bytes.h"
+#include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/segments/segment_node.h"
 
 namespace walrus::cluster {
@@ -22,8 +23,13 @@ void SegmentNode::load_producers(Reign& reign, const Topic& topic) {
     const Replica* own = find_replica(key);
     if (own != nullptr && own->complete() && own->knows_producers())
         return begin_reign(reign, own->producers());
-    const ReplicaId& holder = source->replicas[reign.asked++ % source->replicas.size()];
-    send(holder.node, ProducersRequest{key, source->length});
+    // The requests back off, so none is spent on a broker that is down while another one is up.
+    const ReplicaId* holder = nullptr;
+    for (std::size_t left = source->replicas.size() + 1; left > 0; --left) {
+        holder = &source->replicas[reign.asked++ % source->replicas.size()];
+        if (is_live_copy(state_.data(), *holder)) break;
+    }
+    send(holder->node, ProducersRequest{key, source->length});
 }
 
 void SegmentNode::handle(NodeId, const ProducersReply& body) {

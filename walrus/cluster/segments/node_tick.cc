@@ -25,7 +25,9 @@ void SegmentNode::tick(std::uint64_t wall_ms) {
     wall_ms_ = wall_ms;
     rollovers_.tick();
     absent_.tick(out_);
+    for (const auto& [id, window] : send_windows_.all()) window->tick();
     tick_reigns();
+    for (const auto& [id, window] : send_windows_.all()) resume_sending(id, *window);
     admit_waiting();
     continue_sweep();
     retire_idle_copies();
@@ -80,7 +82,9 @@ void SegmentNode::look_at(Reign& reign, std::uint32_t ticks) {
     // After a snapshot, the sweep may not have ended this epoch yet.
     if (topic == nullptr || topic->last().number != reign.key.segment) return;
     if (!reign.leader) {
-        if (ticks_ % options_.propose_ticks == 0) load_producers(reign, *topic);
+        if (reign.producer_requests.tick(options_.leader.resend_ticks,
+                                         options_.leader.trouble_ticks))
+            load_producers(reign, *topic);
         return;
     }
     SegmentLeader& leader = *reign.leader;
@@ -88,6 +92,7 @@ void SegmentNode::look_at(Reign& reign, std::uint32_t ticks) {
     leader.tick(out_, ticks);
     expire_producers(leader);
     if (reign.stopped_at != 0) {
+        if (leader.is_delayed_by_link()) reign.link_delay_at = ticks_;
         const std::uint64_t waited = ticks_ - reign.stopped_at;
         if (waited > 0 && waited % options_.propose_ticks == 0) propose_rollover(reign, *topic);
     } else {
@@ -315,7 +320,8 @@ void SegmentNode::propose_rollover(const Reign& reign, const Topic& topic) {
     }
     // It was fenced, too few replicas are left to commit what is in flight, or too few of those
     // that did are left: others must be found, or made.
-    const bool no_end = ticks_ - reign.stopped_at >= options_.drain_ticks;
+    const bool no_end =
+        ticks_ - std::max(reign.stopped_at, reign.link_delay_at) >= options_.drain_ticks;
     if (no_end || lacks_quorum(state_.data(), topic.last()))
         out_.proposals.emplace_back(BeginSeal{reign.key, leader.epoch()});
 }

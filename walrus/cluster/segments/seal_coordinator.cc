@@ -32,7 +32,8 @@ void SealCoordinator::tick(Output& out) {
     if (superseded_ || found()) return;
     ++ticks_;
     if (ticks_ % options_.resend_ticks != 0) return;
-    start(out);
+    constexpr std::uint32_t kLongestFenceRounds = 4;
+    if (fence_requests_.tick(1, kLongestFenceRounds)) start(out);
     if (!end_) return;
     for (TailCopier& copier : copiers_) copier.tick(options_.resend_ticks, out);
     add_spares(out);

@@ -90,6 +90,7 @@ private:
     std::optional<ReplicaId> source_;
     std::vector<TailCopier> copiers_;
     std::uint32_t ticks_ = 0;
+    Backoff fence_requests_;  // It counts rounds of CoordinatorOptions::resend_ticks.
     bool superseded_ = false;
 };
 

@@ -20,7 +20,7 @@ bool may_lead(const Segment& segment, const LeaderId& self) {
 }
 
 SegmentLeader::SegmentLeader(const LeaderOptions& options, TopicId topic, const Segment& segment,
-                             ProducerTable producers)
+                             ProducerTable producers, SendWindows* windows)
     : options_(options),
       key_{topic, segment.number},
       segment_(segment),
@@ -28,7 +28,11 @@ SegmentLeader::SegmentLeader(const LeaderOptions& options, TopicId topic, const 
       rounds_(segment.ack_quorum) {
     end_.chain = chain_start(key_);
     committed_ = end_;
-    for (const ReplicaId& replica : segment.replicas) peers_.push_back({.id = replica});
+    for (const ReplicaId& replica : segment.replicas) {
+        peers_.push_back({.id = replica});
+        if (windows != nullptr && replica.node != segment.leader.node)
+            peers_.back().flow = windows->open_flow(replica.node, key_);
+    }
     if (mutant_on(Mutant::kProducersForgotten)) producers_ = {};
 }
 
@@ -185,10 +189,13 @@ void SegmentLeader::send_batches(Peer& peer, Output& out) {
             fall_behind(peer);
             return;
         }
+        if (peer.flow && !peer.flow->acquire()) return;
         AppendRequest request = request_at(window_[index].before);
+        std::uint64_t max_bytes = options_.max_message_bytes;
+        if (peer.flow) max_bytes = std::min(max_bytes, peer.flow->max_message_bytes());
         std::size_t upto = index;
-        for (std::uint64_t bytes = 0; upto < window_.size() && bytes < options_.max_message_bytes;
-             ++upto)
+        std::uint64_t bytes = 0;
+        for (; upto < window_.size() && bytes < max_bytes; ++upto)
             bytes += cost_bytes(window_[upto].batch);
         request.batches.reserve(upto - index);
         request.chains.reserve(upto - index);
@@ -199,6 +206,7 @@ void SegmentLeader::send_batches(Peer& peer, Output& out) {
             request.chains.push_back(index == window_.size() ? end_.chain
                                                              : window_[index].before.chain);
         }
+        if (peer.flow) peer.flow->sent(peer.next, bytes);
         peer.told = committed_.length;
         out.messages.push_back({segment_.leader.node, peer.id.node, std::move(request)});
     }
@@ -222,18 +230,19 @@ void SegmentLeader::on(NodeId from, const AppendReply& reply, Output& out) {
     Peer* found = peer(from, reply.disk);
     if (found == nullptr || reply.epoch != segment_.epoch || fenced_) return;
     Peer& peer = *found;
+    track_reply(peer, reply);
     switch (reply.status) {
         case AppendStatus::kFenced:
         case AppendStatus::kSealed: return abandon(out);
         case AppendStatus::kCorrupt:
         case AppendStatus::kFailed: peer.lost = true; return;
-        case AppendStatus::kUnknown: return;  // It will hear of the segment; tick() sends again.
+        case AppendStatus::kUnknown: return;  // It will hear of the segment; tick() probes it.
         case AppendStatus::kGap:
             if (peer.presence != Presence::kPresent) return on_catch_up(peer, reply, out);
             // Each message behind the gap is answered like this; one of the answers is enough.
             if (reply.length == peer.gap_at || reply.length >= peer.next) return;
             peer.gap_at = reply.length;
-            peer.next = reply.length;
+            rewind(peer, reply.length);
             return send_batches(peer, out);
         case AppendStatus::kOk: peer.has_restarted = false; break;
     }
@@ -244,7 +253,7 @@ void SegmentLeader::on(NodeId from, const AppendReply& reply, Output& out) {
     if (reply.durable_length > peer.durable) {
         peer.durable = reply.durable_length;
         peer.idle_ticks = 0;
-        peer.gap_at = ~std::uint64_t{0};
+        if (peer.durable > peer.gap_at) peer.gap_at = ~std::uint64_t{0};
     }
     peer.next = std::max(peer.next, peer.durable);
     advance(out);
@@ -306,6 +315,7 @@ void SegmentLeader::tick(Output& out, std::uint32_t ticks) {
     if (fenced_) return;
     age_ticks_ = std::min(age_ticks_ + ticks, options_.settle_ticks);
     for (Peer& peer : peers_) {
+        if (peer.lost && peer.flow) peer.flow->rewind(0);
         if (peer.lost || peer.presence == Presence::kAbsent) continue;
         if (peer.presence == Presence::kCatchingUp) {
             tick_catch_up(peer, out);
@@ -316,11 +326,7 @@ void SegmentLeader::tick(Output& out, std::uint32_t ticks) {
             if (peer.told < committed_.length) tell(peer, out);
             continue;
         }
-        ++peer.idle_ticks;
-        if (peer.idle_ticks % options_.resend_ticks != 0) continue;
-        peer.next = peer.durable;
-        peer.gap_at = ~std::uint64_t{0};
-        send_batches(peer, out);
+        tick_unacknowledged(peer, out);
     }
     // Questions may be lost like any message, so an open round is asked again.
     begin_round(out);
@@ -372,6 +378,7 @@ void SegmentLeader::begin_round(Output& out) {
 
 void SegmentLeader::on(NodeId from, const ConfirmReply& reply, Output& out) {
     if (peer(from, reply.disk) == nullptr || reply.epoch != segment_.epoch || fenced_) return;
+    if (reply.round == kPingRound) return;
     if (!reply.confirmed) return abandon(out);
     for (const std::uint64_t id : rounds_.confirm(from, reply.round)) confirmed(id, true, out);
     if (rounds_.may_begin()) begin_round(out);
@@ -419,6 +426,7 @@ void SegmentLeader::abandon(Output& out) {
         finish(pending_[i].request, AppendOutcome::kOutcomeUnknown, {}, out);
     pending_.clear();
     window_.clear();
+    for (Peer& peer : peers_) peer.flow.reset();
     lag_.set(0);
     for (const std::uint64_t id : rounds_.abandon()) confirmed(id, false, out);
 }

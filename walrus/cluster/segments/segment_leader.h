@@ -13,11 +13,13 @@
 #include <string>
 #include <vector>
 
+#include "walrus/base/backoff.h"
 #include "walrus/base/ring_queue.h"
 #include "walrus/cluster/metadata/metadata.h"
 #include "walrus/cluster/segments/lag_limit.h"
 #include "walrus/cluster/segments/output.h"
 #include "walrus/cluster/segments/read_rounds.h"
+#include "walrus/cluster/segments/send_window.h"
 #include "walrus/records/producer_table.h"
 
 namespace walrus::cluster {
@@ -36,7 +38,7 @@ struct LeaderOptions {
     // catches up from the disk.
     std::uint64_t max_window_bytes = std::uint64_t{128} << 20;
     std::shared_ptr<LagLimit> lag_limit = {};  // The same for all leaders together; may be null.
-    std::uint32_t resend_ticks = 3;    // Without progress, what is unanswered is sent again.
+    std::uint32_t resend_ticks = 3;    // Without progress, the follower is probed for a gap.
     std::uint32_t trouble_ticks = 20;  // Without progress, the follower is in trouble.
     // So long after its reign began a leader calls no batch of a predecessor's producers out of
     // order.
@@ -58,13 +60,18 @@ enum class ReplicaTrouble : std::uint8_t {
 class SegmentLeader {
 public:
     // `segment` is open and led by this incarnation; `producers` is the state at its base.
+    // Without `windows`, only LeaderOptions::max_inflight_bytes limits what is in flight.
     SegmentLeader(const LeaderOptions& options, TopicId topic, const Segment& segment,
-                  ProducerTable producers);
+                  ProducerTable producers, SendWindows* windows = nullptr);
 
     // Answered by an AppendDone with `request`, at once or later.  Goes to the copies with
     // send_appended(): those that come together cost one message, one write and one answer.
     void append(std::uint64_t request, Batch batch, Output& out);
     void send_appended(Output& out);
+    // Continues sending to a follower, because it is this segment's turn (SendWindow::next_turn).
+    void resume(NodeId node, Output& out);
+    // Returns true if batches wait for a full link to a follower that is otherwise healthy.
+    bool is_delayed_by_link() const;
     // Sends the high watermark to the followers now, unless further batches are in flight.
     // Otherwise their consumers would wait for the next tick.
     void announce_high_watermark(Output& out);
@@ -133,9 +140,16 @@ public:
     void append_state(std::string& out) const;
 
 private:
+    // A ConfirmRequest with this round confirms no read.  It only asks for a sign of life.
+    static constexpr std::uint64_t kPingRound = 0;
+
     enum class Presence : std::uint8_t { kPresent, kAbsent, kCatchingUp };
     struct Peer {
         ReplicaId id;
+        std::shared_ptr<SendFlow> flow = {};  // Null for the leader's own replica.
+        Backoff probes = {};
+        std::uint32_t rejected_probes = 0;  // Since the follower's last progress.
+        bool has_open_probe = false;
         std::uint64_t durable = 0;
         std::uint64_t next = 0;                    // First record not yet sent.
         std::uint64_t told = 0;                    // High watermark it was told.
@@ -174,6 +188,12 @@ private:
     void send_batches(Peer& peer, Output& out);
     // Handles a replica that needs batches which are no longer in memory.
     void fall_behind(Peer& peer);
+    // Makes `length` the next record to send, and forgets what was sent after it.
+    static void rewind(Peer& peer, std::uint64_t length);
+    // Updates the follower's flow and probes.  It must be called before `peer.durable` changes.
+    static void track_reply(Peer& peer, const AppendReply& reply);
+    // Lets a tick pass for a follower that is present and has not acknowledged everything.
+    void tick_unacknowledged(Peer& peer, Output& out);
     // Asks the follower where it is.
     void probe(Peer& peer, Output& out);
     void on_catch_up(Peer& peer, const AppendReply& reply, Output& out);

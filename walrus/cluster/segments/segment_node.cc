@@ -130,6 +130,11 @@ void SegmentNode::take_output(Output& empty) {
     out_.move_into(empty);
 }
 
+void SegmentNode::resume_sending(NodeId follower, SendWindow& window) {
+    while (const std::optional<SegmentKey> key = window.next_turn())
+        if (SegmentLeader* const waiting = find_leader(*key)) waiting->resume(follower, out_);
+}
+
 SegmentLeader* SegmentNode::find_leader(const SegmentKey& key) {
     auto* const found = leader_cache_.find(reigns_, key.topic, key.topic);
     if (found == nullptr || found->key != key || !found->leader) return nullptr;
@@ -186,6 +191,10 @@ void SegmentNode::handle(NodeId from, const AppendReply& body) {
         }
         hurry_rollover(body.key.topic);
     }
+    if (SendWindow* const window = send_windows_.find(from)) {
+        window->heard();
+        resume_sending(from, *window);
+    }
     copies_.on(from, body, out_);
     controller_.on(from, body, out_);
 }
@@ -206,6 +215,7 @@ void SegmentNode::handle(NodeId from, const FenceReply& body) {
 }
 
 void SegmentNode::handle(NodeId from, const ConfirmReply& body) {
+    if (SendWindow* const window = send_windows_.find(from)) window->heard();
     if (SegmentLeader* leader = find_leader(body.key)) leader->on(from, body, out_);
 }
 

@@ -63,6 +63,7 @@ struct SegmentNodeOptions {
     // Kafka: producer.id.expiration.ms.  It has no effect below cluster version 3.
     std::uint64_t producer_id_expiration_ms = 86'400'000;
     LeaderOptions leader = {};
+    SendWindowOptions send_window = {};
     ControllerOptions controller = {};
     // A broker with several shards has one SegmentNode for each.  This function returns true for
     // the partitions of this one.  It is null if there is only one shard.
@@ -160,6 +161,8 @@ private:
         bool has_replica_trouble = false;     // That is why it ends.
         // The first tick at which a follower that is far behind may end it.
         std::uint64_t lag_rollover_from = 0;
+        std::uint64_t link_delay_at = 0;  // The last tick at which its drain waited for a link.
+        Backoff producer_requests;
         // Replaces LeaderOptions::settle_ticks if this broker led the previous segment to its end.
         std::optional<std::uint32_t> settle_ticks;
         // In the same case, the table of that leader, until `leader` has taken over its expiry.
@@ -192,6 +195,8 @@ private:
     // false if this shard does not need it as well.
     bool route_to_shards(const Message& message);
     void send(NodeId to, MessageBody body);
+    // Lets the leaders that wait for the window of `follower` send, while it has space.
+    void resume_sending(NodeId follower, SendWindow& window);
     SegmentLeader* find_leader(const SegmentKey& key);
     bool is_member(const Segment& segment) const;
 
@@ -294,6 +299,7 @@ private:
     std::set<TopicId> retiring_;    // Those of them that are being checked.
     std::optional<ProducerScan> producer_scan_;
     std::map<SegmentKey, std::uint64_t> removing_;  // Last tickets of copies that are going.
+    SendWindows send_windows_{options_.send_window};
     std::map<TopicId, Reign> reigns_;
     LookupCache<TopicId, Reign> leader_cache_;
     std::vector<TopicId> awake_;

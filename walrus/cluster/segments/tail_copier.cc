@@ -19,15 +19,27 @@ void TailCopier::start(Output& out) {
 }
 
 bool TailCopier::tick(std::uint32_t ticks, Output& out) {
-    if (step_ == Step::kProbing) start(out);
+    if (step_ == Step::kProbing && probes_.tick(1, kMaxBackoff / 2)) start(out);
     if (step_ != Step::kReading && step_ != Step::kAppending) return false;
     waited_ticks_ += ticks;
     if (waited_ticks_ < job_.timeout_ticks * backoff_) return false;
     // The backoff is never reset: on a slow path, every later piece would be sent twice as well.
     backoff_ = std::min(2 * backoff_, kMaxBackoff);
     ++timeouts_;
+    // Paced copies have a common limit on the bytes in flight.  The copies of a failover have none,
+    // so their pieces can wait for a link much longer than the timeout.
+    if (step_ == Step::kReading && !job_.is_paced) {
+        waited_ticks_ = 0;
+        const ReadRequest probe{.key = job_.key, .epoch = job_.epoch, .first = source_probe()};
+        out.messages.push_back({job_.self, job_.source.node, probe});
+        return false;
+    }
     start(out);
     return true;
+}
+
+std::uint64_t TailCopier::source_probe() const {
+    return (std::uint64_t{1} << 62) + reads_;
 }
 
 void TailCopier::append_state(std::string& out) const {
@@ -43,6 +55,8 @@ void TailCopier::continue_at(std::uint64_t position, Output& out) {
 
 void TailCopier::read_piece(std::uint64_t max_bytes, Output& out) {
     step_ = Step::kReading;
+    ++reads_;
+    probes_.reset();
     waited_ticks_ = 0;
     const ReadRequest request{
         .key = job_.key, .epoch = job_.epoch, .first = position_, .max_bytes = max_bytes};
@@ -78,6 +92,8 @@ void TailCopier::on(NodeId from, const AppendReply& reply, Output& out) {
 }
 
 void TailCopier::on(NodeId from, const ReadReply& reply, Output& out) {
+    if (step_ == Step::kReading && from == job_.source.node && reply.first == source_probe())
+        return start(out);
     // A paused copier takes the late response to a request that has timed out.
     const bool ours = from == job_.source.node && reply.epoch == job_.epoch &&
                       reply.first == position_ &&

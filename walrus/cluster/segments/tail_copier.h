@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <string>
 
+#include "walrus/base/backoff.h"
 #include "walrus/cluster/segments/output.h"
 
 namespace walrus::cluster {
@@ -35,8 +36,7 @@ public:
 
     // Asks the target where it is.
     void start(Output& out);
-    // Lets `ticks` pass.  Repeats an unanswered question to the target immediately, because it
-    // carries no data.  Returns true if a piece has timed out and is started again.
+    // Lets `ticks` pass.  Returns true if a piece has timed out and is started again.
     bool tick(std::uint32_t ticks, Output& out);
     void on(NodeId from, const AppendReply& reply, Output& out);
     void on(NodeId from, const ReadReply& reply, Output& out);
@@ -61,8 +61,13 @@ private:
 
     // Makes the piece at `position` the next one, and requests it unless the copier is paced.
     void continue_at(std::uint64_t position, Output& out);
+    // Returns a position beyond any segment that identifies the current read.  The source rejects a
+    // read of it after sending the piece, so a rejection without the piece shows a loss.
+    std::uint64_t source_probe() const;
 
     Job job_;
+    Backoff probes_;  // It counts calls of tick().
+    std::uint64_t reads_ = 0;
     Step step_ = Step::kProbing;
     std::uint64_t position_ = 0;  // Where the current piece starts.
     std::uint32_t waited_ticks_ = 0;

@@ -34,7 +34,23 @@ std::ptrdiff_t sent_to(const Output& out, NodeId node) {
     return std::ranges::count(out.messages, node, &Message::to);
 }
 
-TEST(TailCopier, RequestsAPieceAgainOnlyAfterATimeoutThatDoubles) {
+TEST(TailCopier, RequestsAPieceAgainOnlyIfALaterResponseArrivesWithoutIt) {
+    TailCopier copier({.source = {kSource}, .target = {kTarget}, .end = {.length = 12}});
+    Output out;
+    copier.on(kTarget, AppendReply{.status = AppendStatus::kGap}, out);
+    Output probes;
+    for (int tick = 0; tick < 200; ++tick) copier.tick(1, probes);
+    ASSERT_GT(probes.messages.size(), 1U);
+    for (const Message& probe : probes.messages) {
+        const std::uint64_t first = std::get<ReadRequest>(probe.body).first;
+        EXPECT_GT(first, 12U);
+        copier.on(kSource, ReadReply{.status = ReadStatus::kOutOfRange, .first = first}, out);
+        copier.on(kTarget, AppendReply{.status = AppendStatus::kGap}, out);
+    }
+    EXPECT_EQ(sent_to(out, kSource), 2);
+}
+
+TEST(TailCopier, AsksTheSourceAgainOnlyAfterATimeoutThatDoubles) {
     TailCopier copier(
         {.source = {kSource}, .target = {kTarget}, .end = {.length = 12}, .timeout_ticks = 10});
     Output out;

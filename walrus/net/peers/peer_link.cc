@@ -16,7 +16,7 @@ constexpr std::uint32_t kUnhurried = 16;
 // on an empty disk is to hear whom we look for before it has served anybody
 // (cluster/member/claims.h).
 constexpr std::uint64_t kNobodyThereMs = 100;
-// Frames up to this size, such as fence requests and acknowledgements, may use the queue's reserve.
+// Frames up to this size, such as probes and read requests, may use the queue's reserve.
 constexpr std::size_t kSmallFrameBytes = 512;
 
 std::string ping_at(std::uint64_t now_ms) {

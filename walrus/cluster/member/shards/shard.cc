@@ -137,8 +137,9 @@ void Shard::step(cluster::Message message) {
 
 void Shard::work() {
     if (!is_running_) return;
-    const bool is_inline = options_.threading == wal::Threading::kInline;
-    Status status = is_inline && segments_->unsynced() ? segments_->flush() : Status();
+    const bool flushes = options_.threading == wal::Threading::kInline &&
+                         (!segments_->unsynced() || options_.may_flush(segments_->directory()));
+    Status status = flushes && segments_->unsynced() ? segments_->flush() : Status();
     if (status) status = segments_->work(effects_);
     if (!status) {
         is_running_ = false;
@@ -154,7 +155,7 @@ void Shard::work() {
         if (watcher_ != nullptr) watcher_->readable(key);
     effects_.clear();
     driver_->after_work();
-    if (is_inline && segments_->unsynced() && !segments_->out_of_space()) (*wake_)();
+    if (flushes && segments_->unsynced() && !segments_->out_of_space()) (*wake_)();
 }
 
 void Shard::send_to_main(SegmentEffects& effects) {
