@@ -3,7 +3,8 @@ add_library(walrus_broker_simulator STATIC EXCLUDE_FROM_ALL
   peer_network.cc process_loop.cc sim_context.cc version_checker.cc
   checked_partition.cc compaction_workload.cc group_checker.cc group_member.cc group_workload.cc
   partition_reader.cc partition_writer.cc record_checker.cc transaction_checker.cc
-  transaction_workload.cc transactional_producer.cc expiry_checker.cc expiry_workload.cc)
+  transaction_workload.cc transactional_producer.cc expiry_checker.cc expiry_workload.cc
+  gray_failure.cc progress_workload.cc uplink.cc)
 walrus_target(walrus_broker_simulator COLD)
 target_link_libraries(walrus_broker_simulator PUBLIC walrus::broker walrus::testing fmt::fmt)
 
@@ -28,3 +29,8 @@ target_compile_definitions(walrus_sim_broker_mutants_test PRIVATE WALRUS_BROKER_
 if(WALRUS_UNITY)
   set_target_properties(walrus_sim_broker_mutants_test PROPERTIES WALRUS_BATCH_SIZE 12)
 endif()
+
+# The known bugs of cluster/metadata/mutants.h that cost progress.  The linker prefers the objects
+# of walrus_cluster_mutants to those in the libraries.
+walrus_test(walrus_sim_progress_test LABEL sim SOURCES sim_progress_test.cc
+            DEPS walrus_cluster_mutants walrus_broker_simulator ${allocator})

@@ -1,7 +1,10 @@
 #include "walrus/simulator/broker/broker_host.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
+
+#include "walrus/cluster/segments/health/cluster_health.h"
 
 namespace walrus::broker_sim {
 
@@ -32,6 +35,9 @@ BrokerHost::BrokerHost(SimContext& context, PeerNetwork& network, NodeId id,
     options.clock = &context.schedule().clock();
     options.random = &random_;
     options.run_elsewhere = [this](std::function<void()> job) { run_job(std::move(job)); };
+    options.may_flush = [this](const std::string& directory) {
+        return disk_delay_.may_flush(directory);
+    };
     options.shards.loops_have_threads = false;
     for (int i = 0; i < 2 && settings_.is_sharded; ++i)
         options.shards.loops.push_back(&shard_loops_.emplace_back(context, [] {}));
@@ -79,6 +85,19 @@ Status BrokerHost::start() {
     if (settings_.is_sharded) stall_shards();
     context_.trace("broker {} starts, and supports cluster version {}", id_, max_version());
     return {};
+}
+
+bool BrokerHost::serves_clients() const {
+    if (!is_running_ || member_->health().is_fenced()) return false;
+    const NodeId controller = member_->controller();
+    if (controller != cluster::kNobody && !member_->is_unreachable(controller)) return true;
+    // node::ClientFence recognises a blocked peer port by peers that respond only to its pings.
+    const std::vector<NodeId> voters = member_->voters();
+    const auto unheard = std::ranges::count_if(voters, [this](NodeId peer) {
+        return member_->is_unreachable(peer) && network_.links().is_cut(peer, id_) &&
+               !network_.links().is_cut(id_, peer);
+    });
+    return 2 * unheard <= std::ssize(voters);
 }
 
 void BrokerHost::set_paused(bool paused) {
@@ -147,8 +166,14 @@ void BrokerHost::shut_down() {
 void BrokerHost::run_job(std::function<void()> job) {
     const std::uint64_t number = ++last_job_;
     jobs_.emplace(number, std::move(job));
-    loop_.after_ms(context_.one_in(20) ? context_.between(1, 100) : 1,
-                   [this, number] { jobs_.extract(number).mapped()(); });
+    const bool is_late = disk_delay_.all_disks_hang() || context_.one_in(20);
+    const std::uint64_t delay_ms =
+        disk_delay_.job_delay_ms() + (is_late ? context_.between(1, 100) : 1);
+    loop_.after_ms(delay_ms, [this, number] {
+        std::function<void()> due = std::move(jobs_.extract(number).mapped());
+        if (disk_delay_.all_disks_hang()) return run_job(std::move(due));
+        due();
+    });
 }
 
 void BrokerHost::unless_ended(std::uint64_t delay_ms, std::function<void()> action) {

@@ -7,6 +7,7 @@
 
 #include "walrus/broker/cluster_broker.h"
 #include "walrus/broker/groups/groups.h"
+#include "walrus/simulator/broker/disk_delay.h"
 #include "walrus/simulator/broker/peer_network.h"
 #include "walrus/simulator/broker/process_loop.h"
 #include "walrus/testing/sim_env.h"
@@ -51,6 +52,8 @@ public:
 
     NodeId id() const { return id_; }
     bool is_running() const { return is_running_; }
+    // Like walrusd, a fenced broker closes the connections of its clients and accepts no new ones.
+    bool serves_clients() const;
     // Increases whenever a process ends.
     std::uint64_t incarnation() const { return incarnation_; }
     // The highest cluster version of the installed build.  A change requires a stopped process.
@@ -59,6 +62,7 @@ public:
 
     ProcessLoop& loop() { return loop_; }
     const testing::SimEnv& disk() const { return *disk_; }
+    DiskDelay& disk_delay() { return disk_delay_; }
     // Pauses or resumes all event loops.
     void set_paused(bool paused);
     // Returns the shard that owns the partition, or null if the broker does not know it or is down.
@@ -91,6 +95,7 @@ private:
     ProcessLoop loop_;
     std::deque<ProcessLoop> shard_loops_;
     std::unique_ptr<testing::SimEnv> disk_;
+    DiskDelay disk_delay_{context_};
     std::unique_ptr<net::Transport> transport_;
     std::unique_ptr<broker::ClusterBroker> broker_;
     std::unique_ptr<member::ClusterMember> member_;

@@ -6,6 +6,7 @@
 #include "walrus/simulator/broker/compaction_workload.h"
 #include "walrus/simulator/broker/expiry_workload.h"
 #include "walrus/simulator/broker/fault_injector.h"
+#include "walrus/simulator/broker/gray_failure.h"
 #include "walrus/simulator/broker/group_workload.h"
 #include "walrus/simulator/broker/transaction_workload.h"
 
@@ -28,13 +29,19 @@ BrokerSettings settings_for(const SimulationOptions& options, SimContext& contex
         settings.member.rack = "rack-";  // Each broker appends 0, 1 or 2.
     settings.is_sharded = options.is_sharded;
     settings.long_stalls_until_ms = kFaultPeriodMs + 1'000;  // The cluster forms first.
+    // This is the default of walrusd.  The shorter timeout of the other runs causes more failovers.
+    if (options.gray_failure) settings.member.suspect_ticks = 30;
+    if (options.gray_failure) settings.long_stalls_until_ms = 0;
+    settings.member.send_window = {.min_bytes = context.one_in(2) ? 512U : 16'384U,
+                                   .max_bytes = 1 << 20};
     if (options.first_cluster_version != 0)
         settings.member.max_cluster_version = options.first_cluster_version;
     settings.broker.compaction_interval_ms = 700;
     // Up to three shards divide this memory.  With less, compaction would not finish in time.
     if (context.one_in(4)) settings.broker.compaction_key_bytes = options.is_sharded ? 1200 : 400;
     settings.groups.min_session_timeout_ms = kSessionTimeoutMs;
-    if (options.workload == WorkloadKind::kExpiry) ExpiryWorkload::configure(settings);
+    if (options.workload == WorkloadKind::kExpiry && !options.gray_failure)
+        ExpiryWorkload::configure(settings);
     return settings;
 }
 
@@ -98,6 +105,11 @@ SimulationOptions options_for_seed(std::uint64_t seed) {
             static_cast<std::uint32_t>(1 + random.below(cluster::kMaxClusterVersion - 1));
     options.mean_fault_interval_ms = 600 + random.below(1'400);
     options.is_sharded = random.chance(1, 2);
+    if (random.chance(1, 3)) {
+        options.gray_failure = static_cast<GrayFailure>(random.below(kGrayFailureNames.size()));
+        options.first_cluster_version = 0;
+        if (random.chance(1, 4)) options.brokers = 5;
+    }
     return options;
 }
 
@@ -110,7 +122,16 @@ SimulationResult simulate(const SimulationOptions& options) {
     SimulationResult result;
     std::unique_ptr<Workload> workload;  // Brokers complete its requests when they are destroyed.
     BrokerCluster cluster(context, options.brokers, settings);
-    if (cluster.form()) {
+    const bool is_formed = cluster.form();
+    if (is_formed && options.gray_failure) {
+        auto clients = std::make_unique<ProgressWorkload>(cluster);
+        run_gray_failure(*options.gray_failure, cluster, *clients);
+        workload = std::move(clients);
+        await_progress(context, [&] { return workload->finish(); });
+        await_progress(context, [&] {
+            return cluster.is_healthy() ? compare_states(cluster) : "a broker is not live";
+        });
+    } else if (is_formed) {
         workload = start_workload(options.workload, cluster);
         FaultInjector faults(cluster, {.seed = options.seed,
                                        .duration_ms = kFaultPeriodMs,

@@ -19,9 +19,23 @@ enum class WorkloadKind : std::uint8_t { kTransactions, kGroups, kCompaction, kE
 inline constexpr std::array<std::string_view, 4> kWorkloadNames = {"transactions", "groups",
                                                                    "compaction", "expiry"};
 
+enum class GrayFailure : std::uint8_t {
+    kHungDisk,
+    kSlowDisk,
+    kAllDisksSlow,
+    kOneWayBlock,
+    kFullLinks
+};
+// In the order of GrayFailure.
+inline constexpr std::array<std::string_view, 5> kGrayFailureNames = {
+    "progress with a hung disk", "progress with a slow disk", "progress with all disks slow",
+    "progress with a one-way block", "progress with full links"};
+
 struct SimulationOptions {
     std::uint64_t seed = 0;
     WorkloadKind workload = WorkloadKind::kTransactions;
+    // If set, this one failure and a ProgressWorkload replace the random faults and `workload`.
+    std::optional<GrayFailure> gray_failure = {};
     std::size_t brokers = 3;
     bool is_sharded = false;  // Each broker has three event loops and up to three further shards.
     // The build with which all brokers start.  If it is not the newest, they are upgraded and

@@ -6,6 +6,18 @@ namespace {
 constexpr std::uint64_t kClientLatencyMs = 1;
 constexpr std::uint64_t kReconnectBackoffMs = 60;
 
+// Calls `close` if the broker is fenced while the request is still `pending`.
+void close_when_fenced(SimContext& context, const BrokerHost& host,
+                       const std::shared_ptr<std::function<void(bool)>>& pending,
+                       const std::function<void()>& close) {
+    constexpr std::uint64_t kFencePollMs = 100;
+    context.after_ms(kFencePollMs, [&context, &host, pending, close] {
+        if (!*pending) return;
+        if (host.is_running() && !host.serves_clients()) return close();
+        close_when_fenced(context, host, pending, close);
+    });
+}
+
 }  // namespace
 
 bool ClientConnection::should_retry(ErrorCode error) {
@@ -28,13 +40,14 @@ void ClientConnection::send(Serve serve, std::function<void(bool)> done, std::ui
         std::exchange(*pending, nullptr)(has_response);
     };
     if (broker_ == cluster::kNobody) discover();
-    if (broker_ == cluster::kNobody || !cluster_.host(broker_).is_running())
+    if (broker_ == cluster::kNobody || !cluster_.host(broker_).serves_clients())
         return context.after_ms(kReconnectBackoffMs, [finish] { finish(false); });
     context.after_ms(timeout_ms, [finish] { finish(false); });
     if (loses_message()) return;
 
     BrokerHost& host = cluster_.host(broker_);
     const std::uint64_t incarnation = host.incarnation();
+    close_when_fenced(context, host, pending, [finish] { finish(false); });
     auto respond = [this, &host, incarnation, finish] {
         // A process that ends closes its connections instead of responding.
         const bool is_connected = host.incarnation() == incarnation;
@@ -51,7 +64,7 @@ void ClientConnection::send(Serve serve, std::function<void(bool)> done, std::ui
 
 void ClientConnection::discover() {
     BrokerHost& asked = cluster_.random_host();
-    if (!asked.is_running() || asked.loop().is_paused()) return;
+    if (!asked.serves_clients() || asked.loop().is_paused()) return;
     if (!partition_) {
         broker_ = asked.member().controller();
         return;

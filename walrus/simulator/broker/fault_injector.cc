@@ -15,6 +15,8 @@ enum class FaultInjector::Kind : std::uint8_t {
     kIsolation,
     kOneWayPartition,
     kBadWeather,
+    kLimitedLink,
+    kDiskStall,
     kControllerTransfer,
     kLeaderTransfer,
     kUpgrade,
@@ -24,7 +26,7 @@ enum class FaultInjector::Kind : std::uint8_t {
 namespace {
 
 // In the order of Kind.
-constexpr std::array<std::string_view, 13> kFaultNames = {
+constexpr std::array<std::string_view, 15> kFaultNames = {
     "kills",
     "power cuts",
     "power cuts during a write",
@@ -34,6 +36,8 @@ constexpr std::array<std::string_view, 13> kFaultNames = {
     "isolations",
     "one-way partitions",
     "periods of message loss",
+    "limited links",
+    "disk stalls",
     "controller transfers",
     "leader transfers",
     "upgrades",
@@ -99,7 +103,9 @@ void FaultInjector::inject(const Fault& fault) {
         case Kind::kPause:
         case Kind::kIsolation:
         case Kind::kOneWayPartition:
-        case Kind::kBadWeather: return inject_network_fault(fault, target);
+        case Kind::kLimitedLink:
+        case Kind::kDiskStall:
+        case Kind::kBadWeather: return inject_lasting_fault(fault, target);
         case Kind::kControllerTransfer:
         case Kind::kLeaderTransfer: return transfer(fault, cluster_.host(fault.broker));
         case Kind::kUpgrade: {
@@ -115,12 +121,17 @@ void FaultInjector::inject(const Fault& fault) {
 }
 
 // The end of one network partition also ends those that overlap with it.
-void FaultInjector::inject_network_fault(const Fault& fault, BrokerHost& target) {
+void FaultInjector::inject_lasting_fault(const Fault& fault, BrokerHost& target) {
     PeerNetwork& network = cluster_.network();
     std::vector<testing::SimAddress> all;
     for (NodeId id = 1; id <= cluster_.size(); ++id) all.push_back(id);
     if (fault.kind == Kind::kPause && target.is_running()) target.set_paused(true);
     if (fault.kind == Kind::kBadWeather) network.set_bad_weather(true);
+    if (fault.kind == Kind::kLimitedLink)
+        network.uplink(target.id()).set_rate(4'000 + fault.choice % 40'000);
+    if (fault.kind == Kind::kDiskStall)
+        target.disk_delay().set(fault.choice % 2 == 0 ? DiskDelay::kHangsMs : fault.choice % 1'500,
+                                fault.choice % 3 == 0 ? "data" : "");
     if (fault.kind == Kind::kIsolation) network.links().partition(all, {target.id()});
     if (fault.kind == Kind::kOneWayPartition) {
         const bool is_deaf = fault.choice % 2 == 0;
@@ -134,6 +145,8 @@ void FaultInjector::inject_network_fault(const Fault& fault, BrokerHost& target)
                        target.id());
         if (kind == Kind::kPause) return target.set_paused(false);
         if (kind == Kind::kBadWeather) return network.set_bad_weather(false);
+        if (kind == Kind::kLimitedLink) return network.uplink(target.id()).set_rate(0);
+        if (kind == Kind::kDiskStall) return target.disk_delay().set(0);
         network.links().heal();
     });
 }

@@ -42,7 +42,7 @@ private:
     };
 
     void inject(const Fault& fault);
-    void inject_network_fault(const Fault& fault, BrokerHost& target);
+    void inject_lasting_fault(const Fault& fault, BrokerHost& target);
     // Asks a broker to move the controller, or the leadership of a partition, to `target`.
     void transfer(const Fault& fault, BrokerHost& target);
     // Restarts the broker with the build that supports cluster versions up to `version`.

@@ -27,8 +27,12 @@ void serve_produce(BrokerHost& host, const broker::TopicPartition& place, const 
 
 }  // namespace
 
-PartitionWriter::PartitionWriter(BrokerCluster& cluster, const broker::TopicPartition& partition)
-    : context_(cluster.context()), partition_(partition), connection_(cluster, partition) {}
+PartitionWriter::PartitionWriter(BrokerCluster& cluster, const broker::TopicPartition& partition,
+                                 std::uint64_t timeout_ms)
+    : context_(cluster.context()),
+      partition_(partition),
+      timeout_ms_(timeout_ms),
+      connection_(cluster, partition) {}
 
 void PartitionWriter::set_producer(std::int64_t id, std::int16_t epoch, bool is_transactional) {
     WALRUS_ASSERT(is_idle());
@@ -66,7 +70,8 @@ void PartitionWriter::send_window() {
             [this, i](std::optional<AppendResult> result) {
                 queue_[i].result = std::move(result);
                 if (--in_flight_ == 0) end_window();
-            });
+            },
+            timeout_ms_);
     }
 }
 

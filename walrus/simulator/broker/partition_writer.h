@@ -27,7 +27,8 @@ public:
     // Receives kAppended or kDuplicate with the offset, or the reason for a final rejection.
     using Done = std::function<void(const broker::AppendResult&)>;
 
-    PartitionWriter(BrokerCluster& cluster, const broker::TopicPartition& partition);
+    PartitionWriter(BrokerCluster& cluster, const broker::TopicPartition& partition,
+                    std::uint64_t timeout_ms = kRequestTimeoutMs);
 
     // Continues as this producer from sequence number 0.  Requires is_idle().
     void set_producer(std::int64_t id, std::int16_t epoch, bool is_transactional);
@@ -51,6 +52,7 @@ private:
 
     SimContext& context_;
     const broker::TopicPartition partition_;
+    const std::uint64_t timeout_ms_;
     ClientConnection connection_;
     records::BatchProducer producer_;
     std::deque<QueuedBatch> queue_;

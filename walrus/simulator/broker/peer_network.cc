@@ -30,12 +30,18 @@ public:
     void remove_peer(net::PeerId) override {}
 
     void send(net::PeerId to, std::uint8_t channel, std::string frame) override {
+        enqueue(to, channel, std::move(frame), false);
+    }
+    void send_control(net::PeerId to, std::uint8_t channel, std::string frame) override {
+        enqueue(to, channel, std::move(frame), true);
+    }
+    void enqueue(net::PeerId to, std::uint8_t channel, std::string frame, bool is_control) {
         if (is_silenced_)
             return network_.context_.trace("dropped a frame from crashed broker {} to {}", self_,
                                            to);
         if (network_.observer_) network_.observer_(self_, channel, frame);
         frame.push_back(static_cast<char>(channel));
-        network_.links_.send(self_, to, std::move(frame));
+        network_.uplink(self_).send(to, is_control, std::move(frame));
     }
 
     // Brokers join before the first fault, so a question is never lost.
@@ -84,6 +90,11 @@ std::unique_ptr<net::Transport> PeerNetwork::attach(net::PeerId self, net::Loop&
 
 void PeerNetwork::silence(net::PeerId broker) {
     endpoints_.at(broker)->silence();
+    uplink(broker).clear();
+}
+
+Uplink& PeerNetwork::uplink(net::PeerId broker) {
+    return uplinks_.try_emplace(broker, context_, links_, broker).first->second;
 }
 
 void PeerNetwork::report_exit(net::PeerId broker) {

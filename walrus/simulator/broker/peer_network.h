@@ -10,6 +10,7 @@
 #include "walrus/net/loop.h"
 #include "walrus/net/peers/transport.h"
 #include "walrus/simulator/broker/sim_context.h"
+#include "walrus/simulator/broker/uplink.h"
 #include "walrus/testing/sim_network.h"
 
 namespace walrus::broker_sim {
@@ -32,6 +33,7 @@ public:
 
     // The links, for network partitions.
     testing::SimNetwork& links() { return links_; }
+    Uplink& uplink(net::PeerId broker);
     void set_bad_weather(bool is_bad);
     bool has_bad_weather() const { return has_bad_weather_; }
     // `observer` sees every frame when it is sent.
@@ -44,6 +46,7 @@ private:
     testing::SimNetwork links_;
     const std::uint64_t latency_ns_;
     std::map<net::PeerId, Endpoint*> endpoints_;
+    std::map<net::PeerId, Uplink> uplinks_;
     Observer observer_;
     bool has_bad_weather_ = false;
 };

@@ -79,11 +79,13 @@ protected:
         simulated_ms_ += result.simulated_ms;
         for (const auto& [event, count] : result.counts) counts_[event] += count;
         if (!result.violation) return true;
-        const bool shrinks = !options.only_faults && !options.traces;
+        const bool shrinks = !options.only_faults && !options.traces && !options.gray_failure;
         ADD_FAILURE() << fmt::format(
             "seed {} ({}): {}\nreplay: {}{}", seed,
-            kWorkloadNames.at(static_cast<std::size_t>(options.workload)), *result.violation,
-            replay_command,
+            options.gray_failure
+                ? kGrayFailureNames.at(static_cast<std::size_t>(*options.gray_failure))
+                : kWorkloadNames.at(static_cast<std::size_t>(options.workload)),
+            *result.violation, replay_command,
             shrinks ? "\n  fewest faults: WALRUS_SIM_FAULTS=" + necessary_faults(options, result)
                     : "");
         return false;
@@ -152,6 +154,8 @@ TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
     if (HasFailure() || seeds() < 150) return;
     // A run in which nothing happens proves nothing.
     for (const std::string_view event : {"reads from followers",
+                                         "limited links",
+                                         "disk stalls",
                                          "epochs bumped by EndTxn",
                                          "transactions committed",
                                          "transactions aborted",

@@ -21,11 +21,10 @@ constexpr std::uint8_t kChannels = 4;
 constexpr char kRaftCodec = 1;
 constexpr std::size_t kRaftMessages = 12;
 constexpr char kSegmentCodec = 2;
-constexpr std::size_t kSegmentMessages = 13;
-constexpr std::size_t kSegmentMessagesOfVersion3 = 14;
+constexpr std::array<std::size_t, 4> kSegmentMessages = {13, 13, 14, 15};  // From version 1 on.
 constexpr std::size_t kCallHeaderBytes = 9;  // The kind, which is 0 for a request, and the id.
 constexpr char kCallCodec = 1;
-constexpr char kCalls = 4;
+constexpr std::array<char, 4> kCalls = {4, 4, 4, 5};
 constexpr char kCommandCodec = 4;
 constexpr std::size_t kCommands = 21;
 constexpr char kSnapshotCodec = 4;
@@ -42,10 +41,10 @@ std::string too_new_in_segment_frame(std::string_view frame, std::size_t known_t
     return "a segment message of a new type";
 }
 
-std::string too_new_in_call_frame(std::string_view frame) {
+std::string too_new_in_call_frame(std::string_view frame, char known_types) {
     if (frame.size() < released::kCallHeaderBytes + 2 || frame.front() != 0) return "";
     const std::string_view call = frame.substr(released::kCallHeaderBytes);
-    if (call[0] <= released::kCallCodec && call[1] < released::kCalls) return "";
+    if (call[0] <= released::kCallCodec && call[1] < known_types) return "";
     return fmt::format("a peer request of version {} and type {}", int{call[0]}, int{call[1]});
 }
 
@@ -70,18 +69,17 @@ bool VersionChecker::check_state(BrokerHost& host) {
 
 void VersionChecker::check_frame(BrokerHost& sender, std::uint8_t channel, std::string_view frame) {
     cluster_version_ = std::max(cluster_version_, sender.member().state().cluster_version());
-    if (cluster_version_ >= cluster::kClusterVersion4 || frame.empty()) return;
-    const bool is_version_3 = cluster_version_ == cluster::kClusterVersion3;
+    if (cluster_version_ >= cluster::kClusterVersion5 || frame.empty()) return;
     context_.count("frames checked for an older release");
     if (channel >= released::kChannels)
         reject(sender, fmt::format("a frame on channel {}", channel));
-    if (channel == released::kRaftChannel && !is_version_3)
+    if (channel == released::kRaftChannel && cluster_version_ < cluster::kClusterVersion3)
         reject(sender, too_new_in_raft_frame(frame));
     if (channel == released::kSegmentsChannel)
-        reject(sender,
-               too_new_in_segment_frame(frame, is_version_3 ? released::kSegmentMessagesOfVersion3
-                                                            : released::kSegmentMessages));
-    if (channel == released::kCallsChannel) reject(sender, too_new_in_call_frame(frame));
+        reject(sender, too_new_in_segment_frame(
+                           frame, released::kSegmentMessages.at(cluster_version_ - 1)));
+    if (channel == released::kCallsChannel)
+        reject(sender, too_new_in_call_frame(frame, released::kCalls.at(cluster_version_ - 1)));
 }
 
 void VersionChecker::check_disk(BrokerHost& host) {
