@@ -12,7 +12,7 @@ constexpr std::uint8_t kInventoryFormat = 1;
 
 template <class Io>
 void fields(Io& io, wire::Like<Io, Inventory>& v) {
-    io(v.cluster, v.broker, v.nonce, v.wall_ms, v.term, v.last_term, v.last_index, v.highest_epoch,
+    io(v.cluster, v.broker, v.nonce, v.wall_ms, v.last_term, v.last_index, v.highest_epoch,
        v.metadata, v.replicas);
 }
 

@@ -16,7 +16,6 @@ struct Inventory {
     cluster::ReplicaId broker = {};
     std::uint64_t nonce = 0;  // It gives every recovery another cluster number.
     std::uint64_t wall_ms = 0;
-    std::uint64_t term = 0;
     std::uint64_t last_term = 0;  // These two name the last entry of the Raft log.
     std::uint64_t last_index = 0;
     cluster::Epoch highest_epoch = {};  // The highest that any replica has promised.

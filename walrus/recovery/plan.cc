@@ -12,6 +12,7 @@
 #include "walrus/cluster/member/min_in_sync_restorer.h"
 #include "walrus/cluster/member/voter_selection.h"
 #include "walrus/cluster/metadata/racks.h"
+#include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/metadata/snapshot_codec.h"
 #include "walrus/records/chain_hash.h"
 
@@ -30,10 +31,7 @@ constexpr std::uint64_t kSkippedProducerIds = std::uint64_t{1} << 32;
 class MetadataRewrite {
 public:
     MetadataRewrite(cluster::ClusterData& data, Plan& plan)
-        : data_(data),
-          survivors_(plan.inventories),
-          report_(plan.report),
-          index_(plan.snapshot.index) {}
+        : data_(data), survivors_(plan.inventories), report_(plan.report), index_(plan.index) {}
 
     void run() {
         data_.applied_index = index_;
@@ -191,6 +189,7 @@ private:
     void adapt_config(Topic& partition) {
         cluster::TopicConfig& config = partition.config;
         partition.version = index_;
+        cluster::set_reassignment(config, {});
         if (!std::ranges::all_of(config.assigned,
                                  [&](cluster::NodeId id) { return survives(id); })) {
             config.assigned.clear();
@@ -235,12 +234,9 @@ Status add_survivor(Plan& plan, const cluster::ClusterData& data, const Inventor
         return Error{Errc::kInvalidArgument,
                      fmt::format("broker {} is given twice; name each survivor once", id)};
     plan.report.survivors.push_back(id);
-    raft::SnapshotMeta& snapshot = plan.snapshot;
-    snapshot.index =
-        std::max({snapshot.index, survivor.last_index + 1, survivor.highest_epoch.value + 1});
-    snapshot.term = std::max(snapshot.term, survivor.term + 1);
-    const bool votes = snapshot.conf.voters.size() < member::VoterSelection::kVoters;
-    (votes ? snapshot.conf.voters : snapshot.conf.learners).push_back(id);
+    plan.index = std::max({plan.index, survivor.last_index + 1, survivor.highest_epoch.value + 1});
+    const bool votes = plan.members.voters.size() < member::VoterSelection::kVoters;
+    (votes ? plan.members.voters : plan.members.learners).push_back(id);
     return {};
 }
 

@@ -14,7 +14,8 @@ namespace walrus::recovery {
 struct Plan {
     Inventories inventories = {};  // In the order of the broker ids.
     std::uint64_t cluster = 0;
-    raft::SnapshotMeta snapshot = {};
+    raft::ConfState members = {};
+    raft::Index index = 0;  // The index of the snapshot in `metadata`.
     std::string metadata = {};
     std::map<cluster::NodeId, std::string> peer_addresses = {};
     Report report = {};

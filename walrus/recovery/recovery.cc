@@ -68,7 +68,7 @@ Status check_unchanged(const Survivor& survivor, const Plan& plan) {
                                  "that has begun cannot take in another broker",
                                  now->broker.node, fmt::join(plan.report.survivors, ", "))};
     if (before->cluster == now->cluster && before->replicas == now->replicas &&
-        std::max(now->last_index, now->highest_epoch.value) < plan.snapshot.index)
+        std::max(now->last_index, now->highest_epoch.value) < plan.index)
         return {};
     return Error{Errc::kInvalidArgument,
                  fmt::format("broker {} has changed since its inventory was taken; keep all "

@@ -36,6 +36,13 @@ Result<std::uint64_t> wal_file_bytes(env::Env& env, const std::string& store) {
 }  // namespace
 
 Result<Survivor> Survivor::open(env::Env& env, const BrokerDirectories& directories) {
+    auto lock =
+        env.open(env::join_path(directories.main, "recovery.lock"), {.create = true, .lock = true});
+    if (!lock && lock.error().code == Errc::kBusy)
+        return Error{Errc::kBusy,
+                     fmt::format("another recovery is using {}; wait until it has finished",
+                                 directories.main)};
+    if (!lock) return Error{Errc::kInvalidArgument, lock.error().message};
     const auto found = member::read_member_file(env, directories.main);
     if (!found) return found.error();
     if (!*found ||
@@ -45,6 +52,7 @@ Result<Survivor> Survivor::open(env::Env& env, const BrokerDirectories& director
             fmt::format("{} holds no member of a cluster; use the data_dir of a surviving broker",
                         directories.main)};
     Survivor survivor;
+    survivor.lock_ = *std::move(lock);
     survivor.file_ = **found;
     if (survivor.file_.cluster_version > cluster::kMaxClusterVersion)
         return Error{
@@ -62,23 +70,34 @@ Result<Survivor> Survivor::open(env::Env& env, const BrokerDirectories& director
     options.env = &env;
     options = member::with_real_seams(options);
 
-    raft_storage::Options store = member::raft_store_options(options, survivor.file_.cluster);
-    const Result<std::uint64_t> file_bytes = wal_file_bytes(env, store.directory);
+    if (survivor.file_.phase == MemberPhase::kMade)
+        WALRUS_RETURN_IF_ERROR(survivor.open_raft_store());
+    return survivor;
+}
+
+Status Survivor::open_raft_store() {
+    raft_storage::Options store = member::raft_store_options(options_, file_.current_cluster());
+    const Result<std::uint64_t> file_bytes = wal_file_bytes(*options_.env, store.directory);
     if (!file_bytes) return file_bytes.error();
     store.file_size_bytes = *file_bytes;
     auto opened = raft_storage::Storage::open(std::move(store));
     if (!opened && opened.error().code == Errc::kBusy)
-        return Error{Errc::kBusy, fmt::format("cannot recover {}: broker {} is running, or another "
-                                              "process has locked its directory; stop it first",
-                                              directories.main, options.id)};
+        return Error{Errc::kBusy,
+                     fmt::format("cannot recover {}: broker {} is running; stop it first",
+                                 options_.directory, options_.id)};
     if (!opened) return opened.error();
-    survivor.raft_ = *std::move(opened);
-    return survivor;
+    raft_ = *std::move(opened);
+    return {};
 }
 
 // --- reading ---
 
 Result<Inventory> Survivor::take_inventory() const {
+    if (raft_ == nullptr)
+        return Error{
+            Errc::kInvalidArgument,
+            fmt::format("a recovery of broker {} was interrupted; repeat that command first",
+                        options_.id)};
     const Result<member::ShardLayout> layout = member::plan_shards(options_, file_);
     if (!layout)
         return Error{layout.error().code,
@@ -119,7 +138,6 @@ Status Survivor::read_metadata(Inventory& inventory) const {
         inventory.last_index = entry.index;
         inventory.last_term = entry.term;
     }
-    inventory.term = std::max(log.hard_state.term, inventory.last_term);
     inventory.metadata = state->snapshot();
     return {};
 }
@@ -172,29 +190,21 @@ Status Survivor::begin(const Plan& plan) {
 
 Status Survivor::complete(const Plan& plan) {
     if (file_.phase == MemberPhase::kMade) return {};
-    if (raft_->snapshot().meta != plan.snapshot) WALRUS_RETURN_IF_ERROR(install_snapshot(plan));
+    WALRUS_RETURN_IF_ERROR(replace_raft_store(plan));
     file_.phase = MemberPhase::kMade;
     return member::write_member_file(*options_.env, options_.directory, file_);
 }
 
-Status Survivor::install_snapshot(const Plan& plan) {
-    auto writer = raft_->create_snapshot(plan.snapshot);
-    if (!writer) return writer.error();
-    WALRUS_RETURN_IF_ERROR(writer->append(as_bytes(plan.metadata)));
-    const auto written = writer->finish();
-    if (!written) return written.error();
-    raft_->adopt(*written);
-
-    raft::HardState hard_state = raft_->restored().hard_state;
-    if (hard_state.term < plan.snapshot.term)
-        hard_state = {.term = plan.snapshot.term, .commit = hard_state.commit};
-    raft::Ready ready;
-    ready.batch = 1;
-    ready.hard_state = hard_state;
-    ready.install = plan.snapshot;
-    ready.must_sync = true;
-    WALRUS_RETURN_IF_ERROR(raft_->submit(ready));
-    return raft_->flush();
+// The store must have the new cluster number, because brokers that join check it in snapshots.
+Status Survivor::replace_raft_store(const Plan& plan) {
+    const Result<std::uint64_t> file_bytes = wal_file_bytes(
+        *options_.env, member::replica_store_options(options_, file_.cluster).directory);
+    if (!file_bytes) return file_bytes.error();
+    options_.log_file_bytes = *file_bytes;
+    const raft_storage::Options store = member::raft_store_options(options_, plan.cluster);
+    raft_.reset();
+    WALRUS_RETURN_IF_ERROR(env::remove_files(*options_.env, store.directory));
+    return raft_storage::Storage::format(store, plan.members, {plan.index, plan.metadata});
 }
 
 }  // namespace walrus::recovery

@@ -12,7 +12,7 @@
 
 namespace walrus::recovery {
 
-// It holds the lock of the Raft store, so the broker cannot start while the object lives.
+// The lock of the Raft store keeps the broker from starting, until the member file does so.
 class Survivor {
 public:
     // kBusy: the broker is running.
@@ -32,15 +32,17 @@ public:
 private:
     Survivor() = default;
 
+    Status open_raft_store();
     Status read_metadata(Inventory& inventory) const;
     // Adds the replicas of one store, and returns its disk id.
     Result<cluster::DiskId> read_replicas(const std::string& directory, Inventory& inventory) const;
-    Status install_snapshot(const Plan& plan);
+    Status replace_raft_store(const Plan& plan);
     std::string inventories_path() const;
 
     member::MemberOptions options_;
     member::MemberFile file_;
-    std::unique_ptr<raft_storage::Storage> raft_;
+    std::unique_ptr<env::File> lock_;              // It excludes other recoveries.
+    std::unique_ptr<raft_storage::Storage> raft_;  // Null if an earlier run was interrupted.
 };
 
 }  // namespace walrus::recovery

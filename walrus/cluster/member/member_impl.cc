@@ -93,7 +93,7 @@ Status ClusterMember::Impl::open(MemberFile file) {
 
 Status ClusterMember::Impl::open_hosts() {
     const auto wake = [wake = wake_] { (*wake)(); };
-    RaftHostOptions raft{.store = raft_store_options(options_, file_.cluster),
+    RaftHostOptions raft{.store = raft_store_options(options_, file_.current_cluster()),
                          .raft = raft_options(options_),
                          .snapshot_entries = options_.snapshot_entries,
                          .read_timeout_ticks = options_.propose_timeout_ms / options_.tick_ms + 1,
