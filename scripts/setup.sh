@@ -64,6 +64,7 @@ packages=(
     libhiredis-dev
     libfuse3-dev         # harness/resilience/faultfs: power cuts
     fuse3
+    e2fsprogs            # harness/resilience/faultfs: throttled block devices
     # Tools that the harness cuts networks with.
     iproute2
     nftables

@@ -8,6 +8,7 @@
 
 #include "harness/driver/command_template.h"
 #include "harness/driver/ports.h"
+#include "walrus/base/text.h"
 
 namespace walrus::compare {
 namespace {
@@ -31,6 +32,17 @@ Status assign(std::string_view setting, Result<T> value, T& to) {
     }
     to = std::move(*value);
     return {};
+}
+
+// Returns the value of {data.NUMBER}.
+Result<std::string> disk_directory(const NodeLaunch& node, std::string_view number) {
+    const std::vector<std::string>& disks = node.place.disks;
+    const std::uint32_t disk = parse_number<std::uint32_t>(number).value_or(0);
+    if (disk == 0)
+        return Error{Errc::kInvalidArgument, "the N of {data.N} must be a number from 1"};
+    if (disk <= disks.size()) return disks[disk - 1];
+    const std::string& first = disks.empty() ? node.data : disks.front();
+    return disk == 1 ? first : fmt::format("{}/disk-{}", first, disk);
 }
 
 class Planner {
@@ -148,14 +160,16 @@ private:
         const NodeLaunch& node = plan_.nodes[*scope.node];
         if (name == "name") return node.name;
         if (name == "id") return fmt::format("{}", *scope.node + 1);
-        if (name == "data") return node.data;
+        if (name == "data") return disk_directory(node, "1");
+        if (name.starts_with("data.")) return disk_directory(node, name.substr(name.find('.') + 1));
+        if (name == "hostname") return node.place.advertised_host();
         if (name == "dir") return node.directory;
         if (name == "host") return node.place.host;
         const bool is_advertised = name.starts_with("advertised.");
         if (!is_advertised && !name.starts_with("port.")) {
             return harness::unknown_placeholder(
-                name, {"addresses", "advertised.NAME", "data", "dir", "driver_dir", "durability",
-                       "host", "id", "name", "nodes", "port.NAME"});
+                name, {"addresses", "advertised.NAME", "data", "data.N", "dir", "driver_dir",
+                       "durability", "host", "hostname", "id", "name", "nodes", "port.NAME"});
         }
         const std::string port_name(name.substr(name.find('.') + 1));
         if (!is_advertised && !scope.is_remote) listening_.insert(port_name);

@@ -169,6 +169,11 @@ std::vector<std::string> walrusd_command(const KafkaOptions& options, const Serv
     }
     // As Kafka has it here: a topic that is gone must not come back as an empty one.
     harness::Settings flags = {{"auto-create-topics", "false"}};
+    if (!spec.place.hostname.empty()) flags["raft-advertise-host"] = spec.place.hostname;
+    if (const auto& disks = spec.place.disks; !disks.empty()) {
+        flags["extra-data-dirs"] =
+            fmt::format("{}", fmt::join(disks.begin() + 1, disks.end(), ","));
+    }
     if (options.racks > 0) flags["rack"] = rack_name(options, spec);
     if (options.tls) {
         const std::string certificate = options.tls_directory + kCertificateFile;
@@ -222,6 +227,9 @@ std::string kafka_server_properties(const ServerSpec& spec) {
     }
     const std::string controller = address_text(spec.place.host, spec.ports.controller);
     if (voters.empty()) voters.push_back(fmt::format("{}@{}", spec.id, controller));
+    const std::string advertised = spec.place.hostname.empty()
+                                       ? spec.address()
+                                       : address_text(spec.place.hostname, spec.ports.clients);
     const std::size_t replicas = std::min<std::size_t>(3, voters.size());
     return fmt::format(
         "process.roles=broker,controller\n"
@@ -248,8 +256,8 @@ std::string kafka_server_properties(const ServerSpec& spec) {
         "log.segment.delete.delay.ms=0\n",
         fmt::arg("id", spec.id), fmt::arg("voters", fmt::join(voters, ",")),
         fmt::arg("own", address_text(spec.place.host, spec.ports.clients)),
-        fmt::arg("clients", spec.address()), fmt::arg("controller", controller),
-        fmt::arg("data", spec.data), fmt::arg("replicas", replicas),
+        fmt::arg("clients", advertised), fmt::arg("controller", controller),
+        fmt::arg("data", fmt::join(spec.data_directories(), ",")), fmt::arg("replicas", replicas),
         fmt::arg("in_sync", replicas / 2 + 1));
 }
 

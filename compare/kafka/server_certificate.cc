@@ -13,7 +13,7 @@ Status make_server_certificate(const std::string& directory,
     const auto made = harness::run_program(
         {"openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1",
          "-nodes", "-days", "30", "-subj", "/CN=walrus-harness", "-addext",
-         fmt::format("subjectAltName=IP:127.0.0.1,IP:{}", fmt::join(hosts, ",IP:")), "-keyout",
+         fmt::format("subjectAltName=IP:127.0.0.1,{}", fmt::join(hosts, ",")), "-keyout",
          directory + kKeyFile, "-out", directory + kCertificateFile});
     if (!made) {
         return Error{made.error().code, "cannot create a TLS certificate: " + made.error().message};

@@ -15,6 +15,7 @@ inline constexpr const char* kKeyStoreFile = "/tls-keystore.pem";  // The key an
 
 // Creates these files in `directory` for the IP addresses `hosts`, unless they exist.  Needs the
 // program openssl.
+// Each of `hosts` has the form "IP:10.0.0.1" or "DNS:name".
 Status make_server_certificate(const std::string& directory, const std::vector<std::string>& hosts);
 
 }  // namespace walrus::compare

@@ -85,12 +85,17 @@ Status ServerGroup::lay_out(const GroupPlan& plan) {
         if (i < plan.places.size()) spec.place = plan.places[i];
         spec.data = spec.place.data.empty() ? server_data_directory(kind_.brand, spec.directory)
                                             : spec.place.data;
+        spec.data = spec.data_directories().front();
         fs::create_directories(spec.directory, error);
         servers_.push_back({.spec = std::move(spec), .process = nullptr});
     }
     if (kind_.options.tls) {
         std::vector<std::string> hosts;
-        for (const Server& server : servers_) hosts.push_back(server.spec.place.host);
+        for (const Server& server : servers_) {
+            const harness::NodePlace& place = server.spec.place;
+            hosts.push_back("IP:" + place.host);
+            if (!place.hostname.empty()) hosts.push_back("DNS:" + place.hostname);
+        }
         WALRUS_RETURN_IF_ERROR(make_server_certificate(kind_.options.tls_directory, hosts));
     }
     return give_ports();
@@ -113,7 +118,7 @@ Status ServerGroup::give_ports() {
         }
         WALRUS_RETURN_IF_ERROR(find_doors(spec));
         spec.cluster_id = cluster_id;
-        members.push_back(address_text(spec.place.host, spec.doors.controller));
+        members.push_back(address_text(spec.place.advertised_host(), spec.doors.controller));
     }
     for (Server& server : servers_) {
         if (servers_.size() > 1) server.spec.members = members;
@@ -229,7 +234,7 @@ harness::NodeFacts ServerGroup::facts(std::uint32_t node) const {
     const auto& [spec, process] = servers_[node];
     return {.name = fmt::format("n{}", node + 1),
             .pid = process == nullptr ? 0 : process->pid(),
-            .data = spec.data,
+            .data = spec.place.disks.empty() ? spec.data : spec.place.data,
             .log = spec.directory + "/server.log",
             .address = spec.address(),
             .crash_patterns = {"Assertion", "assertion failed", "AddressSanitizer",
@@ -311,11 +316,13 @@ Result<harness::CopyComparison> ServerGroup::compare_copies() {
             continue;
         }
         const ServerSpec& spec = servers_[i].spec;
-        const fs::path member = fmt::format("{}/node_{}/cluster", spec.data, spec.id);
-        command.push_back(member / "replicas");
-        for (const fs::directory_entry& entry : fs::directory_iterator(member, error))
-            if (entry.path().filename().string().starts_with("shard-"))
-                command.push_back(entry.path() / "replicas");
+        for (const std::string& data : spec.data_directories()) {
+            const fs::path member = fmt::format("{}/node_{}/cluster", data, spec.id);
+            if (data == spec.data) command.push_back(member / "replicas");
+            for (const fs::directory_entry& entry : fs::directory_iterator(member, error))
+                if (entry.path().filename().string().starts_with("shard-"))
+                    command.push_back(entry.path() / "replicas");
+        }
     }
     WALRUS_RETURN_IF_ERROR(stop(kCompareMs));
     const std::string directory = fs::path(servers_[0].spec.directory).parent_path();

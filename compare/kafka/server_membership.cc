@@ -47,10 +47,12 @@ Result<std::string> ServerGroup::join(std::uint32_t node) {
     if (server.process != nullptr) server.process->kill();
     ServerSpec& spec = server.spec;
     std::error_code error;
-    for (const auto& entry : fs::directory_iterator(spec.data, error)) {
-        fs::remove_all(entry.path(), error);
+    for (const std::string& data : spec.data_directories()) {
+        for (const auto& entry : fs::directory_iterator(data, error)) {
+            fs::remove_all(entry.path(), error);
+        }
+        if (error) return Error{Errc::kIo, fmt::format("empty {}: {}", data, error.message())};
     }
-    if (error) return Error{Errc::kIo, fmt::format("empty {}: {}", spec.data, error.message())};
     spec.id = ++last_id_;  // Ids are never used again.
     spec.join = spec.members[helper_];
     WALRUS_RETURN_IF_ERROR(launch(node));

@@ -23,6 +23,10 @@ struct ServerSpec {
     std::string join = {};        // kWalrusd: a member by way of which to become one; "": begin.
     std::string cluster_id = {};  // kKafka.
 
+    // Returns one directory on each disk.  The first is `data`.
+    std::vector<std::string> data_directories() const {
+        return place.disks.empty() ? std::vector{data} : place.disks;
+    }
     std::string address() const {
         return address_text(place.host, doors.clients == 0 ? ports.clients : doors.clients);
     }

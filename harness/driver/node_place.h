@@ -28,6 +28,12 @@ struct NodePlace {
     std::function<Result<std::uint16_t>(std::uint16_t port)> door = {};
     // To be called with the pid of the node's process, whenever it was started.  Null: no need.
     std::function<void(pid_t pid)> started = {};
+    // The directories in `data` that are separate disks.  It is empty if the node has one disk.
+    std::vector<std::string> disks = {};
+    std::string hostname = {};  // The DNS name of `host`, if it has one.
+
+    // Returns the name or address that the node must advertise to its peers.
+    const std::string& advertised_host() const { return hostname.empty() ? host : hostname; }
 };
 
 }  // namespace walrus::harness

@@ -43,7 +43,9 @@ bool FaultRunner::must_stop() {
 bool FaultRunner::is_obstructed() const {
     return std::ranges::any_of(lasting_, [](const auto& lasting) {
         const FaultKind kind = lasting.first->kind;
-        return kind != FaultKind::kSlowDisk && kind != FaultKind::kSlow;
+        return kind != FaultKind::kSlowDisk && kind != FaultKind::kSlow &&
+               kind != FaultKind::kThrottleDisk && kind != FaultKind::kThrottleLink &&
+               kind != FaultKind::kSlowDns;
     });
 }
 
@@ -82,6 +84,10 @@ Result<std::vector<FaultRunner::Target>> FaultRunner::find_targets(const FaultPl
         for (const std::uint32_t node : *found) targets.push_back({nodes->facts(node).name, node});
     }
     if (targets.empty()) return Error{Errc::kNotFound, "no node has this role"};
+    std::erase_if(targets, [&](const Target& target) {
+        return target.node && parts_.health.is_lost(*target.node);
+    });
+    if (targets.empty()) return Error{Errc::kNotFound, "the node was lost in an earlier fault"};
     // The named nodes form one side together, so there is only one fault.
     if (plan.kind == FaultKind::kHalves && plan.nodes.size() > 1) {
         return std::vector<Target>{
@@ -131,7 +137,11 @@ std::unique_ptr<Fault> FaultRunner::make(const FaultPlan& plan, const Target& ta
                            .disk = request.disk,
                            .record = parts_.some_record(),
                            .start_timeout_ms = start_timeout_ms(),
-                           .clocks = request.clocks},
+                           .clocks = request.clocks,
+                           .disks = request.disks,
+                           .shaper = shaper_ ? &*shaper_ : nullptr,
+                           .dns = request.dns,
+                           .destroys_quorum = request.destroys_quorum},
                           *target.node);
     }
     Settings placeholders = {{"node", target.name}};
@@ -170,6 +180,8 @@ void FaultRunner::start_together(const FaultPlan& plan, std::vector<ActiveFault>
         const auto injected = each.fault->inject();
         if (!injected) each.injection_error = injected.error().message;
         record(plan, each, "witnessed", injected);
+        if (plan.kind == FaultKind::kDestroy || (injected && plan.kind == FaultKind::kCorrupt))
+            parts_.health.mark_damaged(*each.target.node);
         if (injected && plan.kind == FaultKind::kTerm)
             parts_.health.check_shutdown(*each.target.node);
     }
@@ -178,13 +190,50 @@ void FaultRunner::start_together(const FaultPlan& plan, std::vector<ActiveFault>
 void FaultRunner::check_disk_is_used(std::uint64_t acknowledged) {
     // Only the first fault is checked, because a restart writes files that hold no records.
     const ProveRequest& request = parts_.request;
-    if (request.disk == nullptr || std::exchange(has_checked_disk_, true)) return;
-    const Status used = check_records_on_disk(*request.disk, request.scenario.load, acknowledged,
-                                              bytes_outside_data(*parts_.system.nodes()));
+    if ((request.disk == nullptr && request.disks == nullptr) ||
+        std::exchange(has_checked_disk_, true))
+        return;
+    const Nodes& nodes = *parts_.system.nodes();
+    const Status used = request.disk == nullptr
+                            ? check_records_in_data(nodes, request.scenario.load, acknowledged)
+                            : check_records_on_disk(*request.disk, request.scenario.load,
+                                                    acknowledged, bytes_outside_data(nodes));
     if (!used) parts_.history.note(used.error().message);
 }
 
+bool FaultRunner::is_blocked_by_hung_disk(const FaultPlan& plan, std::span<const Target> targets) {
+    if (limits_disk(plan.kind) || least_nodes_to_cut(plan.kind) > 0 || is_clock_fault(plan.kind) ||
+        plan.kind == FaultKind::kCommand)
+        return false;
+    for (const auto& [earlier, active] : lasting_) {
+        if (earlier->kind != FaultKind::kHungDisk) continue;
+        for (const ActiveFault& hung : active) {
+            if (plan.kind != FaultKind::kWipedFirst &&
+                std::ranges::count(targets, hung.target.name, &Target::name) == 0)
+                continue;
+            parts_.history.note(fmt::format(
+                "{} was not injected, because {} can neither stop nor exit while its disk hangs",
+                fault_name(plan.kind), hung.target.name));
+            return true;
+        }
+    }
+    return false;
+}
+
+void FaultRunner::check_effect(const FaultPlan& plan, std::vector<ActiveFault>& active) {
+    std::vector<std::string> reasons;
+    for (ActiveFault& each : active) {
+        const Status effect = each.fault->check_effect();
+        if (effect) continue;
+        reasons.push_back(fmt::format("fault {} ({} of {}) had no effect: {}", each.id,
+                                      fault_name(plan.kind), each.target.name,
+                                      effect.error().message));
+    }
+    if (reasons.size() == active.size()) parts_.history.note(reasons.front());
+}
+
 void FaultRunner::inject(const FaultPlan& plan, std::span<const Target> targets) {
+    if (is_blocked_by_hung_disk(plan, targets)) return;
     if (plan.await_may_stop && !await_may_stop(targets)) return;
     std::vector<ActiveFault> active;
     for (const Target& target : targets) {
@@ -192,6 +241,7 @@ void FaultRunner::inject(const FaultPlan& plan, std::span<const Target> targets)
         active.push_back({.id = id, .target = target, .fault = make(plan, target, id)});
     }
     const std::uint64_t acknowledged = parts_.acknowledged();
+    if (limits_disk(plan.kind)) check_disk_is_used(acknowledged);
     start_together(plan, active);
     if (needs_fault_disk(plan.kind)) check_disk_is_used(acknowledged);
     parts_.clock.wait_until(parts_.clock.monotonic_ns() + plan.duration_ns);
@@ -205,7 +255,10 @@ void FaultRunner::inject(const FaultPlan& plan, std::span<const Target> targets)
 void FaultRunner::heal(const FaultPlan& plan, std::vector<ActiveFault>& active) {
     // Healing a slow disk restarts a node that has exited, which would hide its crash.
     if (plan.kind == FaultKind::kSlowDisk && !is_obstructed()) parts_.health.check_exits();
+    check_effect(plan, active);
     for (ActiveFault& each : active) {
+        if (plan.kind == FaultKind::kHungDisk && parts_.health.has_exited(*each.target.node))
+            parts_.health.check_shutdown(*each.target.node);
         record(plan, each, "healing", std::string());
         each.healing_ns = parts_.clock.monotonic_ns();
         const auto undone = each.fault->heal();
@@ -226,6 +279,7 @@ void FaultRunner::heal(const FaultPlan& plan, std::vector<ActiveFault>& active) 
         const bool repeats_error = healed && !each.injection_error.empty();
         record(plan, each, "healed", repeats_error ? each.injection_error : healed);
         if (!healed || parts_.sampler == nullptr || !each.target.node) continue;
+        if (is_permanent(plan.kind)) continue;
         parts_.sampler->node_healed(*each.target.node, each.healing_ns,
                                     !replaces_broker(fault_name(plan.kind)));
     }

@@ -33,7 +33,9 @@ public:
     };
 
     explicit FaultRunner(Parts parts)
-        : parts_(std::move(parts)), random_(parts_.request.scenario.seed) {}
+        : parts_(std::move(parts)), random_(parts_.request.scenario.seed) {
+        if (parts_.request.network != nullptr) shaper_.emplace(*parts_.request.network);
+    }
 
     // Runs the fault phase that began at `begin_ns`, and returns when every fault is healed.
     void run(std::uint64_t begin_ns);
@@ -70,6 +72,11 @@ private:
     void start_together(const FaultPlan& plan, std::vector<ActiveFault>& active);
     // Invalidates the run if the first `acknowledged` records were not written to the faulty disk.
     void check_disk_is_used(std::uint64_t acknowledged);
+    // Returns true, and invalidates the run, if the fault would wait for a target's hung disk.
+    bool is_blocked_by_hung_disk(const FaultPlan& plan, std::span<const Target> targets);
+    // Invalidates the run if none of the targets ran into the fault.  One is enough, because a node
+    // that is held up leaves the other targets idle.
+    void check_effect(const FaultPlan& plan, std::vector<ActiveFault>& active);
     // Injects the fault into all targets, and heals them together unless the fault lasts.
     void inject(const FaultPlan& plan, std::span<const Target> targets);
     void heal(const FaultPlan& plan, std::vector<ActiveFault>& active);
@@ -79,6 +86,7 @@ private:
 
     const Parts parts_;
     SeededRandom random_;
+    std::optional<LinkShaper> shaper_;
     bool has_checked_disk_ = false;
     bool has_stalled_ = false;
     std::uint32_t next_id_ = 0;

@@ -13,7 +13,8 @@ namespace walrus::harness {
 void NodeHealth::check_exits() {
     for (std::uint32_t node = 0; nodes_ != nullptr && node < nodes_->count(); ++node) {
         const NodeFacts facts = nodes_->facts(node);
-        if (!has_exited(node) || !down_.insert(facts.name).second) continue;
+        if (damaged_.contains(node) || !has_exited(node) || !down_.insert(facts.name).second)
+            continue;
         history_.crash(fmt::format("{} (pid {}) exited unexpectedly", facts.name, facts.pid));
         has_failure_ = true;
     }

@@ -32,15 +32,21 @@ public:
     // Returns true once a node's failure has been recorded.
     bool has_failure() const { return has_failure_; }
     bool have_all_exited() const;
-
-private:
     bool has_exited(std::uint32_t node) const;
 
+    // Marks a node whose data was corrupted or destroyed.  Its exit is no crash, and the other
+    // nodes must keep working without it.
+    void mark_damaged(std::uint32_t node) { damaged_.insert(node); }
+    // Returns true if the node is damaged and has exited.
+    bool is_lost(std::uint32_t node) const { return damaged_.contains(node) && has_exited(node); }
+
+private:
     Nodes* const nodes_;
     HistoryWriter& history_;
     const bool may_refuse_;
     bool has_failure_ = false;
     std::set<std::string> down_;
+    std::set<std::uint32_t> damaged_;
 };
 
 }  // namespace walrus::harness

@@ -10,9 +10,9 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/secrets.h"
 #include "harness/metrics/machine.h"
-#include "harness/resilience/clock/node_clocks.h"
 #include "harness/resilience/fault/command_fault.h"
-#include "harness/resilience/faultfs/fault_disk.h"
+#include "harness/resilience/fault/fault.h"
+#include "harness/resilience/fault/gray_fault.h"
 #include "harness/resilience/faultfs/private_mounts.h"
 #include "harness/resilience/timeouts.h"
 #include "harness/runner/child_jobs.h"
@@ -57,6 +57,12 @@ public:
                     fmt::format("{}: {}", system.name, present.error().message));
                 continue;
             }
+            if (const auto reason = why_disk_limits_use_fuse(task_.scenario)) {
+                fmt::print(
+                    stderr,
+                    "walrus-harness: the disk limits apply to FUSE instead of a block device: {}\n",
+                    *reason);
+            }
             if (on_progress) on_progress(system.name);
             result_.runs.push_back(run_system(system));
         }
@@ -79,10 +85,10 @@ private:
     Status check_parts(const SystemSpec& system) const {
         WALRUS_RETURN_IF_ERROR(check_present(system, registry_));
         if (task_.scenario.disk_bytes > 0) WALRUS_RETURN_IF_ERROR(check_private_mounts());
-        if (std::ranges::any_of(task_.scenario.faults, is_clock_fault, &FaultPlan::kind)) {
-            WALRUS_RETURN_IF_ERROR(NodeClocks::check_present());
+        for (const FaultPlan& plan : task_.scenario.faults) {
+            WALRUS_RETURN_IF_ERROR(check_host_can_inject(plan.kind));
         }
-        return needs_fault_disk(task_.scenario) ? FaultDisk::check_present() : Status();
+        return {};
     }
 
     ProofRun run_system(const SystemSpec& system) {

@@ -349,7 +349,8 @@ private:
         for (std::uint32_t i = 0; nodes != nullptr && nodes->count() > 1 && i < nodes->count();
              ++i) {
             const std::string name = nodes->facts(i).name;
-            if (!health_->down().contains(name)) all.push_back({.name = name, .node = i});
+            if (!health_->down().contains(name) && !health_->is_lost(i))
+                all.push_back({.name = name, .node = i});
         }
         if (all.empty()) all.push_back({.is_down = health_->have_all_exited()});
         return all;
@@ -423,6 +424,8 @@ private:
     void compare_copies() {
         Nodes* nodes = system_.nodes();
         if (nodes == nullptr || nodes->count() < 2) return;
+        // No system has to have repaired a corrupt replica by now.
+        if (std::ranges::count(scenario_.faults, FaultKind::kCorrupt, &FaultPlan::kind) > 0) return;
         auto found = nodes->compare_copies();
         if (found) {
             history_->copies(

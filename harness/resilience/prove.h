@@ -7,7 +7,9 @@
 #include "harness/driver/driver.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/resilience/clock/node_clocks.h"
+#include "harness/resilience/fault/dns_server.h"
 #include "harness/resilience/faultfs/fault_disk.h"
+#include "harness/resilience/faultfs/node_disks.h"
 #include "harness/resilience/network/network.h"
 #include "harness/scenario/resilience.h"
 
@@ -28,6 +30,9 @@ struct ProveRequest {
     // Each read asks the system.  A Kafka client instead returns what it has prefetched, so its
     // empty reads say nothing about the end of the log.
     bool has_synchronous_reads = false;
+    NodeDisks* disks = nullptr;  // Null unless the disks are limited or there are several.
+    DnsServer* dns = nullptr;    // Null unless the scenario has slow DNS.
+    bool destroys_quorum = false;
 };
 
 // Phases: warm-up, steady, fault (until every fault is healed), healed, final.  In the last one

@@ -9,6 +9,7 @@
 #include "harness/driver/settings.h"
 #include "harness/resilience/fault/data_fault.h"
 #include "harness/resilience/fault/fault.h"
+#include "harness/resilience/fault/gray_fault.h"
 #include "harness/resilience/faultfs/fault_disk.h"
 #include "harness/resilience/network/network.h"
 #include "harness/resilience/prove.h"
@@ -22,19 +23,12 @@ namespace {
 // What outlives the system, and it.
 struct Parts {
     std::unique_ptr<Network> network;
+    std::unique_ptr<NodeDisks> disks;
     std::unique_ptr<FaultDisk> disk;
+    std::unique_ptr<DnsServer> dns;
     std::unique_ptr<NodeClocks> clocks;
     std::unique_ptr<System> system;
 };
-
-// Each place where it is in the network; what stands in it of the disk stays.
-void put_into(Network* network, std::vector<NodePlace>& places) {
-    for (std::uint32_t node = 0; network != nullptr && node < network->nodes(); ++node) {
-        std::string data = std::move(places[node].data);
-        places[node] = network->place(node);
-        if (!data.empty()) places[node].data = std::move(data);
-    }
-}
 
 // A small disk for each node, so that one can be full while the others are not.
 Status give_disks(const std::string& directory, std::uint64_t size_bytes,
@@ -45,6 +39,51 @@ Status give_disks(const std::string& directory, std::uint64_t size_bytes,
         std::filesystem::create_directories(place.data, error);
         WALRUS_RETURN_IF_ERROR(mount_private_disk(place.data, size_bytes));
     }
+    return {};
+}
+
+// Creates the disks that the faults need.  Limits apply to block devices where possible.  They
+// apply to the FUSE file system if the host has no such devices, or if other faults need FUSE.
+Status set_up_disks(const ResilienceScenario& scenario, const std::string& directory,
+                    std::vector<NodePlace>& places, Parts& parts) {
+    const bool has_limits = std::ranges::any_of(scenario.faults, limits_disk, &FaultPlan::kind);
+    if (has_limits || scenario.disks > 1) {
+        auto disks = NodeDisks::create(directory, scenario.disks, places);
+        if (!disks) return std::move(disks).error();
+        parts.disks = std::move(*disks);
+    }
+    if (has_limits && !why_disk_limits_use_fuse(scenario))
+        return parts.disks->mount_volumes(scenario.disk_bytes);
+    if (scenario.disk_bytes > 0) {
+        WALRUS_RETURN_IF_ERROR(give_disks(directory, scenario.disk_bytes, places));
+    }
+    if (!has_limits && !needs_fault_disk(scenario)) return {};
+    auto mounted = FaultDisk::mount(directory);
+    if (!mounted) return std::move(mounted).error();
+    parts.disk = std::move(*mounted);
+    return has_limits ? parts.disks->throttle_with(*parts.disk) : Status();
+}
+
+// Creates the network and the name server, and adds them to `places`, which keep their disks.
+Status set_up_network(const ResilienceScenario& scenario, const std::string& directory,
+                      std::vector<NodePlace>& places, Parts& parts, std::string& warning) {
+    const NetworkKind kind =
+        std::ranges::any_of(scenario.faults, needs_namespaces, &FaultPlan::kind)
+            ? NetworkKind::kNamespaces
+            : scenario.network;
+    auto network = make_network(kind, static_cast<std::uint32_t>(places.size()), warning);
+    if (!network) return std::move(network).error();
+    parts.network = std::move(*network);
+    if (!warning.empty()) fmt::print(stderr, "walrus-harness: {}\n", warning);
+    for (std::uint32_t node = 0; parts.network && node < places.size(); ++node) {
+        NodePlace on_disk = std::exchange(places[node], parts.network->place(node));
+        places[node].data = std::move(on_disk.data);
+        places[node].disks = std::move(on_disk.disks);
+    }
+    if (std::ranges::count(scenario.faults, FaultKind::kSlowDns, &FaultPlan::kind) == 0) return {};
+    auto dns = DnsServer::start(*parts.network, directory, places);
+    if (!dns) return std::move(dns).error();
+    parts.dns = std::move(*dns);
     return {};
 }
 
@@ -105,14 +144,9 @@ Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& he
     if (!scenario) return std::move(scenario).error();
     scenario->seed = job.proof.seed;
     std::vector<NodePlace> places(nodes_of(job.system));
-    if (scenario->disk_bytes > 0) {
-        WALRUS_RETURN_IF_ERROR(give_disks(job.directory, scenario->disk_bytes, places));
-    }
-    if (needs_fault_disk(*scenario)) {
-        auto mounted = FaultDisk::mount(job.directory);
-        if (!mounted) return std::move(mounted).error();
-        parts->disk = std::move(*mounted);
-    }
+    std::string warning;
+    WALRUS_RETURN_IF_ERROR(set_up_disks(*scenario, job.directory, places, *parts));
+    WALRUS_RETURN_IF_ERROR(set_up_network(*scenario, job.directory, places, *parts, warning));
     job.row.durability = scenario->load.durability = durability_of(*scenario, job.system);
     job.row.workload.writers = scenario->load.writers;
     scale_start_timeout(registry, scenario->check.timeout_multiplier, job.system);
@@ -120,12 +154,6 @@ Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& he
     if (const std::uint64_t retention_ns = scenario->load.retention_ns; retention_ns > 0) {
         job.system.settings["topic.retention.ms"] = fmt::format("{}", retention_ns / 1'000'000);
     }
-    std::string warning;
-    auto network = make_network(scenario->network, nodes_of(job.system), warning);
-    if (!network) return std::move(network).error();
-    parts->network = std::move(*network);
-    if (!warning.empty()) fmt::print(stderr, "walrus-harness: {}\n", warning);
-    put_into(parts->network.get(), places);
     if (std::ranges::any_of(scenario->faults, is_clock_fault, &FaultPlan::kind)) {
         auto clocks = NodeClocks::attach(places);
         if (!clocks) return std::move(clocks).error();
@@ -150,14 +178,18 @@ Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& he
                                  .disk = parts->disk.get(),
                                  .clocks = parts->clocks.get(),
                                  .directory = job.directory,
-                                 .has_synchronous_reads = job.system.driver == kCommandDriver},
+                                 .has_synchronous_reads = job.system.driver == kCommandDriver,
+                                 .disks = parts->disks.get(),
+                                 .dns = parts->dns.get(),
+                                 .destroys_quorum = destroys_quorum(*scenario, job.system)},
                                 machine_clock());
-    Status client = parts->system->check_client();
-    if (client) return proved;
-    // The history of a broken client must not be judged, because it would blame the system.
+    Status intact = parts->system->check_client();
+    if (intact && parts->disks) intact = parts->disks->check_alive();
+    if (intact) return proved;
+    // After a client or a volume broke, the history would wrongly blame the system.
     std::error_code ignored;
     std::filesystem::remove(job.proof.history, ignored);
-    return client;
+    return intact;
 }
 
 }  // namespace walrus::harness

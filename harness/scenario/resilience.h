@@ -33,6 +33,10 @@ enum class FaultKind {
     kPowerLoss,   // Killed, and what was not synced is gone.  Started again.
     kEioOnSync,   // Its next sync fails.  Killed, what that sync was for is gone; started.
     kSlowDisk,    // Each write and sync takes longer.  As fast as before.
+    kHungDisk,    // No disk request completes.
+    kThrottleDisk,  // The disk has a latency, an IOPS cap or a throughput cap.
+    kCorrupt,       // As kBitFlip, while the node keeps running.
+    kDestroy,       // The node is killed, loses its data, and never returns.
     // Of the network (harness/resilience/network/links.h); mended.
     kIsolate,          // Nobody reaches it, and it reaches nobody.
     kCutPeers,         // As kIsolate, but clients and it still reach each other.
@@ -40,21 +44,33 @@ enum class FaultKind {
     kHalves,           // It and those after it, a minority, from the others.
     kRing,             // Every node reaches a majority, no two the same one.
     kOneWay,           // Nothing of its peers reaches it; or nothing of it reaches them.
+    kClosePort,        // Its peers cannot connect to it, but it can connect to them.
+    kThrottleLink,     // All its connections to peers share one capped link.
+    kSlowDns,          // Its DNS lookups take longer.
     kSlow,             // Everything to and from it takes longer, or is throttled.
     kDelayConnection,  // The data of one client connection is held back, and delivered later.
     kClockJump,        // The node's wall clock is set forward or back.
     kClockSkew,        // As kClockJump, with a random offset for each node.
     kCommand,          // The user's commands inject and heal it.
 };
-// "kill", "term", "pause", "restart-storm", "wipe", "wiped-first", "recycle", "bit-flip",
-// "disk-full", "power-loss", "eio-on-sync", "slow-disk"; "isolate",
-// "cut-peers", "cut-clients", "partition-halves", "partition-ring", "one-way", "slow-network",
-// "delay-connection"; "clock-jump", "clock-skew", "command".
+// Returns the value of `kind` in a scenario, such as "restart-storm".
 std::string_view fault_name(FaultKind kind);
 // Fails with kInvalidArgument for an unknown name.
 Result<FaultKind> parse_fault_kind(std::string_view name);
 inline bool is_clock_fault(FaultKind kind) {
     return kind == FaultKind::kClockJump || kind == FaultKind::kClockSkew;
+}
+inline bool limits_disk(FaultKind kind) {
+    return kind == FaultKind::kHungDisk || kind == FaultKind::kThrottleDisk;
+}
+// Returns true for the network faults that a proxy cannot inject.
+inline bool needs_namespaces(FaultKind kind) {
+    return kind == FaultKind::kThrottleLink || kind == FaultKind::kClosePort ||
+           kind == FaultKind::kSlowDns;
+}
+// Returns true for the faults that healing does not undo.
+inline bool is_permanent(FaultKind kind) {
+    return kind == FaultKind::kCorrupt || kind == FaultKind::kDestroy;
 }
 // Returns true if the fault needs a disk that can lose unsynced data.
 bool needs_fault_disk(FaultKind kind);
@@ -79,9 +95,9 @@ struct FaultPlan {
     bool in_turn = false;           // One node after the other, each healed before the next.
     bool lasts = false;             // Healed after all other faults, whatever its duration.
     bool outwards = false;          // kOneWay: what it sends is lost, not what it is sent.
-    std::uint64_t delay_ns = 0;     // kSlow, kSlowDisk.
+    std::uint64_t delay_ns = 0;     // For slow disks, networks and DNS.
     std::uint64_t torn_bytes = 0;   // kPowerLoss: 512 or 4096: some such sectors survive.
-    std::uint64_t bytes_per_s = 0;  // kSlow: of each connection; 0: no limit.
+    std::uint64_t bytes_per_s = 0;  // The cap of a disk, a link or each connection.  0 means none.
     // Before each node's fault, wait until the system reports that the node may be stopped.
     bool await_may_stop = false;
     std::uint64_t line = 0;
@@ -91,6 +107,11 @@ struct FaultPlan {
     // kDelayConnection: the bytes with which the delayed data starts.  An empty element is any
     // byte.
     std::vector<std::optional<std::uint8_t>> match = {};
+    std::uint64_t iops = 0;         // For kThrottleDisk.  0 means no cap.
+    std::uint32_t disk = 0;         // The disk to limit, counted from 1.  0 means every disk.
+    bool includes_clients = false;  // For kThrottleLink.
+    Role peer = Role::kAll;         // For kClosePort, unless `peer_node` is set.
+    std::optional<std::uint32_t> peer_node = {};
     std::string inject_command = {};
     std::string heal_command = {};
     std::uint64_t command_timeout_ns = 0;
@@ -214,6 +235,7 @@ struct ResilienceScenario {
     NetworkKind network = NetworkKind::kNone;
     // Data of each node on a file system in memory of this size, of its own; 0: where --data says.
     std::uint64_t disk_bytes = 0;
+    std::uint32_t disks = 1;            // The number of disks of each node.
     std::uint64_t sample_every_ns = 0;  // The interval for sampling the brokers.  0 means never.
     std::string path = {};
     std::string fault_title = {};  // The scenario's column in the table of losses.
@@ -224,6 +246,11 @@ Durability durability_of(const ResilienceScenario& scenario, const SystemSpec& s
 
 // How many nodes the system will have: its setting "nodes", or one.
 std::uint32_t nodes_of(const SystemSpec& system);
+
+// Returns the number of nodes that store each record.
+std::uint32_t replicas_of(const ResilienceScenario& scenario, const SystemSpec& system);
+// Returns true if the kDestroy faults can leave no majority of the nodes or of a record's replicas.
+bool destroys_quorum(const ResilienceScenario& scenario, const SystemSpec& system);
 
 // When which fault begins, in order; times of one plan are at + i * every.
 struct DueFault {

@@ -10,6 +10,7 @@
 #include "harness/scenario/ageing_toml.h"
 #include "harness/scenario/driver_file.h"
 #include "harness/scenario/fault_toml.h"
+#include "harness/scenario/gray_fault_toml.h"
 #include "harness/scenario/names.h"
 #include "harness/scenario/omb_yaml.h"
 #include "harness/scenario/resilience.h"
@@ -21,18 +22,21 @@
 namespace walrus::harness {
 namespace {
 
-constexpr std::array kFaultKinds = {FaultKind::kKill,      FaultKind::kTerm,
-                                    FaultKind::kPause,     FaultKind::kRestartStorm,
-                                    FaultKind::kWipe,      FaultKind::kBitFlip,
-                                    FaultKind::kDiskFull,  FaultKind::kIsolate,
-                                    FaultKind::kCutPeers,  FaultKind::kCutClients,
-                                    FaultKind::kHalves,    FaultKind::kRing,
-                                    FaultKind::kOneWay,    FaultKind::kSlow,
-                                    FaultKind::kPowerLoss, FaultKind::kEioOnSync,
-                                    FaultKind::kSlowDisk,  FaultKind::kWipedFirst,
-                                    FaultKind::kRecycle,   FaultKind::kDelayConnection,
-                                    FaultKind::kClockJump, FaultKind::kClockSkew,
-                                    FaultKind::kCommand};
+constexpr std::array kFaultKinds = {FaultKind::kKill,         FaultKind::kTerm,
+                                    FaultKind::kPause,        FaultKind::kRestartStorm,
+                                    FaultKind::kWipe,         FaultKind::kBitFlip,
+                                    FaultKind::kDiskFull,     FaultKind::kIsolate,
+                                    FaultKind::kCutPeers,     FaultKind::kCutClients,
+                                    FaultKind::kHalves,       FaultKind::kRing,
+                                    FaultKind::kOneWay,       FaultKind::kSlow,
+                                    FaultKind::kPowerLoss,    FaultKind::kEioOnSync,
+                                    FaultKind::kSlowDisk,     FaultKind::kWipedFirst,
+                                    FaultKind::kRecycle,      FaultKind::kDelayConnection,
+                                    FaultKind::kHungDisk,     FaultKind::kThrottleDisk,
+                                    FaultKind::kThrottleLink, FaultKind::kClosePort,
+                                    FaultKind::kSlowDns,      FaultKind::kCorrupt,
+                                    FaultKind::kDestroy,      FaultKind::kClockJump,
+                                    FaultKind::kClockSkew,    FaultKind::kCommand};
 constexpr std::array kNetworks = {NetworkKind::kNone, NetworkKind::kNamespaces, NetworkKind::kProxy,
                                   NetworkKind::kAuto};
 constexpr std::array<std::string_view, 2> kDirections = {"in", "out"};
@@ -145,7 +149,7 @@ void read_network_fault(TomlTable& table, const ResilienceScenario& scenario, Fa
                       "needs a private network: set network = \"auto\" at the top level (or "
                       "\"namespaces\", \"proxy\")");
     }
-    if (plan.kind == FaultKind::kOneWay) {
+    if (plan.kind == FaultKind::kOneWay || plan.kind == FaultKind::kClosePort) {
         const std::string direction = table.text("direction", "in");
         plan.outwards = direction == "out";
         if (!plan.outwards && direction != "in") {
@@ -219,6 +223,7 @@ void read_fault(const toml::table& node, ResilienceScenario& scenario, Problems&
                       "disk-full needs a small private disk: set disk at the top level, for "
                       "example disk = \"64MiB\"");
     }
+    read_gray_fault(table, scenario, plan);
     read_network_fault(table, scenario, plan);
     read_connection_fault(table, scenario.network, plan);
     read_clock_fault(table, plan);
@@ -285,6 +290,7 @@ ResilienceScenario read_resilience(const toml::table& root, const std::string& p
     if (scenario.disk_bytes > 0 && scenario.disk_bytes < kLeastDiskBytes) {
         table.problem("disk", "is too small for any system: at least 16 MiB");
     }
+    read_disk_count(table, scenario);
     scenario.fault_title = table.text("fault_title", "");
     read_systems(table, scenario.systems, problems,
                  [&](TomlTable& system, const std::string& name) {
@@ -341,6 +347,13 @@ std::string_view fault_name(FaultKind kind) {
         case FaultKind::kPowerLoss: return "power-loss";
         case FaultKind::kEioOnSync: return "eio-on-sync";
         case FaultKind::kSlowDisk: return "slow-disk";
+        case FaultKind::kHungDisk: return "hung-disk";
+        case FaultKind::kThrottleDisk: return "throttle-disk";
+        case FaultKind::kThrottleLink: return "throttle-link";
+        case FaultKind::kClosePort: return "close-port";
+        case FaultKind::kSlowDns: return "slow-dns";
+        case FaultKind::kCorrupt: return "corrupt";
+        case FaultKind::kDestroy: return "destroy";
         case FaultKind::kDelayConnection: return "delay-connection";
         case FaultKind::kClockJump: return "clock-jump";
         case FaultKind::kClockSkew: return "clock-skew";
@@ -367,6 +380,10 @@ std::uint32_t least_nodes_to_cut(FaultKind kind) {
         case FaultKind::kRecycle:
         case FaultKind::kBitFlip:
         case FaultKind::kDiskFull:
+        case FaultKind::kHungDisk:
+        case FaultKind::kThrottleDisk:
+        case FaultKind::kCorrupt:
+        case FaultKind::kDestroy:
         case FaultKind::kPowerLoss:
         case FaultKind::kEioOnSync:
         case FaultKind::kClockJump:
@@ -375,10 +392,13 @@ std::uint32_t least_nodes_to_cut(FaultKind kind) {
         case FaultKind::kSlowDisk: return 0;
         case FaultKind::kDelayConnection:
         case FaultKind::kCutClients:
+        case FaultKind::kThrottleLink:
         case FaultKind::kSlow: return 1;
         case FaultKind::kIsolate:
         case FaultKind::kCutPeers:
         case FaultKind::kHalves:
+        case FaultKind::kClosePort:
+        case FaultKind::kSlowDns:
         case FaultKind::kOneWay: return 2;
         case FaultKind::kRing: return 3;
     }
@@ -388,6 +408,7 @@ std::uint32_t least_nodes_to_cut(FaultKind kind) {
 std::uint32_t least_nodes(FaultKind kind) {
     // Without the node, the others have to be a majority.
     if (kind == FaultKind::kWipedFirst || kind == FaultKind::kRecycle) return 3;
+    if (is_permanent(kind)) return 2;
     return std::max(1U, least_nodes_to_cut(kind));
 }
 
@@ -468,7 +489,7 @@ Status check_nodes(const ResilienceScenario& scenario, const SystemSpec& system)
                         "= {} }}",
                         nodes_of(system), fault_name(plan.kind), least, least)};
     }
-    return {};
+    return check_gray_faults_against(scenario, system);
 }
 
 // Returns an error if a system with these capabilities cannot run the load.

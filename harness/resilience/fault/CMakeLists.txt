@@ -1,7 +1,8 @@
 walrus_room(harness_fault
-  HEADERS command_fault.h data_fault.h disk_fault.h fault.h process_control.h
+  HEADERS command_fault.h data_fault.h disk_fault.h dns_server.h fault.h gray_fault.h
+          process_control.h
   SOURCES data_fault.cc disk_fault.cc fault.cc membership_fault.cc network_fault.cc
-          process_control.cc clock_fault.cc command_fault.cc
+          process_control.cc clock_fault.cc command_fault.cc dns_server.cc gray_fault.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_faultfs
                walrus::harness_clock walrus::harness_network walrus::harness_scenario
   PRIVATE_DEPS fmt::fmt walrus::harness_metrics walrus::harness_workload

@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include <optional>
 #include <vector>
 
 #include "harness/driver/file_descriptor.h"
@@ -39,37 +40,64 @@ std::array<std::byte, kIdentityBytes> identity_bytes(const RecordBytes& record) 
     return bytes;
 }
 
+// Returns the regular files below `directory`.  A running node may remove some of them meanwhile.
+std::vector<std::string> files_below(const std::string& directory) {
+    std::vector<std::string> files;
+    std::error_code error;
+    for (fs::recursive_directory_iterator entry(directory, error), end; entry != end;
+         entry.increment(error)) {
+        if (entry->is_regular_file(error)) files.push_back(entry->path());
+    }
+    return files;
+}
+
+// Calls `visit` with the position and the sequence number of each record in the file that has the
+// run and the writer of `record`.
+template <class Visit>
+void find_records(int file, const RecordBytes& record, const Visit& visit) {
+    const auto identity = identity_bytes(record);
+    const Bytes run_id = Bytes(identity).last(sizeof record.run_id);
+    constexpr std::size_t kRunIdAt = kIdentityAt + kIdentityBytes - sizeof record.run_id;
+    std::vector<std::byte> piece(kPieceBytes + kFlippedAt);
+    for (std::uint64_t position = 0;; position += kPieceBytes) {
+        const ssize_t got = ::pread(file, piece.data(), piece.size(), static_cast<off_t>(position));
+        if (got <= static_cast<ssize_t>(kFlippedAt)) return;
+        const std::size_t starts = static_cast<std::size_t>(got) - kFlippedAt;
+        for (std::size_t at = 0; at < starts; ++at) {
+            // Several times as fast as std::search, and a node has hundreds of megabytes.
+            const void* found = ::memmem(&piece[at + kRunIdAt], starts - at - 1 + run_id.size(),
+                                         run_id.data(), run_id.size());
+            if (found == nullptr) break;
+            at = static_cast<std::size_t>(static_cast<const std::byte*>(found) - &piece[kRunIdAt]);
+            if (load_le<std::uint32_t>(&piece[at + kIdentityAt]) != record.writer) continue;
+            visit(position + at,
+                  load_le<std::uint64_t>(&piece[at + kIdentityAt + sizeof record.writer]));
+        }
+    }
+}
+
 // Flips the bit in one file; returns where, one position per copy.
 Result<std::vector<std::uint64_t>> flip_in_file(const std::string& path,
                                                 const RecordBytes& record) {
-    const auto text = read_whole_file(path);
-    if (!text) return text.error();
-    const Bytes all = as_bytes(*text);
-    const auto wanted = identity_bytes(record);
     std::vector<std::uint64_t> places;
-    for (std::size_t from = 0;; ++from) {
-        // Several times as fast as std::search, and a node has hundreds of megabytes.
-        const void* at =
-            ::memmem(all.data() + from, all.size() - from, wanted.data(), wanted.size());
-        if (at == nullptr) break;
-        from = static_cast<std::size_t>(static_cast<const std::byte*>(at) - all.data());
-        if (from >= kIdentityAt && from - kIdentityAt + kFlippedAt < all.size()) {
-            places.push_back(from - kIdentityAt + kFlippedAt);
-        }
-    }
-    if (places.empty()) return places;
-    const auto file = open_file(path, O_RDWR);
+    auto file = open_file(path, O_RDONLY);
+    if (!file && file.error().code == Errc::kNotFound) return places;
     if (!file) return file.error();
+    find_records(file->get(), record, [&](std::uint64_t position, std::uint64_t sequence) {
+        if (sequence == record.sequence) places.push_back(position + kFlippedAt);
+    });
+    if (places.empty()) return places;
+    const auto output = open_file(path, O_WRONLY | O_DSYNC);
+    if (!output) return output.error();
     for (const std::uint64_t place : places) {
-        const std::array<std::byte, 1> flipped = {all[place] ^ std::byte{0x10}};
-        WALRUS_RETURN_IF_ERROR(write_all_at(file->get(), flipped, place, path));
-    }
-    if (::fsync(file->get()) != 0) return os_error("sync", path, errno);
-    // Witness: the bytes on file are the others now.
-    const auto after = read_whole_file(path);
-    if (!after) return after.error();
-    for (const std::uint64_t place : places) {
-        if ((*after)[place] == (*text)[place]) {
+        const auto read_byte = [&](std::byte& value) {
+            return ::pread(file->get(), &value, 1, static_cast<off_t>(place)) == 1;
+        };
+        std::byte flipped{};
+        if (!read_byte(flipped)) return os_error("read", path, errno);
+        flipped ^= std::byte{0x10};
+        WALRUS_RETURN_IF_ERROR(write_all_at(output->get(), Bytes(&flipped, 1), place, path));
+        if (std::byte stored{}; !read_byte(stored) || stored != flipped) {
             return Error{Errc::kIo,
                          fmt::format("{}: the bit at {} did not stay flipped", path, place)};
         }
@@ -77,9 +105,24 @@ Result<std::vector<std::uint64_t>> flip_in_file(const std::string& path,
     return places;
 }
 
+// Removes the entries of `directory`, or with `keeps_entries` only their contents.
+Status empty_directory(const fs::path& directory, bool keeps_entries) {
+    std::error_code error;
+    for (const auto& entry : fs::directory_iterator(directory, error)) {
+        if (keeps_entries) {
+            WALRUS_RETURN_IF_ERROR(empty_directory(entry.path(), false));
+            continue;
+        }
+        fs::remove_all(entry.path(), error);
+        if (error) return os_error("remove", entry.path(), error.value());
+    }
+    if (keeps_entries || fs::is_empty(directory, error)) return {};
+    return os_error("empty", directory, error.value());
+}
+
 }  // namespace
 
-Result<std::string> wipe_directory(const std::string& directory) {
+Result<std::string> wipe_directory(const std::string& directory, bool holds_disks) {
     std::error_code error;
     std::uint64_t files = 0;
     std::uint64_t bytes = 0;
@@ -89,26 +132,42 @@ Result<std::string> wipe_directory(const std::string& directory) {
         bytes += entry.file_size(error);
     }
     if (files == 0) return Error{Errc::kNotFound, directory + ": the directory is empty"};
-    for (const auto& entry : fs::directory_iterator(directory, error)) {
-        fs::remove_all(entry.path(), error);
-        if (error) return os_error("remove", entry.path(), error.value());
-    }
-    if (!fs::is_empty(directory, error) || error) {
-        return os_error("empty", directory, error.value());
-    }
+    WALRUS_RETURN_IF_ERROR(empty_directory(directory, holds_disks));
     return fmt::format("deleted {} files with {}", files, format_bytes(bytes));
 }
 
+std::uint64_t stored_bytes(const std::string& directory) {
+    std::uint64_t bytes = 0;
+    for (const std::string& path : files_below(directory)) {
+        std::error_code error;
+        const std::uint64_t size = fs::file_size(path, error);
+        if (!error) bytes += size;
+    }
+    return bytes;
+}
+
+RecordBytes nearest_stored_record(const std::string& directory, RecordBytes record) {
+    std::optional<std::uint64_t> nearest;
+    for (const std::string& path : files_below(directory)) {
+        const auto file = open_file(path, O_RDONLY);
+        if (!file) continue;
+        find_records(file->get(), record, [&](std::uint64_t, std::uint64_t sequence) {
+            if (sequence <= record.sequence) nearest = std::max(nearest.value_or(0), sequence);
+        });
+        if (nearest == record.sequence) break;
+    }
+    record.sequence = nearest.value_or(record.sequence);
+    return record;
+}
+
 Result<std::string> flip_bit_of_record(const std::string& directory, const RecordBytes& record) {
-    std::error_code error;
     std::vector<std::string> where;
-    for (const auto& entry : fs::recursive_directory_iterator(directory, error)) {
-        if (!entry.is_regular_file(error)) continue;
-        const auto places = flip_in_file(entry.path(), record);
+    for (const std::string& path : files_below(directory)) {
+        const auto places = flip_in_file(path, record);
         if (!places) return places.error();
         for (const std::uint64_t place : *places) {
             where.push_back(
-                fmt::format("{}:{}", fs::relative(entry.path(), directory).string(), place));
+                fmt::format("{}:{}", fs::path(path).lexically_relative(directory).string(), place));
         }
     }
     const std::string name = fmt::format("writer {} record {}", record.writer, record.sequence);

@@ -10,7 +10,11 @@
 namespace walrus::harness {
 
 // Removes everything below `directory`, not the directory itself.  kNotFound: nothing was there.
-Result<std::string> wipe_directory(const std::string& directory);
+// With `holds_disks`, the directories directly below it are disks, which are emptied and kept.
+Result<std::string> wipe_directory(const std::string& directory, bool holds_disks = false);
+
+// Returns the total size of the files below `directory`.
+std::uint64_t stored_bytes(const std::string& directory);
 
 // Which record's bytes to look for.
 struct RecordBytes {
@@ -18,6 +22,10 @@ struct RecordBytes {
     std::uint32_t writer = 0;
     std::uint64_t sequence = 0;
 };
+
+// Returns the writer's latest record up to `record` that is stored below `directory`, or `record`
+// if there is none.  A node of a large cluster holds only some of the records.
+RecordBytes nearest_stored_record(const std::string& directory, RecordBytes record);
 
 // Flips one bit in the body of the record, in every copy of it in the files below `directory`: the
 // harness does not know which of them the system believes.  kNotFound: no file holds the record as

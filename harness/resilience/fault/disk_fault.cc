@@ -140,6 +140,28 @@ private:
     bool ended_ = false;  // The server, meanwhile.
 };
 
+// Returns the number of bytes that the data directories need to hold the acknowledged records.
+std::uint64_t required_bytes(const ResilienceLoad& load, std::uint64_t acknowledged,
+                             std::uint64_t bytes_elsewhere) {
+    // No codec shrinks the two checksums of a record, or its random bytes.  Only a quarter of the
+    // random bytes is required, because a system may still buffer its latest records.
+    constexpr std::uint64_t kChecksumBytes = 8;
+    const std::uint64_t random_bytes =
+        load.payload_file.empty() ? load.payload_bytes * (100 - load.compressible_percent) / 100
+                                  : 0;
+    const std::uint64_t all_bytes = acknowledged * std::max(kChecksumBytes, random_bytes);
+    return bytes_elsewhere >= all_bytes ? all_bytes
+                                        : acknowledged * std::max(kChecksumBytes, random_bytes / 4);
+}
+
+Error records_are_elsewhere(std::uint64_t acknowledged, std::uint64_t written) {
+    return Error{Errc::kNotFound,
+                 fmt::format("the disk fault did not reach the records: {} were acknowledged, but "
+                             "only {} was written to the nodes' data directories; configure the "
+                             "system to store its records in {{data}}",
+                             format_count(acknowledged), format_bytes(written))};
+}
+
 }  // namespace
 
 std::unique_ptr<Fault> make_disk_fault(const FaultPlan& plan, const FaultTools& tools,
@@ -170,16 +192,7 @@ std::uint64_t bytes_outside_data(const Nodes& nodes) {
 
 Status check_records_on_disk(FaultDisk& disk, const ResilienceLoad& load,
                              std::uint64_t acknowledged, std::uint64_t bytes_elsewhere) {
-    // No codec shrinks the two checksums of a record, or its random bytes.  Only a quarter of the
-    // random bytes is required, because a system may still buffer its latest records.
-    constexpr std::uint64_t kChecksumBytes = 8;
-    const std::uint64_t random_bytes =
-        load.payload_file.empty() ? load.payload_bytes * (100 - load.compressible_percent) / 100
-                                  : 0;
-    const std::uint64_t all_bytes = acknowledged * std::max(kChecksumBytes, random_bytes);
-    const std::uint64_t required = bytes_elsewhere >= all_bytes
-                                       ? all_bytes
-                                       : acknowledged * std::max(kChecksumBytes, random_bytes / 4);
+    const std::uint64_t required = required_bytes(load, acknowledged, bytes_elsewhere);
     auto written = disk.written_bytes();
     if (written && *written < required) {
         disk.write_back_mappings();
@@ -187,11 +200,16 @@ Status check_records_on_disk(FaultDisk& disk, const ResilienceLoad& load,
     }
     if (!written) return std::move(written).error();
     if (*written >= required) return {};
-    return Error{Errc::kNotFound,
-                 fmt::format("the disk fault did not reach the records: {} were acknowledged, but "
-                             "only {} was written to the nodes' data directories; configure the "
-                             "system to store its records in {{data}}",
-                             format_count(acknowledged), format_bytes(*written))};
+    return records_are_elsewhere(acknowledged, *written);
+}
+
+Status check_records_in_data(const Nodes& nodes, const ResilienceLoad& load,
+                             std::uint64_t acknowledged) {
+    std::uint64_t stored = 0;
+    for (std::uint32_t node = 0; node < nodes.count(); ++node)
+        stored += stored_bytes(nodes.facts(node).data);
+    if (stored >= required_bytes(load, acknowledged, bytes_outside_data(nodes))) return {};
+    return records_are_elsewhere(acknowledged, stored);
 }
 
 }  // namespace walrus::harness

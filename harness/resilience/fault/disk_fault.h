@@ -19,6 +19,10 @@ std::unique_ptr<Fault> make_disk_fault(const FaultPlan& plan, const FaultTools& 
 Status check_records_on_disk(FaultDisk& disk, const ResilienceLoad& load,
                              std::uint64_t acknowledged, std::uint64_t bytes_elsewhere = 0);
 
+// As check_records_on_disk(), for nodes without a FaultDisk.  It goes by the size of their files.
+Status check_records_in_data(const Nodes& nodes, const ResilienceLoad& load,
+                             std::uint64_t acknowledged);
+
 // Returns the size of the files in the nodes' working directories, without data and server logs.
 std::uint64_t bytes_outside_data(const Nodes& nodes);
 

@@ -7,10 +7,12 @@
 #include "harness/metrics/paced_clock.h"
 #include "harness/resilience/fault/clock_fault.h"
 #include "harness/resilience/fault/disk_fault.h"
+#include "harness/resilience/fault/gray_fault.h"
 #include "harness/resilience/fault/membership_fault.h"
 #include "harness/resilience/fault/network_fault.h"
 #include "harness/resilience/fault/node_fault.h"
 #include "harness/resilience/fault/process_control.h"
+#include "harness/resilience/network/namespace_network.h"
 
 namespace walrus::harness {
 namespace {
@@ -60,6 +62,18 @@ public:
     }
 };
 
+class CorruptFault final : public NodeFault {
+public:
+    using NodeFault::NodeFault;
+    Result<std::string> inject() override {
+        if (!tools_.record) return Error{Errc::kNotFound, "no record was acknowledged yet"};
+        return flip_bit_of_record(facts().data,
+                                  nearest_stored_record(facts().data, *tools_.record));
+    }
+    Result<std::string> heal() override { return std::string("the repair is left to the system"); }
+    Result<std::string> await_healed() override { return std::string(); }
+};
+
 class DiskFullFault final : public NodeFault {
 public:
     using NodeFault::NodeFault;
@@ -91,6 +105,12 @@ private:
 
 }  // namespace
 
+Status check_host_can_inject(FaultKind kind) {
+    if (needs_fault_disk(kind) || limits_disk(kind)) return FaultDisk::check_present();
+    if (is_clock_fault(kind)) return NodeClocks::check_present();
+    return needs_namespaces(kind) ? check_namespaces_present() : Status();
+}
+
 std::unique_ptr<Fault> make_fault(const FaultPlan& plan, const FaultTools& tools,
                                   std::uint32_t node) {
     switch (plan.kind) {
@@ -101,6 +121,13 @@ std::unique_ptr<Fault> make_fault(const FaultPlan& plan, const FaultTools& tools
             return std::make_unique<StormFault>(tools, node, plan.restarts);
         case FaultKind::kBitFlip: return std::make_unique<BitFlipFault>(tools, node);
         case FaultKind::kDiskFull: return std::make_unique<DiskFullFault>(tools, node);
+        case FaultKind::kCorrupt: return std::make_unique<CorruptFault>(tools, node);
+        case FaultKind::kHungDisk:
+        case FaultKind::kThrottleDisk:
+        case FaultKind::kThrottleLink:
+        case FaultKind::kClosePort:
+        case FaultKind::kSlowDns: return make_gray_fault(plan, tools, node);
+        case FaultKind::kDestroy:
         case FaultKind::kWipe:
         case FaultKind::kWipedFirst:
         case FaultKind::kRecycle: return make_membership_fault(plan, tools, node);

@@ -9,8 +9,11 @@
 #include "harness/driver/nodes.h"
 #include "harness/resilience/clock/node_clocks.h"
 #include "harness/resilience/fault/data_fault.h"
+#include "harness/resilience/fault/dns_server.h"
 #include "harness/resilience/fault/process_control.h"
 #include "harness/resilience/faultfs/fault_disk.h"
+#include "harness/resilience/faultfs/node_disks.h"
+#include "harness/resilience/network/link_shaper.h"
 #include "harness/resilience/network/network.h"
 #include "harness/scenario/resilience.h"
 #include "walrus/base/random.h"
@@ -31,7 +34,14 @@ struct FaultTools {
     std::optional<RecordBytes> record = {};
     std::uint64_t start_timeout_ms = kStartTimeoutMs;  // For a node that is restarted.
     NodeClocks* clocks = nullptr;                      // Null unless the scenario has clock faults.
+    NodeDisks* disks = nullptr;    // Null unless the disks are limited or there are several.
+    LinkShaper* shaper = nullptr;  // Null without a network.
+    DnsServer* dns = nullptr;      // Null unless the scenario has slow DNS.
+    bool destroys_quorum = false;  // The scenario destroys too many nodes for a recovery.
 };
+
+// Fails with kUnsupported, and says what is missing, if this host cannot inject the fault.
+Status check_host_can_inject(FaultKind kind);
 
 // Used by the thread that uses the nodes.  heal() and then await_healed() are called once each,
 // after inject(), whether that succeeded or not.  They are two so that several nodes, which may
@@ -46,6 +56,9 @@ public:
     virtual ProcessSignal* prepare() { return nullptr; }
     // Does it and returns what was seen; an error: it was not seen to happen.
     virtual Result<std::string> inject() = 0;
+    // Fails if the node never ran into the fault.  It is called just before heal(), for the faults
+    // whose effect inject() cannot wait for.
+    virtual Status check_effect() { return {}; }
     // Undoes it.
     virtual Result<std::string> heal() = 0;
     // Returns when the node answers clients again, with what was seen.

@@ -159,6 +159,20 @@ TEST_F(FaultTest, ABitFlipHitsEveryCopyOfTheRecordAndNoOther) {
     EXPECT_EQ(inspect_payload(as_bytes(after).subspan(204, 100), identity), PayloadState::kIntact);
 }
 
+TEST_F(FaultTest, TheNearestStoredRecordIsFoundAlsoWhereTwoReadsMeet) {
+    PayloadStream payload({.seed = 1, .run_id = 9, .writer = 2, .bytes = 100, .batch = 3});
+    std::string records;
+    for (const Bytes record : payload.next(3, 0)) records += as_text(record);
+    for (const std::size_t before_boundary : {200U, 201U, 220U, 243U}) {
+        const std::string padding((std::size_t{1} << 20) - before_boundary, ' ');
+        ASSERT_TRUE(write_whole_file(data() + "/log", padding + records));
+        EXPECT_EQ(nearest_stored_record(data(), {.run_id = 9, .writer = 2, .sequence = 7}).sequence,
+                  2U);
+        EXPECT_EQ(nearest_stored_record(data(), {.run_id = 9, .writer = 2, .sequence = 1}).sequence,
+                  1U);
+    }
+}
+
 TEST_F(FaultTest, ARecordThatIsNowhereCannotBeDamaged) {
     ASSERT_TRUE(write_whole_file(data() + "/log", "nothing of ours"));
     const auto seen = flip_bit_of_record(data(), {.run_id = 9, .writer = 2, .sequence = 1});

@@ -38,17 +38,30 @@ public:
 
 protected:
     Membership* members() const { return tools_.nodes.membership(); }
+    bool has_several_disks() const {
+        return tools_.disks != nullptr && tools_.disks->disks_per_node() > 1;
+    }
 };
 
-class WipeFault final : public SignalFault<SIGKILL, ReplacedFault> {
+class WipeFault : public SignalFault<SIGKILL, ReplacedFault> {
 public:
     using SignalFault::SignalFault;
     Result<std::string> inject() override {
         const auto killed = SignalFault::inject();
         if (!killed) return killed;
-        const auto wiped = wipe_directory(facts().data);
+        const auto wiped = wipe_directory(facts().data, has_several_disks());
         if (!wiped) return wiped;
         return *killed + "; " + *wiped;
+    }
+};
+
+class DestroyFault final : public WipeFault {
+public:
+    using WipeFault::WipeFault;
+    Result<std::string> heal() override { return std::string("the node stays down"); }
+    Result<std::string> await_healed() override {
+        if (!tools_.destroys_quorum) return std::string();
+        return Error{Errc::kClosed, "the survivors are no majority, so they may refuse to serve"};
     }
 };
 
@@ -69,7 +82,7 @@ public:
             if (!killed) return killed;
             seen += *killed + "; ";
         }
-        const auto wiped = wipe_directory(facts().data);
+        const auto wiped = wipe_directory(facts().data, has_several_disks());
         if (!wiped) return wiped;
         WALRUS_RETURN_IF_ERROR(tools_.nodes.start(node_));
         return fmt::format("{}{}; started alone as pid {}", seen, *wiped, facts().pid);
@@ -116,6 +129,7 @@ std::unique_ptr<Fault> make_membership_fault(const FaultPlan& plan, const FaultT
     switch (plan.kind) {
         case FaultKind::kRecycle: return std::make_unique<RecycleFault>(tools, node);
         case FaultKind::kWipedFirst: return std::make_unique<WipedFirstFault>(tools, node);
+        case FaultKind::kDestroy: return std::make_unique<DestroyFault>(tools, node);
         default: return std::make_unique<WipeFault>(tools, node);
     }
 }

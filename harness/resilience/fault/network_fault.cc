@@ -39,6 +39,13 @@ std::vector<Link> links_of(const FaultPlan& plan, std::uint32_t node, std::uint3
         case FaultKind::kRecycle:
         case FaultKind::kBitFlip:
         case FaultKind::kDiskFull:
+        case FaultKind::kHungDisk:
+        case FaultKind::kThrottleDisk:
+        case FaultKind::kThrottleLink:
+        case FaultKind::kClosePort:
+        case FaultKind::kSlowDns:
+        case FaultKind::kCorrupt:
+        case FaultKind::kDestroy:
         case FaultKind::kPowerLoss:
         case FaultKind::kEioOnSync:
         case FaultKind::kDelayConnection:

@@ -1,7 +1,8 @@
 walrus_room(harness_faultfs
-  HEADERS fault_disk.h private_mounts.h
+  HEADERS disk_throttle.h fault_disk.h node_disks.h private_mounts.h volume.h
   SOURCES fault_disk.cc fault_rules.cc private_mounts.cc sync_interceptor.cc undo_log.cc
-  DEPS         walrus::base walrus::harness_driver
+          disk_throttle.cc node_disks.cc volume.cc
+  DEPS         walrus::base walrus::harness_driver walrus::harness_metrics
   PRIVATE_DEPS fmt::fmt walrus::harness_network
   LABEL        system
   TESTS        fault_disk_test.cc private_mounts_test.cc
@@ -11,7 +12,7 @@ walrus_room(harness_faultfs
 pkg_check_modules(fuse3 QUIET IMPORTED_TARGET fuse3)
 if(fuse3_FOUND)
   add_executable(walrus-faultfs directory_log.cc fault_fs.cc fault_fs_calls.cc faultfs_main.cc
-                 inode_table.cc)
+                 inode_table.cc volume_server.cc)
   walrus_target(walrus-faultfs)
   target_compile_definitions(walrus-faultfs PRIVATE FUSE_USE_VERSION=312)
   target_link_libraries(walrus-faultfs PRIVATE walrus::harness_faultfs PkgConfig::fuse3 fmt::fmt)

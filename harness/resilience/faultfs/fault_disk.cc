@@ -58,10 +58,6 @@ Result<Pipe> make_pipe() {
     return Pipe{FileDescriptor(ends[0]), FileDescriptor(ends[1])};
 }
 
-std::string faultfs_program() {
-    return find_shipped_program("walrus-faultfs", WALRUS_FAULTFS_PATH, "");
-}
-
 // In the new process, before exec: only async-signal-safe calls.
 [[noreturn]] void become_faultfs(char* const* arguments, int in, int out) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -73,19 +69,23 @@ std::string faultfs_program() {
 
 }  // namespace
 
+std::string faultfs_program() {
+    return find_shipped_program("walrus-faultfs", WALRUS_FAULTFS_PATH, "");
+}
+
 FaultDisk::FaultDisk(std::string directory, pid_t pid, FileDescriptor to, FileDescriptor from)
     : directory_(std::move(directory)), pid_(pid), to_(std::move(to)), from_(std::move(from)) {}
 
 Status FaultDisk::check_present() {
     const std::string program = faultfs_program();
     if (program.empty())
-        return Error{Errc::kUnsupported, "power cuts: built without libfuse3 (libfuse3-dev)"};
+        return Error{Errc::kUnsupported, "disk faults: built without libfuse3 (libfuse3-dev)"};
     if (::access(program.c_str(), X_OK) != 0)
         return Error{Errc::kUnsupported,
-                     "power cuts: " + program + ": not found; build the target walrus-faultfs"};
+                     "disk faults: " + program + ": not found; build the target walrus-faultfs"};
     if (::access("/dev/fuse", R_OK | W_OK) == 0) return {};
     return Error{Errc::kUnsupported,
-                 "power cuts: " + os_error("open", "/dev/fuse", errno).message +
+                 "disk faults: " + os_error("open", "/dev/fuse", errno).message +
                      " (modprobe fuse; in a container: --device /dev/fuse --privileged)"};
 }
 
@@ -278,6 +278,11 @@ Status FaultDisk::slow_down(const std::string& directory, std::uint64_t delay_ms
         if (!answer) return answer.error();
     }
     return {};
+}
+
+Status FaultDisk::throttle(const std::string& directory, const std::string& throttle_path) {
+    const auto answer = ask(fmt::format("throttle {} {}", throttle_path, inside(directory)));
+    return answer ? Status() : answer.error();
 }
 
 Status FaultDisk::heal(const std::string& directory) {

@@ -33,6 +33,9 @@ struct DiskFacts {
     std::uint64_t unsynced_bytes = 0;
 };
 
+// Returns the path of walrus-faultfs, or "" if this build has none.
+std::string faultfs_program();
+
 // Used by one thread, the one that mounted it; servers on it are started by that thread, too.
 class FaultDisk {
 public:
@@ -66,6 +69,8 @@ public:
     Status slow_down(const std::string& directory, std::uint64_t delay_ms);
     // No more of the two.
     Status heal(const std::string& directory);
+    // Passes every read, write and sync in the directory through the DiskThrottle in that file.
+    Status throttle(const std::string& directory, const std::string& throttle_path);
     Result<DiskFacts> facts();
 
 private:

@@ -151,6 +151,14 @@ Result<std::string> FaultFs::obey(const std::string& line) {
     if (verb == "stats") {
         return fmt::format("ok {} {} {}", rules_.hits(), undo_.unsynced_bytes(), rules_.last_hit());
     }
+    if (verb == "throttle") {
+        std::string file;
+        words >> file;
+        const auto throttle = DiskThrottle::map(file);
+        if (!throttle) return throttle.error();
+        throttles_.emplace(path_from(words), *throttle);
+        return std::string("ok");
+    }
     if (verb == "clear") {
         rules_.clear(path_from(words));
         return std::string("ok");

@@ -10,6 +10,7 @@
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/resilience/faultfs/directory_log.h"
+#include "harness/resilience/faultfs/disk_throttle.h"
 #include "harness/resilience/faultfs/fault_rules.h"
 #include "harness/resilience/faultfs/undo_log.h"
 
@@ -31,6 +32,7 @@ public:
     //   written BELOW                       bytes written since the mount
     //   fail OP ERROR TIMES BELOW           OP: read, write, sync.  ERROR: eio, enospc
     //   delay OP MILLISECONDS BELOW
+    //   throttle FILE BELOW                 calls wait for the DiskThrottle in FILE
     //   flip TIMES BELOW                    one bit of each read
     //   clear BELOW                         the rules
     //   stats                               hits, unsynced bytes, the last hit
@@ -62,6 +64,7 @@ private:
     DirectoryLog directories_{undo_};
     std::map<std::string, std::uint64_t> written_bytes_;  // By the directory of the file.
     std::map<std::string, Power> outages_;  // The directories whose power is being cut.
+    std::map<std::string, std::shared_ptr<DiskThrottle>> throttles_;  // By directory.
     std::condition_variable power_changed_;
 };
 

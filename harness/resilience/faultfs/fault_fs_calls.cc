@@ -195,7 +195,7 @@ public:
         return errno_of(::fallocate(file, mode, offset, size));
     }
     int read(size_t size, off_t offset, fuse_file_info* info) {
-        const FaultEffect effect = apply_rules(DiskOp::kRead);
+        const FaultEffect effect = apply_rules(DiskOp::kRead, size);
         if (effect.error != 0) return effect.error;
         lock_.unlock();
         std::vector<char> buffer(size);
@@ -207,7 +207,7 @@ public:
     }
     int write(const char* data, size_t size, off_t offset, fuse_file_info* info) {
         const int file = descriptor_of(info);
-        if (const int error = apply_rules(DiskOp::kWrite).error) return error;
+        if (const int error = apply_rules(DiskOp::kWrite, size).error) return error;
         if (const int error = save_range(file, offset, size)) return error;
         const ssize_t result = ::pwrite(file, data, size, offset);
         if (result < 0) return errno;
@@ -296,7 +296,13 @@ private:
     }
 
     // Returns the effect of the fault rules on this call, after waiting for their delay.
-    FaultEffect apply_rules(DiskOp op) {
+    FaultEffect apply_rules(DiskOp op, size_t size = 0) {
+        for (const auto& [directory, throttle] : fs_.throttles_) {
+            if (!is_below(inode_.path, directory)) continue;
+            lock_.unlock();
+            throttle->admit(size, kernel_clock());
+            lock_.lock();
+        }
         const FaultEffect effect = fs_.rules_.effect_on(op, inode_.path);
         if (effect.delay_ms == 0) return effect;
         lock_.unlock();

@@ -1,5 +1,6 @@
 // walrus-faultfs DIRECTORY: mounts a FaultFs over a directory, says "ready", and then answers each
 // line of its input with one.  The mount ends with the input, whatever became of who wrote it.
+// With --volume IMAGE THROTTLE, it backs a block device instead (volume_server.h).
 #include <signal.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -10,6 +11,7 @@
 #include <string>
 
 #include "harness/resilience/faultfs/fault_fs.h"
+#include "harness/resilience/faultfs/volume_server.h"
 
 namespace {
 
@@ -21,9 +23,11 @@ void say(const std::string& line) {
 }  // namespace
 
 int main(int argc, char** argv) {
-    if (argc != 2) {
+    const bool is_volume = argc == 4 && std::string(argv[1]) == "--volume";
+    if (argc != 2 && !is_volume) {
         std::fputs(
-            "usage: walrus-faultfs DIRECTORY (commands: harness/resilience/faultfs/fault_fs.h)\n",
+            "usage: walrus-faultfs DIRECTORY (commands: harness/resilience/faultfs/fault_fs.h)\n"
+            "       walrus-faultfs --volume IMAGE THROTTLE\n",
             stderr);
         return 2;
     }
@@ -31,6 +35,11 @@ int main(int argc, char** argv) {
     ::signal(SIGINT, SIG_IGN);
     ::signal(SIGTERM, SIG_IGN);
     ::signal(SIGPIPE, SIG_IGN);
+    if (is_volume) {
+        const walrus::Status served = walrus::harness::serve_volume(argv[2], argv[3]);
+        if (!served) say(served.error().message);
+        ::_exit(served ? 0 : 1);
+    }
     ::umask(0);  // The kernel has already applied the caller's umask.
     // Every inode that the kernel knows needs a descriptor.
     rlimit descriptors{};

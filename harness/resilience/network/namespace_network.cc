@@ -27,7 +27,6 @@ namespace walrus::harness {
 namespace {
 
 constexpr std::uint32_t kMostNodes = 200;
-constexpr std::uint16_t kProbePort = 7;  // Of datagrams: the echo service, which nobody runs.
 constexpr std::uint64_t kProbeNs = 2'000'000'000;
 constexpr int kProbePollMs = 20;
 constexpr std::string_view kRules =
@@ -36,28 +35,24 @@ constexpr std::string_view kRules =
     // What comes in from nodes; and what the clients send.
     "  chain nodes { type filter hook prerouting priority 0; ip saddr . ip daddr @cut drop; }\n"
     "  chain clients { type filter hook output priority 0; ip saddr . ip daddr @cut drop; }\n"
+    "  set peers { type ipv4_addr . ipv4_addr; counter; }\n"
+    "  chain traffic { type filter hook prerouting priority 1; ip saddr . ip daddr @peers; }\n"
     "}\n";
 
-std::string address_of(Party party) {
-    return fmt::format("10.77.0.{}", party == kClients ? 254 : party + 1);
-}
-
 std::string pair_of(Link link) {
-    return address_of(link.from) + " . " + address_of(link.to);
+    return namespace_address(link.from) + " . " + namespace_address(link.to);
 }
 
-std::string elements(std::span<const Link> links) {
+std::string elements(std::span<const Link> links, std::string_view set = "cut") {
     std::vector<std::string> pairs;
     for (const Link link : links) pairs.push_back(pair_of(link));
-    return fmt::format("element bridge walrus cut {{ {} }}\n", fmt::join(pairs, ", "));
+    return fmt::format("element bridge walrus {} {{ {} }}\n", set, fmt::join(pairs, ", "));
 }
 
-sockaddr_in probe_address(Party party) {
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_port = htons(kProbePort);
-    ::inet_pton(AF_INET, address_of(party).c_str(), &address.sin_addr);
-    return address;
+std::vector<Link> peer_links(std::uint32_t nodes) {
+    std::vector<Link> links = all_links(nodes);
+    std::erase_if(links, [](Link link) { return link.from == kClients || link.to == kClients; });
+    return links;
 }
 
 Result<FileDescriptor> own_namespace() {
@@ -67,10 +62,10 @@ Result<FileDescriptor> own_namespace() {
 // A socket stays in the namespace that it was made in.
 Result<FileDescriptor> probe_socket(Party party) {
     FileDescriptor socket(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-    const sockaddr_in address = probe_address(party);
+    const sockaddr_in address = namespace_endpoint(party, kProbePort);
     if (!socket.valid() ||
         ::bind(socket.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
-        return os_error("listen for probes at", address_of(party), errno);
+        return os_error("listen for probes at", namespace_address(party), errno);
     }
     return socket;
 }
@@ -99,11 +94,14 @@ public:
     NetworkKind kind() const override { return NetworkKind::kNamespaces; }
     std::uint32_t nodes() const override { return nodes_; }
     NodePlace place(std::uint32_t node) override {
-        return {.command_prefix = {enter_, "--net=" + path_of(node)}, .host = address_of(node)};
+        return {.command_prefix = {enter_, "--net=" + path_of(node)},
+                .host = namespace_address(node)};
     }
     Status set(std::span<const Link> links, const LinkState& state) override;
     Result<std::vector<bool>> probe(std::span<const Link> links) override;
     Result<std::uint64_t> dropped(std::span<const Link> links) override;
+    Result<std::vector<std::uint64_t>> peer_bytes() override;
+    Status run_inside(Party node, const std::function<Status()>& work) override;
 
 private:
     using Counters = std::map<std::string, std::uint64_t>;  // By pair_of().
@@ -120,7 +118,8 @@ private:
     int probe_of(Party party) const {
         return party == kClients ? clients_probe_.get() : sides_[party].probe.get();
     }
-    Result<Counters> counters() const;
+    // Returns the "packets" or "bytes" of each element of an nft set.
+    Result<Counters> counters(const char* set_name = "cut", const char* unit = "packets") const;
     // Takes what has arrived, from all sockets.
     std::set<std::uint64_t> receive() const;
     void await_arrivals() const;
@@ -168,7 +167,7 @@ Status NamespaceNetwork::build() {
         "link add bridge type bridge\n"
         "addr add {}/24 dev bridge\n"
         "link set bridge up\n",
-        address_of(kClients));
+        namespace_address(kClients));
     for (Party node = 0; node < nodes_; ++node) {
         WALRUS_RETURN_IF_ERROR(elsewhere([&] { return make_space(node); }));
         steps += fmt::format(
@@ -178,12 +177,13 @@ Status NamespaceNetwork::build() {
     }
     WALRUS_RETURN_IF_ERROR(run_program({"ip", "-batch", "-"}, steps));
     for (Party node = 0; node < nodes_; ++node) {
-        WALRUS_RETURN_IF_ERROR(elsewhere([&] { return furnish(node); }));
+        WALRUS_RETURN_IF_ERROR(run_inside(node, [&] { return furnish(node); }));
     }
     auto probe = probe_socket(kClients);
     if (!probe) return std::move(probe).error();
     clients_probe_ = std::move(*probe);
-    WALRUS_RETURN_IF_ERROR(run_program({"nft", "-f", "-"}, std::string(kRules)));
+    const std::string peers = nodes_ > 1 ? "add " + elements(peer_links(nodes_), "peers") : "";
+    WALRUS_RETURN_IF_ERROR(run_program({"nft", "-f", "-"}, std::string(kRules) + peers));
     return {};
 }
 
@@ -195,15 +195,19 @@ Status NamespaceNetwork::make_space(Party node) {
     return {};
 }
 
-Status NamespaceNetwork::furnish(Party node) {
-    if (::setns(sides_[node].space.get(), CLONE_NEWNET) != 0) {
+Status NamespaceNetwork::run_inside(Party node, const std::function<Status()>& work) {
+    return elsewhere([&]() -> Status {
+        if (::setns(sides_[node].space.get(), CLONE_NEWNET) == 0) return work();
         return os_error("enter", "a network namespace", errno);
-    }
+    });
+}
+
+Status NamespaceNetwork::furnish(Party node) {
     WALRUS_RETURN_IF_ERROR(
         run_program({"ip", "-batch", "-"}, fmt::format("link set lo up\n"
                                                        "addr add {}/24 dev eth0\n"
                                                        "link set eth0 up\n",
-                                                       address_of(node))));
+                                                       namespace_address(node))));
     auto probe = probe_socket(node);
     if (!probe) return std::move(probe).error();
     sides_[node].probe = std::move(*probe);
@@ -235,8 +239,9 @@ Status NamespaceNetwork::set(std::span<const Link> links, const LinkState& state
     return {};
 }
 
-Result<NamespaceNetwork::Counters> NamespaceNetwork::counters() const {
-    const auto text = run_program({"nft", "-j", "list", "set", "bridge", "walrus", "cut"});
+Result<NamespaceNetwork::Counters> NamespaceNetwork::counters(const char* set_name,
+                                                              const char* unit) const {
+    const auto text = run_program({"nft", "-j", "list", "set", "bridge", "walrus", set_name});
     if (!text) return text.error();
     Counters found;
     const auto document = nlohmann::json::parse(*text, nullptr, false);
@@ -247,7 +252,7 @@ Result<NamespaceNetwork::Counters> NamespaceNetwork::counters() const {
             const auto& element = entry.at("elem");
             const auto& pair = element.at("val").at("concat");
             found[pair.at(0).get<std::string>() + " . " + pair.at(1).get<std::string>()] =
-                element.at("counter").at("packets").get<std::uint64_t>();
+                element.at("counter").at(unit).get<std::uint64_t>();
         }
     }
     return found;
@@ -278,7 +283,7 @@ Result<std::vector<bool>> NamespaceNetwork::probe(std::span<const Link> links) {
     const std::uint64_t first = next_token_;
     for (const Link link : links) {
         const std::uint64_t token = next_token_++;
-        const sockaddr_in to = probe_address(link.to);
+        const sockaddr_in to = namespace_endpoint(link.to, kProbePort);
         ::sendto(probe_of(link.from), &token, sizeof token, 0,
                  reinterpret_cast<const sockaddr*>(&to), sizeof to);
     }
@@ -314,7 +319,40 @@ Result<std::uint64_t> NamespaceNetwork::dropped(std::span<const Link> links) {
     return packets;
 }
 
+Result<std::vector<std::uint64_t>> NamespaceNetwork::peer_bytes() {
+    auto counted = counters("peers", "bytes");
+    if (!counted) return std::move(counted).error();
+    std::vector<std::uint64_t> bytes(nodes_);
+    for (const Link link : peer_links(nodes_)) bytes[link.from] += (*counted)[pair_of(link)];
+    return bytes;
+}
+
 }  // namespace
+
+std::string namespace_address(Party party) {
+    return fmt::format("10.77.0.{}", party == kClients ? 254 : party + 1);
+}
+
+sockaddr_in namespace_endpoint(Party party, std::uint16_t port) {
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_port = htons(port);
+    ::inet_pton(AF_INET, namespace_address(party).c_str(), &address.sin_addr);
+    return address;
+}
+
+Status check_namespaces_present() {
+    for (const char* tool : {"ip", "nsenter", "tc"}) WALRUS_RETURN_IF_ERROR(find_tool(tool));
+    const auto nft = find_tool("nft");
+    if (!nft) return nft.error();
+    if (run_program({"unshare", "--net", *nft, "-f", "-"}, std::string(kRules))) return {};
+    const auto tried = run_program(
+        {"unshare", "--user", "--map-root-user", "--net", *nft, "-f", "-"}, std::string(kRules));
+    if (tried) return {};
+    return Error{Errc::kUnsupported,
+                 "cannot create network namespaces (run as root, or allow user namespaces): " +
+                     tried.error().message};
+}
 
 Result<std::unique_ptr<Network>> make_namespace_network(std::uint32_t nodes) {
     return NamespaceNetwork::make(nodes);

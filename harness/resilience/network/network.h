@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -45,6 +46,13 @@ public:
     virtual Result<std::vector<bool>> probe(std::span<const Link> links) = 0;
     // Packets that were dropped (proxy: times that bytes were held back) on these links so far.
     virtual Result<std::uint64_t> dropped(std::span<const Link> links) = 0;
+    // Returns the number of bytes that each node has sent to other nodes.  It may also be called
+    // by threads that the creating thread started later.
+    virtual Result<std::vector<std::uint64_t>> peer_bytes() = 0;
+    // Runs `work` in the node's network namespace, and waits for it.
+    virtual Status run_inside(Party /*node*/, const std::function<Status()>& /*work*/) {
+        return Error{Errc::kUnsupported, "this needs network = \"namespaces\""};
+    }
 
     // Holds back the next data of a client to `node` that starts with `pattern`, and everything
     // that follows it on the same connection.  Other connections are not affected.

@@ -92,6 +92,13 @@ public:
     }
     Result<std::vector<bool>> probe(std::span<const Link> links) override;
     Result<std::uint64_t> dropped(std::span<const Link> links) override;
+    Result<std::vector<std::uint64_t>> peer_bytes() override {
+        std::vector<std::uint64_t> bytes(nodes_);
+        on_loop([&] {
+            for (const auto& [node, sent] : gate_.peer_bytes()) bytes[node] = sent;
+        });
+        return bytes;
+    }
     Status trap_connection(Party node, const BytePattern& pattern) override {
         on_loop([&] { gate_.set_trap(node, pattern); });
         return {};

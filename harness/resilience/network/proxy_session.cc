@@ -205,6 +205,7 @@ bool ProxySession::write_some(Way& way) {
         return false;
     }
     if (rate > 0) way.next_ns = machine_clock().monotonic_ns() + written * kSecondNs / rate;
+    gate_.count_forwarded(way.link, written);
     way.sent += written;
     way.queued -= written;
     if (way.sent == bytes.size()) {

@@ -27,6 +27,12 @@ public:
     void hold(Link link, std::function<void()> resume);
     // How often something was held.
     std::uint64_t held(Link link) const;
+    // Counts bytes that were forwarded, if the link connects two nodes.
+    void count_forwarded(Link link, std::size_t bytes) {
+        if (link.from != kClients && link.to != kClients && link.from != link.to)
+            peer_bytes_[link.from] += bytes;
+    }
+    const std::map<Party, std::uint64_t>& peer_bytes() const { return peer_bytes_; }
 
     // These three implement Network::trap_connection() and its companions.
     void set_trap(Party node, const BytePattern& pattern);
@@ -48,6 +54,7 @@ private:
     std::map<Link, LinkState> states_;
     std::map<Link, std::vector<std::function<void()>>> waiting_;
     std::map<Link, std::uint64_t> held_;
+    std::map<Party, std::uint64_t> peer_bytes_;  // By sender.
 };
 
 // Sockets that a server which is started meanwhile must not inherit: it would keep them open.
