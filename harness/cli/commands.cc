@@ -177,14 +177,15 @@ Status check_workers_can_run(const Scenario& scenario) {
 
 // Runs and reports one benchmark, and stores its result and its report's path in `finished`.
 ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const Registry& registry,
-                 const Terminal& terminal, FinishedRun& finished) {
-    const auto options = options_of(arguments, scenario.name, scenario.seed);
+                 const Terminal& terminal, FinishedRun& finished, Prover* prover = nullptr) {
+    auto options = options_of(arguments, scenario.name, scenario.seed);
     Status usable = options ? Status() : options.error();
     if (usable && !arguments.workers.empty()) usable = check_workers_can_run(scenario);
     if (!usable) {
         complain(usable.error());
         return ExitCode::kUsage;
     }
+    if (prover != nullptr) options->make_testbed = prover->testbed_factory();
     const std::string& data = options->data_directory;
     const Status fits =
         check_capacity(scenario, machine_capacity(data.empty() ? options->bundle_directory : data,
@@ -342,7 +343,8 @@ ProofEnd run_task(const RunArguments& arguments, const Task& task, const Registr
     if (task.measure) {
         // Benchmarks never run in parallel, so the list needs no lock.
         FinishedRun& finished = benchmarks.emplace_back(FinishedRun{.name = name_of(task)});
-        const ExitCode code = run_one(arguments, *task.measure, registry, terminal, finished);
+        const ExitCode code =
+            run_one(arguments, *task.measure, registry, terminal, finished, prover);
         finished.exit_code = static_cast<int>(code);
         return {.code = code};
     }

@@ -109,6 +109,11 @@ Result<GateSubject> GateCommand::Arguments::subject() const {
                                               "the gate in the Walrus source directory"};
         }
         if (!loaded) return std::move(loaded).error();
+        if (!loaded->conditions.empty()) {
+            return Error{Errc::kInvalidArgument,
+                         "the gate does not support named conditions; run the scenario on both "
+                         "builds, and use 'walrus-harness compare'"};
+        }
         subject.scenario = std::move(*loaded);
     }
     const Builder builder(build);

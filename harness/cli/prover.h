@@ -95,6 +95,8 @@ public:
     virtual ExitCode explore(const ProofTask& task, const ExploreOptions& limits,
                              const Registry& registry, const RunOptions& options,
                              const Terminal& terminal) = 0;
+    // Returns the function that sets up a benchmark's named conditions.
+    virtual TestbedFactory testbed_factory() = 0;
     // The child's side of run(), as ProveJob.
     virtual Status do_job(const Registry& registry, const Job& job,
                           std::shared_ptr<void>& held) = 0;

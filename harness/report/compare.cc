@@ -69,6 +69,7 @@ public:
     }
 
     Result<Comparison> run() {
+        check_conditions_match();
         check_machines();
         std::vector<Match> matches = match_lines();
         if (matches.empty()) {
@@ -86,6 +87,16 @@ private:
         std::string message = "the two runs cannot be compared:";
         for (const std::string& refusal : refusals_) message += "\n  " + refusal;
         return {Errc::kInvalidArgument, message};
+    }
+
+    // No option allows this difference, because the result would describe only the conditions.
+    void check_conditions_match() {
+        const auto text = [](const RunResult& result) {
+            return result.scenario.conditions.empty() ? "none" : fact(result, "conditions");
+        };
+        if (text(before_) == text(after_)) return;
+        refusals_.push_back(
+            fmt::format("different conditions: {}, were {}", text(after_), text(before_)));
     }
 
     void check_machines() {

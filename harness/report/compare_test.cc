@@ -212,5 +212,14 @@ TEST(Compare, NothingInCommonIsRefused) {
     EXPECT_THAT(refusal(sample_result(5), after), HasSubstr("no row and system in common"));
 }
 
+TEST(Compare, NoOptionAllowsDifferentConditions) {
+    RunResult slow = sample_result(5);
+    slow.scenario.conditions = {"cloud-volume"};
+    slow.host["conditions"] = "cloud-volume (1 ms)";
+    EXPECT_THAT(refusal(sample_result(5), slow, {.allow_unlike_machines = true}),
+                HasSubstr("different conditions: cloud-volume (1 ms), were none"));
+    EXPECT_EQ(refusal(slow, slow), "");
+}
+
 }  // namespace
 }  // namespace walrus::harness

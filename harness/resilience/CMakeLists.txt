@@ -8,6 +8,7 @@ walrus_room(harness_resilience COLD
   HEADERS subcommands/prover.h
   SOURCES group_member.cc judgement.cc matrix.cc page_frame.cc proof_bundle.cc proof_consumer.cc
           proof_runner.cc proof_writer.cc prove.cc prove_job.cc subcommands/prover.cc
+          conditions/emulated_testbed.cc
           run_headline.cc node_health.cc timeouts.cc clients/recovery_wait.cc
           clients/write_progress.cc
           run_page.cc suite_page.cc time_charts.cc time_plot.cc ageing_findings.cc ageing_report.cc

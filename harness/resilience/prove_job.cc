@@ -160,7 +160,8 @@ Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& he
         parts->clocks = std::move(*clocks);
     }
     if (parts->disk) register_processes(*parts->disk, places);
-    auto opened = open_system(registry, job, std::move(places));
+    job.places = std::move(places);
+    auto opened = open_system(registry, job);
     if (!opened) return std::move(opened).error();
     parts->system = std::move(*opened);
     if (parts->disk) {

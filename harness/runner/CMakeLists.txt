@@ -1,7 +1,7 @@
 walrus_room(harness_runner COLD
   HEADERS capacity.h child.h child_jobs.h child_process.h cluster_inspection.h gate.h job.h
           kept_servers.h repetition.h run_identity.h runner.h stream_jobs.h topic_cleanup.h
-          warnings.h workspace.h driver_check.h
+          warnings.h workspace.h driver_check.h testbed.h
   SOURCES capacity.cc child.cc child_jobs.cc child_process.cc cluster_inspection.cc gate.cc job.cc
           kept_servers.cc repetition.cc run_identity.cc runner.cc stream_jobs.cc topic_cleanup.cc
           warnings.cc workspace.cc driver_check.cc

@@ -273,15 +273,14 @@ Status do_job(const Registry& registry, const Job& job, Answer& answer,
 
 }  // namespace
 
-Result<std::unique_ptr<System>> open_system(const Registry& registry, const Job& job,
-                                            std::vector<NodePlace> places) {
+Result<std::unique_ptr<System>> open_system(const Registry& registry, const Job& job) {
     const auto driver = registry.find(job.system.driver);
     if (!driver) return driver.error();
     OpenRequest request{.directory = job.directory,
                         .durability = job.row.durability,
                         .settings = settings_of(job),
                         .writers = job.row.workload.writers,
-                        .places = std::move(places)};
+                        .places = job.places};
     const auto* preallocating = dynamic_cast<const PreallocatingDriver*>(*driver);
     if (preallocating != nullptr && job.kind == JobKind::kWrite &&
         job.row.measure != Measure::kFootprint) {

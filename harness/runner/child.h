@@ -4,7 +4,6 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "harness/driver/driver.h"
 #include "harness/runner/job.h"
@@ -20,8 +19,7 @@ using ProveJob = std::function<Status(const Registry&, const Job&, std::shared_p
 int run_child(const Registry& registry, const ProveJob& prove);
 
 // The system of a job, opened as the job says.
-Result<std::unique_ptr<System>> open_system(const Registry& registry, const Job& job,
-                                            std::vector<NodePlace> places = {});
+Result<std::unique_ptr<System>> open_system(const Registry& registry, const Job& job);
 std::string version_of(const Registry& registry, const Job& job);
 
 }  // namespace walrus::harness

@@ -31,6 +31,12 @@ WALRUS_JSON_KEYS(Workers) {
     io("token", v.token);
 }
 
+WALRUS_JSON_KEYS(NodePlace) {
+    io("command_prefix", v.command_prefix);
+    io("host", v.host);
+    io("data", v.data);
+}
+
 WALRUS_JSON_KEYS(Job) {
     io("kind", v.kind);
     io("directory", v.directory);
@@ -46,6 +52,7 @@ WALRUS_JSON_KEYS(Job) {
     io("duration_ns", v.duration_ns);
     io("proof", v.proof);
     io("workers", v.workers);
+    io.later("places", v.places, !v.places.empty());
     io("streams", v.streams);
 }
 

@@ -71,7 +71,8 @@ struct Job {
     std::uint64_t duration_ns = 0;     // kFloor, of each of its two halves.
     ProofOrder proof;
     Workers workers;
-    StreamEvidence streams;  // kReadBack of a Kafka workload; its journal is in `journal`.
+    std::vector<NodePlace> places;  // On a testbed.  The child gets no functions of a place.
+    StreamEvidence streams;         // kReadBack of a Kafka workload; its journal is in `journal`.
 };
 
 // Returns the settings that the scenario gives the job's system, without those of the attachment.

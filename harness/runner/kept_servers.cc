@@ -53,6 +53,9 @@ Result<Settings> KeptServers::attach(const SystemSpec& system, const Row& row,
         if (clients == server.attachment.end() || job.warm_up_rows.empty()) continue;
         job.attachment.insert(*clients);
     }
+    auto places = workspace_.place_nodes(job.directory, scenario_settings(job));
+    if (!places) return std::move(places).error();
+    job.places = std::move(*places);
     const std::string log = workspace_.log_path(label + ".log");
     auto child = jobs_.start(job, log);
     if (!child) return std::move(child).error();

@@ -91,6 +91,9 @@ void RepetitionTaker::take(Job job, const std::string& label, Repetition& repeti
 Status RepetitionTaker::write_and_read_back(Job& job, const std::string& label,
                                             Repetition& repetition) const {
     job.kind = JobKind::kWrite;
+    auto places = workspace_.place_nodes(job.directory, scenario_settings(job));
+    if (!places) return std::move(places).error();
+    job.places = std::move(*places);
     const std::string log = workspace_.log_path(label + "-write.log");
     auto child = jobs_.start(job, log);
     if (!child) return std::move(child).error();

@@ -23,6 +23,7 @@
 #include "harness/runner/run_identity.h"
 #include "harness/runner/warnings.h"
 #include "harness/runner/workspace.h"
+#include "harness/scenario/conditions.h"
 #include "harness/scenario/scenario_json.h"
 #include "walrus/base/version.h"
 
@@ -112,6 +113,17 @@ private:
         result_.scenario = without_secrets(scenario_);
         for (const Row& row : result_.scenario.rows) add_row(row);
         result_.notes = scenario_.notes;
+        if (const Testbed* testbed = workspace_.testbed()) {
+            const std::string conditions = conditions_of(scenario_).text;
+            result_.host["conditions"] = conditions;
+            // The number of a loop device differs from run to run.
+            if (conditions_of(scenario_).disk_latency_ns > 0)
+                result_.host["device"] = "emulated volume";
+            result_.scenario.title +=
+                fmt::format(" (under {})", fmt::join(scenario_.conditions, " and "));
+            result_.notes.push_back(fmt::format("emulated conditions: {}; before the run, {}",
+                                                conditions, testbed->evidence()));
+        }
         for (std::string& warning : machine_warnings(result_.host, workspace_.data(),
                                                      any_synced_row() && !is_all_external())) {
             result_.notes.push_back(std::move(warning));
@@ -239,6 +251,8 @@ private:
             fmt::format("r{}-{}", repetition.round, as_file_name(row.name + "-" + system));
         if (repetition.attempt > 0) label += fmt::format("-again{}", repetition.attempt);
         taker_.take(std::move(job), label, repetition);
+        if (const Testbed* testbed = workspace_.testbed())
+            WALRUS_RETURN_IF_ERROR(testbed->check_alive());
         keep_measured_part(row, repetition);
         if (noted_signal() != 0 && !repetition.error.empty()) return interrupted();
         std::ranges::copy(repetition_warnings(row, repetition, ceiling_per_s),
@@ -298,6 +312,25 @@ private:
     std::uint64_t started_ns_ = 0;
 };
 
+// Runs the scenario, on a testbed if it names conditions.
+Result<RunResult> run_under_conditions(const Request& request, const Workspace& workspace,
+                                       const std::string& uuid) {
+    if (request.scenario.conditions.empty()) return Run(request, workspace).run(uuid);
+    if (!request.options.make_testbed) {
+        return Error{
+            Errc::kUnsupported,
+            "named conditions need 'walrus-harness run' from a build with fault injection"};
+    }
+    const auto testbed = request.options.make_testbed(request.scenario,
+                                                      fmt::format("{}/{}", workspace.data(), uuid));
+    if (!testbed) {
+        return Error{testbed.error().code,
+                     "cannot set up the conditions: " + testbed.error().message};
+    }
+    const Workspace on_testbed = workspace.on(**testbed);
+    return Run(request, on_testbed).run(uuid);
+}
+
 }  // namespace
 
 Result<RunResult> run_scenario(const Scenario& scenario, const Registry& registry,
@@ -308,7 +341,8 @@ Result<RunResult> run_scenario(const Scenario& scenario, const Registry& registr
                                              uuid.substr(0, uuid.find('-')));
     if (!workspace) return workspace.error();
     // Servers that were kept have their data until the run is gone.
-    auto result = Run({scenario, registry, options, random, on_progress}, *workspace).run(uuid);
+    auto result =
+        run_under_conditions({scenario, registry, options, random, on_progress}, *workspace, uuid);
     workspace->close();
     return result;
 }

@@ -17,6 +17,7 @@
 #include "harness/report/result.h"
 #include "harness/runner/gate.h"
 #include "harness/runner/job.h"
+#include "harness/runner/testbed.h"
 #include "harness/scenario/scenario.h"
 #include "walrus/base/random.h"
 #include "walrus/base/result.h"
@@ -33,6 +34,7 @@ struct RunOptions {
     GateLimits gate;
     std::uint64_t child_slack_ms = 120'000;  // What a child may take beyond its planned time.
     Workers workers;
+    TestbedFactory make_testbed = {};  // Null if named conditions are not available.
 };
 
 // How far a run is, before and after each repetition.

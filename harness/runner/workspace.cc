@@ -9,6 +9,7 @@
 #include <system_error>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/driver/settings.h"
 #include "harness/metrics/paced_clock.h"
 
 namespace walrus::harness {
@@ -48,6 +49,21 @@ Result<Workspace> Workspace::create(const std::string& bundle, const std::string
     return workspace;
 }
 
+Workspace Workspace::on(Testbed& testbed) const {
+    Workspace moved = *this;
+    moved.testbed_ = &testbed;
+    moved.data_ = testbed.data();
+    moved.device_ = BlockDevice::under(moved.data_);
+    return moved;
+}
+
+Result<std::vector<NodePlace>> Workspace::place_nodes(const std::string& directory,
+                                                      const Settings& settings) const {
+    if (testbed_ == nullptr) return std::vector<NodePlace>();
+    return testbed_->place_nodes(
+        directory, static_cast<std::uint32_t>(SettingsReader(settings).number("nodes", 1)));
+}
+
 Result<std::string> Workspace::make_directory(const std::string& name) const {
     std::string path = fmt::format("{}/{}-{}", data_, run_name_, name);
     WALRUS_RETURN_IF_ERROR(make_directories(path));
@@ -72,6 +88,7 @@ void Workspace::keep_server_logs(const std::string& directory, const std::string
 }
 
 void Workspace::remove_directory(const std::string& directory) const {
+    if (testbed_ != nullptr) testbed_->release(directory);
     std::error_code ignored;
     fs::remove_all(directory, ignored);
     settle();

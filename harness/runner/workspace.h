@@ -2,8 +2,10 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "harness/metrics/block_device.h"
+#include "harness/runner/testbed.h"
 #include "walrus/base/result.h"
 
 namespace walrus::harness {
@@ -18,6 +20,11 @@ public:
     static Result<Workspace> create(const std::string& bundle, const std::string& data,
                                     const std::string& run_name);
 
+    // Returns a workspace for the same bundle whose jobs run on `testbed`, which must outlive it.
+    Workspace on(Testbed& testbed) const;
+    // Returns null unless the run has named conditions.
+    const Testbed* testbed() const { return testbed_; }
+
     const std::string& bundle() const { return bundle_; }
     const std::string& data() const { return data_; }
     const BlockDevice& device() const { return device_; }
@@ -25,6 +32,9 @@ public:
 
     // A new, empty directory for one job.
     Result<std::string> make_directory(const std::string& name) const;
+    // Returns the places for the nodes of a system with these settings, or none without a testbed.
+    Result<std::vector<NodePlace>> place_nodes(const std::string& directory,
+                                               const Settings& settings) const;
     // After a failure: copies what servers in it said, server.log, to the bundle's logs.
     void keep_server_logs(const std::string& directory, const std::string& label) const;
     // Removes it and waits until the device has nothing left to do.
@@ -40,6 +50,7 @@ private:
     std::string run_name_;
     bool made_data_ = false;
     BlockDevice device_;
+    Testbed* testbed_ = nullptr;
 };
 
 }  // namespace walrus::harness

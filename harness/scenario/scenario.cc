@@ -6,6 +6,7 @@
 
 #include "harness/driver/secrets.h"
 #include "harness/driver/settings.h"
+#include "harness/scenario/conditions.h"
 
 namespace walrus::harness {
 namespace {
@@ -255,7 +256,8 @@ Status check_against(const Scenario& scenario, const Registry& registry) {
         }
         for (const Row& row : scenario.rows) {
             if (std::ranges::find(row.systems, system.name) == row.systems.end()) continue;
-            const Status supported = check_row_against(row, system, **driver);
+            Status supported = check_row_against(row, system, **driver);
+            if (supported) supported = check_conditions(scenario, system, row);
             if (supported) continue;
             problem(row.line, fmt::format("row \"{}\" with system {}: {}", row.name, system.name,
                                           supported.error().message));

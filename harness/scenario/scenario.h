@@ -151,8 +151,9 @@ struct Scenario {
     std::uint32_t repetitions = 5;
     std::vector<SystemSpec> systems;
     std::vector<Row> rows;
-    std::vector<std::string> notes;  // What a reader of its results must know.
-    std::string path;                // Where it came from.
+    std::vector<std::string> notes;            // What a reader of its results must know.
+    std::string path;                          // Where it came from.
+    std::vector<std::string> conditions = {};  // Sorted names (conditions.h).
 
     const SystemSpec* find_system(std::string_view system) const;
     const Row* find_row(std::string_view row) const;

@@ -107,6 +107,7 @@ WALRUS_JSON_KEYS(Scenario) {
     io("systems", v.systems);
     io("rows", v.rows);
     io.later("notes", v.notes);
+    io.later("conditions", v.conditions, !v.conditions.empty());
     io("path", v.path);
 }
 

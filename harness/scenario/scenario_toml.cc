@@ -7,6 +7,7 @@
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/settings.h"
+#include "harness/scenario/conditions.h"
 #include "harness/scenario/driver_file.h"
 #include "harness/scenario/expectation.h"
 #include "harness/scenario/names.h"
@@ -154,6 +155,7 @@ Scenario read_scenario(const toml::table& root, const std::string& path, Problem
         table.count("repetitions", scenario.repetitions, 1, kMaxRepetitions));
     const WorkloadSweep defaults =
         read_workload(table.table("workload"), "[workload]", WorkloadSweep{}, problems);
+    read_conditions(table, scenario);
     read_systems(table, scenario.systems, problems);
     for (const toml::table* row : table.tables("row")) {
         read_row(*row, defaults, scenario, problems);

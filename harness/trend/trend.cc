@@ -32,8 +32,11 @@ std::string host_fact(const RunResult& result, const char* name) {
 }
 
 std::string machine_text(const RunResult& result) {
-    return fmt::format("{}, {} processors, {}", host_fact(result, "cpu_model"),
-                       host_fact(result, "cpu_count"), host_fact(result, "file_system"));
+    const std::string conditions =
+        result.scenario.conditions.empty() ? "" : ", " + host_fact(result, "conditions");
+    return fmt::format("{}, {} processors, {}{}", host_fact(result, "cpu_model"),
+                       host_fact(result, "cpu_count"), host_fact(result, "file_system"),
+                       conditions);
 }
 
 std::string key_of(const RunResult& result, const Row& row) {
@@ -45,6 +48,7 @@ std::string key_of(const RunResult& result, const Row& row) {
                           row.p99_ns,
                           row.settings};
     for (const char* fact : kMachineFacts) key.push_back(host_fact(result, fact));
+    key.push_back(host_fact(result, "conditions"));
     return key.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
 }
 

@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/resilience/conditions/emulated_testbed.h"
 #include "harness/resilience/explore/explorer.h"
 #include "harness/resilience/losses/loss_table.h"
 #include "harness/resilience/matrix.h"
@@ -172,6 +173,7 @@ public:
         return exit_code_of(*result);
     }
 
+    TestbedFactory testbed_factory() override { return make_emulated_testbed; }
     Status do_job(const Registry& registry, const Job& job, std::shared_ptr<void>& held) override {
         return do_prove_job(registry, job, held);
     }
