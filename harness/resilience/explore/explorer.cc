@@ -10,9 +10,8 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/settings.h"
 #include "harness/metrics/paced_clock.h"
-#include "harness/resilience/clock/node_clocks.h"
 #include "harness/resilience/explore/fault_schedule.h"
-#include "harness/resilience/faultfs/fault_disk.h"
+#include "harness/resilience/fault/fault.h"
 #include "harness/resilience/proof_runner.h"
 #include "harness/resilience/run_headline.h"
 #include "harness/runner/child_process.h"
@@ -41,7 +40,43 @@ struct FaultChoice {
     std::vector<FaultKind> kinds;
     // The default faults that cannot be injected on this host, each with the reason.
     std::vector<std::string> unavailable;
+    // The default faults that do not apply to this scenario, each with the reason.
+    std::vector<std::string> inapplicable;
 };
+
+bool needs_proxy(FaultKind kind) {
+    return kind == FaultKind::kSlow || kind == FaultKind::kDelayConnection;
+}
+
+// Returns why the fault could not take effect or could not be survived in this scenario, or "".
+std::string_view why_inapplicable(FaultKind kind, const ResilienceScenario& scenario,
+                                  const SystemSpec& system) {
+    const std::uint32_t replicas = replicas_of(scenario, system);
+    if (needs_namespaces(kind) && scenario.network == NetworkKind::kProxy)
+        return "the scenario's network is a proxy";
+    if (is_permanent(kind) && replicas < 3) return "the records have fewer than three replicas";
+    if (kind == FaultKind::kThrottleLink && replicas == 1 && nodes_of(system) > 1)
+        return "the records are not replicated";
+    if (kind == FaultKind::kCorrupt &&
+        SettingsReader(system.settings).text("compression", "none") != "none")
+        return "compressed records cannot be found on disk";
+    const auto uses_names = [](const auto& setting) {
+        return setting.second.find("{hostname}") != std::string::npos;
+    };
+    if (kind == FaultKind::kSlowDns && system.driver == "command" &&
+        std::ranges::none_of(system.settings, uses_names))
+        return "the driver file does not use {hostname}";
+    return "";
+}
+
+LoadShape load_shape(const ResilienceScenario& scenario, const SystemSpec& system) {
+    const ResilienceLoad& load = scenario.load;
+    // With few partitions, a disk may hold none of them.
+    const bool fills_disks = load.partition_count() >= scenario.disks * nodes_of(system);
+    return {.bytes_per_s =
+                load.rate_per_s * load.payload_bytes * (100 - load.compressible_percent) / 100,
+            .busy_disks = fills_disks ? scenario.disks : 1};
+}
 
 // Returns the kinds of fault to draw from.  Fails if the user names one that cannot be drawn.
 Result<FaultChoice> kinds_to_draw(const ResilienceScenario& scenario, const SystemSpec& system,
@@ -54,12 +89,13 @@ Result<FaultChoice> kinds_to_draw(const ResilienceScenario& scenario, const Syst
         // The clock library cannot reach every program, so a user's own system gets no clock
         // faults.
         if (system.driver == "command") std::erase_if(kinds, is_clock_fault);
-        const Status disk = FaultDisk::check_present();
-        const Status clocks = NodeClocks::check_present();
         std::erase_if(kinds, [&](FaultKind kind) {
-            const Status present = needs_fault_disk(kind) ? disk
-                                   : is_clock_fault(kind) ? clocks
-                                                          : Status();
+            if (const auto reason = why_inapplicable(kind, scenario, system); !reason.empty()) {
+                choice.inapplicable.push_back(
+                    fmt::format("{}, because {}", fault_name(kind), reason));
+                return true;
+            }
+            const Status present = check_host_can_inject(kind);
             if (present) return false;
             choice.unavailable.push_back(
                 fmt::format("{}: {}", fault_name(kind), present.error().message));
@@ -74,7 +110,16 @@ Result<FaultChoice> kinds_to_draw(const ResilienceScenario& scenario, const Syst
                          fmt::format("--faults: {} cannot be drawn for a system of {} node(s)",
                                      name, nodes_of(system))};
         }
+        if (const auto reason = why_inapplicable(*kind, scenario, system); !reason.empty()) {
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("--faults: {} cannot be drawn, because {}", name, reason)};
+        }
         kinds.push_back(*kind);
+    }
+    if (std::ranges::any_of(kinds, needs_proxy) && std::ranges::any_of(kinds, needs_namespaces)) {
+        return Error{Errc::kInvalidArgument,
+                     "--faults: some of these faults need a proxy and others need namespaces; "
+                     "explore them separately"};
     }
     return choice;
 }
@@ -184,15 +229,12 @@ private:
         const auto has = [&](const auto& predicate) {
             return std::ranges::any_of(schedule, predicate, &DrawnFault::kind);
         };
-        const bool needs_proxy = has([](FaultKind kind) {
-            return kind == FaultKind::kSlow || kind == FaultKind::kDelayConnection;
-        });
         const bool adds_network = scenario_.network == NetworkKind::kNone &&
                                   has([](FaultKind kind) { return least_nodes_to_cut(kind) > 0; });
         return fmt::format("seed = {}\n{}{}{}", seed,
-                           !adds_network ? ""
-                           : needs_proxy ? "network = \"proxy\"\n"
-                                         : "network = \"auto\"\n",
+                           !adds_network      ? ""
+                           : has(needs_proxy) ? "network = \"proxy\"\n"
+                                              : "network = \"auto\"\n",
                            base_text_, schedule_toml(schedule));
     }
 
@@ -323,10 +365,13 @@ ExitCode explore_faults(const ProofTask& task, const ExploreOptions& limits,
             fmt::print(stderr, "Clock faults do not reach every program, so they need --faults.\n");
         }
     }
+    for (const std::string& fault : choice->inapplicable)
+        fmt::print(stderr, "Not drawing {}.\n", fault);
     for (const std::string& fault : choice->unavailable) {
         fmt::print(stderr, "walrus-harness: cannot inject {}\n", fault);
     }
-    ScheduleDrawer drawer(choice->kinds, nodes_of(*system), limits.seed);
+    ScheduleDrawer drawer(choice->kinds, nodes_of(*system), limits.seed,
+                          load_shape(task.scenario, *system));
     Explorer explorer(task.scenario, std::move(*choice), std::move(*base_text), limits, registry,
                       options, terminal);
     Status done = explorer.search(drawer);

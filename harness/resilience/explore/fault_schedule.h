@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,7 +18,8 @@ struct DrawnFault {
     std::uint64_t pause_ms = 0;  // The time since the previous fault was due to be healed.
     std::uint64_t duration_ms = 0;
     bool lasts = false;
-    std::string extra_keys = {};  // TOML lines that only this kind of fault has.
+    std::string extra_keys = {};             // TOML lines that only this kind of fault has.
+    std::optional<std::uint32_t> node = {};  // It replaces `target`.
 
     bool operator==(const DrawnFault&) const = default;
 };
@@ -27,22 +29,35 @@ using FaultSchedule = std::vector<DrawnFault>;
 // acknowledged record.
 std::vector<FaultKind> survivable_faults(Durability durability, std::uint32_t nodes);
 
+// The facts of a scenario that decide which limits its load runs into.
+struct LoadShape {
+    std::uint64_t bytes_per_s = 100'000;  // After compression.
+    std::uint32_t busy_disks = 1;         // Single disks are drawn from this many disks of a node.
+};
+
 // Each schedule uses only two kinds of fault, so that a kind can strike several times in one run.
 // Every kind is used once before any is used again.
 class ScheduleDrawer {
 public:
     // `kinds` must not be empty.
-    ScheduleDrawer(std::vector<FaultKind> kinds, std::uint32_t nodes, std::uint64_t seed)
-        : kinds_(std::move(kinds)), nodes_(nodes), random_(seed) {}
+    ScheduleDrawer(std::vector<FaultKind> kinds, std::uint32_t nodes, std::uint64_t seed,
+                   LoadShape load = {})
+        : kinds_(std::move(kinds)), nodes_(nodes), load_(load), random_(seed) {}
 
     FaultSchedule next();
 
 private:
     FaultKind next_kind();
     DrawnFault draw(FaultKind kind);
+    // Draws a fault that stays in the background until the others are healed.
+    DrawnFault draw_lasting(FaultKind kind);
+    // These two draw the targets and the keys of gray failures.
+    void draw_disk_limits(DrawnFault& fault);
+    void draw_network_limits(DrawnFault& fault);
 
     const std::vector<FaultKind> kinds_;
     const std::uint32_t nodes_;
+    const LoadShape load_;
     SeededRandom random_;
     std::vector<FaultKind> unused_;
 };

@@ -36,7 +36,9 @@ TEST(FaultSchedule, ASeedAlwaysGivesTheSameValidSchedulesAndTheyCoverEveryKindEa
             "x.toml");
         ASSERT_TRUE(scenario) << scenario.error().message;
         for (const FaultPlan& plan : scenario->faults) seen.insert(plan.kind);
-        if (2 * run >= kinds.size()) {
+        ASSERT_TRUE(std::none_of(schedule.begin(), schedule.end() - 1,
+                                 [](const DrawnFault& fault) { return is_permanent(fault.kind); }));
+        if (2 * run > kinds.size()) {
             ASSERT_EQ(seen.size(), kinds.size());
         }
     }
