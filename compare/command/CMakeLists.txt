@@ -32,5 +32,9 @@ if(WALRUS_BUILD_TESTS AND WALRUS_HARNESS_PROOFS)
   add_test(NAME compare.command.VerdictTable
            COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/verdict_table_test.py
                    $<TARGET_FILE:walrus-harness>)
-  set_tests_properties(compare.command.VerdictTable PROPERTIES LABELS system TIMEOUT 900)
+  add_test(NAME compare.command.GrayFailures
+           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/gray_failures_test.py
+                   $<TARGET_FILE:walrus-harness>)
+  set_tests_properties(compare.command.VerdictTable compare.command.GrayFailures
+                       PROPERTIES LABELS system TIMEOUT 900)
 endif()

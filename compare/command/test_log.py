@@ -1,7 +1,7 @@
 """A small replicated log with selectable storage methods and defects, for verdict_table_test.py.
 
 usage: test_log.py node VARIANT NAME HOST:PORT DATA
-       test_log.py client HOST:PORT,...
+       test_log.py client HOST:PORT,... [NODES_THAT_A_READ_CAN_DO_WITHOUT]
 
 The client of the only writer numbers the records, sends each to every node, and needs a majority.
 A read merges the records of all nodes.  Most defects begin at a node's first restart.
@@ -163,7 +163,8 @@ def run_node(variant: str, name: str, address: str, data: str) -> None:
 
 
 class Client:
-    def __init__(self, addresses: list[str]) -> None:
+    def __init__(self, addresses: list[str], spare_nodes: int) -> None:
+        self.spare_nodes = spare_nodes
         self.addresses = addresses
         self.streams: dict[str, TextIO] = {}
 
@@ -201,13 +202,14 @@ class Client:
 
     def merge(self, request: Message) -> dict[int, Message] | None:
         replies = [self.ask(address, request) for address in self.addresses]
-        if not all(reply["ok"] for reply in replies):
+        served = [reply for reply in replies if reply["ok"]]
+        if len(served) < len(replies) - self.spare_nodes:
             return None
-        return {record["offset"]: record for reply in replies for record in reply["records"]}
+        return {record["offset"]: record for reply in served for record in reply["records"]}
 
 
-def run_client(addresses: str) -> None:
-    client = Client(addresses.split(","))
+def run_client(addresses: str, spare_nodes: str = "0") -> None:
+    client = Client(addresses.split(","), int(spare_nodes))
     for line in sys.stdin:
         request = json.loads(line)
         handler = {"append": client.append, "read": client.read}.get(request["op"])
@@ -219,4 +221,4 @@ if __name__ == "__main__":
     if sys.argv[1] == "node":
         run_node(*sys.argv[2:])
     else:
-        run_client(sys.argv[2])
+        run_client(*sys.argv[2:])

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "harness/scenario/gray_fault_toml.h"
 #include "harness/scenario/without_faults.h"
 
 namespace walrus::harness {
@@ -20,7 +21,8 @@ std::string three_nodes_with(const std::string& more) {
 std::string fault_problem(const std::string& keys) {
     const auto scenario = parse_resilience(three_nodes_with("[[fault]]\n" + keys), "x.toml");
     if (!scenario) return scenario.error().message;
-    const Status checked = check_fault_against(scenario->faults[0], scenario->systems[0]);
+    Status checked = check_fault_against(scenario->faults[0], scenario->systems[0]);
+    if (checked) checked = check_gray_faults_against(*scenario, scenario->systems[0]);
     return checked ? "" : checked.error().message;
 }
 
@@ -78,6 +80,19 @@ TEST(FaultToml, AScenarioWithoutFaultsKeepsTheLoadAndExpectsNothing) {
     EXPECT_EQ(base->systems[0].settings, task.scenario.systems[0].settings);
     EXPECT_THAT(check_of(base->check, "s").expect, ElementsAre());
     EXPECT_THAT(check_of(base->check, "s").allow, ElementsAre());
+}
+
+TEST(FaultToml, GrayFailuresThatCannotWorkAreRejected) {
+    EXPECT_THAT(fault_problem("kind = 'throttle-disk'"), HasSubstr("needs delay, iops or"));
+    EXPECT_THAT(fault_problem("kind = 'hung-disk'\ndisk = 2"), HasSubstr("set disks = 2"));
+    EXPECT_THAT(fault_problem("kind = 'throttle-link'"), HasSubstr("must be a size"));
+    EXPECT_THAT(fault_problem("kind = 'close-port'"), HasSubstr("needs network = \"namespaces\""));
+    const std::string replicated = "\n[load]\ndurability = 'quorum-disk'";
+    EXPECT_THAT(fault_problem("kind = 'corrupt'\ntarget = 'all'" + replicated),
+                HasSubstr("every replica"));
+    EXPECT_THAT(fault_problem("kind = 'destroy'\ntarget = 'follower'" + replicated),
+                HasSubstr("no majority"));
+    EXPECT_EQ(fault_problem("kind = 'destroy'\ntarget = 'follower'\nmost = 1" + replicated), "");
 }
 
 }  // namespace

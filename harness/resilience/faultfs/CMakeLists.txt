@@ -5,7 +5,7 @@ walrus_room(harness_faultfs
   DEPS         walrus::base walrus::harness_driver walrus::harness_metrics
   PRIVATE_DEPS fmt::fmt walrus::harness_network
   LABEL        system
-  TESTS        fault_disk_test.cc private_mounts_test.cc
+  TESTS        disk_throttle_test.cc fault_disk_test.cc private_mounts_test.cc
 )
 
 # --- walrus-faultfs: the file system itself ---

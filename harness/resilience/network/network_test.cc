@@ -10,6 +10,9 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "harness/metrics/paced_clock.h"
+#include "harness/resilience/network/closed_ports.h"
+#include "harness/resilience/network/link_shaper.h"
 #include "harness/resilience/network/test_server.h"
 
 namespace walrus::harness {
@@ -257,6 +260,55 @@ TEST(NamespaceNetwork, NothingIsLeftWhenItsOwnerIsKilled) {
     for (const auto& space : spaces) {
         while (is_inhabited(space)) continue;  // The server dies with its owner, in a moment.
     }
+}
+
+TEST_P(NetworkTest, CountsTheBytesThatEachNodeSendsToItsPeers) {
+    const auto server = echo();
+    const auto peer = asker(1);
+    peer->say(std::string(20'000, 'x'));
+    peer->line();
+    using ::testing::Ge;
+    EXPECT_THAT(*network_->peer_bytes(),
+                ::testing::ElementsAre(Ge(20'000U), Ge(20'000U), ::testing::Lt(1'000U)));
+}
+
+class NamespacesTest : public NetworkTest {};
+INSTANTIATE_TEST_SUITE_P(Kinds, NamespacesTest, ::testing::Values(NetworkKind::kNamespaces),
+                         [](const auto&) { return "namespaces"; });
+
+TEST_P(NamespacesTest, AClosedPortBlocksOnlyTheConnectionsOfOneDirection) {
+    const auto server = echo();
+    const PlacedProgram listener(*network_, 2, kEcho, {network_->place(2).host});
+    listener.line();
+    const auto blocked = asker(1);
+    blocked->say("before");
+    ASSERT_EQ(blocked->line(), "before");
+    ClosedPorts ports;
+    const auto closed = ports.close(*network_, std::vector<Link>{{1, 0}, {0, 2}});
+    ASSERT_TRUE(closed) << closed.error().message;
+    blocked->say("during");
+    const auto reverse = asker(2);
+    reverse->say("reverse");
+    EXPECT_EQ(reverse->line(), "reverse");
+    EXPECT_FALSE(blocked->has_spoken());
+    ASSERT_TRUE(ports.open());
+    EXPECT_EQ(blocked->line(), "during");
+}
+
+TEST_P(NamespacesTest, AllPeersShareTheCapThatRemainsAfterAnotherIsRemoved) {
+    const auto server = echo();
+    LinkShaper shaper(*network_);
+    const Status capped = shaper.add_cap(0, {.bytes_per_s = 100'000});
+    ASSERT_TRUE(capped) << capped.error().message;
+    ASSERT_TRUE(shaper.add_cap(0, {.bytes_per_s = 1'000}));
+    ASSERT_TRUE(shaper.remove_cap(0, {.bytes_per_s = 1'000}));
+    const std::unique_ptr<PlacedProgram> peers[] = {asker(1), asker(2)};
+    const std::uint64_t begin_ns = kernel_clock().monotonic_ns();
+    for (const auto& peer : peers) peer->say(std::string(40'000, 'x'));
+    for (const auto& peer : peers) peer->line();
+    EXPECT_GT(kernel_clock().monotonic_ns() - begin_ns, 750'000'000U);
+    EXPECT_GE(shaper.counts(0)->bytes, 80'000U);
+    EXPECT_GT(shaper.counts(0)->waits, 0U);
 }
 
 }  // namespace
