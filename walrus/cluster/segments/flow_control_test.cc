@@ -30,6 +30,15 @@ public:
         };
     }
 
+    TopicId add_partition() {
+        const Segment& first = nodes.last(partition);
+        const NextSegment next{.leader = first.leader, .replicas = first.replicas};
+        const TopicId id =
+            nodes.apply(CreateTopic{std::to_string(nodes.state().applied_index()), {}, next}).topic;
+        EXPECT_GT(id, partition);
+        return id;
+    }
+
     // Returns the request of the last batch.
     std::uint64_t append(TopicId topic, int batches) {
         std::uint64_t request = 0;
@@ -83,7 +92,7 @@ TEST_F(FlowControlTest, LostBatchesAreSentAgainOnce) {
 
 TEST_F(FlowControlTest, AllPartitionsShareTheLimitOfAFollower) {
     std::vector<std::uint64_t> requests(50);
-    for (std::uint64_t& request : requests) request = append(nodes.create_topic(1), 2);
+    for (std::uint64_t& request : requests) request = append(add_partition(), 2);
     run(40, 0);
     EXPECT_LE(sent_bytes, 20 * kBatchBytes);
     run(110, 2'000);
@@ -93,7 +102,7 @@ TEST_F(FlowControlTest, AllPartitionsShareTheLimitOfAFollower) {
 
 TEST_F(FlowControlTest, AQuietPartitionDoesNotWaitForTheBacklogOfABusyOne) {
     const std::uint64_t busy = append(partition, 200);
-    const std::uint64_t quiet = append(nodes.create_topic(1), 1);
+    const std::uint64_t quiet = append(add_partition(), 1);
     run(60, 1'000);
     EXPECT_TRUE(is_committed(quiet));
     EXPECT_FALSE(is_committed(busy));
