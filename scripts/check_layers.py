@@ -60,7 +60,7 @@ MAY_INCLUDE = {
     "compare/cpu": ["walrus/base", "walrus/client", "walrus/protocol", "walrus/records"],
     "compare/rocksdb": ["walrus/base", "harness"],
     "compare/upstream": ["walrus/base", "harness"],
-    "compare/kafka": ["walrus/base", "walrus/client", "harness"],
+    "compare/kafka": ["walrus/base", "walrus/client", "walrus/protocol", "harness"],
 }
 TESTING = ("walrus/testing", "walrus/simulator")
 TESTS = ("*_test.cc", "*_bench.cc", "*_fuzz.cc", "*/test_*", "*/bench_*")

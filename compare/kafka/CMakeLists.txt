@@ -25,9 +25,11 @@ walrus_room(compare_kafka
           streams/transient_clients.cc
           ${CMAKE_CURRENT_BINARY_DIR}/kafka_pom.cc ${CMAKE_CURRENT_BINARY_DIR}/host_sources.cc
           java/client_host.cc java/host_link.cc java/java_clients.cc java/java_config.cc
+          java/java_appender.cc leader_queries.cc
   DEPS         walrus::base walrus::harness_driver
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json walrus::harness_metrics
                walrus::client OpenSSL::Crypto OpenSSL::SSL PkgConfig::httplib PkgConfig::rdkafka
+               walrus::protocol
   LABEL        system
   TESTS        kafka_broker_test.cc kafka_driver_test.cc server_process_test.cc
                request_steps_test.cc properties/client_properties_test.cc

@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "compare/kafka/connection_check.h"
+#include "compare/kafka/java/host_link.h"
+#include "compare/kafka/java/java_appender.h"
 #include "compare/kafka/java/java_config.h"
 #include "compare/kafka/kafka_admin.h"
 #include "compare/kafka/kafka_download.h"
@@ -156,9 +158,14 @@ public:
     }
 
     Result<std::unique_ptr<harness::Producer>> producer(std::uint32_t writer) override {
+        if (parts_.options.uses_java && !streams_->first_topic().empty()) {
+            return make_java_appender(parts_.options.client_socket,
+                                      java_producer_config(parts_.options),
+                                      {.names = topics_->names(), .partitions = partitions_});
+        }
         if (parts_.options.uses_java) {
             return Error{Errc::kUnsupported,
-                         "the Java client runs only benchmarks whose workload sets `partitions`; "
+                         "the Java client needs a workload that sets `partitions`; "
                          "remove the setting client_library"};
         }
         Settings properties = producer_properties(parts_.options);
@@ -198,6 +205,12 @@ public:
 
     harness::Nodes* nodes() override { return group_ == nullptr ? nullptr : this; }
 
+    Status check_client() override {
+        if (parts_.options.client_socket.empty()) return {};
+        const auto link = HostLink::connect(parts_.options.client_socket);
+        return link ? Status() : link.error();
+    }
+
     Status stop() override {
         admin_.reset();
         transient_clients_.reset();
@@ -223,6 +236,10 @@ private:
     }
 
     Result<harness::CopyComparison> compare_copies() override { return group_->compare_copies(); }
+
+    std::optional<harness::LeadershipView> leadership(std::uint32_t node) const override {
+        return group_->leadership(node, topics_->names(), partitions_);
+    }
 
     harness::Membership* membership() override {
         return group_->can_change_members() ? this : nullptr;

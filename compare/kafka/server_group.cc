@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "compare/kafka/cluster_view.h"
+#include "compare/kafka/leader_queries.h"
 #include "compare/kafka/server_certificate.h"
 #include "compare/kafka/wait_until.h"
 #include "harness/driver/file_descriptor.h"
@@ -279,6 +280,11 @@ Result<std::vector<std::uint32_t>> ServerGroup::find_once(Role role, const std::
     Error last{Errc::kTimeout, "no broker is running"};
     for (std::uint32_t i = 0; i < count(); ++i) {
         if (!runs(i)) continue;
+        if (role == Role::kController && kind_.brand == Brand::kKafka) {
+            if (query_active_controller_epoch(servers_[i].spec)) return std::vector{i};
+            last = Error{Errc::kTimeout, "no running node is the active controller"};
+            continue;
+        }
         const auto view = ask_server(kind_.options, servers_[i].spec.address(), topic, kAskMs);
         if (!view) {
             last = view.error();
@@ -351,6 +357,11 @@ Status ServerGroup::await_may_stop(std::uint32_t node, std::uint64_t timeout_ms)
 harness::SegmentCounts ServerGroup::segment_counts(std::uint32_t node) const {
     const ServerSpec& spec = servers_[node].spec;
     return ask_segment_counts(spec.place.host, spec.ports.admin);
+}
+
+std::optional<harness::LeadershipView> ServerGroup::leadership(
+    std::uint32_t node, const std::vector<std::string>& topics, std::uint32_t partitions) const {
+    return query_leadership(kind_, servers_[node].spec, topics, partitions);
 }
 
 Status ServerGroup::stop(std::uint64_t timeout_ms) {

@@ -56,6 +56,11 @@ public:
     Status await_may_stop(std::uint32_t node, std::uint64_t timeout_ms);
     harness::SegmentCounts segment_counts(std::uint32_t node) const;
 
+    // Implements harness::Nodes::leadership().
+    std::optional<harness::LeadershipView> leadership(std::uint32_t node,
+                                                      const std::vector<std::string>& topics,
+                                                      std::uint32_t partitions) const;
+
     // Asks each in turn for an orderly end.
     Status stop(std::uint64_t timeout_ms);
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "harness/driver/driver.h"
+#include "harness/driver/leadership.h"
 #include "walrus/base/result.h"
 
 namespace walrus::harness {
@@ -103,6 +104,11 @@ public:
     // Stops all nodes that run and compares what they hold, byte for byte.  kUnsupported: the
     // system has no way to do that.
     virtual Result<CopyComparison> compare_copies() = 0;
+    // Returns the node's view of the leaders, or nothing if the node does not respond or the driver
+    // cannot ask it.  Any thread may call it after the topics were created.
+    virtual std::optional<LeadershipView> leadership(std::uint32_t /*node*/) const {
+        return std::nullopt;
+    }
     // Null: who is a member cannot change.
     virtual Membership* membership() { return nullptr; }
     // Returns null if the brokers have no such API.

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -60,6 +61,9 @@ struct OutgoingRecord {
     Bytes value = {};
     Bytes stamp = {};
     std::uint64_t token = 0;  // Returned in the delivery report.
+    // The partition within the topic, instead of the client's choice.  Only the Java producer uses
+    // it.
+    std::optional<std::uint32_t> partition = {};
 };
 
 struct DeliveryReport {
@@ -110,6 +114,10 @@ public:
     virtual void assigned(const std::vector<std::uint32_t>& partitions) = 0;
     // Reports that a rebalance has begun.  Another call of assigned() ends it.
     virtual void revoked() = 0;
+    // Returns true if the listener needs the value of every record, and calls of committed().
+    virtual bool needs_details() const { return false; }
+    // Reports that the broker has confirmed the commit of `offset`, the next offset to read.
+    virtual void committed(std::uint32_t /*partition*/, std::int64_t /*offset*/) {}
 };
 
 // One member of a consumer group.  It commits the offsets of the records that it has received.

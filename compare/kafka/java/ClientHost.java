@@ -43,7 +43,7 @@ public final class ClientHost {
 
     private static void runClient(Link link) throws IOException {
         ByteBuffer request = link.receive();
-        boolean isProducer = request.get() == 'P';
+        byte type = request.get();
         Map<String, Object> properties = new HashMap<>();
         for (int left = request.getInt(); left > 0; left--) {
             properties.put(checkedName(Link.text(request)), Link.text(request));
@@ -52,10 +52,10 @@ public final class ClientHost {
         for (int left = request.getInt(); left > 0; left--) {
             topics.add(Link.text(request));
         }
-        if (isProducer) {
+        if (type == 'P') {
             new HostedProducer(link, topics).run(properties);
         } else {
-            new HostedConsumer(link, topics, properties).run();
+            new HostedConsumer(link, topics, properties, type == 'G').run();
         }
     }
 

@@ -5,17 +5,48 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.apache.kafka.clients.consumer.ConsumerInterceptor;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.header.Header;
 import org.apache.kafka.common.serialization.ByteBufferDeserializer;
 
 /** Polls a KafkaConsumer at the harness's request, and reports records and rebalances. */
 final class HostedConsumer implements ConsumerRebalanceListener {
+    /** Reports successful commits. Automatic commits have no other callback. */
+    public static final class CommitReporter implements ConsumerInterceptor<Object, Object> {
+        private HostedConsumer owner;
+
+        @Override
+        public void configure(Map<String, ?> properties) {
+            owner = (HostedConsumer) properties.get(OWNER_PROPERTY);
+        }
+
+        @Override
+        public ConsumerRecords<Object, Object> onConsume(ConsumerRecords<Object, Object> records) {
+            return records;
+        }
+
+        @Override
+        public void onCommit(Map<TopicPartition, OffsetAndMetadata> offsets) {
+            offsets.forEach((partition, committed) -> owner.events.type('O')
+                    .int32(owner.topicIndexes.get(partition.topic()))
+                    .int32(partition.partition())
+                    .int64(committed.offset()));
+        }
+
+        @Override
+        public void close() {}
+    }
+
+    private static final String OWNER_PROPERTY = "walrus.hosted.consumer";
+
     private final Link link;
+    private final boolean sendsDetails;
     private final Map<String, Integer> topicIndexes = new HashMap<>();
     private final KafkaConsumer<ByteBuffer, ByteBuffer> consumer;
     private final Link.Frame events = new Link.Frame();
@@ -24,8 +55,14 @@ final class HostedConsumer implements ConsumerRebalanceListener {
     private boolean isCommitting;
     private boolean isPaused;
 
-    HostedConsumer(Link link, List<String> topics, Map<String, Object> properties) {
+    HostedConsumer(
+            Link link, List<String> topics, Map<String, Object> properties, boolean sendsDetails) {
         this.link = link;
+        this.sendsDetails = sendsDetails;
+        if (sendsDetails) {
+            properties.put("interceptor.classes", CommitReporter.class.getName());
+            properties.put(OWNER_PROPERTY, this);
+        }
         topics.forEach(topic -> topicIndexes.put(topic, topicIndexes.size()));
         commitsManually = "false".equals(properties.get("enable.auto.commit"));
         consumer = new KafkaConsumer<>(
@@ -66,6 +103,9 @@ final class HostedConsumer implements ConsumerRebalanceListener {
                     .int32(Math.max(0, record.serializedKeySize())
                             + Math.max(0, record.serializedValueSize()))
                     .bytes(stamp == null || stamp.value() == null ? new byte[0] : stamp.value());
+            if (sendsDetails) {
+                events.bytes(record.value() == null ? ByteBuffer.allocate(0) : record.value());
+            }
         }
         hasUncommitted |= !records.isEmpty();
         if (commitsManually && hasUncommitted && !isCommitting) {

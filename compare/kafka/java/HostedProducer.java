@@ -56,10 +56,15 @@ final class HostedProducer {
     private void produce(KafkaProducer<byte[], byte[]> producer, ByteBuffer message) {
         long id = message.getLong();
         String topic = topics.get(message.getInt());
+        int partition = message.getInt();
         byte[] key = Link.bytes(message);
-        ProducerRecord<byte[], byte[]> record =
-                new ProducerRecord<>(topic, key.length == 0 ? null : key, Link.bytes(message));
-        record.headers().add(ClientHost.STAMP_HEADER, Link.bytes(message));
+        ProducerRecord<byte[], byte[]> record = new ProducerRecord<>(
+                topic, partition < 0 ? null : partition, key.length == 0 ? null : key,
+                Link.bytes(message));
+        byte[] stamp = Link.bytes(message);
+        if (stamp.length > 0) {
+            record.headers().add(ClientHost.STAMP_HEADER, stamp);
+        }
         if (blocked != null && System.nanoTime() - blockedAtNs < FAIL_FAST_NS) {
             report(id, null, blocked);
             return;

@@ -31,6 +31,11 @@ final class Link {
             return this;
         }
 
+        Frame bytes(ByteBuffer value) {
+            reserve(4 + value.remaining()).putInt(value.remaining()).put(value);
+            return this;
+        }
+
         /** Appends the messages of an exception and of its causes. */
         Frame reason(Throwable error) {
             StringBuilder text = new StringBuilder(error.getClass().getSimpleName());

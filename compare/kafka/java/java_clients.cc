@@ -50,6 +50,7 @@ public:
         WALRUS_RETURN_IF_ERROR(Status(failure_));
         if (queued_.size() >= kMaxQueuedBytes) return Error{Errc::kResourceExhausted, ""};
         queued_.type('S').int64(next_id_).int32(record.topic - first_topic_);
+        queued_.int32(record.partition.value_or(UINT32_MAX));
         queued_.text(as_text(record.key)).text(as_text(record.value)).text(as_text(record.stamp));
         pending_.emplace(next_id_++, Pending{.stamp = std::string(as_text(record.stamp)),
                                              .token = record.token,
@@ -168,6 +169,7 @@ public:
         while (const char type = fields->type()) {
             if (type == 'R') report_record(*fields);
             if (type == 'A') report_assignment(*fields);
+            if (type == 'O') report_commit(*fields);
             if (type == 'V') listener_.revoked();
         }
         return {};
@@ -193,7 +195,14 @@ private:
         record.offset = fields.int64();
         record.omitted_bytes = fields.int32();
         record.stamp = as_bytes(fields.text());
+        if (listener_.needs_details()) record.value = as_bytes(fields.text());
         if (partition) listener_.received(record);
+    }
+
+    void report_commit(HostFields& fields) {
+        const auto partition = read_partition(fields);
+        const std::int64_t offset = fields.int64();
+        if (partition) listener_.committed(*partition, offset);
     }
 
     void report_assignment(HostFields& fields) {
@@ -225,7 +234,8 @@ Result<std::unique_ptr<harness::StreamProducer>> make_java_producer(
 Result<std::unique_ptr<harness::GroupConsumer>> make_java_consumer(
     const std::string& socket, const harness::Settings& properties, const harness::TopicSet& topics,
     harness::TopicRange range, harness::ConsumerListener& listener) {
-    auto link = open_java_client('C', socket, properties, topics, range);
+    auto link =
+        open_java_client(listener.needs_details() ? 'G' : 'C', socket, properties, topics, range);
     if (!link) return std::move(link).error();
     return std::unique_ptr<harness::GroupConsumer>(
         std::make_unique<JavaConsumer>(std::move(*link), range.begin, topics.partitions, listener));

@@ -15,7 +15,8 @@ Result<std::unique_ptr<harness::StreamProducer>> make_java_producer(
     const std::string& socket, const harness::Settings& properties, const harness::TopicSet& topics,
     harness::TopicRange range, harness::DeliveryListener& listener);
 
-// The consumer's records have their stamp and their size, but neither key nor value.
+// The consumer's records have their stamp and their size, but no key.  They have their value only
+// if the listener needs details.
 Result<std::unique_ptr<harness::GroupConsumer>> make_java_consumer(
     const std::string& socket, const harness::Settings& properties, const harness::TopicSet& topics,
     harness::TopicRange range, harness::ConsumerListener& listener);

@@ -153,9 +153,23 @@ private:
     }
 
     // A failed commit needs no handling, because the next commit includes its offsets.
-    static void on_commit(rd_kafka_t*, rd_kafka_resp_err_t, rd_kafka_topic_partition_list_t*,
-                          void* opaque) {
-        static_cast<KafkaGroupConsumer*>(opaque)->is_committing_ = false;
+    static void on_commit(rd_kafka_t*, rd_kafka_resp_err_t code,
+                          rd_kafka_topic_partition_list_t* offsets, void* opaque) {
+        auto& consumer = *static_cast<KafkaGroupConsumer*>(opaque);
+        consumer.is_committing_ = false;
+        if (code == RD_KAFKA_RESP_ERR_NO_ERROR && offsets != nullptr)
+            consumer.report_commit(*offsets);
+    }
+
+    void report_commit(const rd_kafka_topic_partition_list_t& offsets) {
+        if (listener_ == nullptr || !listener_->needs_details()) return;
+        for (int i = 0; i < offsets.cnt; ++i) {
+            const rd_kafka_topic_partition_t& entry = offsets.elems[i];
+            if (entry.err != RD_KAFKA_RESP_ERR_NO_ERROR || entry.offset < 0) continue;
+            const RdTopic topic(rd_kafka_topic_new(client_.get(), entry.topic, nullptr));
+            const auto number = topics_->number(topic.get(), entry.partition);
+            if (number) listener_->committed(*number, entry.offset);
+        }
     }
 
     harness::ConsumerListener* listener_;

@@ -1,0 +1,109 @@
+#include "compare/kafka/leader_queries.h"
+
+#include <fmt/format.h>
+#include <httplib.h>
+
+#include <map>
+#include <nlohmann/json.hpp>
+
+#include "compare/kafka/server_certificate.h"
+#include "walrus/client/kafka_link.h"
+#include "walrus/protocol/kafka/cluster_messages.h"
+#include "walrus/protocol/kafka/layout_messages.h"
+
+namespace walrus::compare {
+namespace {
+
+namespace kafka_wire = protocol::kafka;
+
+constexpr std::uint32_t kLeaderQueryTimeoutS = 2;
+
+// The key is the partition's name in the admin API of walrusd.
+using LeadersByName = std::map<std::string, harness::PartitionLeader>;
+
+std::string admin_partition_name(const std::string& topic, std::int64_t partition) {
+    return partition == 0 ? topic : fmt::format("{}/{}", topic, partition);
+}
+
+bool read_walrusd_leaders(const ServerSpec& spec, harness::LeadershipView& view,
+                          LeadersByName& leaders) {
+    httplib::Client http(spec.place.host, spec.ports.admin);
+    http.set_connection_timeout(kLeaderQueryTimeoutS);
+    http.set_read_timeout(kLeaderQueryTimeoutS);
+    const auto get = [&](const char* path) {
+        const auto response = http.Get(path);
+        return response ? nlohmann::json::parse(response->body) : nlohmann::json();
+    };
+    try {
+        const nlohmann::json cluster = get("/v1/cluster");
+        view.broker = cluster.at("self");
+        view.controller_epoch = cluster.at("metadata").at("term").get<std::uint64_t>();
+        const nlohmann::json segments = get("/v1/segments");
+        for (const nlohmann::json& segment : segments.at("segments")) {
+            const harness::PartitionLeader found{segment.at("leader"), segment.at("segment")};
+            harness::PartitionLeader& newest = leaders[segment.at("topic").get<std::string>()];
+            if (found.version > newest.version) newest = found;
+        }
+    } catch (const nlohmann::json::exception&) {
+        return false;  // The broker sent an error or no response.
+    }
+    view.has_segments = true;
+    return true;
+}
+
+bool read_kafka_leaders(const KafkaOptions& options, const ServerSpec& spec,
+                        harness::LeadershipView& view, LeadersByName& leaders) {
+    constexpr std::int16_t kVersionWithLeaderEpochs = 7;
+    client::KafkaOptions connection{.timeout_ms = kLeaderQueryTimeoutS * 1000};
+    if (options.tls) connection.tls.emplace().authority = options.tls_directory + kCertificateFile;
+    auto link = client::KafkaLink::connect({spec.place.host, spec.ports.clients}, connection);
+    if (!link) return false;
+    const auto metadata = link->ask<kafka_wire::MetadataResponse>(kafka_wire::MetadataRequest{},
+                                                                  kVersionWithLeaderEpochs);
+    if (!metadata) return false;
+    for (const auto& topic : metadata->topics) {
+        for (const auto& partition : topic.partitions) {
+            leaders[admin_partition_name(topic.name, partition.index)] = {partition.leader_id,
+                                                                          partition.leader_epoch};
+        }
+    }
+    view.broker = spec.id;
+    view.controller_epoch = query_active_controller_epoch(spec);
+    return true;
+}
+
+}  // namespace
+
+std::optional<harness::LeadershipView> query_leadership(const ServerKind& kind,
+                                                        const ServerSpec& spec,
+                                                        const std::vector<std::string>& topics,
+                                                        std::uint32_t partitions) {
+    harness::LeadershipView view{.replication = kind.options.replication};
+    LeadersByName leaders;
+    const bool has_responded = kind.brand == Brand::kWalrusd
+                                   ? read_walrusd_leaders(spec, view, leaders)
+                                   : read_kafka_leaders(kind.options, spec, view, leaders);
+    if (!has_responded) return std::nullopt;
+    for (const std::string& topic : topics) {
+        for (std::uint32_t partition = 0; partition < partitions; ++partition) {
+            view.partitions.push_back(leaders[admin_partition_name(topic, partition)]);
+        }
+    }
+    return view;
+}
+
+std::optional<std::uint64_t> query_active_controller_epoch(const ServerSpec& spec) {
+    auto link = client::KafkaLink::connect({spec.place.host, spec.ports.controller},
+                                           {.timeout_ms = kLeaderQueryTimeoutS * 1000});
+    if (!link) return std::nullopt;
+    kafka_wire::DescribeQuorumRequest request;
+    request.topics.push_back({.name = "__cluster_metadata", .partitions = {{.index = 0}}});
+    const auto quorum = link->ask<kafka_wire::DescribeQuorumResponse>(request, 0);
+    if (!quorum || quorum->topics.empty() || quorum->topics[0].partitions.empty())
+        return std::nullopt;
+    const auto& partition = quorum->topics[0].partitions[0];
+    if (partition.error != kafka_wire::ErrorCode::kNone) return std::nullopt;
+    return static_cast<std::uint64_t>(partition.leader_epoch);
+}
+
+}  // namespace walrus::compare
