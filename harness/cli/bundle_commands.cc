@@ -29,6 +29,7 @@ Examples:
   walrus-harness report --format md BUNDLE >comment.md         for a pull request
   walrus-harness report --format hgrm --out histograms BUNDLE  one file per row and system
   walrus-harness report --format svg --out chart.svg BUNDLE... which system was faster
+  walrus-harness report --format svg --out chart.svg SUITE/*/  seconds unavailable by fault
   walrus-harness report --write BUNDLE                         regenerate the bundle's reports
   walrus-harness report --format help                          all formats)";
 
@@ -75,7 +76,8 @@ std::string list_formats() {
     for (const ExportFormat format : kExportFormats) {
         rows.push_back({std::string(export_name(format)), std::string(export_summary(format))});
     }
-    rows.push_back({"svg", "the chart of which system was faster, for one or more bundles"});
+    rows.push_back(
+        {"svg", "one chart for all bundles: which system was faster, or seconds unavailable"});
     rows.push_back({"schema", "the JSON Schema of result.json"});
     return align_columns(rows, 2);
 }
@@ -143,6 +145,17 @@ ExitCode report_chart(const std::vector<std::string>& bundles, const std::string
     if (status) return ExitCode::kOk;
     complain(status.error());
     return ExitCode::kFailure;
+}
+
+// Writes the picture of unavailable seconds for fault injection bundles.
+ExitCode report_outages(Prover& prover, const std::vector<std::string>& bundles,
+                        const std::string& out) {
+    const auto picture = prover.draw_outages(bundles);
+    const Status status =
+        picture ? deliver({{"availability.svg", *picture}}, out) : picture.error();
+    if (status) return ExitCode::kOk;
+    complain(status.error());
+    return status.error().code == Errc::kNotFound ? ExitCode::kUsage : ExitCode::kFailure;
 }
 
 // "5%", "0.05".
@@ -247,6 +260,8 @@ ExitCode BundleCommands::Arguments::run_report(Output output) const {
     if (format == "svg" && !write && output != Output::kJson) {
         std::vector<std::string> bundles = more_bundles;
         bundles.insert(bundles.begin(), bundle);
+        if (prover != nullptr && prover->is_bundle(bundle))
+            return report_outages(*prover, bundles, out);
         return report_chart(bundles, out);
     }
     if (!more_bundles.empty()) {

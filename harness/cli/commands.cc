@@ -297,19 +297,19 @@ Result<std::vector<std::string>> scenarios_in(const std::string& directory) {
 }
 
 // Replaces each suite and each directory with its scenarios.
-Result<std::vector<std::string>> expand_suites(const std::vector<std::string>& paths) {
-    std::vector<std::string> all;
+Result<std::vector<SuiteEntry>> expand_suites(const std::vector<std::string>& paths) {
+    std::vector<SuiteEntry> all;
     for (const std::string& path : paths) {
         if (std::error_code error; std::filesystem::is_directory(path, error)) {
             const auto inside = scenarios_in(path);
             if (!inside) return inside.error();
-            all.insert(all.end(), inside->begin(), inside->end());
+            for (const std::string& file : *inside) all.push_back({file});
             continue;
         }
         const auto kind = document_kind(path);
         if (!kind) return kind.error();
         if (*kind != DocumentKind::kSuite) {
-            all.push_back(path);
+            all.push_back({path});
             continue;
         }
         const auto suite = load_suite(path);
@@ -319,9 +319,13 @@ Result<std::vector<std::string>> expand_suites(const std::vector<std::string>& p
     return all;
 }
 
-Result<std::vector<Task>> load_tasks(const RunArguments& arguments, const Registry& registry) {
+Result<std::vector<Task>> load_tasks(const RunArguments& given,
+                                     const std::vector<SuiteEntry>& entries,
+                                     const Registry& registry) {
     std::vector<Task> tasks;
-    for (const std::string& path : arguments.scenarios) {
+    for (const auto& [path, overrides] : entries) {
+        RunArguments arguments = given;
+        arguments.overrides.insert(arguments.overrides.begin(), overrides.begin(), overrides.end());
         const auto kind = document_kind(path);
         if (!kind) return kind.error();
         if (*kind == DocumentKind::kSuite) {
@@ -392,9 +396,8 @@ Result<std::string> validate_file(const std::string& path, const Registry& regis
     if (*kind == DocumentKind::kSuite) {
         const auto suite = load_suite(path);
         if (!suite) return suite.error();
-        for (const std::string& part : suite->scenarios) {
-            if (const auto found = validate_file(part, registry); !found) return found;
-        }
+        if (const auto tasks = load_tasks({}, suite->scenarios, registry); !tasks)
+            return tasks.error();
         return fmt::format("{} scenarios", suite->scenarios.size());
     }
     if (*kind == DocumentKind::kDriver) return validate_driver_file(path, registry);
@@ -475,14 +478,15 @@ Error no_prover() {
 ExitCode run_command(const RunArguments& given, const Registry& registry, Prover* prover,
                      const Terminal& terminal) {
     RunArguments arguments = given;
-    auto paths = expand_suites(given.scenarios);
-    if (!paths) {
-        complain(paths.error());
+    const auto entries = expand_suites(given.scenarios);
+    if (!entries) {
+        complain(entries.error());
         return ExitCode::kUsage;
     }
-    arguments.scenarios = std::move(*paths);
+    arguments.scenarios.clear();
+    for (const SuiteEntry& entry : *entries) arguments.scenarios.push_back(entry.path);
     // All scenarios are checked before the first one runs.
-    const auto tasks = load_tasks(arguments, registry);
+    const auto tasks = load_tasks(arguments, *entries, registry);
     if (!tasks) {
         complain(tasks.error());
         return ExitCode::kUsage;

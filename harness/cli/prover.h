@@ -55,6 +55,17 @@ struct LossCell {
     bool is_expected = false;  // The run passed the scenario's checks.
 };
 
+// One system under the faults of one scenario, in the picture of unavailable seconds.
+struct OutageBar {
+    std::string fault = {};  // The scenario's title.
+    std::string system = {};
+    std::string durability = {};
+    std::optional<std::uint64_t> unavailable_ns = {};  // Absent if the run does not show it.
+    std::uint64_t late_after_ns = 0;
+    std::string remark = {};
+    bool is_disturbed = false;
+};
+
 struct ExploreOptions {
     std::string system;               // It may be empty if the scenario has only one.
     std::vector<std::string> faults;  // Empty means all that the system must survive.
@@ -70,6 +81,7 @@ struct ProofEnd {
     std::optional<MatrixRow> row = {};  // Of a scenario with a deliberate defect.
     std::vector<SuiteRow> suite_rows = {};
     std::vector<LossCell> losses = {};
+    std::vector<OutageBar> outages = {};
 };
 
 class Prover {
@@ -82,8 +94,9 @@ public:
     // Prints the matrix; of several scenarios also as matrix.json and matrix.html in `directory`.
     virtual Status report_matrix(const std::vector<MatrixRow>& rows, const std::string& directory,
                                  Output output) = 0;
-    // Writes suite.html in `directory` if several scenarios ran.  `paths` are the files that the
-    // user named.  `ends` has no value for a scenario that a signal kept from starting.
+    // Writes suite.html, and availability.svg where it applies, in `directory` if several scenarios
+    // ran.  `paths` are the files that the user named.  `ends` has no value for a scenario that a
+    // signal kept from starting.
     virtual Status report_suite(const std::vector<std::string>& paths,
                                 const std::vector<std::optional<ProofEnd>>& ends,
                                 const std::string& directory, Output output) = 0;
@@ -106,6 +119,9 @@ public:
     // `path`: a bundle, or a history alone (then nothing is expected, allowed or timed, unless
     // `scenario` names the file that says so).
     virtual ExitCode judge(const std::string& path, const std::string& scenario, Output output) = 0;
+    // Judges the bundles again, and returns the picture of their unavailable seconds as SVG.  Fails
+    // if a bundle has no table [availability].
+    virtual Result<std::string> draw_outages(const std::vector<std::string>& bundles) = 0;
     // Hashes every file, judges every history again and compares with what the bundle says.
     virtual Result<Verification> verify(const std::string& bundle) = 0;
 };

@@ -77,7 +77,8 @@ class Reference(FileCase):
             "Churn": RESILIENCE + "[churn]\n" + self.KEY,
             "Phases": RESILIENCE + "[phases]\n" + self.KEY,
             "Checks": RESILIENCE + "[check]\n" + self.KEY,
-            "Suites": 'name = "n"\nkind = "suite"\n' + self.KEY,
+            "Availability": RESILIENCE + "[availability]\n" + self.KEY,
+            "Suites": f'name = "n"\nkind = "suite"\n{self.KEY}[[variant]]\n{self.KEY}',
         }.items():
             self.assert_documented(heading, self.accepted(text))
 
@@ -161,6 +162,21 @@ class Running(FileCase):
         markdown = (bundle / "report.md").read_text()
         self.assertTrue(markdown.startswith("## \\<b\\> \\# x\n"), markdown)
         self.assertIn(r"| \@\[a\](b) |", markdown)
+
+    def test_the_picture_of_a_suite_with_variants_can_be_drawn_again_from_its_bundles(self) -> None:
+        self.write(RESILIENCE + '[load]\ndurability = "process"\n[availability]\n[phases]\n'
+                   'warm_up = "0s"\nsteady = "500ms"\nfault = "0s"\nhealed = "10ms"\n')
+        suite = self.write(
+            'name = "v"\nkind = "suite"\nscenarios = ["s.toml"]\nset = ["title=suite"]\n'
+            '[[variant]]\nname = "a"\n[[variant]]\nname = "b"\nset = ["system.0.name=t"]\n',
+            "suite.toml")
+        out = self.work / "out"
+        output = harness("run", "--out", out, "--set", "title=user", suite)
+        self.assertIn("n-a / s: passed", output)
+        self.assertIn("n-b / t: passed", output)
+        picture = (out / "availability.svg").read_text()
+        self.assertEqual(picture.count(">user<"), 1)
+        self.assertEqual(harness("report", "--format", "svg", *sorted(out.glob("*-n-*"))), picture)
 
     def test_the_timeout_multiplier_applies_to_starting_a_broker(self):
         if "walrusd" in json.loads(harness("-o", "json", "list"))["absent"]:

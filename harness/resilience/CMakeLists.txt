@@ -15,6 +15,10 @@ walrus_room(harness_resilience COLD
           curve_charts.cc resource_sampler.cc clients/producer_churn.cc clients/run_builder.cc
           clients/side_load.cc clients/topic_churn.cc clients/writer_records.cc fault_runner.cc
           explore/explorer.cc explore/fault_schedule.cc losses/loss_table.cc
+          availability/availability.cc availability_charts.cc
+          availability/availability_text.cc availability/cluster_measures.cc
+          availability/cluster_monitor.cc availability/leader_timeline.cc
+          outages/outage_picture.cc availability/service_gaps.cc clients/load_burst.cc
   DEPS         walrus::base walrus::harness_cli walrus::harness_driver walrus::harness_history
                walrus::harness_metrics walrus::harness_network walrus::harness_report
                walrus::harness_runner walrus::harness_scenario walrus::harness_workload
@@ -25,6 +29,7 @@ walrus_room(harness_resilience COLD
                clients/writer_records_test.cc run_page_test.cc ageing_findings_test.cc
                timeouts_test.cc clients/recovery_wait_test.cc
                clients/churn_test.cc resource_sampler_test.cc explore/fault_schedule_test.cc
-               losses/loss_table_test.cc
+               losses/loss_table_test.cc availability/availability_test.cc
+               clients/load_burst_test.cc
   TEST_DEPS    walrus::harness_streams walrus::testing
 )

@@ -45,7 +45,7 @@ bool FaultRunner::is_obstructed() const {
         const FaultKind kind = lasting.first->kind;
         return kind != FaultKind::kSlowDisk && kind != FaultKind::kSlow &&
                kind != FaultKind::kThrottleDisk && kind != FaultKind::kThrottleLink &&
-               kind != FaultKind::kSlowDns;
+               kind != FaultKind::kSlowDns && kind != FaultKind::kLoadBurst;
     });
 }
 
@@ -82,6 +82,13 @@ Result<std::vector<FaultRunner::Target>> FaultRunner::find_targets(const FaultPl
         const auto found = nodes->find(plan.target);
         if (!found) return found.error();
         for (const std::uint32_t node : *found) targets.push_back({nodes->facts(node).name, node});
+    }
+    if (plan.except && nodes != nullptr) {
+        const auto spared = nodes->find(*plan.except);
+        if (!spared) return spared.error();
+        std::erase_if(targets, [&](const Target& target) {
+            return std::ranges::count(*spared, *target.node) > 0;
+        });
     }
     if (targets.empty()) return Error{Errc::kNotFound, "no node has this role"};
     std::erase_if(targets, [&](const Target& target) {
@@ -129,6 +136,9 @@ bool FaultRunner::await_may_stop(std::span<const Target> targets) {
 std::unique_ptr<Fault> FaultRunner::make(const FaultPlan& plan, const Target& target,
                                          std::uint32_t id) {
     const ProveRequest& request = parts_.request;
+    if (plan.kind == FaultKind::kLoadBurst) {
+        return make_load_burst(plan.load_factor, parts_.pace, parts_.clock, parts_.history);
+    }
     if (plan.kind != FaultKind::kCommand) {
         return make_fault(plan,
                           {.nodes = *parts_.system.nodes(),
@@ -283,6 +293,7 @@ void FaultRunner::heal(const FaultPlan& plan, std::vector<ActiveFault>& active) 
         parts_.sampler->node_healed(*each.target.node, each.healing_ns,
                                     !replaces_broker(fault_name(plan.kind)));
     }
+    parts_.clock.wait_until(parts_.clock.monotonic_ns() + plan.settle_ns);
 }
 
 void FaultRunner::record(const FaultPlan& plan, const ActiveFault& fault, std::string_view state,

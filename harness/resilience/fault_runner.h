@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "harness/resilience/clients/load_burst.h"
 #include "harness/resilience/fault/fault.h"
 #include "harness/resilience/history/history_writer.h"
 #include "harness/resilience/node_health.h"
@@ -27,6 +28,7 @@ public:
         PacedClock& clock;
         HistoryWriter& history;
         NodeHealth& health;
+        LoadPace& pace;
         ResourceSampler* sampler;                     // Null if the run is not sampled.
         std::function<std::uint64_t()> acknowledged;  // Returns the number of records so far.
         std::function<std::optional<RecordBytes>()> some_record;  // Returns an acknowledged one.

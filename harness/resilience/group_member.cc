@@ -99,6 +99,14 @@ void GroupMember::received(const IncomingRecord& record) {
     records.runs.add(static_cast<std::uint64_t>(record.offset), record.value);
 }
 
+void GroupMember::committed(std::uint32_t partition, std::int64_t offset) {
+    if (!plan_.records_commits) return;
+    history_.commit({.group = plan_.group,
+                     .topic = partition,
+                     .offset = static_cast<std::uint64_t>(offset),
+                     .at_ns = clock_.monotonic_ns()});
+}
+
 void GroupMember::assigned(const std::vector<std::uint32_t>& partitions) {
     flush();  // Those records belong to the previous assignment.
     ++assignments_;

@@ -22,6 +22,7 @@ struct GroupMemberPlan {
     // The members of a group take turns, so that one of them leaves at this interval.  0: never.
     std::uint64_t rebalance_every_ns = 0;
     std::uint64_t run_id = 0;
+    bool records_commits = false;
 };
 
 // Polls on its own thread and writes its assignments and records to the history.  When its turn
@@ -69,6 +70,8 @@ private:
     void received(const IncomingRecord& record) override;
     void assigned(const std::vector<std::uint32_t>& partitions) override;
     void revoked() override {}
+    bool needs_details() const override { return true; }
+    void committed(std::uint32_t partition, std::int64_t offset) override;
 
     Streams& streams_;
     const TopicSet& topics_;

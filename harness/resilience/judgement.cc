@@ -10,6 +10,7 @@
 #include "harness/driver/settings.h"
 #include "harness/resilience/ageing_findings.h"
 #include "harness/resilience/ageing_report.h"
+#include "harness/resilience/availability/availability_text.h"
 #include "harness/resilience/history/validity.h"
 
 namespace walrus::harness {
@@ -34,6 +35,10 @@ public:
         for (std::string& reason : std::exchange(late, {})) {
             add(ProofOutcome::kTooBusy, std::move(reason));
         }
+    }
+    void add_once(ProofOutcome outcome, const std::string& reason) {
+        if (std::ranges::count(reasons_[static_cast<std::size_t>(outcome)], reason) == 0)
+            add(outcome, reason);
     }
     void give_to(ProofJudgement& judgement) const {
         for (std::size_t i = std::size(reasons_); i-- > 0;) {
@@ -169,6 +174,22 @@ void judge_liveness(const History& history, const ResilienceCheck& check,
         if (fault.healed_ns == 0 && history.header.rules >= 2) continue;
         judge_time("recovered", figures.recovered_ns, check.recovered_within_ns, name, if_never,
                    reasons);
+    }
+}
+
+// Adds a reason for each limit that was not met.  The verdicts already allow for a busy host.
+void judge_limits(const Availability& availability, Reasons& reasons) {
+    for (const AvailabilityKey& key : kAvailabilityKeys) {
+        const AvailabilityValue& found = availability.values.at(key.measure);
+        if (found.verdict == LimitVerdict::kMissed) {
+            reasons.add(ProofOutcome::kLiveness, limit_reason(key, found));
+        } else if (found.verdict == LimitVerdict::kNotMeasured) {
+            reasons.add(ProofOutcome::kInvalid, limit_reason(key, found));
+        } else if (found.verdict == LimitVerdict::kInconclusive) {
+            for (const std::string& why : availability.disturbances)
+                reasons.add_once(ProofOutcome::kTooBusy, why);
+            reasons.add(ProofOutcome::kTooBusy, limit_reason(key, found));
+        }
     }
 }
 
@@ -367,6 +388,10 @@ ProofJudgement judge(const History& history, const ResilienceCheck& check) {
     reasons.excuse_lateness(history.busy, history.slow_client);
     if (has_outage && history.outage->is_rejecting)
         reasons.add(ProofOutcome::kLiveness, history.outage->what);
+    if (check.availability) {
+        judgement.availability = judge_availability(history, *check.availability);
+        judge_limits(*judgement.availability, reasons);
+    }
     reasons.give_to(judgement);
     return judgement;
 }
@@ -412,6 +437,8 @@ json judgement_json(const History& history, const ProofJudgement& judgement) {
     if (verdict.lost_unacknowledged > 0)
         document["records"]["lost_unacknowledged"] = verdict.lost_unacknowledged;
     if (verdict.read_stale > 0) document["records"]["read_stale"] = verdict.read_stale;
+    if (judgement.availability)
+        document["availability"] = availability_json(*judgement.availability);
     add_workload_json(history.header, verdict, document);
     add_ageing_json(history, judgement, document);
     return document;
@@ -478,8 +505,9 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
             format_duration(phase.latency_ns.quantile(0.99)),
             format_duration(phase.latency_ns.max()));
     }
-    return text + availability_text(history.header, judgement.recovery) +
-           curves_text(history, judgement);
+    text += judgement.availability ? availability_lines(*judgement.availability)
+                                   : availability_text(history.header, judgement.recovery);
+    return text + curves_text(history, judgement);
 }
 
 }  // namespace walrus::harness

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "harness/resilience/availability/availability.h"
 #include "harness/resilience/history/curves.h"
 #include "harness/resilience/history/history.h"
 #include "harness/resilience/history/history_checker.h"
@@ -36,6 +38,7 @@ struct ProofJudgement {
     std::vector<std::string> expected;  // Names of anomalies found that the scenario allows.
     std::vector<Curve> curves;          // Empty unless the run was sampled.
     std::vector<std::string> flat;      // The names of the curves that the scenario checks.
+    std::optional<Availability> availability = {};  // Present if the scenario has that table.
 };
 
 ProofJudgement judge(const History& history, const ResilienceCheck& check);

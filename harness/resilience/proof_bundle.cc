@@ -99,15 +99,25 @@ bool is_proof_bundle(const std::string& bundle) {
     return read_document(bundle).has_value();
 }
 
-Result<ProofResult> judge_bundle(const std::string& bundle) {
+Result<ResilienceScenario> scenario_of_bundle(const std::string& bundle) {
     const auto document = read_document(bundle);
     if (!document) return document.error();
     const auto text = read_whole_file(bundle + "/scenario.toml");
     if (!text) return text.error();
     try {
         const auto overrides = document->at("overrides").get<std::vector<Override>>();
-        const auto scenario = parse_resilience(*text, bundle + "/scenario.toml", overrides);
-        if (!scenario) return scenario.error();
+        return parse_resilience(*text, bundle + "/scenario.toml", overrides);
+    } catch (const json::exception& error) {
+        return Error{Errc::kCorruption, fmt::format("{}/result.json: {}", bundle, error.what())};
+    }
+}
+
+Result<ProofResult> judge_bundle(const std::string& bundle) {
+    const auto document = read_document(bundle);
+    if (!document) return document.error();
+    const auto scenario = scenario_of_bundle(bundle);
+    if (!scenario) return scenario.error();
+    try {
         ProofResult result{.scenario = scenario->name,
                            .runs = {},
                            .skipped = document->at("skipped"),

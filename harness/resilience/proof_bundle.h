@@ -50,6 +50,8 @@ Status write_proof(const std::string& bundle, const ProofResult& result,
 
 // True: the directory holds the bundle of a resilience scenario.
 bool is_proof_bundle(const std::string& bundle);
+// Returns the bundle's scenario with its overrides applied.
+Result<ResilienceScenario> scenario_of_bundle(const std::string& bundle);
 // Judges its histories again, from nothing but them and the scenario.
 Result<ProofResult> judge_bundle(const std::string& bundle);
 // Hashes every file, judges every history again and compares with result.json and the reports.

@@ -79,12 +79,12 @@ void ProofWriter::run() {
                        .phase = static_cast<double>(plan_.writer) / plan_.load.writers});
     if (plan_.load.transaction > 0) return run_transactions(schedule);
     for (;;) {
-        const std::uint64_t due_ns = schedule.next();
-        if (!wait_until(due_ns)) break;
+        const std::uint64_t usual_ns = schedule.next();
+        if (!wait_until(usual_ns)) break;
         if (poisoned_) renew_producer();
         Pending* slot = take_slot();
         if (slot == nullptr) break;
-        send(*slot, due_ns);
+        send(*slot, plan_.pace.due_ns(usual_ns));
     }
     const Status drained = producer_->drain();
     static_cast<void>(drained.has_value());  // What has no outcome by now is unknown.
@@ -93,17 +93,17 @@ void ProofWriter::run() {
 // One after the other, each when its last record is due.  Records have their transaction's outcome.
 void ProofWriter::run_transactions(Schedule& schedule) {
     for (std::uint64_t number = 1;; ++number) {
-        std::uint64_t due_ns = 0;
-        for (std::uint32_t i = 0; i < plan_.load.transaction; ++i) due_ns = schedule.next();
+        std::uint64_t usual_ns = 0;
+        for (std::uint32_t i = 0; i < plan_.load.transaction; ++i) usual_ns = schedule.next();
         if (poisoned_) renew_producer();  // Also at the end: readers would wait for what is open.
-        if (!wait_until(due_ns)) return;
+        if (!wait_until(usual_ns)) return;
         poisoned_ = poisoned_ || !producer_->begin_transaction();
         if (poisoned_) continue;
         std::vector<Pending*> parts;
         while (parts.size() < std::min(plan_.load.transaction, plan_.load.outstanding)) {
             Pending* const slot = take_slot();
             if (slot == nullptr) break;
-            send(*slot, due_ns);
+            send(*slot, plan_.pace.due_ns(usual_ns));
             parts.push_back(slot);
         }
         end_transaction(parts, number % kAbortEvery != 0);
@@ -127,9 +127,10 @@ void ProofWriter::end_transaction(const std::vector<Pending*>& parts, bool commi
     }
 }
 
-bool ProofWriter::wait_until(std::uint64_t due_ns) {
+bool ProofWriter::wait_until(std::uint64_t usual_ns) {
     while (!stopping_) {
         const std::uint64_t now_ns = clock_.monotonic_ns();
+        const std::uint64_t due_ns = plan_.pace.due_ns(usual_ns);
         if (now_ns >= due_ns) return true;
         clock_.wait_until(std::min(due_ns, now_ns + kStopNoticedNs));
     }

@@ -14,6 +14,7 @@
 
 #include "harness/driver/driver.h"
 #include "harness/metrics/paced_clock.h"
+#include "harness/resilience/clients/load_burst.h"
 #include "harness/resilience/clients/write_progress.h"
 #include "harness/resilience/clients/writer_records.h"
 #include "harness/resilience/history/history_writer.h"
@@ -27,6 +28,7 @@ struct ProofWriterPlan {
     ResilienceLoad load;
     const ValuePool& payloads;  // From read_load_payloads().
     WriteProgress& progress;
+    const LoadPace& pace;
     std::uint64_t seed = 0;
     std::uint64_t run_id = 0;
     std::uint64_t begin_ns = 0;
@@ -65,7 +67,9 @@ private:
     void renew_producer();
     void run_transactions(Schedule& schedule);
     void end_transaction(const std::vector<Pending*>& parts, bool commits);
-    bool wait_until(std::uint64_t due_ns);
+    // Waits for a time of the usual schedule, which bursts bring forward.  Returns false after a
+    // stop.
+    bool wait_until(std::uint64_t usual_ns);
 
     System& system_;
     HistoryWriter& history_;

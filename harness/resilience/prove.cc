@@ -16,6 +16,7 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/nodes.h"
 #include "harness/driver/streams.h"
+#include "harness/resilience/availability/cluster_monitor.h"
 #include "harness/resilience/clients/recovery_wait.h"
 #include "harness/resilience/clients/run_builder.h"
 #include "harness/resilience/clients/side_load.h"
@@ -55,6 +56,10 @@ public:
         start_background_work();
         const ResiliencePhases& phases = scenario_.phases;
         begin_phase("warm-up", phases.warm_up_ns);
+        if (scenario_.check.availability) {
+            await_warm_clients();
+            monitor_.emplace(system_.nodes(), request_.network, *history_, clock_);
+        }
         begin_phase("steady", phases.steady_ns);
         WALRUS_RETURN_IF_ERROR(system_.check_client());
         // Faults make every client wait, so its speed is judged before the first one.
@@ -72,6 +77,7 @@ public:
         // Together: each may have to wait for what a dead server will never answer.
         for (const auto& writer : writers_) writer->begin_stop();
         for (const auto& writer : writers_) writer->stop();
+        if (monitor_) monitor_->finish();
         WALRUS_RETURN_IF_ERROR(system_.check_client());
         final_reads();
         WALRUS_RETURN_IF_ERROR(system_.check_client());
@@ -196,6 +202,7 @@ private:
                                                                  .load = load,
                                                                  .payloads = payloads_,
                                                                  .progress = progress_,
+                                                                 .pace = pace_,
                                                                  .seed = scenario_.seed,
                                                                  .run_id = request_.run_id,
                                                                  .begin_ns = begin_ns,
@@ -212,12 +219,30 @@ private:
                                        .member = member,
                                        .members = load.consumers,
                                        .rebalance_every_ns = load.rebalance_every_ns,
-                                       .run_id = request_.run_id};
+                                       .run_id = request_.run_id,
+                                       .records_commits = scenario_.check.availability.has_value()};
             members_.push_back(std::make_unique<GroupMember>(*system_.streams(), topics_, *history_,
                                                              clock_, plan));
             WALRUS_RETURN_IF_ERROR(members_.back()->start());
         }
         return {};
+    }
+
+    // Extends the warm-up until the consumers have received what was acknowledged, so that a slow
+    // start does not count as an outage.
+    void await_warm_clients() {
+        const std::uint64_t deadline_ns = clock_.monotonic_ns() + write_timeout_ns(scenario_.check);
+        const auto await = [&](const auto& is_done) {
+            while (!is_done() && clock_.monotonic_ns() < deadline_ns)
+                clock_.wait_until(clock_.monotonic_ns() + kLookNs);
+            return is_done();
+        };
+        bool is_warm = await([&] { return acknowledged() > 0; });
+        for (std::uint32_t topic = 0; is_warm && topic < header_.topics; ++topic) {
+            const std::uint64_t end = writers_.front()->acknowledged_end(topic);
+            is_warm = await([&] { return is_consumed(topic, end); });
+        }
+        if (!is_warm) history_->note("the clients were not working by the end of the warm-up");
     }
 
     void note_neighbours() {
@@ -241,6 +266,7 @@ private:
                             .clock = clock_,
                             .history = *history_,
                             .health = *health_,
+                            .pace = pace_,
                             .sampler = sampler_ ? &*sampler_ : nullptr,
                             .acknowledged = [this] { return acknowledged(); },
                             .some_record = [this] { return some_record(); }});
@@ -453,6 +479,7 @@ private:
     std::unique_ptr<HistoryWriter> history_;
     std::optional<NodeHealth> health_;
     WriteProgress progress_{scenario_.load.partition_count()};
+    LoadPace pace_;
     Neighbours neighbours_;
     std::string phase_ = "start";
     ValuePool payloads_;
@@ -464,6 +491,7 @@ private:
     std::optional<SideLoad> side_load_;
     std::optional<ResourceSampler> sampler_;
     std::optional<PeriodicTask> sampling_;
+    std::optional<ClusterMonitor> monitor_;
 };
 
 }  // namespace

@@ -33,6 +33,18 @@ std::string anomaly_clause(AnomalyKind kind, std::uint64_t count) {
     return "";
 }
 
+// Returns a clause about a liveness violation, whose subject is the system.
+std::string liveness_clause(const ProofJudgement& judgement) {
+    const auto is_missed = [](const auto& entry) {
+        return entry.second.verdict == LimitVerdict::kMissed;
+    };
+    const auto missed = judgement.availability
+                            ? std::ranges::count_if(judgement.availability->values, is_missed)
+                            : 0;
+    if (missed == 0) return "did not recover in time";
+    return fmt::format("missed {} availability limit{}", missed, missed == 1 ? "" : "s");
+}
+
 // Returns what the sentence must add to the number of lost records, or "".
 std::string qualification(const ProofRun& run) {
     const HistoryVerdict& verdict = run.judgement.verdict;
@@ -46,7 +58,8 @@ std::string qualification(const ProofRun& run) {
     }
     switch (run.judgement.outcome) {
         case ProofOutcome::kSafety: return fmt::format("{} a broker crashed", joint);
-        case ProofOutcome::kLiveness: return fmt::format("{} did not recover in time", joint);
+        case ProofOutcome::kLiveness:
+            return fmt::format("{} {}", joint, liveness_clause(run.judgement));
         case ProofOutcome::kGrowth: return fmt::format("{} its curves are not flat", joint);
         case ProofOutcome::kTooBusy:
             if (!run.history.slow_client.empty())

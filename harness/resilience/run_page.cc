@@ -8,6 +8,8 @@
 
 #include "harness/driver/settings.h"
 #include "harness/report/svg.h"
+#include "harness/resilience/availability/availability_text.h"
+#include "harness/resilience/availability_charts.h"
 #include "harness/resilience/curve_charts.h"
 #include "harness/resilience/page_frame.h"
 #include "harness/resilience/time_charts.h"
@@ -109,6 +111,28 @@ std::string longest_cell(const ProofRun& run, std::optional<std::uint64_t> Fault
                        run.history.faults.empty() ? "no fault" : format_duration(longest_ns));
 }
 
+std::string limit_cell(const ProofRun& run, const AvailabilityKey& key) {
+    const AvailabilityValue& found = run.judgement.availability->values.at(key.measure);
+    const Severity severity = found.verdict == LimitVerdict::kMet      ? Severity::kPassed
+                              : found.verdict == LimitVerdict::kMissed ? Severity::kViolation
+                                                                       : Severity::kUnproven;
+    return toned_cell(severity, fmt::format("{}<small>{}</small>", measured_text(key, found),
+                                            limit_text(key, found)));
+}
+
+// Returns the chart of availability over time, or "" if the run did not measure it.
+std::string availability_figure(const ProofRun& run) {
+    const auto& availability = run.judgement.availability;
+    if (!availability || availability->partitions == 0) return "";
+    return captioned(
+        fmt::format("Availability of {} over time", run.system),
+        fmt::format("The height of a lane stands for {}. A partition is unavailable while it has "
+                    "records waiting and makes no progress for more than {}.",
+                    with_noun(availability->partitions, "partition"),
+                    format_duration(availability->late_after_ns)),
+        service_chart(run.history, *availability));
+}
+
 // Returns one table with a row for each check and a column for each system.
 std::string checks_table(const PageRuns& runs) {
     std::string html = "<div class=\"r-box\"><table class=\"r-table\">\n<tr><th>Check</th>";
@@ -123,6 +147,11 @@ std::string checks_table(const PageRuns& runs) {
         const RunHeadline headline = headline_of(run);
         return toned_cell(headline.severity, headline.outcome);
     });
+    for (const AvailabilityKey& key : kAvailabilityKeys) {
+        const auto& availability = runs.front()->judgement.availability;
+        if (!availability || !availability->values.at(key.measure).limit) continue;
+        add_row(key.key, key.title, [&](const ProofRun& run) { return limit_cell(run, key); });
+    }
     for (std::size_t i = 0; i < kTransactionAnomalyKinds; ++i) {
         const auto kind = static_cast<AnomalyKind>(i);
         if (std::ranges::none_of(runs, [&](const ProofRun* run) { return can_occur(*run, kind); }))
@@ -175,6 +204,10 @@ std::string system_details(const ProofRun& run) {
                           "yet. A record that is lost after it was read does not show here.",
                           consumer_lag_chart(run));
     }
+    if (!run.history.traffic.empty()) {
+        html += captioned("Traffic between nodes", "In MB/s, for all nodes together.",
+                          peer_traffic_chart(run.history));
+    }
     html += fmt::format(
         "<details><summary>Text report and evidence of the faults</summary>\n<pre>{}</pre>\n<ul>\n",
         escape_xml(judgement_text(run.history, run.judgement)));
@@ -201,6 +234,7 @@ std::string render_run_page(const ProofResult& result) {
         if (!run->error.empty())
             body += problem_line(Severity::kUnproven, run->system + ": " + run->error);
         if (!is_judged(*run)) continue;
+        body += availability_figure(*run);
         body += captioned(runs.size() > 1 ? headline_of(*run).sentence : "Every record over time",
                           "Records per second, by the time they were acknowledged or failed. "
                           "Bursts are cut off at the top. " +

@@ -66,8 +66,13 @@ std::vector<SuiteRow> suite_rows(const ProofResult& result, const std::string& b
 
 std::string render_suite_page(SuitePage suite) {
     std::ranges::stable_sort(suite.rows, std::greater(), &SuiteRow::severity);
-    std::string body =
-        "<p class=\"muted\">Each picture shows every record of a run over time.</p>\n";
+    std::string body;
+    if (suite.has_outage_picture) {
+        body =
+            "<p class=\"r-box\"><img src=\"availability.svg\" style=\"max-width: 100%\" "
+            "alt=\"Seconds unavailable, by fault and system\"></p>\n";
+    }
+    body += "<p class=\"muted\">Each picture shows every record of a run over time.</p>\n";
     body += records_strip_legend();
     for (const SuiteRow& row : suite.rows) {
         std::string name = escape_xml(row.scenario);

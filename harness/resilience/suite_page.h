@@ -14,7 +14,8 @@ struct SuitePage {
     std::string directory;  // The links to the bundles are relative to it.
     std::string title = "Resilience scenarios";
     std::vector<SuiteRow> rows = {};
-    std::size_t not_started = 0;  // Scenarios that a signal kept from starting.
+    std::size_t not_started = 0;      // Scenarios that a signal kept from starting.
+    bool has_outage_picture = false;  // The directory holds availability.svg.
 };
 
 // Returns one row for each system of the scenario, including the skipped ones.

@@ -30,6 +30,7 @@ std::uint64_t worker_timeout_ms(const ResilienceScenario& scenario, const System
     std::uint64_t total_ns = phases.warm_up_ns + phases.steady_ns + phases.fault_ns +
                              phases.healed_ns + scenario.load.settle_ns +
                              write_timeout_ns(scenario.check);
+    if (scenario.check.availability) total_ns += write_timeout_ns(scenario.check);  // The warm-up.
     // The final read through each node can time out, and so can the consumers.
     total_ns += (nodes + 1) * SettingsReader(system.settings).duration_ns("client_timeout", 0);
     std::uint64_t starts = nodes + 1;  // Creating the topics has the same timeout as a start.
@@ -38,8 +39,8 @@ std::uint64_t worker_timeout_ms(const ResilienceScenario& scenario, const System
         const FaultPlan& plan = *due.plan;
         const std::uint64_t targets = std::max<std::uint64_t>(nodes, plan.nodes.size());
         last_due_ns = std::max(last_due_ns, due.at_ns);
-        total_ns +=
-            2 * targets * plan.command_timeout_ns + (plan.in_turn ? targets : 1) * plan.duration_ns;
+        total_ns += 2 * targets * plan.command_timeout_ns +
+                    (plan.in_turn ? targets : 1) * (plan.duration_ns + plan.settle_ns);
         if (plan.after_acks > 0) total_ns += write_timeout_ns(scenario.check);
         starts += plan.await_may_stop ? 2 * nodes : nodes;
     }

@@ -41,7 +41,11 @@ std::optional<std::uint32_t> node_index(std::string_view name) {
 
 void read_fault_target(TomlTable& table, FaultPlan& plan) {
     const bool is_command = plan.kind == FaultKind::kCommand;
-    plan.has_target = table.has("target") || !is_command;
+    plan.has_target = plan.kind != FaultKind::kLoadBurst && (table.has("target") || !is_command);
+    const Role except =
+        enumerator(table, "except", Role::kLeader,
+                   std::array{Role::kLeader, Role::kFollower, Role::kController}, role_name);
+    if (table.has("except")) plan.except = except;
     if (table.is_list("target")) {
         plan.nodes = table.texts("target");
         if (plan.nodes.empty()) table.problem("target", "must name at least one node");
@@ -98,13 +102,21 @@ void read_command_fault(TomlTable& table, FaultPlan& plan) {
     plan.command_timeout_ns = table.duration_ns("timeout", 60'000'000'000);
 }
 
+void read_load_burst(TomlTable& table, FaultPlan& plan) {
+    if (plan.kind != FaultKind::kLoadBurst) return;
+    plan.load_factor = table.count("factor", plan.load_factor, 2, 1'000);
+    if (table.has("target") && plan.target != Role::kAll) {
+        table.problem("target", "can only be \"all\", because a burst reaches all partitions");
+    }
+}
+
 Status check_fault_against(const FaultPlan& plan, const SystemSpec& system) {
     const bool is_external = !external_address(system.settings).empty();
     if (plan.kind == FaultKind::kCommand) {
         WALRUS_RETURN_IF_ERROR(
             check_fault_command(plan, "inject", plan.inject_command, is_external));
         WALRUS_RETURN_IF_ERROR(check_fault_command(plan, "heal", plan.heal_command, is_external));
-        if (is_external && plan.has_target && plan.nodes.empty()) {
+        if (is_external && plan.has_target && (plan.nodes.empty() || plan.except)) {
             return Error{
                 Errc::kInvalidArgument,
                 fmt::format("the fault on line {} targets a role, but the harness does not "

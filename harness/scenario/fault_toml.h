@@ -10,6 +10,7 @@ namespace walrus::harness {
 void read_fault_target(TomlTable& table, FaultPlan& plan);
 void read_clock_fault(TomlTable& table, FaultPlan& plan);
 void read_connection_fault(TomlTable& table, NetworkKind network, FaultPlan& plan);
+void read_load_burst(TomlTable& table, FaultPlan& plan);
 void read_command_fault(TomlTable& table, FaultPlan& plan);
 
 // Fails with kInvalidArgument if the fault's targets or commands do not fit the system.

@@ -13,6 +13,7 @@
 
 #include "harness/driver/driver.h"
 #include "harness/driver/nodes.h"
+#include "harness/scenario/availability_limits.h"
 #include "harness/scenario/network_kind.h"
 #include "harness/scenario/scenario.h"
 #include "harness/scenario/stream_workload.h"
@@ -52,6 +53,7 @@ enum class FaultKind {
     kClockJump,        // The node's wall clock is set forward or back.
     kClockSkew,        // As kClockJump, with a random offset for each node.
     kCommand,          // The user's commands inject and heal it.
+    kLoadBurst,        // The writers offer a multiple of their usual rate.
 };
 // Returns the value of `kind` in a scenario, such as "restart-storm".
 std::string_view fault_name(FaultKind kind);
@@ -102,7 +104,7 @@ struct FaultPlan {
     bool await_may_stop = false;
     std::uint64_t line = 0;
     std::vector<std::string> nodes = {};  // The named targets.  They replace `target`.
-    bool has_target = true;               // False for a kCommand that concerns no single node.
+    bool has_target = true;               // False for a fault that concerns no single node.
     std::int64_t clock_offset_ns = 0;
     // kDelayConnection: the bytes with which the delayed data starts.  An empty element is any
     // byte.
@@ -115,6 +117,9 @@ struct FaultPlan {
     std::string inject_command = {};
     std::string heal_command = {};
     std::uint64_t command_timeout_ns = 0;
+    std::uint64_t load_factor = 4;    // For kLoadBurst.
+    std::optional<Role> except = {};  // Nodes with this role are removed from the targets.
+    std::uint64_t settle_ns = 0;  // The time after healing in which nothing is injected or healed.
 };
 
 // Short-lived clients and topics beside the load.  An interval of 0 turns that kind of churn off.
@@ -211,6 +216,7 @@ struct ResilienceCheck {
     std::uint64_t recovery_timeout_ns = 60'000'000'000;
     // A consumer's read that ends before an already acknowledged record is the anomaly stale-read.
     bool linearizable_reads = false;
+    std::optional<AvailabilityLimits> availability = {};
 };
 
 // Returns the check with the anomalies that are expected of and allowed for one system.
@@ -283,11 +289,16 @@ Status check_against(const ResilienceScenario& scenario, const Registry& registr
 enum class DocumentKind { kMeasure, kResilience, kSuite, kDriver };
 Result<DocumentKind> document_kind(const std::string& path);
 
+struct SuiteEntry {
+    std::string path = {};  // As seen from the working directory.
+    std::vector<Override> overrides = {};
+};
+
 // A suite: a list of scenario files, by paths from its own place.
 struct Suite {
     std::string name = {};
     std::string title = {};
-    std::vector<std::string> scenarios = {};  // Paths as seen from the working directory.
+    std::vector<SuiteEntry> scenarios = {};  // A file is listed once for each of its variants.
 };
 Result<Suite> load_suite(const std::string& path);
 

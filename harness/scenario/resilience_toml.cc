@@ -7,7 +7,9 @@
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/settings.h"
+#include "harness/driver/streams.h"
 #include "harness/scenario/ageing_toml.h"
+#include "harness/scenario/availability_toml.h"
 #include "harness/scenario/driver_file.h"
 #include "harness/scenario/fault_toml.h"
 #include "harness/scenario/gray_fault_toml.h"
@@ -36,7 +38,8 @@ constexpr std::array kFaultKinds = {FaultKind::kKill,         FaultKind::kTerm,
                                     FaultKind::kThrottleLink, FaultKind::kClosePort,
                                     FaultKind::kSlowDns,      FaultKind::kCorrupt,
                                     FaultKind::kDestroy,      FaultKind::kClockJump,
-                                    FaultKind::kClockSkew,    FaultKind::kCommand};
+                                    FaultKind::kClockSkew,    FaultKind::kCommand,
+                                    FaultKind::kLoadBurst};
 constexpr std::array kNetworks = {NetworkKind::kNone, NetworkKind::kNamespaces, NetworkKind::kProxy,
                                   NetworkKind::kAuto};
 constexpr std::array<std::string_view, 2> kDirections = {"in", "out"};
@@ -199,6 +202,7 @@ void read_fault(const toml::table& node, ResilienceScenario& scenario, Problems&
     plan.every_ns = table.duration_ns("every", plan.every_ns);
     plan.times = small(table.count("times", plan.times, 1, kMostFaults));
     plan.duration_ns = table.duration_ns("duration", plan.duration_ns);
+    plan.settle_ns = table.duration_ns("settle", plan.settle_ns);
     plan.after_acks = table.count("after_acks", plan.after_acks, 0, INT64_MAX);
     const bool storm = plan.kind == FaultKind::kRestartStorm;
     if (table.has("restarts") && !storm) {
@@ -228,6 +232,7 @@ void read_fault(const toml::table& node, ResilienceScenario& scenario, Problems&
     read_connection_fault(table, scenario.network, plan);
     read_clock_fault(table, plan);
     read_command_fault(table, plan);
+    read_load_burst(table, plan);
     table.finish();
     scenario.faults.push_back(plan);
 }
@@ -302,6 +307,7 @@ ResilienceScenario read_resilience(const toml::table& root, const std::string& p
     read_phases(table.table("phases"), scenario.phases, problems);
     for (const toml::table* fault : table.tables("fault")) read_fault(*fault, scenario, problems);
     read_check(table.table("check"), scenario.check, problems);
+    read_availability(table.table("availability"), scenario, problems);
     read_sampling(table, scenario);
     table.finish();
     const std::string& of = scenario.check.expect_of;
@@ -358,6 +364,7 @@ std::string_view fault_name(FaultKind kind) {
         case FaultKind::kClockJump: return "clock-jump";
         case FaultKind::kClockSkew: return "clock-skew";
         case FaultKind::kCommand: return "command";
+        case FaultKind::kLoadBurst: return "load-burst";
     }
     return "unknown";
 }
@@ -389,6 +396,7 @@ std::uint32_t least_nodes_to_cut(FaultKind kind) {
         case FaultKind::kClockJump:
         case FaultKind::kClockSkew:
         case FaultKind::kCommand:
+        case FaultKind::kLoadBurst:
         case FaultKind::kSlowDisk: return 0;
         case FaultKind::kDelayConnection:
         case FaultKind::kCutClients:
@@ -492,6 +500,15 @@ Status check_nodes(const ResilienceScenario& scenario, const SystemSpec& system)
     return check_gray_faults_against(scenario, system);
 }
 
+// Returns an error if the system asks for the Java client, which cannot run every load.
+Status check_client_library(const ResilienceLoad& load, const SystemSpec& system) {
+    if (SettingsReader(system.settings).text(kClientLibrary, "") != "java") return {};
+    if (load.groups > 0 && load.transaction == 0 && !load.churn.any()) return {};
+    return Error{Errc::kUnsupported,
+                 "client_library = \"java\" needs groups = 1 or more under [load], and supports "
+                 "neither transactions nor [churn]"};
+}
+
 // Returns an error if a system with these capabilities cannot run the load.
 Status check_load(const ResilienceLoad& load, const Capabilities& capabilities) {
     if (load.needs_transient_clients() && !capabilities.streams) {
@@ -533,6 +550,7 @@ Status check_against(const ResilienceScenario& scenario, const Registry& registr
                       "is an embedded engine, so it has no server process to inject faults into"};
         }
         if (status) status = check_nodes(scenario, system);
+        if (status) status = check_client_library(scenario.load, system);
         if (status) continue;
         problems.push_back(fmt::format("{}:{}: system {}: {}", scenario.path, system.line,
                                        system.name, status.error().message));
@@ -553,32 +571,6 @@ Result<DocumentKind> document_kind(const std::string& path) {
     }
     return Error{Errc::kInvalidArgument, fmt::format("{}: kind: unknown value \"{}\"{}", path, kind,
                                                      did_you_mean(kind, kKinds))};
-}
-
-Result<Suite> load_suite(const std::string& path) {
-    const auto text = read_whole_file(path);
-    if (!text) return text.error();
-    const auto root = parse_toml(*text, path, {});
-    if (!root) return root.error();
-    Problems problems(path);
-    TomlTable table(*root, "suite", problems);
-    table.text("kind", "");
-    Suite suite;
-    suite.name = table.required_text("name");
-    suite.title = table.text("title", suite.name);
-    const std::filesystem::path base = std::filesystem::path(path).parent_path();
-    for (const std::string& scenario : table.texts("scenarios")) {
-        const std::string found = (base / scenario).lexically_normal();
-        std::error_code error;
-        if (!std::filesystem::exists(found, error)) {
-            table.problem("scenarios", fmt::format("{} does not exist", found));
-        }
-        suite.scenarios.push_back(found);
-    }
-    if (suite.scenarios.empty()) table.problem("scenarios", "a suite needs at least one");
-    table.finish();
-    if (!problems.empty()) return problems.error();
-    return suite;
 }
 
 }  // namespace walrus::harness

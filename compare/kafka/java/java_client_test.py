@@ -4,6 +4,7 @@
   PYTHONPATH=compare/kafka java_client_test.py HARNESS WALRUSD WALRUS_CLI [Class.method]
 """
 
+import json
 import shutil
 import subprocess
 import sys
@@ -17,6 +18,18 @@ from kafka_workload_test import HarnessCase
 HERE = Path(__file__).resolve().parent
 JARS = sorted((HERE.parents[2] / "build/kafka/libs").glob("*.jar"))
 LOAD = ["--client-library", "java", "--rate", "500", "--duration", "3s", "--warmup", "1s"]
+FAULTS = """
+name = "s"
+kind = "resilience"
+system = [
+    { name = "a", driver = "walrusd", settings = { warm_up = "0s", client_library = "java" } },
+    { name = "b", driver = "walrusd", settings = { warm_up = "0s" } },
+]
+load = { partitions = 3, keys = 100, groups = 1, rate_per_s = 100, rebalance_every = "0s" }
+phases = { steady = "100ms", fault = "0s", healed = "1s" }
+fault = [{ kind = "load-burst", factor = 20 }, { kind = "pause", duration = "2s" }]
+availability = { max_commit_gap = "60s", max_leader_changes = 0, max_elections = 10 }
+"""
 
 
 class OnACluster(external.ClusterCase, HarnessCase):
@@ -70,6 +83,16 @@ class OnStartedBrokers(HarnessCase):
             'workload = { partitions = 4, keys = 100, groups = 1, rate_per_s = 500, '
             'duration = "5s", rebalance_every = "500ms" }', code=20)
         self.assertIn("poll-skip", output)
+
+    def test_both_libraries_show_a_paused_broker_and_offer_a_burst(self) -> None:
+        scenario = self.write("s.toml", FAULTS)
+        bundle = self.work / "faults"
+        subprocess.run([sys.argv[1], "run", "--out", bundle, scenario], check=True)
+        subprocess.run([sys.argv[1], "verify", bundle], check=True)
+        for run in json.loads((bundle / "result.json").read_text())["runs"]:
+            for name in ("write_gap_ns", "read_gap_ns", "commit_gap_ns"):
+                self.assertGreater(run["availability"]["measures"][name]["value"], 0.5e9)
+            self.assertGreater(run["recovery"]["phases"][2]["appends"], 1000)
 
     def test_a_workload_without_partitions_is_not_run_with_another_library(self):
         output = self.run_row('warm_up = "0s"', 'workload = { duration = "1s" }', code=1)

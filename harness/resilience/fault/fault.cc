@@ -144,6 +144,7 @@ std::unique_ptr<Fault> make_fault(const FaultPlan& plan, const FaultTools& tools
         case FaultKind::kSlowDisk: return make_disk_fault(plan, tools, node);
         case FaultKind::kClockJump:
         case FaultKind::kClockSkew: return make_clock_fault(plan, tools, node);
+        case FaultKind::kLoadBurst:
         case FaultKind::kCommand: break;
     }
     return nullptr;

@@ -65,7 +65,7 @@ public:
     virtual Result<std::string> await_healed() = 0;
 };
 
-// `plan.kind` must not be kCommand, which needs no node (command_fault.h).
+// `plan.kind` must not be kCommand or kLoadBurst, which need no node.
 std::unique_ptr<Fault> make_fault(const FaultPlan& plan, const FaultTools& tools,
                                   std::uint32_t node);
 

@@ -51,6 +51,7 @@ std::vector<Link> links_of(const FaultPlan& plan, std::uint32_t node, std::uint3
         case FaultKind::kDelayConnection:
         case FaultKind::kClockJump:
         case FaultKind::kClockSkew:
+        case FaultKind::kLoadBurst:
         case FaultKind::kCommand:
         case FaultKind::kSlowDisk: break;
     }

@@ -6,11 +6,14 @@
 // Every field called `topic` identifies one partition, as topic * partitions + partition.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <numeric>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "harness/driver/leadership.h"
 #include "harness/workload/journal.h"
 #include "walrus/base/result.h"
 
@@ -71,6 +74,39 @@ struct AssignmentOp {
     std::uint32_t member = 0;
     std::uint64_t at_ns = 0;
     std::vector<std::uint32_t> partitions = {};
+};
+
+// The broker confirmed a consumer group's commit of `offset`, the next offset to read.
+struct CommitOp {
+    std::uint32_t group = 0;
+    std::uint32_t topic = 0;
+    std::uint64_t offset = 0;
+    std::uint64_t at_ns = 0;
+};
+
+struct LeaderSample {
+    std::uint32_t node = 0;
+    std::uint64_t at_ns = 0;
+    LeadershipView view = {};
+};
+
+struct TrafficSample {
+    std::uint64_t at_ns = 0;
+    std::vector<std::uint64_t> sent_bytes = {};  // What each node has sent to other nodes so far.
+
+    std::uint64_t total_bytes() const { return std::reduce(sent_bytes.begin(), sent_bytes.end()); }
+};
+
+// The time [begin_ns, end_ns).  It is empty if it ends before it begins.
+struct TimeSpan {
+    std::uint64_t begin_ns = 0;
+    std::uint64_t end_ns = 0;
+
+    std::uint64_t length_ns() const { return end_ns - std::min(begin_ns, end_ns); }
+    bool contains(std::uint64_t at_ns) const { return at_ns >= begin_ns && at_ns < end_ns; }
+    TimeSpan overlap(TimeSpan other) const {
+        return {std::max(begin_ns, other.begin_ns), std::min(end_ns, other.end_ns)};
+    }
 };
 
 // What the nodes hold on their disks, compared after they were stopped.
@@ -180,6 +216,10 @@ struct History {
     std::vector<PollOp> polls = {};
     std::vector<PollOp> audits = {};
     std::vector<AssignmentOp> assignments = {};
+    std::vector<CommitOp> commits = {};
+    std::vector<LeaderSample> leaders = {};
+    std::vector<TrafficSample> traffic = {};
+    std::vector<TimeSpan> host_pauses = {};  // Times in which the harness itself could not run.
     std::vector<ResourceSample> samples = {};
     std::vector<RestartSample> restarts = {};
     std::vector<ChurnOp> churn = {};

@@ -28,6 +28,16 @@ public:
         if (op == "assign") return assign(line);
         if (op == "fault") return fault(line);
         if (op == "sample") return sample(line);
+        if (op == "leaders") return leaders(line);
+        if (op == "traffic") return traffic(line);
+        if (op == "commit") {
+            history_.commits.push_back({line.at("g"), line.at("t"), line.at("o"), line.at("at")});
+            return "";
+        }
+        if (op == "host-pause") {
+            history_.host_pauses.push_back({line.at("from"), line.at("at")});
+            return "";
+        }
         if (op == "restart") {
             history_.restarts.push_back(
                 {line.at("node"), line.at("at"), line.at("wall"), line.at("cpu")});
@@ -182,6 +192,26 @@ private:
         note_time(sample.at_ns);
         history_.samples.push_back(std::move(sample));
         return "";
+    }
+
+    std::string leaders(const json& line) {
+        LeadershipView view{.broker = line.at("broker"),
+                            .has_segments = line.at("segments"),
+                            .replication = line.at("replication")};
+        if (line.contains("epoch")) view.controller_epoch = line["epoch"].get<std::uint64_t>();
+        for (const json& pair : line.at("t")) view.partitions.push_back({pair.at(0), pair.at(1)});
+        if (view.partitions.size() != history_.header.topics)
+            return "does not list every partition";
+        history_.leaders.push_back({line.at("node"), line.at("at"), std::move(view)});
+        return "";
+    }
+
+    std::string traffic(const json& line) {
+        std::vector<TrafficSample>& all = history_.traffic;
+        all.push_back({.at_ns = line.at("at"), .sent_bytes = line.at("sent")});
+        return all.back().sent_bytes.size() == all.front().sent_bytes.size()
+                   ? ""
+                   : "does not list every node";
     }
 
     std::string assign(const json& line) {

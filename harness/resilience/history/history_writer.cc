@@ -98,6 +98,36 @@ void HistoryWriter::assignment(const AssignmentOp& assignment) {
         false);
 }
 
+void HistoryWriter::commit(const CommitOp& commit) {
+    add(fmt::format(R"({{"op":"commit","g":{},"t":{},"o":{},"at":{}}})", commit.group, commit.topic,
+                    commit.offset, commit.at_ns),
+        false);
+}
+
+void HistoryWriter::leaders(const LeaderSample& sample) {
+    const LeadershipView& view = sample.view;
+    nlohmann::ordered_json line = {{"op", "leaders"},
+                                   {"node", sample.node},
+                                   {"at", sample.at_ns},
+                                   {"broker", view.broker},
+                                   {"replication", view.replication},
+                                   {"segments", view.has_segments}};
+    if (view.controller_epoch) line["epoch"] = *view.controller_epoch;
+    for (const auto& [leader, version] : view.partitions) line["t"].push_back({leader, version});
+    add(line.dump(), false);
+}
+
+void HistoryWriter::traffic(const TrafficSample& sample) {
+    add(fmt::format(R"({{"op":"traffic","at":{},"sent":[{}]}})", sample.at_ns,
+                    fmt::join(sample.sent_bytes, ",")),
+        false);
+}
+
+void HistoryWriter::host_pause(TimeSpan time) {
+    add(fmt::format(R"({{"op":"host-pause","from":{},"at":{}}})", time.begin_ns, time.end_ns),
+        false);
+}
+
 void HistoryWriter::phase(std::string_view name, std::uint64_t now_ns) {
     add(fmt::format(R"({{"op":"phase","name":{},"at":{}}})", json_text(name), now_ns), true);
 }

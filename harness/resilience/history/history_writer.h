@@ -32,6 +32,10 @@ public:
     void append_done(const AppendOp& append);
     void poll(const PollOp& poll);
     void assignment(const AssignmentOp& assignment);
+    void commit(const CommitOp& commit);
+    void leaders(const LeaderSample& sample);
+    void traffic(const TrafficSample& sample);
+    void host_pause(TimeSpan time);
     void phase(std::string_view name, std::uint64_t now_ns);
     // `state`: "begun", "witnessed", "healing", "undone", "healed" or "failed".
     struct FaultLine {

@@ -14,6 +14,7 @@
 #include "harness/resilience/explore/explorer.h"
 #include "harness/resilience/losses/loss_table.h"
 #include "harness/resilience/matrix.h"
+#include "harness/resilience/outages/outage_picture.h"
 #include "harness/resilience/proof_bundle.h"
 #include "harness/resilience/proof_runner.h"
 #include "harness/resilience/prove_job.h"
@@ -101,7 +102,8 @@ public:
         ProofEnd end{.code = exit_code_of(*result),
                      .skipped = result->runs.empty() && !result->skipped.empty(),
                      .suite_rows = suite_rows(*result, options.bundle_directory),
-                     .losses = loss_cells(task.scenario, *result)};
+                     .losses = loss_cells(task.scenario, *result),
+                     .outages = outage_bars(task.scenario, *result)};
         if (is_mutant_scenario(task.scenario) && !result->interrupted) {
             end.row = matrix_row(task.scenario, *result, options.bundle_directory);
         }
@@ -132,7 +134,9 @@ public:
                         const std::vector<std::optional<ProofEnd>>& ends,
                         const std::string& directory, Output output) override {
         SuitePage suite{.directory = directory};
+        std::vector<OutageBar> outages;
         for (const auto& end : ends) {
+            if (end) outages.insert(outages.end(), end->outages.begin(), end->outages.end());
             if (!end) ++suite.not_started;
             if (end)
                 suite.rows.insert(suite.rows.end(), end->suite_rows.begin(), end->suite_rows.end());
@@ -141,6 +145,12 @@ public:
         if (paths.size() == 1) suite.title = load_suite(paths.front()).value_or(Suite{}).title;
         std::error_code error;
         std::filesystem::create_directories(directory, error);
+        suite.has_outage_picture = !outages.empty();
+        if (suite.has_outage_picture) {
+            const std::string picture = directory + "/availability.svg";
+            WALRUS_RETURN_IF_ERROR(write_whole_file(picture, outage_picture(outages)));
+            if (output == Output::kText) fmt::print("picture: {}\n", picture);
+        }
         const std::string page = directory + "/suite.html";
         WALRUS_RETURN_IF_ERROR(write_whole_file(page, render_suite_page(suite)));
         if (output == Output::kText) fmt::print("suite report: {}\n", page);
@@ -174,6 +184,25 @@ public:
     }
 
     TestbedFactory testbed_factory() override { return make_emulated_testbed; }
+    Result<std::string> draw_outages(const std::vector<std::string>& bundles) override {
+        std::vector<OutageBar> bars;
+        for (const std::string& bundle : bundles) {
+            const auto scenario = scenario_of_bundle(bundle);
+            if (!scenario) return scenario.error();
+            if (!scenario->check.availability) {
+                return Error{Errc::kNotFound,
+                             fmt::format("cannot draw the availability of {}: its scenario has no "
+                                         "table [availability]; leave this bundle out",
+                                         bundle)};
+            }
+            const auto result = judge_bundle(bundle);
+            if (!result) return result.error();
+            const std::vector<OutageBar> more = outage_bars(*scenario, *result);
+            bars.insert(bars.end(), more.begin(), more.end());
+        }
+        return outage_picture(bars);
+    }
+
     Status do_job(const Registry& registry, const Job& job, std::shared_ptr<void>& held) override {
         return do_prove_job(registry, job, held);
     }
