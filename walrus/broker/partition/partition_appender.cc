@@ -19,6 +19,9 @@ namespace {
 
 // A waiting append is retried at this interval, unless an event releases it earlier.
 constexpr std::uint64_t kClockMs = 5;
+// Forwarding saves the client a metadata refresh, but takes capacity that a full link lacks.  So it
+// ends when a batch has waited this long before it is forwarded, or for the new leader's response.
+constexpr std::uint64_t kSlowForwardMs = 1'000;
 
 // Returns true for a non-transactional batch whose producer has an open transaction in the
 // partition.  A retry, an old epoch and a wrong sequence number keep their outcomes, as in Kafka.
@@ -166,6 +169,9 @@ void PartitionAppender::pass_on(const cluster::Topic* found, Append&& append) {
     // The next leader would not know that this batch cannot be the first of its transaction.
     const bool is_too_early =
         append.has_asked_coordinator && append.batch.producer.first_sequence != 0;
+    if (elsewhere && core_.leader_of(*found) != cluster::kNobody &&
+        (core_.now_ns() - append.began_ns) / 1'000'000 >= kSlowForwardMs)
+        forward_until_ms_ = 0;
     if (!elsewhere || !append.may_forward || is_too_early || !forwards())
         return answer(append, {.outcome = AppendOutcome::kFailed, .status = status.error()});
     const cluster::NodeId leader = core_.leader_of(*found);
@@ -416,8 +422,6 @@ void PartitionAppender::forward(cluster::NodeId leader, Append&& append) {
     core_.room.add(append.batch.data.size());
     const std::uint64_t ticket = in_flight_.add(std::move(append));
     ++forwarding_;
-    // Forwarding saves the client a metadata refresh, but takes capacity that a full link lacks.
-    constexpr std::uint64_t kSlowForwardMs = 1'000;
     const std::uint64_t slow_at_ms = core_.loop.now_ms() + kSlowForwardMs;
     core_.member->call(
         leader, std::move(call), core_.options.call_timeout_ms,

@@ -14,6 +14,7 @@ walrus_room(node_kafka
           ordering_test.cc produce_test.cc requests_test.cc sasl_test.cc users_test.cc
           versions_test.cc authorization_test.cc quota_throttle_test.cc conformance_test.cc
           memory/fetch_memory_test.cc producing/deferred_request_test.cc
+          producing/produce_window_test.cc
   TEST_DEPS walrus::testing OpenSSL::Crypto
   FUZZERS kafka_handler_fuzz.cc sasl_fuzz.cc
 )

@@ -15,6 +15,7 @@
 #include "walrus/node/kafka/memory/request_memory.h"
 #include "walrus/node/kafka/produce.h"
 #include "walrus/node/kafka/producing/end_txn_guard.h"
+#include "walrus/node/kafka/producing/produce_window.h"
 #include "walrus/node/kafka/quota_throttle.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/sasl.h"
@@ -145,6 +146,7 @@ private:
     const std::shared_ptr<const void> alive_ = std::make_shared<int>();
     std::vector<Waiting> members_;
     Resends resends_;
+    ProduceWindow produce_window_;
     FetchSession fetch_session_;
     Sasl sasl_;
     std::shared_ptr<Caller> caller_;           // Null: nobody asks what he may do.
@@ -184,11 +186,14 @@ std::unique_ptr<net::ConnectionHandler> KafkaService::make_handler(std::string_v
 bool KafkaService::Handler::may_take(Bytes frame, std::size_t unanswered) {
     const bool appends = is_produce(frame);
     if (unanswered > 0 && !(appends && appends_)) return false;
-    if (throttle_ != nullptr && throttle_->is_muted()) {
+    const std::uint64_t now_ms = appends ? context_.loop.now_ms() : 0;
+    if ((throttle_ != nullptr && throttle_->is_muted()) ||
+        (appends && !produce_window_.is_open(unanswered, now_ms))) {
         context_.broker.room().forget(*this);  // Others go first.
         return false;
     }
     if (appends && !context_.broker.room().enter(*this)) return false;
+    if (appends) produce_window_.add(frame.size(), now_ms);
     appends_ = appends;
     last_api_key_ = RequestMemory::api_key_of(frame);
     return true;
