@@ -382,14 +382,18 @@ void PartitionAppender::end_wait(cluster::ProducerId producer, std::uint64_t id,
 }
 
 void PartitionAppender::poll_waits() {
+    const auto is_admitted = [&](const Appends::value_type& entry) {
+        return partition_.transactions().check(entry.second.batch.producer) ==
+               AppendOutcome::kAppended;
+    };
     for (auto at = transaction_waits_.begin(); at != transaction_waits_.end();) {
+        const cluster::ProducerId producer = at->first;
         const TransactionWait& wait = at->second;
-        const cluster::ProducerStamp stamp = wait.appends.rbegin()->second.batch.producer;
-        if (partition_.transactions().check(stamp) == AppendOutcome::kAppended)
-            end_wait(stamp.id, wait.id, {});
+        if (std::ranges::all_of(wait.appends, is_admitted))
+            end_wait(producer, wait.id, {});
         else if (wait.deadline_ms <= core_.loop.now_ms())
-            end_wait(stamp.id, wait.id, transaction_unconfirmed());
-        at = transaction_waits_.upper_bound(stamp.id);
+            end_wait(producer, wait.id, transaction_unconfirmed());
+        at = transaction_waits_.upper_bound(producer);
     }
 }
 
