@@ -34,10 +34,16 @@ Status check_format(const Options& options, const LogFormat& format, const std::
         return Error{Errc::kInvalidArgument,
                      path + ": has " + std::to_string(format.shards) + " shards, asked for " +
                          std::to_string(options.shards) + "; the number is fixed at creation"};
-    if (options.limits.max_batch_bytes > format.file_size / 4)
+    // The file size is fixed, so an existing log gets all the space that the topic table leaves.
+    // That table takes at most five twelfths of a file (shard.cc).
+    if (options.limits.max_batch_bytes > format.file_size / 2)
         return Error{Errc::kInvalidArgument,
-                     path + ": limits.max_batch_bytes is above a quarter of the stored file_size " +
-                         std::to_string(format.file_size)};
+                     path + ": the WAL file size was fixed at " + std::to_string(format.file_size) +
+                         " bytes when this directory was created, and a batch can use at most half "
+                         "of a file; lower limits.max_batch_bytes (in walrusd, set ring_size_bytes "
+                         "to at most " +
+                         std::to_string(2 * format.file_size) +
+                         "), or move the data to a new directory with larger files"};
     return {};
 }
 

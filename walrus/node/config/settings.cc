@@ -426,7 +426,8 @@ std::vector<Setting> storage_settings() {
                    number<&C::log_file_bytes, kMiB, 16'384 * kMiB>(
                        "log_file_bytes",
                        "Size of each write-ahead log (WAL) file, in bytes. Must be a multiple of "
-                       "4096 and at least ring_size_bytes. Unrelated to log_file.")),
+                       "4096 and at least ring_size_bytes. Fixed when a data directory is created. "
+                       "Unrelated to log_file.")),
         number<&C::max_segment_replicas, 100, 100'000'000>(
             "max_segment_replicas",
             "Maximum number of segment replicas on this broker, per durability class. At the "
