@@ -3,14 +3,15 @@ walrus_room(records
   HEADERS batch.h batch_check.h batch_copy.h batch_fields.h batch_layout.h chain_hash.h
           compression.h forget_queue.h producer_table.h record.h record_batch.h
           record_batch_builder.h record_reader.h record_scan.h sparse_writer.h transaction_ledger.h
+          legacy_messages.h
   SOURCES batch.cc batch_check.cc batch_copy.cc chain_hash.cc compress.cc compression.cc
           producer_table.cc record_batch.cc record_batch_builder.cc record_reader.cc record_scan.cc
-          sparse_writer.cc transaction_ledger.cc
+          sparse_writer.cc transaction_ledger.cc legacy_messages.cc
   DEPS    walrus::base
   PRIVATE_DEPS PkgConfig::liblz4 PkgConfig::libzstd PkgConfig::snappy PkgConfig::xxhash
                PkgConfig::zlib fmt::fmt
   TESTS   batch_check_test.cc batch_copy_test.cc compression_test.cc producer_table_test.cc
-          record_batch_test.cc record_reader_test.cc record_scan_test.cc
+          record_batch_test.cc record_reader_test.cc record_scan_test.cc legacy_messages_test.cc
   TEST_DEPS walrus::testing PkgConfig::liblz4 PkgConfig::libzstd PkgConfig::snappy
             PkgConfig::zlib
   FUZZERS record_batch_fuzz.cc
