@@ -97,6 +97,7 @@ LIBRARIES = {
         *("walrus/node/*", "walrus/client/*", "walrus/wal/tool/*"),
     ),
     "openssl/": (
+        "walrus/client/connection_settings.cc",
         *("harness/report/*", "walrus/net/*", "walrus/protocol/*", "compare/kafka/properties/*"),
         "walrus/node/kafka/sasl_test.cc",
     ),

@@ -5,14 +5,12 @@
 #include <set>
 #include <tuple>
 
-#include "walrus/client/api_versions.h"
 #include "walrus/client/internal_topics.h"
 #include "walrus/client/kafka_admin_parts.h"
+#include "walrus/client/kafka_link.h"
 
 namespace walrus::client {
 namespace {
-
-constexpr std::int16_t kDeleteGroupsApi = 42;
 
 using RdDeleteGroup = std::unique_ptr<rd_kafka_DeleteGroup_t, RdFree<rd_kafka_DeleteGroup_destroy>>;
 using RdNewOffsets = std::unique_ptr<rd_kafka_AlterConsumerGroupOffsets_t,
@@ -60,6 +58,20 @@ void add_unread_partitions(std::vector<GroupPosition>& positions, const ClusterI
                 positions.push_back({.topic = topic.name, .partition = partition.id, .member = ""});
         }
     }
+}
+
+Result<bool> offers_delete_groups(const KafkaOptions& options) {
+    const auto addresses = parse_addresses(options.bootstrap, kDefaultKafkaPort);
+    if (!addresses) return addresses.error();
+    Error last{Errc::kClosed, options.bootstrap + ": no broker accepts connections"};
+    for (const Address& address : *addresses) {
+        auto link = KafkaLink::connect(address, options);
+        const auto version =
+            link ? link->max_version(protocol::kafka::ApiKey::kDeleteGroups) : link.error();
+        if (version) return *version >= 0;
+        last = version.error();
+    }
+    return last;
 }
 
 }  // namespace
@@ -218,7 +230,8 @@ Result<GroupDescription> KafkaGroups::describe(const std::string& name) {
 Status KafkaGroups::remove(const std::string& name) {
     const std::string what = "cannot delete consumer group " + name;
     const auto& parts = *admin_.parts_;
-    const auto offered = server_offers(parts.options, kDeleteGroupsApi);
+    // librdkafka 2.0.2 aborts if the broker does not support this request.
+    const auto offered = offers_delete_groups(parts.options);
     if (!offered) return offered.error();
     if (!*offered)
         return Error{Errc::kUnsupported, what + ": the broker does not support DeleteGroups"};

@@ -1,12 +1,14 @@
 #include "walrus/client/kafka_link.h"
 
-#include <fmt/format.h>
+#include <poll.h>
 
 #include <algorithm>
 #include <map>
 #include <utility>
 
 #include "walrus/base/random.h"
+#include "walrus/client/connection_settings.h"
+#include "walrus/protocol/kafka/cluster_messages.h"
 #include "walrus/protocol/kafka/sasl_messages.h"
 #include "walrus/protocol/scram.h"
 
@@ -31,6 +33,8 @@ Errc errc_of(ErrorCode code) {
         case ErrorCode::kPolicyViolation: return Errc::kResourceExhausted;
         case ErrorCode::kLeaderNotAvailable:
         case ErrorCode::kNotLeaderOrFollower:
+        case ErrorCode::kReplicaNotAvailable:
+        case ErrorCode::kOffsetNotAvailable:
         case ErrorCode::kNotController:
         case ErrorCode::kNotCoordinator:
         case ErrorCode::kCoordinatorNotAvailable:
@@ -39,6 +43,7 @@ Errc errc_of(ErrorCode code) {
         case ErrorCode::kUnknownMemberId:
         case ErrorCode::kIllegalGeneration:
         case ErrorCode::kRebalanceInProgress:
+        case ErrorCode::kGroupSubscribedToTopic:
         case ErrorCode::kNonEmptyGroup: return Errc::kBusy;
         case ErrorCode::kInvalidTopicException:
         case ErrorCode::kInvalidPartitions:
@@ -61,31 +66,36 @@ Error kafka_error(ErrorCode code, std::string_view what, std::string_view messag
 }
 
 Result<KafkaLink> KafkaLink::connect(const Address& address, const KafkaOptions& options) {
-    std::map<std::string, std::string> login = {{"security.protocol", ""},
-                                                {"sasl.mechanism", "SCRAM-SHA-256"},
-                                                {"sasl.username", ""},
-                                                {"sasl.password", ""}};
-    for (const auto& [name, value] : options.properties) {
-        if (!login.contains(name))
-            return Error{Errc::kInvalidArgument,
-                         fmt::format("-X {} is not supported by this command, which accepts only "
-                                     "security.protocol, sasl.mechanism, sasl.username and "
-                                     "sasl.password; use the --tls-* options for TLS",
-                                     name)};
-        login[name] = value;
-    }
-    std::string& protocol = login["security.protocol"];
-    for (char& c : protocol) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-    if (protocol.ends_with("ssl") && !options.tls)
-        return Error{Errc::kInvalidArgument,
-                     "-X security.protocol=" + protocol + " also requires --tls-ca"};
-    auto stream = TcpStream::connect(address, options.timeout_ms, options.tls);
+    const auto settings = connection_settings(options);
+    if (!settings) return settings.error();
+    auto stream = open_stream(address, *settings, options.timeout_ms);
     if (!stream) return std::move(stream).error();
     KafkaLink link(std::move(*stream), address, options);
-    if (!login["sasl.username"].empty())
-        WALRUS_RETURN_IF_ERROR(
-            link.log_in(login["sasl.mechanism"], login["sasl.username"], login["sasl.password"]));
+    if (const auto& sasl = settings->sasl)
+        WALRUS_RETURN_IF_ERROR(link.log_in(sasl->mechanism, sasl->username, sasl->password));
     return link;
+}
+
+Result<std::int16_t> KafkaLink::max_version(protocol::kafka::ApiKey api) {
+    using namespace protocol::kafka;
+    if (max_versions_.empty()) {
+        const auto response = ask<ApiVersionsResponse>(ApiVersionsRequest{}, 0);
+        if (!response) return response.error();
+        for (const ApiVersionRange& range : response->api_keys)
+            max_versions_[static_cast<ApiKey>(range.key)] = range.max_version;
+    }
+    return max_versions_.try_emplace(api, std::int16_t{-1}).first->second;
+}
+
+void KafkaLink::note_throttle(std::int32_t throttle_time_ms) {
+    if (throttle_time_ms > 0)
+        throttled_until_ns_ = TcpStream::deadline_ns(static_cast<std::uint32_t>(throttle_time_ms));
+}
+
+void KafkaLink::wait_for_throttle() {
+    const std::uint64_t until_ns = std::exchange(throttled_until_ns_, 0);
+    if (const std::uint64_t now_ns = system_clock().monotonic_ns(); now_ns < until_ns)
+        ::poll(nullptr, 0, static_cast<int>((until_ns - now_ns) / 1'000'000));
 }
 
 Status KafkaLink::log_in(const std::string& mechanism, const std::string& user,
@@ -146,6 +156,7 @@ Error KafkaLink::fail(Error error) {
 
 Status KafkaLink::send_frame(const std::string& frame, const protocol::kafka::RequestId& id) {
     if (lost_) return fail({Errc::kClosed, "the connection was lost"});
+    wait_for_throttle();
     const Status sent = stream_.send_all(as_bytes(frame), TcpStream::deadline_ns(timeout_ms_));
     if (!sent) return fail(sent.error());
     unanswered_.push_back(id);
@@ -154,6 +165,7 @@ Status KafkaLink::send_frame(const std::string& frame, const protocol::kafka::Re
 
 Result<Bytes> KafkaLink::next_frame() {
     if (lost_ || unanswered_.empty()) return fail({Errc::kClosed, "the connection was lost"});
+    wait_for_throttle();
     const std::uint64_t deadline = TcpStream::deadline_ns(timeout_ms_);
     while (true) {
         const auto frame = decoder_.next();

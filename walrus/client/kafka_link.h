@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -45,6 +46,8 @@ public:
         auto response = protocol::kafka::decode_response<Response>(*frame, unanswered_.front());
         unanswered_.pop_front();
         if (!response) lost_ = true;
+        if constexpr (requires { response->throttle_time_ms; })
+            if (response) note_throttle(response->throttle_time_ms);
         return response;
     }
 
@@ -53,6 +56,10 @@ public:
         WALRUS_RETURN_IF_ERROR(send(request, version));
         return receive<Response>();
     }
+
+    // Returns the highest version of `api` that the broker offers, or -1 if it offers none.  No
+    // request may be in flight.
+    Result<std::int16_t> max_version(protocol::kafka::ApiKey api);
 
     std::size_t unanswered() const { return unanswered_.size(); }
     bool lost() const { return lost_; }
@@ -66,6 +73,10 @@ private:
     Status send_frame(const std::string& frame, const protocol::kafka::RequestId& id);
     Result<Bytes> next_frame();
     Error fail(Error error);
+    // A broker that enforces a quota ignores the connection for the time that it reports (KIP-219).
+    // That time does not count towards the timeout.  A signal ends the wait.
+    void note_throttle(std::int32_t throttle_time_ms);
+    void wait_for_throttle();
 
     TcpStream stream_;
     std::string peer_;
@@ -74,6 +85,8 @@ private:
     protocol::FrameDecoder decoder_;
     std::vector<std::byte> room_;
     std::deque<protocol::kafka::RequestId> unanswered_;
+    std::map<protocol::kafka::ApiKey, std::int16_t> max_versions_;
+    std::uint64_t throttled_until_ns_ = 0;
     std::int32_t last_id_ = 0;
     bool lost_ = false;
 };

@@ -14,7 +14,8 @@ using namespace protocol::kafka;
 
 namespace {
 
-constexpr std::int16_t kMetadataVersion = 5;
+constexpr std::int16_t kOldestMetadataVersion = 5;
+constexpr std::int16_t kMetadataWithIdsVersion = 10;
 constexpr std::int16_t kFindCoordinatorVersion = 1;
 constexpr std::int32_t kOfBootstrap = -1;
 constexpr int kPauseMs = 100;
@@ -57,8 +58,12 @@ Result<KafkaLink*> KafkaNodes::any() {
 Status KafkaNodes::refresh() {
     const auto link = any();
     if (!link) return link.error();
+    const auto offered = (*link)->max_version(ApiKey::kMetadata);
+    if (!offered) return offered.error();
     auto answer = (*link)->ask<MetadataResponse>(
-        MetadataRequest{.allow_auto_topic_creation = false}, kMetadataVersion);
+        MetadataRequest{.allow_auto_topic_creation = false,
+                        .include_topic_authorized_operations = true},
+        std::clamp(*offered, kOldestMetadataVersion, kMetadataWithIdsVersion));
     if (!answer) return std::move(answer).error();
     metadata_ = std::move(*answer);
     leaders_.clear();
@@ -69,6 +74,19 @@ Status KafkaNodes::refresh() {
     }
     std::ranges::sort(metadata_.topics, {}, &MetadataTopicResponse::name);
     return {};
+}
+
+const MetadataTopicResponse* KafkaNodes::topic(const std::string& name) const {
+    const auto found =
+        std::ranges::lower_bound(metadata_.topics, name, {}, &MetadataTopicResponse::name);
+    return found == metadata_.topics.end() || found->name != name ? nullptr : &*found;
+}
+
+Result<bool> KafkaNodes::offers(ApiKey api) {
+    const auto link = any();
+    const auto version = link ? (*link)->max_version(api) : link.error();
+    if (!version) return version.error();
+    return *version >= 0;
 }
 
 std::int32_t KafkaNodes::leader_id(const std::string& topic, std::int32_t partition) const {

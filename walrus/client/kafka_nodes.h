@@ -28,6 +28,10 @@ public:
     Status refresh();
     // Of the last refresh().
     const Metadata& metadata() const { return metadata_; }
+    // Returns null if the last refresh() did not list the topic.
+    const protocol::kafka::MetadataTopicResponse* topic(const std::string& name) const;
+    // Returns true if the cluster supports any version of `api`.
+    Result<bool> offers(protocol::kafka::ApiKey api);
 
     // A connection to the partition's leader.  kNotLeader: it has none at the moment.  kNotFound:
     // the last refresh() did not tell of it.
@@ -39,6 +43,12 @@ public:
     Result<KafkaLink> connect(std::int32_t id) const;
     // Returns a connection to the controller, or to any broker if no controller is known.
     Result<KafkaLink*> controller();
+    template <class Response>
+    Result<Response> ask_controller(const auto& request, std::int16_t version) {
+        const Result<KafkaLink*> link = controller();
+        if (!link) return link.error();
+        return (*link)->ask<Response>(request, version);
+    }
     // Returns a connection to the coordinator of `group`.  In Walrus, one broker coordinates all
     // groups and transactions.  In Kafka, each group has its own coordinator.
     static constexpr std::string_view kAnyGroup = "any";

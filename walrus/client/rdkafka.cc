@@ -3,7 +3,7 @@
 #include <array>
 
 #include "walrus/client/address.h"
-#include "walrus/client/tcp_stream.h"
+#include "walrus/client/connection_settings.h"
 
 namespace walrus::client {
 namespace {
@@ -98,9 +98,11 @@ Status set_tls(rd_kafka_conf_t* conf, const net::TlsFiles& files) {
 Status reach_one(const KafkaOptions& options) {
     const auto addresses = parse_addresses(options.bootstrap, kDefaultKafkaPort);
     if (!addresses) return addresses.error();
+    const auto settings = options.tls ? connection_settings(options) : ConnectionSettings();
+    if (!settings) return settings.error();
     Status reached;
     for (const Address& address : *addresses) {
-        auto stream = TcpStream::connect(address, options.timeout_ms, options.tls);
+        auto stream = open_stream(address, *settings, options.timeout_ms);
         if (stream) return {};
         reached = std::move(stream).error();
     }

@@ -98,7 +98,10 @@ Result<TcpStream> TcpStream::connect(const Address& address, std::uint32_t timeo
         Result<int> socket = connect_one(*target, deadline);
         if (socket) {
             TcpStream stream(*socket);
-            if (tls) WALRUS_RETURN_IF_ERROR(stream.speak_tls(address, *tls, deadline));
+            if (!tls) return stream;
+            const auto context = net::TlsContext::load("TLS", net::TlsRole::kClient, *tls);
+            if (!context) return context.error();
+            WALRUS_RETURN_IF_ERROR(stream.start_tls(address, **context, true, deadline));
             return stream;
         }
         last = {socket.error().code, what + socket.error().message};
@@ -122,12 +125,10 @@ TcpStream::~TcpStream() {
     if (socket_ >= 0) ::close(socket_);
 }
 
-Status TcpStream::speak_tls(const Address& address, const net::TlsFiles& files,
-                            std::uint64_t deadline_ns) {
-    const auto context = net::TlsContext::load("TLS", net::TlsRole::kClient, files);
-    if (!context) return context.error();
-    tls_ = std::make_unique<net::TlsStream>(**context, socket_, net::TlsSide::kDialer);
-    tls_->expect_host(address.host);
+Status TcpStream::start_tls(const Address& address, const net::TlsContext& context,
+                            bool verifies_host_name, std::uint64_t deadline_ns) {
+    tls_ = std::make_unique<net::TlsStream>(context, socket_, net::TlsSide::kDialer);
+    if (verifies_host_name) tls_->expect_host(address.host);
     while (!tls_->is_open()) {
         std::error_code error;
         tls_->shake_hands(error);

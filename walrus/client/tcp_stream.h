@@ -32,6 +32,10 @@ public:
     TcpStream& operator=(TcpStream&& other) noexcept;
     ~TcpStream();
 
+    // Performs the TLS handshake on a connection that was opened without TLS.
+    Status start_tls(const Address& address, const net::TlsContext& context,
+                     bool verifies_host_name, std::uint64_t deadline_ns);
+
     // A moment of `clock` to finish by.
     static std::uint64_t deadline_ns(std::uint32_t timeout_ms);
 
@@ -43,7 +47,6 @@ public:
 private:
     explicit TcpStream(int socket);
 
-    Status speak_tls(const Address& address, const net::TlsFiles& files, std::uint64_t deadline_ns);
     // Until TLS can go on after `error`, if it can.
     Status wait_for_tls(const std::error_code& error, std::uint64_t deadline_ns);
 

@@ -10,6 +10,7 @@
 
 #include "walrus/base/clock.h"
 #include "walrus/base/printable.h"
+#include "walrus/client/connection_settings.h"
 
 namespace walrus::client {
 namespace {
@@ -83,12 +84,7 @@ Result<KafkaOptions> Context::kafka_options() const {
     KafkaOptions options{.bootstrap = kafka_address, .timeout_ms = timeout_ms};
     options.client_id = "walrus-cli";
     options.tls = tls_files();
-    for (const std::string& property : properties) {
-        const std::size_t equals = property.find('=');
-        if (equals == std::string::npos || equals == 0)
-            return Error{Errc::kInvalidArgument, "-X " + property + ": expected name=value"};
-        options.properties.emplace_back(property.substr(0, equals), property.substr(equals + 1));
-    }
+    WALRUS_RETURN_IF_ERROR(add_properties(options, properties));
     if (verbose)
         options.log = [](std::string_view text) {
             fmt::print(stderr, "librdkafka: {}\n", printable(text));

@@ -23,6 +23,7 @@ set(programs
   capacity_limits_test
   certificate_principals_test
   cli_cluster_test
+  cli_connection_test
   cli_messages_test
   cli_system_test
   client_login_test

@@ -1,0 +1,60 @@
+#!/usr/bin/python3
+"""The subcommands of walrus-cli agree on connection settings, whichever Kafka client they use."""
+
+import os
+import subprocess
+import unittest
+from pathlib import Path
+
+from lib.certificates import Authority
+from lib.one_and_three import SMALL
+from lib.server_case import ServerCase
+from lib.waiting import PATIENCE_S
+
+
+class ConnectionSettings(ServerCase):
+    timeout_s = PATIENCE_S
+
+    def exit_codes(self, *properties: str) -> set[int]:
+        """Runs one subcommand that uses librdkafka, and one that does not."""
+        flags = [word for each in properties for word in ("-X", each)]
+        return {subprocess.run([os.environ["WALRUS_CLI"], "--kafka", self.server.kafka, "--admin",
+                                self.server.admin, f"--timeout={self.timeout_s}", *flags, name,
+                                "list"], stdout=subprocess.DEVNULL).returncode
+                for name in ("topics", "quotas")}
+
+    def test_sasl_and_general_properties(self) -> None:
+        users = subprocess.check_output([os.environ["WALRUS_CLI"], "users", "line", "alice"],
+                                        input="secret", text=True)
+        self.server = self.start(*SMALL, "--client-login=required",
+                                 f"--client-users={self.write('users', users)}")
+        user = ("sasl.username=alice", "sasl.password=secret")
+        self.assertEqual(self.exit_codes(*user), {0})
+        self.assertEqual(self.exit_codes(*user, "sasl.mechanisms=SCRAM-SHA-256", "client.id=job",
+                                         "security.protocol=SASL_PLAINTEXT", "linger.ms=1"), {0})
+        self.assertEqual(self.exit_codes(*user, "no.such.property=1"), {2})
+
+    def test_tls_properties(self) -> None:
+        ours, theirs = (Authority(Path(self.directory, name)) for name in ("ours", "theirs"))
+        certificate, key = ours.issue("both")
+        self.server = self.start(*SMALL, "--client-tls=required", "--client-tls-auth=required",
+                                 f"--client-tls-cert={certificate}", f"--client-tls-key={key}",
+                                 f"--client-tls-ca={ours.file}")
+        ours.openssl(*f"pkey -in {key} -aes128 -passout pass:secret -out locked".split())
+        ours.openssl(*f"pkcs12 -export -in {certificate} -inkey {key} -passout pass:secret "
+                     "-out store".split())
+        tls, trust = "security.protocol=ssl", f"ssl.ca.location={ours.file}"
+        store = (f"ssl.keystore.location={ours.directory}/store", "ssl.keystore.password=secret")
+        for properties in (
+                (trust, *store), ("enable.ssl.certificate.verification=false", *store),
+                (trust, f"ssl.certificate.location={certificate}", "ssl.key.password=secret",
+                 f"ssl.key.location={ours.directory}/locked"),
+                (f"ssl.ca.pem={ours.file.read_text()}", f"ssl.key.pem={key.read_text()}",
+                 f"ssl.certificate.pem={certificate.read_text()}")):
+            self.assertEqual(self.exit_codes(tls, *properties), {0}, properties)
+        self.timeout_s = 1
+        self.assertNotIn(0, self.exit_codes(tls, f"ssl.ca.location={theirs.file}", *store))
+
+
+if __name__ == "__main__":
+    unittest.main()
