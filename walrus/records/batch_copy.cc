@@ -94,10 +94,4 @@ std::string gap_batch(std::int64_t offset, std::int32_t count) {
     return made;
 }
 
-std::string empty_records(std::int32_t count, std::int64_t timestamp_ms) {
-    RecordBatchBuilder builder;
-    for (std::int32_t i = 0; i < count; ++i) builder.add({.timestamp_ms = timestamp_ms});
-    return compressed(std::move(builder).finish(), Compression::kZstd);
-}
-
 }  // namespace walrus::records

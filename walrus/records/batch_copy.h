@@ -37,7 +37,4 @@ std::string gap_batch(std::int64_t offset, std::int32_t count);
 // becomes their own.  Errors as RecordReader.
 Result<std::string> with_own_times(const RecordBatchView& batch);
 
-// A batch of so many records without key and value, which take offsets and next to no space.
-std::string empty_records(std::int32_t count, std::int64_t timestamp_ms);
-
 }  // namespace walrus::records

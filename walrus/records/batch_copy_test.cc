@@ -71,14 +71,5 @@ TEST(BatchCopy, RecordsWithTimesOfTheirOwnAreLeftAsTheyAre) {
     EXPECT_EQ(with_own_times(RecordBatchView::parse_only(as_bytes(batch)).value()).value(), batch);
 }
 
-TEST(BatchCopy, EmptyRecordsTakeOffsetsAndNextToNoSpace) {
-    const std::string batch = empty_records(100'000, 1234);
-    const auto view = RecordBatchView::parse_only(as_bytes(batch)).value();
-    EXPECT_TRUE(view.verify());
-    EXPECT_EQ(view.record_count(), 100'000);
-    EXPECT_EQ(scan_records(view).value(), 1234);
-    EXPECT_LT(batch.size(), 100'000U);
-}
-
 }  // namespace
 }  // namespace walrus::records

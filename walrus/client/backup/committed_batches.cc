@@ -5,6 +5,7 @@
 
 #include "walrus/records/batch_check.h"
 #include "walrus/records/batch_copy.h"
+#include "walrus/records/legacy_messages.h"
 #include "walrus/records/sparse_writer.h"
 
 namespace walrus::client::backup {
@@ -31,6 +32,28 @@ void leave_out(CommittedBatches& kept, std::int64_t end) {
     }
 }
 
+// Removes the first batch from `rest`.  A batch that had to be converted is stored in `converted`.
+Result<records::RecordBatchView> take_batch(Bytes& rest, std::string& converted) {
+    if (!records::starts_with_legacy_message(rest)) {
+        const Bytes batch = rest.first(records::batch_size_bytes(rest));
+        rest = rest.subspan(batch.size());
+        return records::RecordBatchView::parse_only(batch);
+    }
+    auto batch = records::take_legacy_messages(rest);
+    if (!batch) return batch.error();
+    converted = std::move(*batch);
+    return records::RecordBatchView::parse_only(as_bytes(converted));
+}
+
+Result<std::int64_t> records_from(const records::RecordBatchView& batch, std::int64_t offset) {
+    if (!batch.has_gaps() || offset <= batch.base_offset())
+        return std::min<std::int64_t>(batch.record_count(), batch.last_offset() + 1 - offset);
+    std::int64_t count = 0;
+    WALRUS_RETURN_IF_ERROR(
+        records::for_each_record(batch, offset, [&](const records::Record&) { ++count; }));
+    return count;
+}
+
 }  // namespace
 
 Result<CommittedBatches> committed_batches(const protocol::kafka::FetchPartitionResponse& fetched,
@@ -44,29 +67,32 @@ Result<CommittedBatches> committed_batches(const protocol::kafka::FetchPartition
     for (Bytes rest = fetched.records.value_or(Bytes()); next < end;) {
         const std::uint64_t size = records::batch_size_bytes(rest);
         if (size == 0 || size > rest.size()) break;  // The last one may be cut short.
-        const auto batch = records::RecordBatchView::parse_only(rest.first(size));
+        std::string converted;
+        const auto batch = take_batch(rest, converted);
         if (!batch) return batch.error();
         WALRUS_RETURN_IF_ERROR(batch->verify(records::Gaps::kTaken));
         if (batch->last_offset() < next) return Error{Errc::kCorruption, "the offsets decrease"};
-        rest = rest.subspan(size);
+        kept.has_compaction_gaps |= batch->base_offset() > next || batch->has_gaps();
         kept.last_base_offset = batch->base_offset();
         kept.last_crc = records::stored_crc(*batch);
         const std::int64_t from = std::exchange(next, batch->last_offset() + 1);
         if (!counts(*batch, aborted)) continue;
+        const auto count = records_from(*batch, from);
+        if (!count) return count.error();
 
         leave_out(kept, std::max(from, batch->base_offset()));
         if (may_begin_sooner && kept.bytes.empty())
             kept.base_offset = kept.end_offset = batch->base_offset();
         if (batch->base_offset() == kept.end_offset) {
             kept.bytes += as_text(batch->bytes());
+            kept.earlier_records += batch->record_count() - *count;
         } else {
             // Compaction has packed it anew since the one before it was read.
             const auto cut = records::batch_from(*batch, from);
             if (!cut) return cut.error();
             kept.bytes += *cut;
         }
-        kept.records +=
-            static_cast<std::uint64_t>(std::min<std::int64_t>(batch->record_count(), next - from));
+        kept.records += static_cast<std::uint64_t>(*count);
         kept.end_offset = next;
     }
     leave_out(kept, next);

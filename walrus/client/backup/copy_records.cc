@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "walrus/client/backup/committed_batches.h"
+#include "walrus/client/backup/record_sender.h"
 #include "walrus/protocol/kafka/fetch_messages.h"
 #include "walrus/records/batch_copy.h"
 
@@ -16,15 +17,15 @@ using records::RecordBatchView;
 
 namespace {
 
-constexpr std::int16_t kFetchVersion = 5;
 // With this replica id, the broker also returns compacted batches that have no records left.
 constexpr std::int32_t kDebuggingConsumerId = -2;
 constexpr std::int32_t kFetchBytes = 8 << 20;
 constexpr std::int32_t kFetchWaitMs = 500;  // For records that are there, but on their way.
 
 // The records lie in the connection's buffer until its next call.
-Result<FetchPartitionResponse> fetch(KafkaNodes& nodes, const Place& place, std::int64_t offset,
-                                     std::int32_t max_bytes, bool is_committed_only = true) {
+Result<FetchPartitionResponse> fetch(KafkaNodes& nodes, FetchPacer& pacer, const Place& place,
+                                     std::int64_t offset, std::int32_t max_bytes,
+                                     bool is_committed_only = true) {
     const auto link = nodes.leader(place.first, place.second);
     if (!link) return link.error();
     const FetchRequest request{
@@ -36,7 +37,9 @@ Result<FetchPartitionResponse> fetch(KafkaNodes& nodes, const Place& place, std:
         .topics = {{.name = place.first,
                     .partitions = {
                         {.index = place.second, .fetch_offset = offset, .max_bytes = max_bytes}}}}};
-    const auto answer = (*link)->ask<FetchResponse>(request, kFetchVersion);
+    auto answer = pacer.fetch(**link, request);
+    while (answer && answer->throttle_time_ms > 0 && answer->topics.empty())
+        answer = pacer.fetch(**link, request);
     if (!answer) return answer.error();
     if (answer->topics.size() != 1 || answer->topics.front().partitions.size() != 1)
         return Error{Errc::kIo,
@@ -67,19 +70,31 @@ Result<bool> is_same(KafkaNodes& nodes, const Place& place, const Partition& kno
     if (known.last_base_offset < 0 || now.start_offset >= stable) return true;
     bool same = false;
     const auto look = [&]() -> Status {
-        const auto records = fetch(nodes, place, stable - 1, 1);
+        FetchPacer pacer;
+        const auto records = fetch(nodes, pacer, place, stable - 1, 1);
         // Deleted since its start was looked up.
         if (!records && records.error().code == Errc::kOutOfRange) same = true;
         if (same) return {};
         if (!records) return records.error();
-        const auto batch = RecordBatchView::parse(records->records.value_or(Bytes()));
-        if (!batch) return senseless(place, stable - 1, batch.error().message);
-        same = batch->base_offset() == known.last_base_offset &&
-               records::stored_crc(*batch) == known.last_crc;
+        const auto last = committed_batches(*records, stable - 1, stable, true);
+        if (!last) return senseless(place, stable - 1, last.error().message);
+        same = last->last_base_offset == known.last_base_offset && last->last_crc == known.last_crc;
         return {};
     };
     WALRUS_RETURN_IF_ERROR(nodes.persist(look));
     return same;
+}
+
+Result<BatchOrigin> origin_of_batch(KafkaNodes& nodes, const Place& place, std::int64_t offset) {
+    FetchPacer pacer;
+    const auto fetched = fetch(nodes, pacer, place, offset, 1, false);
+    if (!fetched) return fetched.error();
+    const auto batch = RecordBatchView::parse(fetched->records.value_or(Bytes()));
+    if (!batch)
+        return Error{Errc::kTimeout,
+                     fmt::format("{}: timed out fetching offset {}", to_string(place), offset)};
+    if (batch->producer_id() < 0) return BatchOrigin::kUnknown;
+    return RecordSender::has_sent(*batch) ? BatchOrigin::kCopy : BatchOrigin::kClient;
 }
 
 Status RecordCopier::copy(const Place& place, Partition& partition) {
@@ -129,7 +144,7 @@ Status RecordCopier::read(const Place& place, Partition& partition, Isolation is
     const auto read_on = [&]() -> Status {
         for (; next < partition.end_offset; ++fetches) {
             auto records =
-                fetch(nodes_, place, next, kFetchBytes, isolation == Isolation::kCommitted);
+                fetch(nodes_, pacer_, place, next, kFetchBytes, isolation == Isolation::kCommitted);
             if (!records && records.error().code == Errc::kOutOfRange) {
                 WALRUS_RETURN_IF_ERROR(skip_deleted(place, partition, next));
                 continue;
@@ -157,6 +172,10 @@ Status RecordCopier::take(const Place& place, Partition& partition, std::int64_t
     if (!kept) return senseless(place, next, kept.error().message);
     WALRUS_RETURN_IF_ERROR(writer_.append(partition.pieces, as_bytes(kept->bytes),
                                           kept->base_offset, kept->end_offset));
+    std::int64_t& stored = partition.pieces.back().records;
+    stored = std::max<std::int64_t>(stored, 0) + kept->earlier_records +
+             static_cast<std::int64_t>(kept->records);
+    copied_.compacted_ranges += kept->has_compaction_gaps ? 1 : 0;
     partition.last_base_offset = kept->last_base_offset;
     partition.last_crc = kept->last_crc;
     copied_.records += kept->records;

@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "walrus/base/result.h"
+#include "walrus/client/backup/fetch_pacer.h"
 #include "walrus/client/backup/observer.h"
 #include "walrus/client/backup/partitions.h"
 #include "walrus/client/backup/records_file.h"
@@ -16,6 +17,7 @@ namespace walrus::client::backup {
 struct Copied {
     std::uint64_t records = 0;
     std::uint64_t bytes = 0;
+    std::uint64_t compacted_ranges = 0;  // Responses from which compaction had removed records.
 };
 
 // Whether `known`, which has records, is of the partition that is at `place` today.
@@ -26,11 +28,20 @@ struct Copied {
 Result<bool> is_same(KafkaNodes& nodes, const Place& place, const Partition& known,
                      const Partition& now);
 
+enum class BatchOrigin : std::uint8_t {
+    kCopy,     // A restore or a migration stored the batch at the offset that it had in the source.
+    kUnknown,  // The batch has no producer id, as after compaction.
+    kClient,
+};
+// Returns the origin of the batch that contains `offset`.  kOutOfRange: there is no such batch.
+Result<BatchOrigin> origin_of_batch(KafkaNodes& nodes, const Place& place, std::int64_t offset);
+
 // One thread at a time.
 class RecordCopier {
 public:
-    RecordCopier(KafkaNodes& nodes, RecordsWriter& writer, const Observer& observer)
-        : nodes_(nodes), writer_(writer), observer_(observer) {}
+    RecordCopier(KafkaNodes& nodes, RecordsWriter& writer, std::uint64_t bytes_per_s,
+                 const Observer& observer)
+        : nodes_(nodes), writer_(writer), observer_(observer), pacer_(bytes_per_s) {}
 
     // Adds to `partition` what it lacks up to its end_offset, which becomes the end of the last
     // batch.  When its head is deleted meanwhile its start_offset moves, and what was read is left
@@ -55,6 +66,7 @@ private:
     KafkaNodes& nodes_;
     RecordsWriter& writer_;
     const Observer& observer_;
+    FetchPacer pacer_;
     Copied copied_;
 };
 

@@ -39,12 +39,14 @@ void put_text(Json& json, const std::string& name, const std::string& text) {
 }
 
 Json to_json(const Piece& piece) {
-    return {{"file", piece.file},
-            {"position", piece.position},
-            {"size_bytes", piece.size_bytes},
-            {"base_offset", piece.base_offset},
-            {"end_offset", piece.end_offset},
-            {"crc32c", piece.crc}};
+    Json json = {{"file", piece.file},
+                 {"position", piece.position},
+                 {"size_bytes", piece.size_bytes},
+                 {"base_offset", piece.base_offset},
+                 {"end_offset", piece.end_offset},
+                 {"crc32c", piece.crc}};
+    if (piece.records >= 0) json["records"] = piece.records;
+    return json;
 }
 
 Json to_json(const Partition& partition) {
@@ -55,6 +57,7 @@ Json to_json(const Partition& partition) {
                  {"pieces", Json::array()}};
     for (const Piece& piece : partition.pieces) json["pieces"].push_back(to_json(piece));
     if (partition.open_offsets != 0) json["open_offsets"] = partition.open_offsets;
+    if (partition.records >= 0) json["records"] = partition.records;
     return json;
 }
 
@@ -65,6 +68,9 @@ Json to_json(const Topic& topic) {
     json["configs"] = Json::object();
     json["partitions"] = Json::array();
     for (const auto& [name, value] : topic.configs) json["configs"][name] = value;
+    for (const auto& [name, value] : topic.inherited_configs)
+        json["inherited_configs"][name] = value;
+    if (!topic.id.empty()) put_text(json, "id", topic.id);
     for (const Partition& partition : topic.partitions)
         json["partitions"].push_back(to_json(partition));
     return json;
@@ -101,6 +107,19 @@ public:
         if (field->is_number_unsigned()) return fit(field->template get<std::uint64_t>(), value);
         fit(field->template get<std::int64_t>(), value);
     }
+    void optional_count(const Json& json, const char* name, std::int64_t& value) {
+        if (!json.contains(name)) return;
+        number(json, name, value);
+        check_range(0, value);
+    }
+    void configs(const Json& json, const char* name, Configs& all) {
+        const Json* const field = find(json, name);
+        if (field == nullptr || !field->is_object()) return fail();
+        for (const auto& [key, value] : field->items()) {
+            if (!value.is_string()) return fail();
+            all.emplace_back(key, value.get<std::string>());
+        }
+    }
     void text(const Json& json, const std::string& name, std::string& value) {
         const Json* field = find(json, name.c_str());
         if (field != nullptr && field->is_string()) {
@@ -132,6 +151,7 @@ public:
         number(json, "base_offset", piece.base_offset);
         number(json, "end_offset", piece.end_offset);
         number(json, "crc32c", piece.crc);
+        optional_count(json, "records", piece.records);
         // It becomes a path.
         if (records_number(piece.file) == 0) fail();
         check_range(piece.base_offset, piece.end_offset);
@@ -144,6 +164,7 @@ public:
         number(json, "last_crc32c", partition.last_crc);
         list(json, "pieces", partition.pieces);
         check_range(partition.start_offset, partition.end_offset);
+        optional_count(json, "records", partition.records);
         if (!json.contains("open_offsets")) return;
         number(json, "open_offsets", partition.open_offsets);
         if (partition.open_offsets < 0 || partition.open_offsets > partition.end_offset) fail();
@@ -153,12 +174,10 @@ public:
         number(json, "replication_factor", topic.replication_factor);
         list(json, "partitions", topic.partitions);
         if (topic.replication_factor < 1 || topic.replication_factor > INT16_MAX) fail();
-        const Json* const configs = find(json, "configs");
-        if (configs == nullptr || !configs->is_object()) return fail();
-        for (const auto& [name, value] : configs->items()) {
-            if (!value.is_string()) return fail();
-            topic.configs.emplace_back(name, value.get<std::string>());
-        }
+        configs(json, "configs", topic.configs);
+        if (json.contains("inherited_configs"))
+            configs(json, "inherited_configs", topic.inherited_configs);
+        if (json.contains("id")) text(json, "id", topic.id);
     }
     void take(const Json& json, GroupOffset& at) {
         text(json, "topic", at.topic);
@@ -247,6 +266,28 @@ const Topic* find_topic(const std::vector<Topic>& topics, std::string_view name)
     return found == topics.end() || found->name != name ? nullptr : &*found;
 }
 
+std::vector<std::string> names_of(const std::vector<Topic>& topics) {
+    std::vector<std::string> names;
+    names.reserve(topics.size());
+    for (const Topic& topic : topics) names.push_back(topic.name);
+    return names;
+}
+
+const std::string* find_config(const Configs& configs, std::string_view name) {
+    const auto found = std::ranges::find(configs, name, &Configs::value_type::first);
+    return found == configs.end() ? nullptr : &found->second;
+}
+
+const std::string* effective_config(const Topic& topic, std::string_view name) {
+    const std::string* const own = find_config(topic.configs, name);
+    return own != nullptr ? own : find_config(topic.inherited_configs, name);
+}
+
+bool is_compacted(const Topic& topic) {
+    const std::string* const policy = effective_config(topic, "cleanup.policy");
+    return policy != nullptr && policy->find("compact") != std::string::npos;
+}
+
 bool has_acls(const Manifest& manifest) {
     if (manifest.access.empty()) return false;
     if (manifest.access.front() != kAccessVersion) return true;
@@ -273,6 +314,8 @@ std::string encode(const Manifest& manifest) {
         json["cursors"].push_back(std::move(entry));
     }
     if (!manifest.access.empty()) json["access_base64"] = protocol::base64_encode(manifest.access);
+    if (manifest.offsets_retention_minutes > 0)
+        json["offsets_retention_minutes"] = manifest.offsets_retention_minutes;
     const std::string body = json.dump() + "\n";
     return fmt::format("{} {} {:08x} {}\n", kMagic, kVersion, crc32c(as_bytes(body)), body.size()) +
            body;
@@ -294,6 +337,7 @@ Result<Manifest> decode(std::string_view text) {
     fields.flag(json, "has_cursors", manifest.has_cursors);
     fields.list(json, "cursors", manifest.cursors);
     if (json.contains("access_base64")) fields.text(json, "access", manifest.access);
+    fields.optional_count(json, "offsets_retention_minutes", manifest.offsets_retention_minutes);
     if (!ok) return damaged("a field is missing or has an invalid value");
     if (std::ranges::adjacent_find(manifest.topics, std::greater_equal(), &Topic::name) !=
         manifest.topics.end())

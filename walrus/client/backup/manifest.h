@@ -19,6 +19,7 @@ struct Piece {
     std::int64_t base_offset = 0;  // Of the first batch.
     std::int64_t end_offset = 0;   // One past the last record.
     std::uint32_t crc = 0;         // CRC-32C of its bytes.
+    std::int64_t records = -1;     // -1 in a backup of an earlier release.
 
     bool operator==(const Piece&) const = default;
 };
@@ -33,16 +34,22 @@ struct Partition {
     // The last so many, from an open transaction on, have pieces of their own: the next backup
     // reads them again.
     std::int64_t open_offsets = 0;
+    std::int64_t records = -1;  // From start_offset on.  -1 in a backup of an earlier release.
 
     std::int64_t stable_offset() const { return end_offset - open_offsets; }
     bool operator==(const Partition&) const = default;
 };
 
+using Configs = std::vector<std::pair<std::string, std::string>>;
+
 struct Topic {
     std::string name;
     std::int32_t replication_factor = 1;
-    std::vector<std::pair<std::string, std::string>> configs = {};  // What was set, by name.
+    Configs configs = {};  // What was set, by name.
     std::vector<Partition> partitions = {};
+    // The brokers' defaults that decide which records the topic accepts and keeps.
+    Configs inherited_configs = {};
+    std::string id = {};  // The topic id in base64, or "" if the source has no topic ids.
 
     bool operator==(const Topic&) const = default;
 };
@@ -81,12 +88,21 @@ struct Manifest {
     std::vector<SharedCursor> cursors = {};
     bool has_cursors = false;  // False: the admin port did not tell them.
     std::string access = {};   // Users, rules and limits as the server encodes them; "": none.
+    std::int64_t offsets_retention_minutes = 0;  // 0 if it is unknown.
 
     bool operator==(const Manifest&) const = default;
 };
 
 // Null: there is none of that name.  `topics` are sorted by it, as a manifest has them.
 const Topic* find_topic(const std::vector<Topic>& topics, std::string_view name);
+
+std::vector<std::string> names_of(const std::vector<Topic>& topics);
+
+// Returns the value of a config, or null.
+const std::string* find_config(const Configs& configs, std::string_view name);
+// Returns the topic's own value of a config, or else its inherited value, or null.
+const std::string* effective_config(const Topic& topic, std::string_view name);
+bool is_compacted(const Topic& topic);
 
 // Returns true if `manifest.access` contains ACLs, or if its encoding is unknown and it may.
 bool has_acls(const Manifest& manifest);

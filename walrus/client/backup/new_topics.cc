@@ -1,13 +1,13 @@
 #include "walrus/client/backup/new_topics.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
-#include <array>
-#include <set>
+#include <utility>
 
+#include "walrus/base/crc32c.h"
 #include "walrus/base/text.h"
+#include "walrus/client/backup/config_translation.h"
 #include "walrus/client/backup/partitions.h"
 #include "walrus/protocol/kafka/admin_messages.h"
 #include "walrus/protocol/kafka/config_messages.h"
@@ -18,265 +18,291 @@ using namespace protocol::kafka;
 
 namespace {
 
-constexpr std::int16_t kCreateTopicsVersion = 4;
-constexpr std::int16_t kAlterConfigsVersion = 0;
-constexpr std::size_t kTopicsAtOnce = 20;  // Each takes the server a durable write.
+constexpr std::size_t kTopicsPerAlter = 20;  // Each topic costs the broker a durable write.
 constexpr std::int8_t kTopicResource = 2;
-constexpr std::int8_t kSet = 0;
-constexpr std::int8_t kBackToDefault = 1;
+// The config takes PARTITION:BROKER pairs.  It has no effect unless such a replica exists.
+constexpr std::string_view kMarkConfig = "follower.replication.throttled.replicas";
 
-// The config takes pairs of numbers.  It has no effect unless a broker has the mark as its id.
-constexpr std::string_view kMark = "follower.replication.throttled.replicas";
-// What lone nodes do not know cannot be overridden, so it is not set before the end: how much is
-// kept, and how many records a segment, and so a batch, may have.
-constexpr std::array<std::string_view, 2> kSetLast = {"walrus.retention.records",
-                                                      "walrus.segment.records"};
-
-// The server's reason without what it was asked and what else it knows.
-std::string_view reason(std::string_view message, const std::string& config) {
-    if (const std::size_t at = message.find(config + ": "); at != std::string_view::npos)
-        message.remove_prefix(at + config.size() + 2);
-    return message.substr(0, message.find(';'));
+Configs unlimited_retention() {
+    return {{"cleanup.policy", "delete"},
+            {"retention.bytes", "-1"},
+            {"retention.ms", "-1"},
+            {"walrus.reclaim.read", "false"},
+            {"walrus.retention.records", "-1"}};
 }
 
-const std::string* find(const Configs& configs, std::string_view name) {
-    const auto found = std::ranges::find(configs, name, &Configs::value_type::first);
-    return found == configs.end() ? nullptr : &found->second;
+// A config value has less than 32 KiB.  Further partitions reach their start through empty batches.
+Configs start_offsets_config(const Topic& topic) {
+    std::string list;
+    for (const Partition& partition : topic.partitions)
+        if (list.size() < 32'000)
+            list += fmt::format("{}{}", list.empty() ? "" : ",", partition.start_offset);
+    if (list.find_first_not_of("0,") == std::string::npos) return {};
+    return {{"walrus.start.offsets", std::move(list)}};
 }
 
-// Returns the replication factor to restore.  The config wins, because earlier releases recorded
-// too low a factor while a broker was down.
-std::int32_t replication_factor_of(const Topic& topic) {
-    const std::string* config = find(topic.configs, kReplicationFactorConfig);
-    if (config == nullptr) return topic.replication_factor;
-    return parse_number<std::int16_t>(*config).value_or(
-        static_cast<std::int16_t>(topic.replication_factor));
+std::vector<std::int32_t> leaders_of(const KafkaNodes& nodes, const std::string& name) {
+    std::vector<std::int32_t> leaders;
+    if (const MetadataTopicResponse* topic = nodes.topic(name))
+        for (const MetadataPartition& partition : topic->partitions)
+            if (std::ranges::count(leaders, partition.leader_id) == 0)
+                leaders.push_back(partition.leader_id);
+    return leaders;
 }
 
-Configs with(Configs configs, const Configs& winning) {
-    std::erase_if(configs, [&](const auto& config) {
-        return std::ranges::find(kSetLast, config.first) != kSetLast.end() ||
-               find(winning, config.first) != nullptr;
-    });
-    configs.insert(configs.end(), winning.begin(), winning.end());
-    return configs;
+// Walrus accepts a max.message.bytes above its own limit, and says so in the response.
+void warn_of_batch_limit(const std::string& topic, const std::string& response,
+                         const Observer& observer) {
+    if (const std::size_t at = response.find("max.message.bytes="); at != std::string::npos)
+        observer.warn(
+            fmt::format("topic {}: {}; if the source has larger records, raise ring_size_bytes and "
+                        "wal_file_bytes on all Walrus brokers to more than four times their size",
+                        topic, response.substr(at, response.find(';', at) - at)));
 }
 
 }  // namespace
 
-NewTopics::NewTopics(KafkaNodes& nodes, std::uint32_t mark, const Observer& observer)
-    : nodes_(nodes),
-      observer_(observer),
-      while_filled_{{"retention.ms", "-1"},
-                    {"retention.bytes", "-1"},
-                    {"message.timestamp.type", "CreateTime"},
-                    {"message.timestamp.after.max.ms", "9223372036854775807"},
-                    {"message.timestamp.before.max.ms", "9223372036854775807"},
-                    {"max.message.bytes", "2147483647"},
-                    {"cleanup.policy", "delete"},
-                    {"walrus.accept.gaps", "true"},
-                    {std::string(kMark), fmt::format("0:{}", mark)}} {}
-
-Status NewTopics::plan(const std::vector<Topic>& topics) {
-    return nodes_.persist([&]() -> Status {
-        topics_.clear();
-        for (const Topic& topic : topics)
-            topics_.push_back({.name = topic.name,
-                               .partitions = static_cast<std::int32_t>(topic.partitions.size()),
-                               .replication_factor = replication_factor_of(topic),
-                               .configs = topic.configs});
-        WALRUS_RETURN_IF_ERROR(find_existing(topics));
-        for (NewTopic& topic : topics_) {
-            const Status possible = check(topic);
-            // Made since the metadata came, perhaps for an interrupted restore: look again.
-            if (!possible && possible.error().code == Errc::kAlreadyExists)
-                return Error{Errc::kNotLeader, possible.error().message};
-            WALRUS_RETURN_IF_ERROR(possible);
-        }
-        return {};
-    });
+std::uint32_t id_hash_of(const Topic& topic) {
+    return topic.id.empty() ? 0 : crc32c(as_bytes(topic.id)) | 1U << 31;
 }
 
-bool NewTopics::is_known(const std::string& name) const {
-    const auto& known = nodes_.metadata().topics;
-    return std::ranges::find(known, name, &MetadataTopicResponse::name) != known.end();
+Configs NewTopics::copy_configs(const TopicMark& mark) const {
+    const int flags = (mark.needs_full_comparison ? 1 : 0) | (mark.is_reopened ? 2 : 0);
+    return {{"max.message.bytes", "2147483647"},
+            {"message.timestamp.after.max.ms", "9223372036854775807"},
+            {"message.timestamp.before.max.ms", "9223372036854775807"},
+            {"message.timestamp.type", "CreateTime"},
+            {"walrus.accept.gaps", "true"},
+            {std::string(kMarkConfig), fmt::format("0:{},{}:{}", owner_, flags, mark.id_hash)}};
 }
 
-bool NewTopics::has_mark(const Configs& configs) const {
-    const std::string* mark = find(configs, kMark);
-    return mark != nullptr && *mark == while_filled_.back().second;
+std::optional<TopicMark> NewTopics::mark_in(const Configs& configs) const {
+    const std::string* const text = find_config(configs, kMarkConfig);
+    const std::string prefix = fmt::format("0:{}", owner_);
+    if (text != nullptr && *text == prefix) return TopicMark();  // From an earlier release.
+    if (text == nullptr || !text->starts_with(prefix + ",")) return std::nullopt;
+    const std::uint64_t flags = leading_number(text->substr(prefix.size() + 1));
+    return TopicMark{static_cast<std::uint32_t>(leading_number(text->substr(text->rfind(':') + 1))),
+                     (flags & 1) != 0, (flags & 2) != 0};
 }
 
-Status NewTopics::find_existing(const std::vector<Topic>& topics) {
-    finished_.clear();
-    std::vector<std::string> names;
-    for (const NewTopic& topic : topics_)
-        if (is_known(topic.name)) names.push_back(topic.name);
-    const auto configs = topic_configs(nodes_, names);
-    if (!configs) return configs.error();
-    std::vector<std::string> foreign;
-    for (std::size_t i = 0; i < names.size(); ++i) {
-        if (!has_mark((*configs)[i]))
-            foreign.push_back(names[i]);
-        else
-            std::ranges::find(topics_, names[i], &NewTopic::name)->is_begun = true;
-    }
-    if (accepts_finished_ && foreign.size() < names.size())
-        WALRUS_RETURN_IF_ERROR(find_finished(topics, foreign));
-    if (foreign.empty()) return {};
-    return Error{Errc::kAlreadyExists,
-                 fmt::format("cannot copy topics that already exist, and nothing was changed: "
-                             "{}; delete them, or select other topics with --topics",
-                             fmt::join(foreign, ", "))};
-}
-
-// Marks go when all records have come, some before others: so a topic that has everything, beside
-// others that still have theirs, lost its own that way.
-Status NewTopics::find_finished(const std::vector<Topic>& topics,
-                                std::vector<std::string>& foreign) {
-    std::vector<Place> places;
-    for (const std::string& name : foreign)
-        for (std::size_t i = 0; i < find_topic(topics, name)->partitions.size(); ++i)
-            places.emplace_back(name, static_cast<std::int32_t>(i));
-    const auto ends = offsets_at(nodes_, places, Edge::kEnd);
-    if (!ends) return ends.error();
-    std::erase_if(foreign, [&](const std::string& name) {
-        const std::vector<Partition>& saved = find_topic(topics, name)->partitions;
-        for (std::size_t i = 0; i < saved.size(); ++i) {
-            const auto end = ends->find({name, static_cast<std::int32_t>(i)});
-            if (end == ends->end() || end->second < saved[i].end_offset) return false;
-        }
-        finished_.insert(name);
-        return true;
-    });
-    std::erase_if(topics_, [&](const NewTopic& topic) { return finished_.contains(topic.name); });
-    return {};
-}
-
-Status NewTopics::create(const NewTopic& topic, const Configs& configs, bool only_check) {
-    const auto link = nodes_.controller();
-    if (!link) return link.error();
-    CreatableTopic asked{.name = topic.name,
-                         .num_partitions = topic.partitions,
-                         .replication_factor = static_cast<std::int16_t>(topic.replication_factor)};
-    for (const auto& [name, value] : configs) asked.configs.push_back({name, value});
+Status NewTopics::load_defaults(const std::string& prefix) {
     const CreateTopicsRequest request{
-        .topics = {std::move(asked)},
+        .topics = {{.name = prefix.substr(0, 200) + "-walrus-default-configs",
+                    .num_partitions = 1,
+                    .replication_factor = -1}},
         .timeout_ms = static_cast<std::int32_t>(nodes_.options().timeout_ms),
-        .validate_only = only_check};
-    const auto answer = (*link)->ask<CreateTopicsResponse>(request, kCreateTopicsVersion);
-    if (!answer) return answer.error();
-    const std::string what = "cannot create topic " + topic.name;
-    if (answer->topics.size() != 1)
-        return Error{Errc::kIo, what + ": the broker's response contains no result"};
-    const CreateTopicResult& result = answer->topics.front();
-    if (result.error == ErrorCode::kNone) return {};
-    return kafka_error(result.error, what, result.error_message.value_or(""));
+        .validate_only = true};
+    const auto response = nodes_.ask_controller<CreateTopicsResponse>(request, 5);
+    if (!response) return response.error();
+    // If the request is denied, no default is known, and every inherited config is set explicitly.
+    Configs found;
+    for (const CreateTopicResult& result : response->topics) {
+        const Error error = kafka_error(result.error, "cannot read the default topic configs");
+        if (error.code == Errc::kNotLeader || error.code == Errc::kTimeout) return error;
+        if (!result.configs) continue;
+        for (const CreatedTopicConfig& config : *result.configs)
+            if (config.value) found.emplace_back(config.name, *config.value);
+    }
+    defaults_ = std::move(found);
+    return {};
 }
 
-Status NewTopics::check(NewTopic& topic) {
-    if (topic.is_begun) return {};
-    const auto works = [&](const Configs& configs) {
-        return nodes_.persist([&] { return create(topic, configs, true); });
-    };
-    Status bare = works({});
-    if (!bare && bare.error().code == Errc::kInvalidArgument) {
-        const std::int32_t wanted = std::exchange(topic.replication_factor, -1);
-        bare = works({});
-        if (bare)
-            observer_.warn(
-                fmt::format("topic {0}: the cluster has too few live brokers for replication "
-                            "factor {1}, so the topic gets the default factor; raise it later with "
-                            "`walrus-cli topics alter {0} --replication-factor {1}`",
-                            topic.name, wanted));
+Result<std::int32_t> NewTopics::possible_replication_factor(const Topic& topic) {
+    // The config wins, because earlier releases recorded too low a factor while a broker was down.
+    const std::string* const config = find_config(topic.configs, kReplicationFactorConfig);
+    const std::int32_t factor = parse_number<std::int16_t>(config != nullptr ? *config : "")
+                                    .value_or(static_cast<std::int16_t>(topic.replication_factor));
+    const Status possible = send_create(topic, factor, {}, true);
+    if (possible) return factor;
+    if (possible.error().code != Errc::kInvalidArgument) return possible.error();
+    WALRUS_RETURN_IF_ERROR(send_create(topic, -1, {}, true));
+    observer_.warn(
+        fmt::format("topic {0}: the cluster has too few live brokers for replication "
+                    "factor {1}, so the topic gets the default factor; raise it later with "
+                    "`walrus-cli topics alter {0} --replication-factor {1}`",
+                    topic.name, factor));
+    return -1;
+}
+
+Status NewTopics::plan(const Topic& topic, bool exists) {
+    if (!defaults_) WALRUS_RETURN_IF_ERROR(load_defaults(topic.name));
+    Plan planned{.wanted = wanted_configs(topic, *defaults_)};
+    if (exists) {
+        std::erase_if(planned.wanted,
+                      [](const auto& config) { return config.first == kReplicationFactorConfig; });
+        const auto known = plans_.find(topic.name);
+        if (known != plans_.end() && known->second.wanted == planned.wanted) return {};
+    } else {
+        const auto factor = possible_replication_factor(topic);
+        if (!factor) return factor.error();
+        planned.replication_factor = *factor;
     }
-    WALRUS_RETURN_IF_ERROR(bare);
-    if (works(topic.configs)) return {};
-    // The configs are added one by one, because two valid configs can conflict with each other.
-    for (const auto& [name, value] : std::exchange(topic.configs, {})) {
-        topic.configs.emplace_back(name, value);
-        const Status accepted = works(topic.configs);
-        if (accepted) continue;
-        if (accepted.error().code != Errc::kInvalidArgument) return accepted.error();
-        topic.configs.pop_back();
-        observer_.warn(fmt::format("topic {}: config {}={} is not applied: {}", topic.name, name,
-                                   value, reason(accepted.error().message, name)));
+    const auto validate = [&](const Configs& configs) {
+        return exists ? send_alter({{topic.name, Changes(configs.begin(), configs.end())}}, true)
+                      : send_create(topic, planned.replication_factor, configs, true);
+    };
+    auto accepted = accepted_configs(topic.name, planned.wanted, validate, observer_);
+    if (!accepted) return accepted.error();
+    planned.accepted = std::move(*accepted);
+    plans_[topic.name] = std::move(planned);
+    return {};
+}
+
+Status NewTopics::send_create(const Topic& topic, std::int32_t replication_factor,
+                              const Configs& configs, bool validate_only) {
+    CreatableTopic wanted{.name = topic.name,
+                          .num_partitions = static_cast<std::int32_t>(topic.partitions.size()),
+                          .replication_factor = static_cast<std::int16_t>(replication_factor)};
+    for (const auto& [name, value] : configs) wanted.configs.push_back({name, value});
+    const CreateTopicsRequest request{
+        .topics = {std::move(wanted)},
+        .timeout_ms = static_cast<std::int32_t>(nodes_.options().timeout_ms),
+        .validate_only = validate_only};
+    const auto response = nodes_.ask_controller<CreateTopicsResponse>(request, 4);
+    if (!response) return response.error();
+    const std::string what = "cannot create topic " + topic.name;
+    if (response->topics.size() != 1)
+        return Error{Errc::kIo, what + ": the broker's response contains no result"};
+    const CreateTopicResult& result = response->topics.front();
+    const std::string message = result.error_message.value_or("");
+    // The last request of an interrupted command may have created it since the caller checked.
+    if (validate_only && result.error == ErrorCode::kTopicAlreadyExists)
+        return kafka_error(ErrorCode::kLeaderNotAvailable, what, message);
+    if (result.error != ErrorCode::kNone) return kafka_error(result.error, what, message);
+    if (validate_only) warn_of_batch_limit(topic.name, message, observer_);
+    return {};
+}
+
+Status NewTopics::send_alter(const std::map<std::string, Changes>& topics, bool validate_only) {
+    constexpr std::int8_t kSet = 0;
+    constexpr std::int8_t kReset = 1;
+    IncrementalAlterConfigsRequest request{.validate_only = validate_only};
+    for (const auto& [topic, changes] : topics) {
+        request.resources.push_back({kTopicResource, topic});
+        for (const auto& [name, value] : changes)
+            request.resources.back().configs.push_back({name, value ? kSet : kReset, value});
+    }
+    const auto response = nodes_.ask_controller<IncrementalAlterConfigsResponse>(request, 0);
+    if (!response) return response.error();
+    for (const AlteredResource& result : response->responses) {
+        const std::string message = result.error_message.value_or("");
+        if (result.error != ErrorCode::kNone)
+            return kafka_error(result.error, "cannot set the configs of topic " + result.name,
+                               message);
+        if (validate_only) warn_of_batch_limit(result.name, message, observer_);
     }
     return {};
 }
 
-// It may be there since the plan: by a try whose answer did not come, or by the last request of an
-// interrupted restore.  The mark tells those from somebody else's.
-Status NewTopics::make_or_adopt(const NewTopic& topic) {
-    Status made = create(topic, with(topic.configs, while_filled_), false);
-    if (made || made.error().code != Errc::kAlreadyExists) return made;
-    WALRUS_RETURN_IF_ERROR(nodes_.refresh());
-    if (!is_known(topic.name)) return Error{Errc::kNotLeader, made.error().message};
-    const auto configs = topic_configs(nodes_, {topic.name});
-    if (!configs) return configs.error();
-    if (has_mark(configs->front())) return {};
-    return Error{Errc::kAlreadyExists,
-                 fmt::format("another client created topic {} in the meantime; delete it, or "
-                             "select other topics with --topics",
-                             topic.name)};
+Status NewTopics::create(const Topic& topic) {
+    const Plan& planned = plans_.at(topic.name);
+    Configs configs = with_overrides(with_overrides(planned.accepted, unlimited_retention()),
+                                     copy_configs({id_hash_of(topic)}));
+    // This limit also bounds the offsets of a batch, so finish() sets it.
+    std::erase_if(configs,
+                  [](const auto& config) { return config.first == "walrus.segment.records"; });
+    return nodes_.persist([&]() -> Status {
+        Status created = send_create(topic, planned.replication_factor,
+                                     with_overrides(configs, start_offsets_config(topic)), false);
+        if (!created && created.error().code == Errc::kInvalidArgument)  // Below cluster version 4.
+            created = send_create(topic, planned.replication_factor, configs, false);
+        if (created || created.error().code != Errc::kAlreadyExists) return created;
+        // An earlier attempt may have succeeded without a response.
+        WALRUS_RETURN_IF_ERROR(nodes_.refresh());
+        if (nodes_.topic(topic.name) == nullptr)
+            return Error{Errc::kNotLeader, created.error().message};
+        const auto existing = topic_configs(nodes_, {topic.name});
+        if (!existing) return existing.error();
+        if (mark_in(existing->front())) return {};
+        return Error{Errc::kAlreadyExists,
+                     fmt::format("another client created topic {} in the meantime; select other "
+                                 "topics with --topics, or use another cluster",
+                                 topic.name)};
+    });
 }
 
-Status NewTopics::make() {
-    for (NewTopic& topic : topics_) {
-        if (topic.is_begun) continue;
-        WALRUS_RETURN_IF_ERROR(nodes_.persist([&] { return make_or_adopt(topic); }));
-        topic.is_begun = true;
-    }
+Status NewTopics::wait_for_leaders(const std::vector<Topic>& topics) {
     return nodes_.persist([&]() -> Status {
         WALRUS_RETURN_IF_ERROR(nodes_.refresh());
-        for (const NewTopic& topic : topics_)
-            for (std::int32_t i = 0; i < topic.partitions; ++i)
-                if (nodes_.leader_id(topic.name, i) < 0)
-                    return Error{Errc::kNotLeader,
-                                 fmt::format("topic {}, partition {}: no leader was elected; if "
-                                             "the topic was created with fewer partitions than the "
-                                             "source has, delete it and run the command again",
-                                             topic.name, i)};
+        for (const Place& place : places_of(topics))
+            if (nodes_.leader_id(place.first, place.second) < 0)
+                return Error{Errc::kNotLeader, to_string(place) + ": no leader was elected"};
         return {};
     });
 }
 
-Status NewTopics::finish() {
-    for (std::span<const NewTopic> rest = topics_; !rest.empty();) {
-        const auto some = rest.first(std::min(rest.size(), kTopicsAtOnce));
-        WALRUS_RETURN_IF_ERROR(nodes_.persist([&] { return alter(some); }));
-        rest = rest.subspan(some.size());
+NewTopics::Changes NewTopics::final_changes(const Configs& current, const Configs& real) const {
+    const bool is_reopened = mark_in(current).value_or(TopicMark()).is_reopened;
+    Changes changes;
+    for (const auto& [name, value] : copy_configs({})) changes[name].reset();
+    if (!is_reopened) {
+        for (const auto& [name, value] : unlimited_retention()) changes[name].reset();
+        for (const auto& [name, value] : current)
+            if (!name.starts_with("walrus.")) changes[name].reset();
+    }
+    for (const auto& [name, value] : real)
+        if (!is_reopened || changes.contains(name)) changes[name] = value;
+    for (const auto& [name, value] : current)
+        if (const auto at = changes.find(name); at != changes.end() && at->second == value)
+            changes.erase(at);
+    return changes;
+}
+
+Status NewTopics::finish(const std::vector<Topic>& topics, const ConfigsByTopic& overrides) {
+    const auto current = topic_configs(nodes_, names_of(topics));
+    if (!current) return current.error();
+    std::map<std::string, Changes> pending;
+    for (std::size_t i = 0; i < topics.size(); ++i) {
+        Configs real = plans_.at(topics[i].name).accepted;
+        if (const auto at = overrides.find(topics[i].name); at != overrides.end())
+            real = with_overrides(std::move(real), at->second);
+        pending[topics[i].name] = final_changes((*current)[i], real);
+        if (pending.size() < kTopicsPerAlter && i + 1 < topics.size()) continue;
+        WALRUS_RETURN_IF_ERROR(nodes_.persist([&] { return send_alter(pending, false); }));
+        pending.clear();
     }
     return {};
 }
 
-Status NewTopics::alter(std::span<const NewTopic> topics) {
-    const auto link = nodes_.controller();
-    if (!link) return link.error();
-    IncrementalAlterConfigsRequest request;
-    for (const NewTopic& topic : topics) {
-        IncrementalAlterConfigsResource& resource = request.resources.emplace_back(
-            IncrementalAlterConfigsResource{kTopicResource, topic.name});
-        for (const auto& [name, filled] : while_filled_) {
-            const std::string* value = find(topic.configs, name);
-            if (value != nullptr)
-                resource.configs.push_back({name, kSet, *value});
-            else
-                resource.configs.push_back({name, kBackToDefault, std::nullopt});
+Status NewTopics::wait_for_brokers(const std::vector<std::int32_t>& brokers,
+                                   const std::string& topic, bool is_marked) {
+    const DescribeConfigsRequest request{.resources = {{kTopicResource, topic}}};
+    return nodes_.persist([&]() -> Status {
+        for (const std::int32_t broker : brokers) {
+            const auto link = nodes_.node(broker);
+            const auto response =
+                link ? (*link)->ask<DescribeConfigsResponse>(request, 1) : link.error();
+            if (!response) return response.error();
+            Configs configs;
+            for (const DescribedResource& resource : response->resources)
+                for (const DescribedConfig& config : resource.configs)
+                    configs.emplace_back(config.name, config.value.value_or(""));
+            if (mark_in(configs).has_value() != is_marked)
+                return Error{Errc::kNotLeader,
+                             fmt::format("broker {} has not applied the change to topic {} yet",
+                                         broker, topic)};
         }
-        for (const std::string_view name : kSetLast)
-            if (const std::string* value = find(topic.configs, name))
-                resource.configs.push_back({std::string(name), kSet, *value});
-    }
-    const auto answer =
-        (*link)->ask<IncrementalAlterConfigsResponse>(request, kAlterConfigsVersion);
-    if (!answer) return answer.error();
-    for (const AlteredResource& resource : answer->responses)
-        if (resource.error != ErrorCode::kNone)
-            return kafka_error(resource.error,
-                               fmt::format("cannot set the configs of topic {}", resource.name),
-                               resource.error_message.value_or(""));
-    return {};
+        return {};
+    });
+}
+
+Status NewTopics::set_mark(const std::string& topic, const TopicMark& mark) {
+    const Configs configs = copy_configs(mark);
+    WALRUS_RETURN_IF_ERROR(send_alter({{topic, Changes(configs.begin(), configs.end())}}, false));
+    return wait_for_brokers(leaders_of(nodes_, topic), topic, true);
+}
+
+Status NewTopics::remove(const std::string& topic) {
+    const DeleteTopicsRequest request{
+        .topic_names = {topic},
+        .timeout_ms = static_cast<std::int32_t>(nodes_.options().timeout_ms)};
+    const auto response = nodes_.ask_controller<DeleteTopicsResponse>(request, 1);
+    if (!response) return response.error();
+    for (const DeleteTopicResult& result : response->topics)
+        if (result.error != ErrorCode::kNone)
+            return kafka_error(result.error, "cannot replace the outdated copy of topic " + topic);
+    return wait_for_brokers(leaders_of(nodes_, topic), topic, false);
 }
 
 }  // namespace walrus::client::backup

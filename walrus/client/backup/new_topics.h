@@ -1,69 +1,85 @@
-// The topics that a restore makes.
+// NewTopics: creates the topics that a restore or a migration fills, and completes their configs.
 //
-// While records come, a topic keeps everything and the records' own times, and one setting without
-// effect says which backup it is filled from: so a restore that was interrupted knows its topics
-// again, and nobody else's are touched.  At the end it gets what the backup says, and the mark
-// goes.
+// While a topic is filled, it keeps all records with their own timestamps, and it carries a mark in
+// a config that has no effect.  An interrupted command recognizes its topics by that mark.  One
+// request per topic replaces these temporary configs with the real ones.
 #pragma once
 
 #include <cstdint>
-#include <set>
-#include <span>
+#include <map>
+#include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
-#include "walrus/base/result.h"
-#include "walrus/client/backup/manifest.h"
-#include "walrus/client/backup/observer.h"
-#include "walrus/client/backup/survey.h"
-#include "walrus/client/kafka_nodes.h"
+#include "walrus/client/backup/retention.h"
 
 namespace walrus::client::backup {
 
-struct NewTopic {
-    std::string name;
-    std::int32_t partitions = 0;
-    std::int32_t replication_factor = -1;  // -1: as the cluster has it for new topics.
-    Configs configs = {};
-    bool is_begun = false;  // By an earlier restore of the same backup.
+// What a mark says about its topic.  The encoding is in walrus/spec/backup.md.
+struct TopicMark {
+    std::uint32_t id_hash = 0;  // Identifies the source's topic.  0 means that its id is unknown.
+    bool needs_full_comparison = false;  // The copy may have missed tombstones.
+    bool is_reopened = false;            // The topic was complete once, so clients may be using it.
 };
 
-// One thread at a time.
+std::uint32_t id_hash_of(const Topic& topic);
+
+// Used by one thread at a time.  `nodes` and `observer` must outlive it.
 class NewTopics {
 public:
-    // `mark`: a number for this backup that others hardly have.
-    NewTopics(KafkaNodes& nodes, std::uint32_t mark, const Observer& observer);
+    // `owner` identifies the backup or the source cluster.
+    NewTopics(KafkaNodes& nodes, std::uint32_t owner, const Observer& observer)
+        : nodes_(nodes), observer_(observer), owner_(owner) {}
 
-    // Finds out whether all of them can be made, and changes nothing.  What the cluster cannot do
-    // (more copies than it has nodes, a setting that it does not know) is left out, with a note.
-    // kAlreadyExists names those that exist.
-    Status plan(const std::vector<Topic>& topics);
-    // Those that an interrupted restore of this backup has finished: nothing more is done to them.
-    const std::set<std::string>& finished() const { return finished_; }
-    // Makes those that are not begun, and waits until all have leaders.
-    Status make();
-    // Gives them what the backup says.
-    Status finish();
-    // Makes plan() fail for every existing topic without the mark, even if it looks finished.
-    void reject_finished_topics() { accepts_finished_ = false; }
-    bool has_mark(const Configs& configs) const;
+    // Returns the mark in a topic's configs, unless there is none or it has another owner.
+    std::optional<TopicMark> mark_in(const Configs& configs) const;
+
+    // Checks that the cluster would accept `topic`, and changes nothing.  Warns about a replication
+    // factor or a config that the cluster rejects.  kNotLeader: the topic has just been created.
+    Status plan(const Topic& topic, bool exists);
+    // Creates a planned topic, with each partition beginning at its start offset where possible.
+    Status create(const Topic& topic);
+    Status wait_for_leaders(const std::vector<Topic>& topics);
+    // Gives planned topics their real configs, with `overrides`, and removes their marks.
+    Status finish(const std::vector<Topic>& topics, const ConfigsByTopic& overrides);
+
+    // Marks an existing topic and lets it accept copied batches.  Its retention does not change.
+    Status set_mark(const std::string& topic, const TopicMark& mark);
+    // Deletes a topic, so that it can be copied again.
+    Status remove(const std::string& topic);
+
+    // Returns the configs of a topic without overrides.  They are known after the first plan().
+    Configs defaults() const { return defaults_.value_or(Configs()); }
 
 private:
-    bool is_known(const std::string& name) const;
-    Status find_existing(const std::vector<Topic>& topics);
-    Status find_finished(const std::vector<Topic>& topics, std::vector<std::string>& foreign);
-    Status check(NewTopic& topic);
-    Status create(const NewTopic& topic, const Configs& configs, bool only_check);
-    Status make_or_adopt(const NewTopic& topic);
-    Status alter(std::span<const NewTopic> topics);
+    struct Plan {
+        std::int32_t replication_factor = -1;  // -1 selects the cluster's default.
+        Configs wanted = {};
+        Configs accepted = {};
+    };
+    using Changes = std::map<std::string, std::optional<std::string>>;  // No value resets a config.
+
+    // Returns the mark, and the configs with which a topic accepts every copied batch unchanged.
+    Configs copy_configs(const TopicMark& mark) const;
+    // Returns the changes that turn the `current` configs of a marked topic into the `real` ones.
+    Changes final_changes(const Configs& current, const Configs& real) const;
+    // Reads the defaults by validating a topic whose name begins with `prefix`.
+    Status load_defaults(const std::string& prefix);
+    // Returns the topic's replication factor, or -1 if the cluster has too few brokers for it.
+    Result<std::int32_t> possible_replication_factor(const Topic& topic);
+    // These two send one request each.
+    Status send_create(const Topic& topic, std::int32_t replication_factor, const Configs& configs,
+                       bool validate_only);
+    Status send_alter(const std::map<std::string, Changes>& topics, bool validate_only);
+    // Waits until each of `brokers` reports the topic as marked, or as not marked.
+    Status wait_for_brokers(const std::vector<std::int32_t>& brokers, const std::string& topic,
+                            bool is_marked);
 
     KafkaNodes& nodes_;
     const Observer& observer_;
-    const Configs while_filled_;  // Win over the topic's own.
-    std::vector<NewTopic> topics_;
-    std::set<std::string> finished_;
-    bool accepts_finished_ = true;
+    const std::uint32_t owner_;
+    std::optional<Configs> defaults_;
+    std::map<std::string, Plan> plans_;
 };
 
 }  // namespace walrus::client::backup

@@ -14,11 +14,9 @@ constexpr std::int16_t kListOffsetsVersion = 2;
 constexpr std::int16_t kDeleteRecordsVersion = 1;
 constexpr std::size_t kPlacesPerRequest = 1000;
 
-ListOffsetsRequest question(const std::vector<Place>& places, Edge edge) {
-    ListOffsetsRequest request{.isolation_level = edge == Edge::kStable};
-    const std::int64_t timestamp = edge == Edge::kStart       ? -2
-                                   : edge == Edge::kCompacted ? kCompactedEnd
-                                                              : -1;
+ListOffsetsRequest question(const std::vector<Place>& places, std::int64_t timestamp,
+                            bool is_committed_only) {
+    ListOffsetsRequest request{.isolation_level = is_committed_only};
     for (const auto& [topic, partition] : places) {
         if (request.topics.empty() || request.topics.back().name != topic)
             request.topics.push_back({.name = topic});
@@ -31,6 +29,21 @@ ListOffsetsRequest question(const std::vector<Place>& places, Edge edge) {
 
 std::string to_string(const Place& place) {
     return "topic " + place.first + ", partition " + std::to_string(place.second);
+}
+
+std::vector<Place> places_of(const Topic& topic) {
+    std::vector<Place> places;
+    places.reserve(topic.partitions.size());
+    for (std::int32_t i = 0; i < std::ssize(topic.partitions); ++i)
+        places.emplace_back(topic.name, i);
+    return places;
+}
+
+std::vector<Place> places_of(const std::vector<Topic>& topics) {
+    std::vector<Place> places;
+    for (const Topic& topic : topics)
+        std::ranges::move(places_of(topic), std::back_inserter(places));
+    return places;
 }
 
 Result<OfLeader> by_leader(KafkaNodes& nodes, const std::vector<Place>& places) {
@@ -51,9 +64,22 @@ Result<OfLeader> by_leader(KafkaNodes& nodes, const std::vector<Place>& places) 
     return all;
 }
 
-Result<std::map<Place, std::int64_t>> offsets_at(KafkaNodes& nodes, std::vector<Place> places,
-                                                 Edge edge) {
-    std::map<Place, std::int64_t> found;
+Result<Offsets> offsets_at(KafkaNodes& nodes, std::vector<Place> places, Edge edge) {
+    const std::int64_t timestamp = edge == Edge::kStart       ? -2
+                                   : edge == Edge::kCompacted ? kCompactedEnd
+                                                              : -1;
+    const auto found = offsets_by_time(nodes, std::move(places), timestamp, edge == Edge::kStable);
+    if (!found) return found.error();
+    Offsets offsets;
+    for (const auto& [place, record] : *found)
+        offsets.emplace_hint(offsets.end(), place, record.offset);
+    return offsets;
+}
+
+Result<std::map<Place, TimedOffset>> offsets_by_time(KafkaNodes& nodes, std::vector<Place> places,
+                                                     std::int64_t timestamp_ms,
+                                                     bool is_committed_only) {
+    std::map<Place, TimedOffset> found;
     std::ranges::sort(places);
     const auto ask = [&]() -> Status {
         // Deleted ones are in no metadata.
@@ -65,18 +91,20 @@ Result<std::map<Place, std::int64_t>> offsets_at(KafkaNodes& nodes, std::vector<
         if (!parts) return parts.error();
         Status last;
         for (const auto& [link, asked] : *parts) {
-            const auto answer =
-                link->ask<ListOffsetsResponse>(question(asked, edge), kListOffsetsVersion);
+            const auto answer = link->ask<ListOffsetsResponse>(
+                question(asked, timestamp_ms, is_committed_only), kListOffsetsVersion);
             if (!answer) return answer.error();
             for (const ListOffsetsTopicResponse& topic : answer->topics)
                 for (const ListOffsetsPartitionResponse& partition : topic.partitions) {
                     const Place place{topic.name, partition.index};
                     if (partition.error == ErrorCode::kNone)
-                        found[place] = partition.offset;
-                    else if (edge == Edge::kCompacted &&
+                        found[place] = {partition.offset, partition.timestamp};
+                    else if (timestamp_ms == kCompactedEnd &&
                              (partition.error == ErrorCode::kInvalidRequest ||
                               partition.error == ErrorCode::kUnsupportedVersion))
-                        found[place] = 0;  // A server that does not know the question.
+                        found[place] = {};  // A server that does not know the question.
+                    else if (partition.error == ErrorCode::kUnsupportedForMessageFormat)
+                        found[place] = {};  // Message format v0 has no timestamps.
                     else if (partition.error == ErrorCode::kUnknownTopicOrPartition)
                         last = kafka_error(ErrorCode::kLeaderNotAvailable, to_string(place));
                     else

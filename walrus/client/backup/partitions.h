@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "walrus/base/result.h"
+#include "walrus/client/backup/manifest.h"
 #include "walrus/client/kafka_nodes.h"
 
 namespace walrus::client::backup {
@@ -15,14 +16,27 @@ namespace walrus::client::backup {
 // Topic and partition.
 using Place = std::pair<std::string, std::int32_t>;
 
+using Offsets = std::map<Place, std::int64_t>;
+
 std::string to_string(const Place& place);
+std::vector<Place> places_of(const Topic& topic);
+std::vector<Place> places_of(const std::vector<Topic>& topics);
 
 // kStable: where the oldest open transaction begins, else the end.
 enum class Edge : std::uint8_t { kStart, kCompacted, kStable, kEnd };
 
 // The offset of each; one that no longer exists is left out.  Leaders may change meanwhile.
-Result<std::map<Place, std::int64_t>> offsets_at(KafkaNodes& nodes, std::vector<Place> places,
-                                                 Edge edge);
+Result<Offsets> offsets_at(KafkaNodes& nodes, std::vector<Place> places, Edge edge);
+
+struct TimedOffset {
+    std::int64_t offset = -1;
+    std::int64_t timestamp_ms = -1;
+};
+// Returns each partition's first record with at least this timestamp.  Its offset is -1 if there is
+// no such record.
+Result<std::map<Place, TimedOffset>> offsets_by_time(KafkaNodes& nodes, std::vector<Place> places,
+                                                     std::int64_t timestamp_ms,
+                                                     bool is_committed_only = false);
 
 // Nothing before `offset`, up to which all was acknowledged, can be read from now on.
 Status delete_before(KafkaNodes& nodes, const Place& place, std::int64_t offset);

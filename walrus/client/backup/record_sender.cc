@@ -2,9 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "walrus/records/batch_copy.h"
+#include "walrus/records/sparse_writer.h"
 
 namespace walrus::client::backup {
 
@@ -28,9 +31,11 @@ Error refusal(const Place& place, std::int64_t offset, std::size_t bytes, ErrorC
             return kafka_error(ErrorCode::kLeaderNotAvailable, what, error_name(code));
         case ErrorCode::kMessageTooLarge:
             return {Errc::kTooLarge,
-                    fmt::format("{}: a record batch of {} bytes exceeds the broker's limit; "
-                                "increase the broker's ring_size_bytes and run the command again",
-                                what, bytes)};
+                    fmt::format("{}: a record of {} bytes exceeds the broker's limit; set "
+                                "ring_size_bytes and wal_file_bytes to {} on all brokers and run "
+                                "the command again (an existing data directory allows up to twice "
+                                "the wal_file_bytes that it was created with)",
+                                what, bytes, std::bit_ceil(4 * (bytes + 4096)))};
         case ErrorCode::kKafkaStorageError:
             return {Errc::kNoSpace, what + ": the broker cannot write to its disk"};
         default: return kafka_error(code, what);
@@ -50,13 +55,86 @@ Result<RecordSender::Lane*> RecordSender::lane_to(const Place& place) {
     return lanes_[id].get();
 }
 
-bool RecordSender::send(const Place& place, std::int64_t offset, std::string batch) {
+bool RecordSender::has_sent(const records::RecordBatchView& batch) {
+    return batch.producer_id() >= kFirstProducerId &&
+           batch.base_sequence() == batch.base_offset() % kSequences;
+}
+
+bool RecordSender::send(const Place& place, const records::RecordBatchView& batch,
+                        std::int64_t from) {
     if (failed_.contains(place)) return false;
-    const auto lane = lane_to(place);
-    if (!lane) {
-        fail(place, lane.error());
-        return false;
+    Status status;
+    if (splitting_.contains(place)) {
+        status = split(place, batch, from);
+    } else if (auto copy = from == batch.base_offset() ? records::with_own_times(batch)
+                                                       : records::batch_from(batch, from)) {
+        enqueue(place, from, std::move(*copy));
+    } else {
+        status = copy.error();
     }
+    if (!status)
+        fail(place, {status.error().code,
+                     fmt::format("{}, offset {}: {}; select the other topics with --topics",
+                                 to_string(place), from,
+                                 status.error().code == Errc::kTooLarge
+                                     ? "a record has more than 64 MiB after decompression, which "
+                                       "Walrus cannot store with any setting"
+                                     : status.error().message)});
+    return !failed_.contains(place);
+}
+
+bool RecordSender::send_gap(const Place& place, std::int64_t from, std::int64_t end) {
+    while (from < end && !failed_.contains(place)) {
+        const std::int64_t count = std::min(end - from, records::SparseWriter::kMostOffsets);
+        enqueue(place, from, records::gap_batch(from, static_cast<std::int32_t>(count)));
+        from += count;
+    }
+    return !failed_.contains(place);
+}
+
+Status RecordSender::split(const Place& place, const records::RecordBatchView& batch,
+                           std::int64_t from) {
+    records::RecordBatchBuilder builder;
+    const auto close_at = [&](std::int64_t end) {
+        builder.skip_to(static_cast<std::int32_t>(end - from));
+        const auto codec =
+            builder.record_count() > 0 ? batch.compression() : records::Compression::kNone;
+        enqueue(place, std::exchange(from, end),
+                records::compressed(std::exchange(builder, records::RecordBatchBuilder()).finish(),
+                                    codec));
+    };
+    const auto add = [&](const records::Record& record) {
+        const std::size_t size = builder.size_bytes() + record.value.value_or(Bytes()).size();
+        if (builder.record_count() > 0 && size > records::SparseWriter::kBatchBytes)
+            close_at(record.offset);
+        builder.skip_to(static_cast<std::int32_t>(record.offset - from));
+        builder.add(record);
+    };
+    WALRUS_RETURN_IF_ERROR(records::for_each_record(batch, from, add));
+    close_at(batch.last_offset() + 1);
+    return {};
+}
+
+void RecordSender::enqueue(const Place& place, std::int64_t offset, std::string batch) {
+    if (confirmed_.contains(place) || unconfirmed_.insert(place).second)
+        return transmit(place, offset, std::move(batch));
+    held_bytes_ += batch.size();
+    held_.push_back({place, offset, std::move(batch)});
+    if (held_bytes_ > kMaxBytesUnderWay) release_held();
+}
+
+void RecordSender::release_held() {
+    receive_all();
+    confirmed_.merge(unconfirmed_);
+    held_bytes_ = 0;
+    for (Held& held : std::exchange(held_, {}))
+        transmit(held.place, held.offset, std::move(held.batch));
+}
+
+void RecordSender::transmit(const Place& place, std::int64_t offset, std::string batch) {
+    if (failed_.contains(place)) return;
+    const auto lane = lane_to(place);
+    if (!lane) return fail(place, lane.error());
     const MutableBytes bytes(reinterpret_cast<std::byte*>(batch.data()), batch.size());
     records::set_producer(bytes, {.id = producer_id_,
                                   .epoch = 0,
@@ -72,7 +150,6 @@ bool RecordSender::send(const Place& place, std::int64_t offset, std::string bat
         lose(**lane, sent.error());
     while ((*lane)->sent.size() > kMaxUnderWay || (*lane)->bytes > kMaxBytesUnderWay)
         receive(**lane);
-    return !failed_.contains(place);
 }
 
 void RecordSender::receive(Lane& lane) {
@@ -84,14 +161,18 @@ void RecordSender::receive(Lane& lane) {
     if (answer->topics.size() != 1 || answer->topics.front().partitions.size() != 1)
         return fail(sent.place, {Errc::kIo, "the Produce response does not match the request"});
     const ProducePartitionResponse& partition = answer->topics.front().partitions.front();
+    if (partition.error == ErrorCode::kMessageTooLarge && splitting_.insert(sent.place).second)
+        return fail(sent.place, {Errc::kNotLeader,
+                                 to_string(sent.place) +
+                                     ": a batch is too large for the broker and will be split"});
     if (partition.error != ErrorCode::kNone)
         return fail(sent.place, refusal(sent.place, sent.offset, sent.bytes, partition.error));
     if (partition.base_offset != sent.offset)
         return fail(sent.place,
                     {Errc::kFenced,
                      fmt::format("{}: the batch for offset {} was stored at offset {} because "
-                                 "another producer is writing to the topic; stop that producer, "
-                                 "delete the topic and run the command again",
+                                 "another producer is writing to the topic; stop that producer and "
+                                 "run the command again",
                                  to_string(sent.place), sent.offset, partition.base_offset)});
     bytes_ += sent.bytes;
 }
@@ -102,9 +183,15 @@ void RecordSender::lose(Lane& lane, const Error& error) {
     lane.bytes = 0;
 }
 
-void RecordSender::finish() {
+void RecordSender::receive_all() {
     for (const auto& [id, lane] : lanes_)
         while (!lane->sent.empty()) receive(*lane);
+}
+
+void RecordSender::finish() {
+    release_held();
+    receive_all();
+    confirmed_.clear();
     std::erase_if(lanes_, [](const auto& lane) { return lane.second->link.lost(); });
 }
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "walrus/base/crc32c.h"
+#include "walrus/client/backup/copy_records.h"
 #include "walrus/client/backup/new_topics.h"
 #include "walrus/client/backup/send_records.h"
 #include "walrus/client/internal_topics.h"
@@ -70,6 +71,79 @@ Status check_records(const Store& store, const Manifest& manifest, const Observe
     return {};
 }
 
+// Returns true if an unmarked topic has the backup's last batches, so that a restore completed it.
+Result<bool> is_restored(KafkaNodes& nodes, const Topic& topic) {
+    if (const auto* listed = nodes.topic(topic.name);
+        listed == nullptr || listed->partitions.size() < topic.partitions.size())
+        return false;
+    const auto ends = offsets_at(nodes, places_of(topic), Edge::kEnd);
+    if (!ends) return ends.error();
+    for (const auto& [place, end] : *ends) {
+        const Partition& saved = topic.partitions[static_cast<std::size_t>(place.second)];
+        if (end < saved.end_offset) return false;
+        if (saved.start_offset == saved.end_offset) continue;
+        const auto origin = origin_of_batch(nodes, place, saved.end_offset - 1);
+        if (!origin && origin.error().code == Errc::kOutOfRange) continue;  // It has expired.
+        if (!origin) return origin.error();
+        if (*origin == BatchOrigin::kClient ||
+            (*origin == BatchOrigin::kUnknown && !is_compacted(topic)))
+            return false;
+    }
+    return true;
+}
+
+struct ExistingTopics {
+    std::set<std::string> begun;
+    std::set<std::string> finished;
+};
+
+// Plans the topics that remain to be restored.  Topics lose their marks one after another, so an
+// interrupted restore can leave finished topics beside marked ones.
+Status plan_topics(KafkaNodes& nodes, const std::vector<Topic>& topics, NewTopics& creator,
+                   ExistingTopics& existing) {
+    existing = {};
+    std::vector<std::string> names = names_of(topics);
+    std::erase_if(names, [&](const std::string& name) { return nodes.topic(name) == nullptr; });
+    const auto configs = topic_configs(nodes, names);
+    if (!configs) return configs.error();
+    for (std::size_t i = 0; i < names.size(); ++i)
+        if (creator.mark_in((*configs)[i])) existing.begun.insert(names[i]);
+    std::set<std::string> foreign;
+    for (const std::string& name : names) {
+        if (existing.begun.contains(name)) continue;
+        const Result<bool> is_finished =
+            existing.begun.empty() ? false : is_restored(nodes, *find_topic(topics, name));
+        if (!is_finished) return is_finished.error();
+        (*is_finished ? existing.finished : foreign).insert(name);
+    }
+    if (!foreign.empty())
+        return Error{
+            Errc::kAlreadyExists,
+            fmt::format("cannot copy topics that already exist, and nothing was changed: {}; "
+                        "select other topics with --topics, or restore into another cluster",
+                        fmt::join(foreign, ", "))};
+    for (const Topic& topic : topics)
+        if (!existing.finished.contains(topic.name))
+            WALRUS_RETURN_IF_ERROR(creator.plan(topic, existing.begun.contains(topic.name)));
+    return {};
+}
+
+Status finish_topics(KafkaNodes& nodes, const Manifest& manifest, NewTopics& creator,
+                     const RestoreOptions& options) {
+    const bool is_of_walrus =
+        !manifest.topics.empty() &&
+        effective_config(manifest.topics.front(), "walrus.retention.records") != nullptr;
+    const RetentionReview review{
+        .mode = options.retention.value_or(is_of_walrus ? RetentionMode::kExact
+                                                        : RetentionMode::kExtend),
+        .served_ms = std::min(static_cast<std::int64_t>(manifest.taken_ms), options.now_ms),
+        .now_ms = options.now_ms,
+        .defaults = creator.defaults()};
+    const auto raised =
+        review_retention(nodes, manifest.topics, manifest.groups, review, options.observer);
+    return raised ? creator.finish(manifest.topics, *raised) : raised.error();
+}
+
 }  // namespace
 
 Status commit_offsets(KafkaNodes& nodes, const Group& group) {
@@ -113,20 +187,30 @@ Result<Manifest> restore(KafkaNodes& nodes, const Store& store, const RestoreOpt
     if (options.without_users || !options.topics.empty()) manifest.access.clear();
     if (!manifest.access.empty()) WALRUS_RETURN_IF_ERROR(options.check_access(manifest));
 
+    if (!manifest.groups.empty())
+        WALRUS_RETURN_IF_ERROR(check_offsets_retention(nodes, manifest.offsets_retention_minutes,
+                                                       options.allows_incomplete,
+                                                       options.observer));
+
     NewTopics topics(nodes, mark, options.observer);
-    WALRUS_RETURN_IF_ERROR(topics.plan(manifest.topics));
+    ExistingTopics existing;
+    WALRUS_RETURN_IF_ERROR(
+        nodes.persist([&] { return plan_topics(nodes, manifest.topics, topics, existing); }));
+    WALRUS_RETURN_IF_ERROR(store.add_record_counts(manifest));
     const Manifest whole = manifest;
     keep_topics(manifest,
-                [&](const std::string& topic) { return !topics.finished().contains(topic); });
+                [&](const std::string& topic) { return !existing.finished.contains(topic); });
     WALRUS_RETURN_IF_ERROR(check_records(store, manifest, options.observer));
-    WALRUS_RETURN_IF_ERROR(topics.make());
+    for (const Topic& topic : manifest.topics)
+        if (!existing.begun.contains(topic.name)) WALRUS_RETURN_IF_ERROR(topics.create(topic));
+    WALRUS_RETURN_IF_ERROR(topics.wait_for_leaders(manifest.topics));
     RecordRestorer records(nodes, store, mark, options.observer);
     WALRUS_RETURN_IF_ERROR(records.run(manifest));
     for (const Group& group : manifest.groups)
         WALRUS_RETURN_IF_ERROR(nodes.persist([&] { return commit_offsets(nodes, group); }));
     if (!manifest.cursors.empty()) WALRUS_RETURN_IF_ERROR(options.move_cursors(manifest));
     if (!manifest.access.empty()) WALRUS_RETURN_IF_ERROR(options.add_access(manifest.access));
-    WALRUS_RETURN_IF_ERROR(topics.finish());
+    WALRUS_RETURN_IF_ERROR(finish_topics(nodes, manifest, topics, options));
     return whole;
 }
 

@@ -3,12 +3,14 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "walrus/base/result.h"
 #include "walrus/client/backup/manifest.h"
 #include "walrus/client/backup/observer.h"
+#include "walrus/client/backup/retention.h"
 #include "walrus/client/backup/store.h"
 #include "walrus/client/kafka_nodes.h"
 
@@ -26,6 +28,10 @@ struct RestoreOptions {
     std::function<Status(const Manifest&)> check_access;
     std::function<Status(const std::string&)> add_access;
     bool without_users = false;
+    // The default is kExact for a backup of Walrus, whose source expires the same records.
+    std::optional<RetentionMode> retention = {};
+    bool allows_incomplete = false;  // A shorter retention of offsets causes only a warning.
+    std::int64_t now_ms = 0;
     Observer observer = {};
 };
 

@@ -5,22 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "walrus/records/batch_copy.h"
+#include "walrus/client/backup/copy_records.h"
 
 namespace walrus::client::backup {
-
-using namespace protocol::kafka;
-
-namespace {
-
-constexpr std::int64_t kMostEmpty = 100'000;
-
-// Where the records of a backup begin, whether they can be read or not.
-std::int64_t first_offset(const Partition& partition) {
-    return partition.pieces.empty() ? partition.end_offset : partition.pieces.front().base_offset;
-}
-
-}  // namespace
 
 Status RecordRestorer::run(const Manifest& manifest) {
     RecordSender sender(nodes_, producer_id_);
@@ -43,6 +30,12 @@ Status RecordRestorer::send_all(const Manifest& manifest, RecordSender& sender) 
                 places.push_back(place);
     const auto ends = offsets_at(nodes_, places, Edge::kEnd);
     if (!ends) return ends.error();
+    for (const auto& [place, end] : *ends)
+        WALRUS_RETURN_IF_ERROR(
+            check_no_other_producer(place,
+                                    find_topic(manifest.topics, place.first)
+                                        ->partitions[static_cast<std::size_t>(place.second)],
+                                    end));
     for (const Topic& topic : manifest.topics)
         for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
             const Place place{topic.name, static_cast<std::int32_t>(i)};
@@ -64,15 +57,23 @@ Status RecordRestorer::send_all(const Manifest& manifest, RecordSender& sender) 
     return worst;
 }
 
+Status RecordRestorer::check_no_other_producer(const Place& place, const Partition& partition,
+                                               std::int64_t end) {
+    if (end <= partition.start_offset) return {};
+    const auto origin = origin_of_batch(nodes_, place, end - 1);
+    if (!origin) return origin.error();
+    if (*origin == BatchOrigin::kCopy && end <= partition.end_offset) return {};
+    return Error{Errc::kFenced,
+                 fmt::format("{}: another producer has written to the topic during the restore, so "
+                             "the records cannot keep their offsets; restore this topic into "
+                             "another cluster, and the other topics with --topics",
+                             to_string(place))};
+}
+
 Status RecordRestorer::send_one(const Place& place, const Partition& partition, std::int64_t next,
                                 RecordSender& sender) {
-    if (next > partition.end_offset)
-        return Error{Errc::kFenced,
-                     fmt::format("{}: the partition has more records than the backup because "
-                                 "another producer is writing to the topic; stop that producer, "
-                                 "delete the topic and run the restore again",
-                                 to_string(place))};
-    if (!send_empty(place, next, first_offset(partition), sender)) return {};
+    if (!sender.send_gap(place, next, partition.start_offset)) return {};
+    next = std::max(next, partition.start_offset);
     for (const Piece& piece : partition.pieces) {
         if (piece.end_offset <= next) continue;
         const auto sent = send_piece(place, piece, next, sender);
@@ -80,22 +81,6 @@ Status RecordRestorer::send_one(const Place& place, const Partition& partition, 
         if (!*sent) return {};
     }
     return {};
-}
-
-bool RecordRestorer::send_empty(const Place& place, std::int64_t& next, std::int64_t end,
-                                RecordSender& sender) {
-    while (next < end) {
-        const std::int64_t count = std::min(kMostEmpty, end - next);
-        if (count == kMostEmpty && empty_.empty())
-            empty_ = records::empty_records(static_cast<std::int32_t>(count), 0);
-        std::string batch = count == kMostEmpty
-                                ? empty_
-                                : records::empty_records(static_cast<std::int32_t>(count), 0);
-        if (!sender.send(place, next, std::move(batch))) return false;
-        next += count;
-        observer_.progress(records_, bytes_);
-    }
-    return true;
 }
 
 Result<bool> RecordRestorer::send_piece(const Place& place, const Piece& piece, std::int64_t& next,
@@ -108,16 +93,8 @@ Result<bool> RecordRestorer::send_piece(const Place& place, const Piece& piece, 
         if (!*batch) return true;
         const std::int64_t end = (*batch)->last_offset() + 1;
         if (end <= next) continue;
-        if ((*batch)->base_offset() != next)
-            return Error{
-                Errc::kFenced,
-                fmt::format("{}: the partition ends at offset {}, inside a batch of the backup, "
-                            "because another producer is writing to the topic; stop that producer, "
-                            "delete the topic and run the restore again",
-                            to_string(place), next)};
-        auto copy = records::with_own_times(**batch);
-        if (!copy) return std::move(copy).error();
-        if (!sender.send(place, next, std::move(*copy))) return false;
+        const std::int64_t from = std::max(next, (*batch)->base_offset());
+        if (!sender.send_gap(place, next, from) || !sender.send(place, **batch, from)) return false;
         next = end;
         records_ += static_cast<std::uint64_t>((*batch)->record_count());
         bytes_ += (*batch)->size_bytes();

@@ -14,8 +14,7 @@
 
 namespace walrus::client::backup {
 
-// A partition that did not begin at 0 first gets so many empty records, which are deleted when all
-// have come: there is no other way to an offset.
+// Used by one thread at a time.
 class RecordRestorer {
 public:
     // `mark`: of the backup.  Whoever restores it again is the same producer: what an interrupted
@@ -32,10 +31,12 @@ private:
     static constexpr std::int64_t kOwnIds = std::int64_t{1} << 62;
 
     Status send_all(const Manifest& manifest, RecordSender& sender);
+    // Fails if the partition's records, which end at `end`, do not all come from a restore.
+    Status check_no_other_producer(const Place& place, const Partition& partition,
+                                   std::int64_t end);
     Status send_one(const Place& place, const Partition& partition, std::int64_t next,
                     RecordSender& sender);
     // False: the partition has failed.
-    bool send_empty(const Place& place, std::int64_t& next, std::int64_t end, RecordSender& sender);
     Result<bool> send_piece(const Place& place, const Piece& piece, std::int64_t& next,
                             RecordSender& sender);
 
@@ -43,7 +44,6 @@ private:
     const Store& store_;
     const Observer& observer_;
     const std::int64_t producer_id_;
-    std::string empty_;  // The batch of most empty records.
     std::set<Place> done_;
     std::uint64_t records_ = 0;  // Sent, some perhaps more than once.
     std::uint64_t bytes_ = 0;

@@ -130,11 +130,31 @@ Result<std::int64_t> Store::count_records(const Partition& partition, std::int64
                 count += record.offset < to ? 1 : 0;
             });
     };
-    for (const Piece& piece : partition.pieces)
-        if (piece.end_offset > from && piece.base_offset < to)
+    for (const Piece& piece : partition.pieces) {
+        const std::int64_t offsets = piece.end_offset - piece.base_offset;
+        const std::int64_t overlap =
+            std::min(piece.end_offset, to) - std::max(piece.base_offset, from);
+        if (overlap <= 0) continue;
+        // A piece is read only if its record count does not give the result.
+        if (piece.records == offsets || (piece.records >= 0 && overlap == offsets))
+            count += std::min(piece.records, overlap);
+        else
             WALRUS_RETURN_IF_ERROR(check(piece, add));
+    }
     if (!read) return read.error();
     return count;
+}
+
+Status Store::add_record_counts(Manifest& manifest) const {
+    for (Topic& topic : manifest.topics)
+        for (Partition& partition : topic.partitions) {
+            if (partition.records >= 0) continue;
+            const auto count =
+                count_records(partition, partition.start_offset, partition.end_offset);
+            if (!count) return count.error();
+            partition.records = *count;
+        }
+    return {};
 }
 
 }  // namespace walrus::client::backup

@@ -38,6 +38,8 @@ public:
     // Those in [from, to): not every offset has one.
     Result<std::int64_t> count_records(const Partition& partition, std::int64_t from,
                                        std::int64_t to) const;
+    // Sets `records` in each partition that lacks it.
+    Status add_record_counts(Manifest& manifest) const;
 
     // Where the records of the next one go.
     RecordsWriter records() const { return {env_, directory_, next_number()}; }

@@ -8,6 +8,7 @@
 
 #include "walrus/base/text.h"
 #include "walrus/client/internal_topics.h"
+#include "walrus/protocol/base64.h"
 #include "walrus/protocol/kafka/config_messages.h"
 #include "walrus/protocol/kafka/group_admin_messages.h"
 #include "walrus/protocol/kafka/offset_messages.h"
@@ -19,7 +20,8 @@ using namespace protocol::kafka;
 namespace {
 
 constexpr std::int16_t kDescribeConfigsVersion = 1;
-constexpr std::int16_t kListGroupsVersion = 2;
+constexpr std::int16_t kOldestListGroupsVersion = 2;
+constexpr std::int16_t kListGroupsWithStateVersion = 4;
 constexpr std::int16_t kOffsetFetchVersion = 5;
 constexpr std::int8_t kTopicResourceType = 2;
 constexpr std::int8_t kDynamicTopicConfig = 1;
@@ -28,9 +30,22 @@ constexpr std::size_t kTopicsPerRequest = 100;
 // --- topics ---
 
 struct TopicDescription {
-    Configs configs;                                 // Only the configs that were set.
+    Configs configs;  // Only the configs that were set.
+    Configs inherited;
     std::optional<std::int32_t> replication_factor;  // Only Walrus reports it.
 };
+
+bool affects_stored_records(std::string_view name) {
+    return name.starts_with("retention.") || name.starts_with("message.timestamp.") ||
+           name.ends_with(".compaction.lag.ms") || name == "cleanup.policy" ||
+           name == "delete.retention.ms" || name == "max.message.bytes" ||
+           name == "segment.bytes" || name == "segment.ms" || name == "walrus.reclaim.read" ||
+           name == "walrus.retention.records";
+}
+
+std::string topic_id_text(const Uuid& id) {
+    return id == Uuid{} ? "" : protocol::base64_encode(as_text(Bytes(id)));
+}
 
 TopicDescription description_of(const DescribedResource& resource) {
     TopicDescription description;
@@ -38,10 +53,13 @@ TopicDescription description_of(const DescribedResource& resource) {
         if (!config.value) continue;
         if (config.source == kDynamicTopicConfig)
             description.configs.emplace_back(config.name, *config.value);
+        else if (affects_stored_records(config.name))
+            description.inherited.emplace_back(config.name, *config.value);
         if (config.name == kReplicationFactorConfig)
             description.replication_factor = parse_number<std::int32_t>(*config.value);
     }
     std::ranges::sort(description.configs);
+    std::ranges::sort(description.inherited);
     return description;
 }
 
@@ -82,10 +100,12 @@ Result<std::vector<TopicDescription>> describe_all(KafkaNodes& nodes,
 }
 
 // Returns the topics to back up, with the longest replica list as the replication factor.
-Result<std::vector<Topic>> list_topics(const MetadataResponse& metadata) {
+Result<std::vector<Topic>> list_topics(const MetadataResponse& metadata,
+                                       const std::set<std::string>& selected) {
     std::vector<Topic> topics;
     for (const MetadataTopicResponse& topic : metadata.topics) {
         if (topic.is_internal || topic.error == ErrorCode::kUnknownTopicOrPartition) continue;
+        if (!selected.empty() && !selected.contains(topic.name)) continue;
         if (topic.partitions.empty())
             return kafka_error(
                 topic.error == ErrorCode::kNone ? ErrorCode::kLeaderNotAvailable : topic.error,
@@ -95,7 +115,8 @@ Result<std::vector<Topic>> list_topics(const MetadataResponse& metadata) {
             replicas = std::max(replicas, partition.replica_nodes.size());
         topics.push_back({.name = topic.name,
                           .replication_factor = static_cast<std::int32_t>(replicas),
-                          .partitions = std::vector<Partition>(topic.partitions.size())});
+                          .partitions = std::vector<Partition>(topic.partitions.size()),
+                          .id = topic_id_text(topic.id)});
     }
     return topics;
 }
@@ -109,6 +130,10 @@ Result<Group> offsets_of(KafkaLink& coordinator, const std::string& name) {
     if (!answer) return answer.error();
     Group group{.name = name};
     if (answer->error == ErrorCode::kGroupIdNotFound) return group;  // Deleted since the listing.
+    if (answer->error == ErrorCode::kGroupAuthorizationFailed)
+        return kafka_error(
+            answer->error, what,
+            "GROUP_AUTHORIZATION_FAILED; grant the Describe permission on all groups");
     if (answer->error != ErrorCode::kNone) return kafka_error(answer->error, what);
     for (const OffsetFetchTopicResponse& topic : answer->topics)
         for (const OffsetFetchPartitionResponse& partition : topic.partitions) {
@@ -124,11 +149,16 @@ Result<Group> offsets_of(KafkaLink& coordinator, const std::string& name) {
 
 // Adds the groups that one broker coordinates to `survey`.
 Status add_groups_of(KafkaLink& broker, Survey& survey) {
-    const auto listed = broker.ask<ListGroupsResponse>(ListGroupsRequest{}, kListGroupsVersion);
+    const auto offered = broker.max_version(ApiKey::kListGroups);
+    if (!offered) return offered.error();
+    const auto listed = broker.ask<ListGroupsResponse>(
+        ListGroupsRequest{},
+        std::clamp(*offered, kOldestListGroupsVersion, kListGroupsWithStateVersion));
     if (!listed) return listed.error();
     if (listed->error != ErrorCode::kNone)
         return kafka_error(listed->error, "cannot list the consumer groups");
     for (const ListedGroup& group : listed->groups) {
+        survey.listed_groups[group.group_id] = {group.protocol_type, group.state};
         if (group.protocol_type == "share") {
             survey.share_groups.push_back(group.group_id);
             continue;
@@ -136,6 +166,13 @@ Status add_groups_of(KafkaLink& broker, Survey& survey) {
         if (group.group_id.empty()) continue;
         auto found = offsets_of(broker, group.group_id);
         if (!found) return std::move(found).error();
+        // Kafka removes the offsets of a deleted topic or partition only after a while.
+        std::erase_if(found->offsets, [&](const GroupOffset& at) {
+            const Topic* const topic = find_topic(survey.topics, at.topic);
+            return topic == nullptr || at.partition >= std::ssize(topic->partitions);
+        });
+        std::ranges::sort(found->offsets, {},
+                          [](const GroupOffset& at) { return std::tie(at.topic, at.partition); });
         if (!found->offsets.empty()) survey.groups.push_back(std::move(*found));
     }
     return {};
@@ -178,7 +215,7 @@ Status add_kafka_groups(KafkaNodes& nodes, Survey& survey) {
         const Status added = link ? add_groups_of(**link, survey) : Status(link.error());
         if (!added)
             return Error{added.error().code,
-                         fmt::format("cannot back up the consumer groups of broker {}: {}",
+                         fmt::format("cannot read the consumer groups of broker {}: {}",
                                      broker.node_id, added.error().message)};
     }
     // A group that moved between two ListGroups requests may be in neither response.
@@ -202,20 +239,25 @@ Result<std::vector<Configs>> topic_configs(KafkaNodes& nodes,
     return all;
 }
 
-Result<Survey> survey_cluster(KafkaNodes& nodes) {
-    auto topics = list_topics(nodes.metadata());
+bool still_exists(const KafkaNodes& nodes, const Topic& topic) {
+    const MetadataTopicResponse* const listed = nodes.topic(topic.name);
+    return listed != nullptr && topic_id_text(listed->id) == topic.id;
+}
+
+Result<Survey> survey_cluster(KafkaNodes& nodes, const std::set<std::string>& selected) {
+    auto topics = list_topics(nodes.metadata(), selected);
     if (!topics) return std::move(topics).error();
     Survey survey;
     survey.topics = std::move(*topics);
     if (survey.topics.empty()) return survey;  // A backup has only the offsets of its own topics.
-    std::vector<std::string> names;
-    for (const Topic& topic : survey.topics) names.push_back(topic.name);
+    const std::vector<std::string> names = names_of(survey.topics);
     auto descriptions = describe_all(nodes, names);
     if (!descriptions) return std::move(descriptions).error();
     bool is_walrus = false;
     for (std::size_t i = 0; i < names.size(); ++i) {
         TopicDescription& description = (*descriptions)[i];
         survey.topics[i].configs = std::move(description.configs);
+        survey.topics[i].inherited_configs = std::move(description.inherited);
         if (!description.replication_factor) continue;
         // The config is exact.  The replica lists can be shorter while a broker is down.
         survey.topics[i].replication_factor = *description.replication_factor;

@@ -1,6 +1,8 @@
 // Reads the topics, topic configs and committed offsets of a Walrus or Kafka cluster.
 #pragma once
 
+#include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,18 +17,27 @@ namespace walrus::client::backup {
 // The topic config in which Walrus reports a topic's replication factor.
 inline constexpr std::string_view kReplicationFactorConfig = "walrus.replication.factor";
 
+// A group of any kind, with or without committed offsets.
+struct GroupListing {
+    std::string protocol_type = {};  // Empty if the group has never had a member.
+    std::string state = {};          // Empty before Kafka 2.6.
+};
+
 struct Survey {
     std::vector<Topic> topics;  // Sorted by name.  The partitions have no offsets or pieces yet.
     std::vector<Group> groups;  // Sorted by name.  Groups without committed offsets are omitted.
     std::vector<std::string> share_groups;  // Their state cannot be read with OffsetFetch.
+    std::map<std::string, GroupListing> listed_groups;
 };
 
 // Describes the topics of the last refresh() of `nodes`, except internal topics, and every consumer
 // group.  Never returns a partial result.  kNotLeader means that the caller should refresh the
-// metadata and retry.
-Result<Survey> survey_cluster(KafkaNodes& nodes);
+// metadata and retry.  If `selected` is not empty, other topics and their offsets are left out.
+Result<Survey> survey_cluster(KafkaNodes& nodes, const std::set<std::string>& selected = {});
 
-using Configs = std::vector<std::pair<std::string, std::string>>;
+// Returns true if the last refresh() of `nodes` lists `topic` with the same topic id.
+bool still_exists(const KafkaNodes& nodes, const Topic& topic);
+
 // Returns the configs that were set on each of `topics`, in the same order.  The entry of a deleted
 // topic is empty.
 Result<std::vector<Configs>> topic_configs(KafkaNodes& nodes,

@@ -7,18 +7,12 @@
 
 #include "walrus/client/backup/between_commits.h"
 #include "walrus/client/backup/partitions.h"
+#include "walrus/client/backup/permissions.h"
+#include "walrus/client/backup/retention.h"
 #include "walrus/client/backup/survey.h"
 
 namespace walrus::client::backup {
 namespace {
-
-std::vector<Place> places_of(const std::vector<Topic>& topics) {
-    std::vector<Place> places;
-    for (const Topic& topic : topics)
-        for (std::size_t i = 0; i < topic.partitions.size(); ++i)
-            places.emplace_back(topic.name, static_cast<std::int32_t>(i));
-    return places;
-}
 
 // The one point: a topic that is gone by then is left out.
 Status look_up_ends(KafkaNodes& nodes, std::vector<Topic>& topics) {
@@ -49,7 +43,7 @@ Status look_up_ends(KafkaNodes& nodes, std::vector<Topic>& topics) {
 
 // Then records of `known` may have given way to later ones, and tombstones behind it may be gone.
 Result<bool> is_compacted_beyond(KafkaNodes& nodes, const Topic& known) {
-    const auto ends = offsets_at(nodes, places_of({known}), Edge::kCompacted);
+    const auto ends = offsets_at(nodes, places_of(known), Edge::kCompacted);
     if (!ends) return ends.error();
     return std::ranges::any_of(*ends, [&](const auto& end) {
         const auto index = static_cast<std::size_t>(end.first.second);
@@ -78,7 +72,8 @@ void inherit(const Topic& known, Topic& topic) {
 Status take_over(KafkaNodes& nodes, const Manifest& last, Topic& topic, const Observer& observer) {
     const Topic* const known = find_topic(last.topics, topic.name);
     if (known == nullptr) return {};
-    bool same = known->partitions.size() <= topic.partitions.size();
+    bool same = known->partitions.size() <= topic.partitions.size() &&
+                (known->id.empty() || known->id == topic.id);
     if (same) {
         const auto is_overtaken = is_compacted_beyond(nodes, *known);
         if (!is_overtaken) return is_overtaken.error();
@@ -134,6 +129,20 @@ Status copy_topic(KafkaNodes& nodes, RecordCopier& copier, Topic& topic, const O
     }
 }
 
+// Copies what the last backup lacks.  If compaction has reached those records, it may have removed
+// tombstones for keys of the last backup, so the whole topic is copied instead.
+Status update_topic(KafkaNodes& nodes, RecordCopier& copier, const Manifest& last, Topic& topic,
+                    const Observer& observer) {
+    Topic whole = topic;
+    WALRUS_RETURN_IF_ERROR(take_over(nodes, last, topic, observer));
+    const bool is_incremental = topic != whole;
+    const std::uint64_t ranges_before = copier.copied().compacted_ranges;
+    WALRUS_RETURN_IF_ERROR(copy_topic(nodes, copier, topic, observer));
+    if (!is_incremental || copier.copied().compacted_ranges == ranges_before) return {};
+    topic = std::move(whole);
+    return copy_topic(nodes, copier, topic, observer);
+}
+
 // What is said of topics that are not in the backup would be refused when it is restored.
 void forget_others(Manifest& manifest) {
     for (Group& group : manifest.groups)
@@ -147,6 +156,12 @@ void forget_others(Manifest& manifest) {
 }
 
 Status survey(KafkaNodes& nodes, const TakeOptions& options, Manifest& manifest) {
+    WALRUS_RETURN_IF_ERROR(nodes.persist([&] {
+        return check_nothing_is_hidden(nodes, true, options.allows_incomplete, options.observer);
+    }));
+    const auto minutes = offsets_retention_minutes(nodes);
+    if (!minutes) return minutes.error();
+    manifest.offsets_retention_minutes = *minutes;
     auto cursors = options.cursors();
     manifest.has_cursors = cursors.has_value();
     if (cursors)
@@ -196,23 +211,38 @@ Result<Taken> take(KafkaNodes& nodes, Store& store, const TakeOptions& options) 
     manifest.number = store.next_number();
     manifest.cluster_id = nodes.metadata().cluster_id.value_or("");
     WALRUS_RETURN_IF_ERROR(survey(nodes, options, manifest));
+    for (const Topic& topic : manifest.topics)
+        WALRUS_RETURN_IF_ERROR(check_topic_permissions(nodes, topic.name, ClusterRole::kSource));
     note_deleted(last, manifest.topics, options.observer);
 
     RecordsWriter writer = store.records();
-    RecordCopier copier(nodes, writer, options.observer);
+    RecordCopier copier(nodes, writer, options.bytes_per_s, options.observer);
     for (Topic& topic : manifest.topics) {
-        Status copied = take_over(nodes, last, topic, options.observer);
-        if (copied) copied = copy_topic(nodes, copier, topic, options.observer);
+        Status copied = update_topic(nodes, copier, last, topic, options.observer);
         if (copied) continue;
         const Errc code = copied.error().code;
         if (code != Errc::kNotFound && code != Errc::kFenced) return std::move(copied).error();
-        options.observer.note(
-            fmt::format("topic {} was deleted during the backup and is not included", topic.name));
+        // A topic that still has its id was truncated, not deleted.
+        WALRUS_RETURN_IF_ERROR(nodes.persist([&] { return nodes.refresh(); }));
+        if (!topic.id.empty() && still_exists(nodes, topic))
+            return Error{
+                Errc::kFenced,
+                fmt::format("topic {} became shorter during the backup; run the backup again",
+                            topic.name)};
         topic.partitions.clear();
     }
-    std::erase_if(manifest.topics, [](const Topic& topic) { return topic.partitions.empty(); });
+    // The copy of a recreated topic could mix the records of both incarnations.
+    WALRUS_RETURN_IF_ERROR(nodes.persist([&] { return nodes.refresh(); }));
+    std::erase_if(manifest.topics, [&](const Topic& topic) {
+        const bool is_recreated = nodes.topic(topic.name) != nullptr && !still_exists(nodes, topic);
+        if (!topic.partitions.empty() && !is_recreated) return false;
+        options.observer.warn(
+            fmt::format("topic {} was deleted during the backup and is not included", topic.name));
+        return true;
+    });
     forget_others(manifest);
     WALRUS_RETURN_IF_ERROR(writer.finish());
+    WALRUS_RETURN_IF_ERROR(store.add_record_counts(manifest));
     WALRUS_RETURN_IF_ERROR(store.add(manifest));
     taken.copied = copier.copied();
     return taken;

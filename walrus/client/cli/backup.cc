@@ -14,6 +14,7 @@
 #include "walrus/client/backup/store.h"
 #include "walrus/client/backup/take.h"
 #include "walrus/client/cli/acl_enforcement.h"
+#include "walrus/client/cli/copy_options.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/shared_cursors.h"
 #include "walrus/client/cli/verbs.h"
@@ -28,6 +29,9 @@ struct BackupArguments {
     std::vector<std::string> topics;
     bool without_cursors = false;
     bool without_users = false;
+    bool allows_incomplete = false;
+    std::uint64_t bytes_per_s = 0;
+    std::optional<backup::RetentionMode> retention;
 };
 
 std::string utc(std::uint64_t time_ms) {
@@ -50,8 +54,10 @@ Totals totals_of(const backup::Manifest& manifest) {
     for (const backup::Topic& topic : manifest.topics)
         for (const backup::Partition& partition : topic.partitions) {
             ++totals.partitions;
-            totals.records +=
-                static_cast<std::uint64_t>(partition.end_offset - partition.start_offset);
+            // Earlier releases stored no count, and the number of offsets is an upper bound.
+            totals.records += static_cast<std::uint64_t>(
+                partition.records >= 0 ? partition.records
+                                       : partition.end_offset - partition.start_offset);
             for (const backup::Piece& piece : partition.pieces) totals.bytes += piece.size_bytes;
         }
     return totals;
@@ -99,7 +105,10 @@ public:
         return {.progress = [this](std::uint64_t records,
                                    std::uint64_t bytes) { progress_.update(records, bytes); },
                 .note = [this](std::string_view text) { context_.note(record(text)); },
-                .warn = [this](std::string_view text) { context_.warn(record(text)); }};
+                .warn =
+                    [this](std::string_view text) {
+                        if (warnings_.emplace(text).second) context_.warn(record(text));
+                    }};
     }
     void clear() { progress_.clear(); }
     const Json& notes() const { return notes_; }
@@ -114,6 +123,7 @@ private:
 
     const Context& context_;
     Progress progress_;
+    std::set<std::string> warnings_;
     Json notes_ = Json::array();
 };
 
@@ -131,6 +141,8 @@ ExitCode take_backup(const Context& context, const BackupArguments& arguments) {
                                     {.clock = system_clock(),
                                      .cursors = [&] { return read_shared_cursors(context); },
                                      .access = [&] { return read_access(context); },
+                                     .bytes_per_s = arguments.bytes_per_s,
+                                     .allows_incomplete = arguments.allows_incomplete,
                                      .observer = told.observer()});
     told.clear();
     if (!taken) return context.fail(taken.error());
@@ -252,6 +264,9 @@ ExitCode restore_backup(const Context& context, const BackupArguments& arguments
                 return access_status(context.post(kAccessPage, bytes));
             },
         .without_users = arguments.without_users,
+        .retention = arguments.retention,
+        .allows_incomplete = arguments.allows_incomplete,
+        .now_ms = static_cast<std::int64_t>(system_clock().wall_ms()),
         .observer = told.observer()};
     const auto restored = backup::restore(**nodes, *store, chosen);
     told.clear();
@@ -302,6 +317,9 @@ void add_backup(CLI::App& app, Context& context) {
     taking->require_subcommand(0, 1);
     taking->add_option("directory", arguments->directory,
                        "Backup directory; created if it does not exist");
+    add_rate_option(*taking, arguments->bytes_per_s);
+    taking->add_flag("--allow-incomplete", arguments->allows_incomplete,
+                     "Continue even if missing permissions may hide topics or consumer groups");
 
     const auto add = [&](const char* name, const char* help, BackupVerb run) {
         CLI::App* verb = taking->add_subcommand(name, help);
@@ -340,6 +358,11 @@ void add_backup(CLI::App& app, Context& context) {
                         "Do not restore the text protocol's shared cursors");
     restoring->add_flag("--without-users", arguments->without_users,
                         "Do not restore users, ACLs and quotas");
+    add_retention_option(*restoring, arguments->retention,
+                         "extend, or exact for a backup of Walrus");
+    restoring->add_flag(
+        "--allow-incomplete", arguments->allows_incomplete,
+        "Continue even if the cluster expires committed offsets sooner than the source");
     on_chosen(restoring, context, arguments, restore_backup);
 }
 

@@ -8,8 +8,10 @@
 
 #include "walrus/base/clock.h"
 #include "walrus/client/backup/migration/migration.h"
+#include "walrus/client/cli/copy_options.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/verbs.h"
+#include "walrus/client/connection_settings.h"
 
 namespace walrus::client {
 namespace {
@@ -20,7 +22,10 @@ struct MigrateArguments {
     std::string mechanism = "SCRAM-SHA-256";
     std::string username;
     std::string password;
-    std::vector<std::string> topics;
+    std::vector<std::string> properties;
+    backup::MigrationOptions options;
+    std::optional<backup::RetentionMode> retention;
+    std::string quiet_period = "1500ms";
     bool cut_over = false;
     bool verify = false;
 };
@@ -29,10 +34,12 @@ struct MigrateArguments {
 class MigrateRun {
 public:
     MigrateRun(const Context& context, const MigrateArguments& arguments, KafkaNodes& source,
-               KafkaNodes& target)
+               KafkaNodes& target, std::uint32_t quiet_ms)
         : context_(context),
           arguments_(arguments),
-          migration_(source, target, arguments.topics, observer_) {
+          quiet_ms_(quiet_ms),
+          migration_(source, target, arguments.options, observer_,
+                     [this](std::uint64_t records) { return report_comparison(records); }) {
         observer_.warn = [this](std::string_view text) {
             if (warnings_.emplace(text).second) context_.warn(text);
         };
@@ -52,8 +59,8 @@ public:
             if (std::exchange(last_error, is_done.error().message) != is_done.error().message)
                 context_.note(fmt::format("retrying: {}", last_error));
             synchronize_due_ms_ = 0;
-            changed_ms_ = now_ms();
-            ::poll(nullptr, 0, 500);
+            cut_over_due_ms_ = now_ms() + quiet_ms_;
+            ::poll(nullptr, 0, kRetryMs);
         }
         context_.note("the migration was interrupted; the same command resumes it");
         return context_.finish(ExitCode::kInterrupted);
@@ -61,9 +68,10 @@ public:
 
 private:
     static constexpr std::uint64_t kSynchronizeMs = 5'000;
+    static constexpr std::uint64_t kRetryMs = 500;
     static constexpr std::uint64_t kReportMs = 2'000;
-    static constexpr std::uint64_t kQuietMs = 1'500;
-    static constexpr std::int64_t kVerifiedOffsets = 100;
+    // A record that is due later than this has a timestamp from the future.
+    static constexpr std::int64_t kMaxProducerWaitMs = 16'000;
 
     static std::uint64_t now_ms() { return system_clock().monotonic_ns() / 1'000'000; }
 
@@ -72,64 +80,88 @@ private:
         if (now_ms() >= synchronize_due_ms_) WALRUS_RETURN_IF_ERROR(synchronize());
         if (arguments_.verify && !arguments_.cut_over) {
             WALRUS_RETURN_IF_ERROR(migration_.measure_lag());
-            WALRUS_RETURN_IF_ERROR(verify_records());
+            if (const auto verified = verify_records(); !verified) return verified.error();
             return true;
         }
         const Result<bool> has_copied = migration_.copy_some();
         if (!has_copied) return has_copied.error();
         if (now_ms() >= report_due_ms_) WALRUS_RETURN_IF_ERROR(report());
         if (*has_copied) return false;
-        if (arguments_.cut_over && now_ms() - changed_ms_ >= kQuietMs) return try_cut_over();
+        if (arguments_.cut_over && now_ms() >= cut_over_due_ms_) return try_cut_over();
         ::poll(nullptr, 0, 50);
         return false;
     }
 
     Status synchronize() {
         const std::uint64_t began_ms = now_ms();
-        const Result<bool> has_changed = migration_.synchronize(arguments_.cut_over);
+        comparison_report_due_ms_ = began_ms + kReportMs;
+        const Result<bool> has_changed = migration_.synchronize();
         if (!has_changed) return has_changed.error();
-        if (*has_changed) changed_ms_ = now_ms();
+        if (*has_changed) cut_over_due_ms_ = now_ms() + quiet_ms_;
         // With many topics or groups, most of the time must still go to the records.
-        synchronize_due_ms_ = now_ms() + std::max(kSynchronizeMs, 4 * (now_ms() - began_ms));
+        synchronize_due_ms_ =
+            now_ms() + std::clamp(4 * (now_ms() - began_ms), kSynchronizeMs, 60 * kSynchronizeMs);
         return {};
     }
 
-    // Returns true if the clusters agree and the source has not changed since `changed_ms_`.
-    Result<bool> try_cut_over() {
-        const std::uint64_t quiet_since_ms = changed_ms_;
-        WALRUS_RETURN_IF_ERROR(migration_.measure_lag());
-        if (migration_.status().lag == 0) WALRUS_RETURN_IF_ERROR(verify_records());
+    // Postpones the cut-over, and returns false.
+    bool wait(const std::string& reason) {
+        if (std::exchange(last_obstacle_, reason) != reason)
+            context_.warn(fmt::format("the cut-over is waiting: {}", reason));
+        cut_over_due_ms_ = std::max(cut_over_due_ms_, now_ms() + kRetryMs);
+        return false;
+    }
+
+    // Returns true if the target has caught up and the source has been idle for the quiet period.
+    Result<bool> is_source_idle() {
+        const std::uint64_t due_ms = cut_over_due_ms_;
         WALRUS_RETURN_IF_ERROR(synchronize());
-        if (changed_ms_ != quiet_since_ms) {
-            context_.note(
-                "waiting: the source still receives records or offset commits; stop its producers "
-                "and consumers");
-            return false;
-        }
-        if (migration_.status().lag > 0) {
-            context_.note(
-                "waiting: a transaction is still open in the source; let it commit or time out");
-            changed_ms_ = now_ms();
-            return false;
-        }
-        WALRUS_RETURN_IF_ERROR(migration_.verify_offsets());
-        return true;
+        const bool has_changed = cut_over_due_ms_ != due_ms;
+        const Result<std::string> obstacle = migration_.cut_over_obstacle();
+        if (!obstacle) return obstacle.error();
+        if (!obstacle->empty()) return wait(*obstacle);
+        return !has_changed || wait(
+                                   "the source still receives records or offset commits; stop its "
+                                   "producers and consumers");
     }
 
-    Status verify_records() {
-        const auto on_progress = [&](std::uint64_t records) -> Status {
-            if (interrupted()) return Error{Errc::kClosed, "interrupted"};
-            if (arguments_.verify && now_ms() >= report_due_ms_) {
-                report_due_ms_ = now_ms() + kReportMs;
-                context_.note(fmt::format("verified {} records so far", records));
-            }
-            return {};
-        };
-        const auto verified = migration_.verify_records(
-            arguments_.verify ? INT64_MAX : kVerifiedOffsets, on_progress);
-        if (!verified) return verified.error();
-        verified_records_ = *verified;
+    // Completes the migration if the source is idle before, during and after the verification.
+    Result<bool> try_cut_over() {
+        if (auto is_idle = is_source_idle(); !is_idle || !*is_idle) return is_idle;
+        const auto compared = verify_records();
+        if (!compared) return compared.error();
+        for (const auto& [topic, result] : *compared) {
+            const std::int64_t left_ms =
+                result.next_record_due_ms - static_cast<std::int64_t>(system_clock().wall_ms());
+            if (left_ms <= 0 || left_ms > kMaxProducerWaitMs) continue;
+            cut_over_due_ms_ = now_ms() + static_cast<std::uint64_t>(left_ms);
+            return wait(
+                fmt::format("topic {} received records at regular intervals until just now, so a "
+                            "producer may still be running",
+                            topic));
+        }
+        if (auto is_idle = is_source_idle(); !is_idle || !*is_idle) return is_idle;
+        WALRUS_RETURN_IF_ERROR(migration_.measure_lag());
+        synchronize_due_ms_ = 0;
+        return migration_.finish();
+    }
+
+    Status report_comparison(std::uint64_t records) {
+        if (interrupted()) return Error{Errc::kClosed, "interrupted"};
+        if (records > 0 && now_ms() >= comparison_report_due_ms_) {
+            comparison_report_due_ms_ = now_ms() + kReportMs;
+            context_.note(fmt::format("verified {} records so far", records));
+        }
         return {};
+    }
+
+    Result<backup::TopicComparisons> verify_records() {
+        auto compared = migration_.verify_records(
+            arguments_.verify ? INT64_MAX : backup::TopicMirror::kTailOffsets);
+        if (!compared) return compared;
+        verified_records_ = 0;
+        for (const auto& [topic, result] : *compared) verified_records_ += result.equal_records;
+        return compared;
     }
 
     Json status_json(std::string_view state) const {
@@ -158,8 +190,6 @@ private:
     }
 
     ExitCode conclude() {
-        if (const Status finished = arguments_.cut_over ? migration_.finish() : Status(); !finished)
-            return context_.fail(finished.error());
         const backup::MigrationStatus status = migration_.status();
         if (context_.json()) {
             Json document = status_json(arguments_.cut_over ? "complete" : "verified");
@@ -182,17 +212,25 @@ private:
 
     const Context& context_;
     const MigrateArguments& arguments_;
+    const std::uint32_t quiet_ms_;
     backup::Observer observer_;
     backup::Migration migration_;
     std::set<std::string> warnings_;
     std::string last_report_;
+    std::string last_obstacle_;
     std::uint64_t synchronize_due_ms_ = 0;
     std::uint64_t report_due_ms_ = 0;
-    std::uint64_t changed_ms_ = now_ms();  // When the source was last seen to change.
+    std::uint64_t comparison_report_due_ms_ = 0;
+    std::uint64_t cut_over_due_ms_ = now_ms() + quiet_ms_;
     std::uint64_t verified_records_ = 0;
 };
 
-ExitCode migrate_cluster(const Context& context, const MigrateArguments& arguments) {
+ExitCode migrate_cluster(const Context& context, MigrateArguments arguments) {
+    const auto quiet_ms = parse_timeout_ms(arguments.quiet_period);
+    if (!quiet_ms) return context.fail(quiet_ms.error());
+    if (arguments.verify) arguments.options.step = backup::MigrationStep::kVerify;
+    if (arguments.cut_over) arguments.options.step = backup::MigrationStep::kCutOver;
+    arguments.options.retention = arguments.retention.value_or(backup::RetentionMode::kExtend);
     KafkaOptions from{.bootstrap = arguments.from,
                       .timeout_ms = context.timeout_ms,
                       .client_id = "walrus-migrate"};
@@ -200,6 +238,8 @@ ExitCode migrate_cluster(const Context& context, const MigrateArguments& argumen
     from.properties = {{"sasl.mechanism", arguments.mechanism},
                        {"sasl.username", arguments.username},
                        {"sasl.password", arguments.password}};
+    if (const Status added = add_properties(from, arguments.properties); !added)
+        return context.fail(added.error());
     const auto source = KafkaNodes::open(from);
     if (!source)
         return context.fail(
@@ -214,37 +254,10 @@ ExitCode migrate_cluster(const Context& context, const MigrateArguments& argumen
         return context.usage(
             "--from and --kafka name the same cluster; give the address of Walrus with --kafka");
     catch_interrupts();
-    return MigrateRun(context, arguments, **source, **target).run();
+    return MigrateRun(context, arguments, **source, **target, *quiet_ms).run();
 }
 
-}  // namespace
-
-void add_migrate(CLI::App& app, Context& context) {
-    const auto arguments = std::make_shared<MigrateArguments>();
-    CLI::App* command =
-        app.add_subcommand("migrate", "Copy a running Kafka cluster, keeping all offsets");
-    command->footer(
-        "\nExamples:\n  walrus-cli migrate --from kafka1:9092\n"
-        "  walrus-cli migrate --from kafka1:9093 --from-tls-ca ca.pem --from-sasl-username admin\n"
-        "  walrus-cli migrate --from kafka1:9092 --cut-over\n\n"
-        "The command copies topics, configs, committed records, group offsets and ACLs until it "
-        "is\n"
-        "interrupted. The same command resumes it. It never writes to the source. When the lag is\n"
-        "small, stop it, stop all clients of the source, and run it with --cut-over.");
-    command
-        ->add_option("--from", arguments->from,
-                     "Brokers of the source cluster, separated by commas")
-        ->type_name("HOST:PORT")
-        ->required();
-    command->add_flag("--cut-over", arguments->cut_over,
-                      "Catch up, verify both clusters, apply the topic configs and exit");
-    command->add_flag("--verify", arguments->verify,
-                      "Compare every copied record with the source and exit");
-    command
-        ->add_option("--topics", arguments->topics,
-                     "Migrate only these topics (separated by commas), without ACLs")
-        ->delimiter(',')
-        ->allow_extra_args(false);
+void add_source_options(CLI::App* command, MigrateArguments* arguments) {
     command
         ->add_option("--from-tls-ca", arguments->tls.authority,
                      "Connect to the source with TLS, and trust this CA certificate (PEM)")
@@ -265,6 +278,57 @@ void add_migrate(CLI::App& app, Context& context) {
                         "SASL user name for the source");
     command->add_option("--from-sasl-password", arguments->password, "SASL password for the source")
         ->envname("WALRUS_FROM_SASL_PASSWORD");
+    command
+        ->add_option("--from-property", arguments->properties,
+                     "Set a librdkafka connection property (name=value) for the source, as -X does "
+                     "for Walrus")
+        ->allow_extra_args(false);
+}
+
+}  // namespace
+
+void add_migrate(CLI::App& app, Context& context) {
+    const auto arguments = std::make_shared<MigrateArguments>();
+    CLI::App* command =
+        app.add_subcommand("migrate", "Copy a running Kafka cluster, keeping all offsets");
+    command->footer(
+        "\nExamples:\n  walrus-cli migrate --from kafka1:9092 --max-rate 50MB\n"
+        "  walrus-cli migrate --from kafka1:9093 --from-tls-ca ca.pem --from-sasl-username admin\n"
+        "  walrus-cli migrate --from kafka1:9092 --cut-over\n\n"
+        "The command copies topics, configs, committed records, group offsets and ACLs until it "
+        "is\n"
+        "interrupted. The same command resumes it. It never writes to the source. When the lag is\n"
+        "small, stop it, stop all clients of the source, and run it with --cut-over.\n"
+        "A completed cut-over can be verified, and repeated to copy records that arrived late.");
+    command
+        ->add_option("--from", arguments->from,
+                     "Brokers of the source cluster, separated by commas")
+        ->type_name("HOST:PORT")
+        ->required();
+    command->add_flag("--cut-over", arguments->cut_over,
+                      "Catch up, verify both clusters, apply the topic configs and exit");
+    command->add_flag("--verify", arguments->verify,
+                      "Compare every copied record with the source and exit");
+    backup::MigrationOptions& options = arguments->options;
+    const auto add_names = [&](const char* flag, std::set<std::string>& names, const char* help) {
+        command->add_option(flag, names, help)->delimiter(',')->allow_extra_args(false);
+    };
+    add_names("--topics", options.topics,
+              "Migrate only these topics (separated by commas), without ACLs");
+    add_names("--recopy", options.recopied_topics,
+              "Replace the unfinished copies of these topics with new copies");
+    add_names("--ignore-groups", options.ignored_groups,
+              "Cut over even though these groups have members in the source");
+    command
+        ->add_option("--quiet-period", arguments->quiet_period,
+                     "Cut over only after the source has been unchanged for this long")
+        ->capture_default_str();
+    add_rate_option(*command, options.bytes_per_s);
+    add_retention_option(*command, arguments->retention, "extend");
+    command->add_flag("--allow-incomplete", options.allows_incomplete,
+                      "Continue even if missing permissions may hide topics or consumer groups, or "
+                      "if Walrus expires committed offsets sooner than the source");
+    add_source_options(command, arguments.get());
     command->callback([&context, arguments] {
         context.work = [&context, arguments] { return migrate_cluster(context, *arguments); };
     });

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import tempfile
 import unittest
@@ -136,6 +137,18 @@ class ReplicationFactor(Served):
         self.assertIn("topic __transaction_state is internal to Kafka", done.stderr)
         cli(self.servers[0], "--yes", "topics", "delete", "old")
         self.assertEqual(self.restored_factor("old"), "3")
+
+    def test_a_rejected_retention_config_never_falls_back_to_deleting(self) -> None:
+        empty = {"start_offset": 0, "end_offset": 0, "last_base_offset": -1, "last_crc32c": 0,
+                 "pieces": []}
+        write_manifest(self.directory, {
+            "number": 1, "taken_ms": 0, "cluster_id": "", "groups": [], "has_cursors": False,
+            "cursors": [], "topics": [{"name": "odd", "replication_factor": 3,
+                                       "configs": {"cleanup.policy": "archive"},
+                                       "partitions": [empty]}]})
+        self.assertIn("no limit applies", cli(self.servers[0], "restore", self.directory).stderr)
+        self.until("unlimited retention", lambda: re.search(
+            r"(?m)^retention.ms +-1", cli(self.servers[0], "topics", "config", "odd").stdout))
 
 
 @on_one_and_three

@@ -1,42 +1,84 @@
 #!/usr/bin/python3
-"""walrus-cli migrate, with a Walrus broker as the source.
+"""walrus-cli migrate, backup and restore succeed only if the target has and keeps everything.
 
-scripts/measure/migration.py migrates a real Kafka cluster.
+The source is a Walrus broker.  scripts/measure/migration.py and migration_sources.py use Kafka.
 """
 
+import gzip
 import json
 import os
+import random
+import struct
 import subprocess
 import tempfile
+import time
 import unittest
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from lib.kafka_wire import Wire, batch
-from lib.partition_requests import (LATEST, alter_configs, delete_records, describe_configs,
-                                    list_offset)
+from lib.changing_source import (commit, committed, delete_group, delete_topic,
+                                 migrate_changing_source, records)
+from lib.kafka_wire import Wire, batch, text
+from lib.one_and_three import SMALL
+from lib.partition_requests import (EARLIEST, LATEST, alter_configs, delete_records,
+                                    describe_configs, keyed_record, list_offset)
+from lib.record_batches import GZIP, batch_at, record, seal
 from lib.server_case import ServerCase
 from lib.waiting import PATIENCE_S, until
 
-EARLIEST = -2
+ALTER_CLIENT_QUOTAS = 49
 HIGH = 5_000_000_000
+DAY_MS = 86_400_000
 
 
-class Migration(ServerCase):
-    def setUp(self):
-        super().setUp()
-        self.source = self.start()
-        self.target = self.start(data_dir=self.enterContext(tempfile.TemporaryDirectory()))
+def now_ms():
+    return int(time.time() * 1000)
+
+
+class TwoClusters(ServerCase):
+    def start_source(self, *flags):
+        self.source = self.start(*SMALL, *flags)
         self.old = self.enterContext(Wire(self.source.kafka))
+
+    def start_target(self, *flags, data_dir=""):
+        self.target_dir = data_dir or self.enterContext(tempfile.TemporaryDirectory())
+        self.target = self.start(*(flags or SMALL), data_dir=self.target_dir)
         self.new = self.enterContext(Wire(self.target.kafka))
-        self.command = [os.environ["WALRUS_CLI"], "--kafka", self.target.kafka, "-o", "json",
-                        "migrate", "--from", self.source.kafka]
+        self.command = [*self.cli(self.target), "migrate", "--from", self.source.kafka,
+                        "--quiet-period=50ms"]
+
+    @staticmethod
+    def cli(server):
+        return [os.environ["WALRUS_CLI"], "--kafka", server.kafka, "--admin", server.admin,
+                "--addr", server.client, "-o", "json"]
+
+    def run_command(self, *words, code):
+        done = subprocess.run(words, capture_output=True, text=True, timeout=PATIENCE_S)
+        self.assertEqual(done.returncode, code, done.stderr)
+        self.assertNotRegex(done.stderr, "delete (it|the)|topics delete")
+        return json.loads(done.stdout) if code == 0 else done.stdout + done.stderr
 
     def migrate(self, *flags, code=0):
-        done = subprocess.run([*self.command, *flags], capture_output=True, text=True,
-                              timeout=PATIENCE_S)
-        self.assertEqual(done.returncode, code, done.stderr)
-        return json.loads(done.stdout) if code == 0 else done.stdout + done.stderr
+        return self.run_command(*self.command, *flags, code=code)
+
+    def backup(self, *flags, code=0):
+        return self.run_command(*self.cli(self.source), "backup", f"{self.directory}/backup",
+                                *flags, code=code)
+
+    def restore(self, *flags, code=0):
+        return self.run_command(*self.cli(self.target), "restore", f"{self.directory}/backup",
+                                *flags, code=code)
+
+    def fill(self, *batches, topic="t", configs=None):
+        self.old.create_topic(topic, 1, configs)
+        for each in batches:
+            self.assertEqual(self.old.produce(topic, each)[0], 0)
+
+    def assert_same_records(self):
+        self.assertEqual(records(self.target.kafka, "t"), records(self.source.kafka, "t"))
+
+    def config(self, name):
+        return describe_configs(self.new, "t")[name][0]
 
     def copy_and_kill(self, topic, end):
         with subprocess.Popen(self.command, stdout=subprocess.DEVNULL) as running:
@@ -51,11 +93,12 @@ class Migration(ServerCase):
         self.addCleanup(consumer.close)
         return consumer
 
-    @staticmethod
-    def records(server):
-        return sorted(subprocess.check_output(
-            ["kcat", "-Cqe", "-b", server.kafka, "-t", "t", "-f", "%p %o %T %k %s %h\n"],
-            timeout=PATIENCE_S).splitlines())
+
+class Migration(TwoClusters):
+    def setUp(self):
+        super().setUp()
+        self.start_source()
+        self.start_target()
 
     def test_records_groups_and_configs_survive_a_kill_and_keep_their_offsets(self):
         self.old.create_topic("t", 2, {"walrus.start.offsets": f"{HIGH},7", "segment.ms": "90000"})
@@ -84,10 +127,9 @@ class Migration(ServerCase):
                                           asynchronous=False)
         result = self.migrate("--cut-over", "--verify")
         self.assertEqual((result["topics"], result["verified_records"]), (2, 380))
-        self.assertEqual(self.records(self.target), self.records(self.source))
+        self.assert_same_records()
         self.assertEqual(list_offset(self.new, "t", EARLIEST), (0, HIGH + 20))
-        committed = self.consumer(self.target).committed([TopicPartition("t", 0)], PATIENCE_S)
-        self.assertEqual(committed[0].offset, HIGH + 50)
+        self.assertEqual(committed(self.new, "g", "t"), HIGH + 50)
         old, new = ({name: value for name, (value, _) in describe_configs(client, "t").items()}
                     for client in (self.old, self.new))
         self.assertEqual(new, old)
@@ -100,7 +142,7 @@ class Migration(ServerCase):
             self.old.produce("t", batch(value))
         delete_records(self.old, "t", 2)
         self.migrate("--cut-over")
-        self.assertEqual(self.records(self.target), self.records(self.source))
+        self.assert_same_records()
 
     def test_a_record_of_another_producer_fails_the_cut_over(self):
         self.old.create_topic("t")
@@ -110,6 +152,9 @@ class Migration(ServerCase):
         self.new.produce("t", batch(b"target"))
         self.assertIn("differs between the clusters at offset 1",
                       self.migrate("--cut-over", code=1))
+        self.migrate("--cut-over", "--recopy=t")
+        self.assert_same_records()
+        self.migrate("--recopy=t", code=2)
 
     def test_a_topic_that_the_migration_did_not_create_is_not_touched(self):
         self.old.create_topic("t")
@@ -123,6 +168,181 @@ class Migration(ServerCase):
             error, message = self.new.create_topic("t", 1, {"walrus.start.offsets": value})
             self.assertNotEqual(error, 0)
             self.assertIn("walrus.start.offsets", message)
+
+    def test_the_source_may_change_at_random(self):
+        seed = int(os.environ.get("WALRUS_SEED", random.randrange(1 << 30)))
+        migrate_changing_source(self.command[0], self.source.kafka, self.target.kafka, seed, 3)
+
+    def test_a_recreated_topic_is_copied_again_even_if_it_ends_alike(self):
+        self.fill(batch(b"old"), batch_at([5] * 200))
+        self.copy_and_kill("t", 201)
+        self.backup()
+        delete_topic(self.old, "t")
+        self.fill(batch(b"new"), batch_at([5] * 200))
+        self.assertIn("recreated", self.migrate("--verify", code=1))
+        self.migrate("--cut-over")
+        self.assert_same_records()
+        self.assertEqual(self.backup()["new_records"], 201)
+
+    def test_a_copy_that_a_client_wrote_to_is_not_replaced(self):
+        self.fill(batch(b"old"))
+        self.copy_and_kill("t", 1)
+        self.new.produce("t", batch(b"only here"))
+        delete_topic(self.old, "t")
+        self.fill()
+        self.assertIn("a client has written", self.migrate("--cut-over", code=1))
+        self.assertEqual(len(records(self.target.kafka, "t")), 2)
+
+    def test_a_cut_over_can_be_verified_and_repeated_until_both_sides_have_grown(self):
+        self.fill(batch(b"first"))
+        self.migrate("--cut-over")
+        self.migrate("--verify")
+        alter_configs(self.new, "t", {"retention.ms": "-1"})
+        before = describe_configs(self.new, "t")
+        self.fill(batch(b"late"))
+        commit(self.old, "g", "t", 2)
+        self.assertIn("has grown", self.migrate("--verify", code=1))
+        self.migrate("--cut-over")
+        self.assert_same_records()
+        self.assertEqual(committed(self.new, "g", "t"), 2)
+        self.new.produce("t", batch(b"target"))
+        self.fill(batch(b"source"), batch(b"more"))
+        self.assertIn("at offset 2", self.migrate("--cut-over", code=1))
+        self.assertEqual(describe_configs(self.new, "t"), before)
+
+    def test_a_later_stage_leaves_completed_topics_alone_and_drops_deleted_groups(self):
+        for topic in ("t", "second"):
+            self.fill(batch_at([5] * 9), topic=topic)
+        for group, topic in (("ahead", "t"), ("rewound", "t"), ("gone", "second")):
+            commit(self.old, group, topic, 5)
+        self.migrate("--cut-over", "--topics=t")
+        commit(self.new, "ahead", "t", 9)
+        commit(self.new, "rewound", "t", 1)
+        self.copy_and_kill("second", 9)
+        self.assertEqual(committed(self.new, "gone", "second"), 5)
+        delete_group(self.old, "gone")
+        self.migrate("--cut-over")
+        self.assertEqual([committed(self.new, "ahead", "t"), committed(self.new, "rewound", "t"),
+                          committed(self.new, "gone", "second")], [9, 1, -1])
+
+    def assert_cut_over_waits(self, reason, *flags):
+        with subprocess.Popen([*self.command, "--cut-over", *flags], stderr=subprocess.PIPE,
+                              text=True) as running:
+            try:
+                self.assertTrue(any(reason in line for line in running.stderr))
+            finally:
+                running.kill()
+
+    def test_the_cut_over_waits_for_the_members_that_read_its_topics(self):
+        self.fill(batch(b"record"))
+        self.fill(topic="other")
+        member = self.consumer(self.source)
+        member.subscribe(["t"])
+        until("an assignment", lambda: member.poll(0.05) or member.assignment())
+        self.assert_cut_over_waits("groups g still have members")
+        self.assert_cut_over_waits("groups g still have members", "--topics=t")
+        self.migrate("--cut-over", "--topics=other")
+        self.migrate("--cut-over", "--ignore-groups=g")
+
+    def test_the_cut_over_waits_for_a_slow_regular_producer(self):
+        self.fill(*(batch_at([now_ms() - age]) for age in (20_000, 10_000)))
+        self.copy_and_kill("t", 2)
+        self.fill(batch_at([now_ms()]))
+        self.assert_cut_over_waits("regular intervals")
+
+    def test_records_beyond_their_retention_are_kept_unless_the_user_objects(self):
+        self.fill(batch_at([now_ms() - 9 * DAY_MS], b"x" * 500), batch_at([now_ms() - 3 * DAY_MS]),
+                  configs={"retention.bytes": "300", "walrus.segment.records": "1"})
+        until("a sealed segment", lambda: '"sealed"' in str(self.source.get("/v1/segments")))
+        commit(self.old, "billing", "t", 0)
+        self.backup()
+        for copy, days in ((lambda: self.migrate("--cut-over"), 14),
+                           (lambda: self.restore("--retention=extend"), 14),
+                           (lambda: self.migrate("--cut-over", "--retention=exact"), 7)):
+            self.assertIn("groups billing have not read", str(copy()))
+            self.assertEqual(int(self.config("retention.ms")) // DAY_MS, days)
+            self.assertEqual(self.config("retention.bytes") == "300", days == 7)
+            delete_topic(self.new, "t")
+
+    def test_the_rate_limit_and_a_quota_slow_the_copy_without_timeouts(self):
+        self.fill(*[batch(b"x" * 50_000)] * 4)
+        began = time.monotonic()
+        self.backup("--max-rate=300kB")
+        self.assertGreater(time.monotonic() - began, 0.3)
+        self.old.ask(ALTER_CLIENT_QUOTAS, 0, struct.pack(">ii", 1, 1) + text("user") +
+                     text("ANONYMOUS") + struct.pack(">i", 1) + text("consumer_byte_rate") +
+                     struct.pack(">d??", 150_000, False, False))
+        self.assertEqual(self.migrate("--cut-over", "--max-rate=1MB")["verified_records"], 4)
+
+
+class DifferentBrokers(TwoClusters):
+    def test_the_retention_of_the_source_brokers_is_kept(self):
+        self.start_source("--topic-defaults=retention.ms=-1", "--offsets-retention-minutes=99999")
+        self.start_target(*SMALL, "--topic-defaults=walrus.retention.records=1")
+        self.fill(batch(b"old"), configs={"walrus.start.offsets": str(HIGH)})
+        commit(self.old, "g", "t", HIGH)
+        self.backup()
+        for copy, flags in ((self.restore, []), (self.migrate, ["--cut-over"])):
+            self.assertIn("offsets_retention_minutes to 99999", copy(code=1))
+            copy("--allow-incomplete", *flags)
+            self.assertEqual(self.config("retention.ms"), "-1")
+            self.assertEqual(self.config("walrus.retention.records"), "-1")
+            self.assert_same_records()
+            delete_topic(self.new, "t")
+
+    def test_missing_permissions_fail_the_first_step(self):
+        self.start_source()
+        self.fill(batch(b"record"))
+        self.fill(topic="payroll")
+        for denied, message in (("read topic:t", "permissions Read"),
+                                ("describe cluster", "permission on the cluster"),
+                                ("all topic:pay*", "the topics pay*")):
+            self.source.kill()
+            acls = self.write("acls", f"allow * all everything\ndeny * {denied}\n")
+            self.start_source(f"--acl-file={acls}")
+            self.start_target()
+            self.assertIn(message, self.migrate(code=1))
+            self.assertIn(message, self.backup(code=1))
+        self.assertEqual(self.backup("--allow-incomplete")["topics"], ["t"])
+        self.migrate("--cut-over", "--topics=t")
+
+    def test_keys_whose_tombstones_expired_during_a_pause_do_not_come_back(self):
+        def write(key, value):
+            self.fill(seal(keyed_record(0, key, value), 1, 5, 5))
+
+        def is_key_gone():
+            write(b"filler", b"value")
+            return "erased" not in str(records(self.source.kafka, "t"))
+
+        self.start_source("--retention-check-interval-ms=100")
+        self.start_target()
+        self.fill(configs={"cleanup.policy": "compact", "delete.retention.ms": "1",
+                           "segment.ms": "100", "min.cleanable.dirty.ratio": "0"})
+        write(b"erased", b"value")
+        self.copy_and_kill("t", 1)
+        write(b"erased", None)
+        self.fill(seal(b"".join(keyed_record(i, b"filler", b"") for i in range(200)), 200, 5, 5))
+        until("compaction", is_key_gone)
+        self.assertIn("tombstones expired", str(self.migrate("--cut-over")))
+        self.assertNotIn("erased", str(records(self.target.kafka, "t")))
+        self.assertLess(self.backup()["records"], list_offset(self.old, "t", LATEST)[1] - 100)
+
+    def test_a_large_batch_is_split_and_the_advice_for_a_large_record_works(self):
+        self.start_source()
+        self.start_target("--ring-size-bytes=1MiB", "--wal-file-bytes=1MiB")
+        many = b"".join(record(i, 0, random.randbytes(50_000).hex().encode()) for i in range(7))
+        self.fill(seal(gzip.compress(many), 7, 5, 5, codec=GZIP), batch(b"x" * 400_000),
+                  configs={"max.message.bytes": "900000"})
+        output = self.migrate(code=1)
+        self.assertIn("max.message.bytes=900000", output)
+        self.assertRegex(output, "offset 7: .* ring_size_bytes and wal_file_bytes to 2097152")
+        self.fill(*[batch(b"y" * 520_000)] * 4)
+        for _ in range(2):  # The second start recovers batches that fill half of a WAL file.
+            self.target.kill()
+            self.start_target("--ring-size-bytes=2MiB", "--wal-file-bytes=2MiB",
+                              data_dir=self.target_dir)
+            self.migrate("--cut-over")
+        self.assert_same_records()
 
 
 if __name__ == "__main__":

@@ -12,13 +12,6 @@ using namespace protocol::kafka;
 
 namespace {
 
-template <class Response>
-Result<Response> ask_controller(KafkaNodes& nodes, const auto& request, std::int16_t version) {
-    const auto link = nodes.controller();
-    if (!link) return link.error();
-    return (*link)->template ask<Response>(request, version);
-}
-
 std::string describe_acl(const AclCreation& acl) {
     const auto name = [](const auto& names, int code) {
         return code >= 2 && code - 2 < std::ssize(names)
@@ -38,8 +31,8 @@ std::string describe_acl(const AclCreation& acl) {
 }
 
 Result<DescribeAclsResponse> describe_all_acls(KafkaNodes& nodes) {
-    return ask_controller<DescribeAclsResponse>(
-        nodes, DescribeAclsRequest{{.pattern_type = PatternType::kAny}}, 1);
+    return nodes.ask_controller<DescribeAclsResponse>(
+        DescribeAclsRequest{{.pattern_type = PatternType::kAny}}, 1);
 }
 
 AclMirror::Acls acls_in(const DescribeAclsResponse& response) {
@@ -54,7 +47,7 @@ AclMirror::Acls acls_in(const DescribeAclsResponse& response) {
 
 }  // namespace
 
-Result<std::size_t> AclMirror::copy() {
+Result<std::size_t> AclMirror::copy(bool is_after_cut_over) {
     constexpr std::size_t kNone = 0;
     const auto of_source = describe_all_acls(source_);
     if (!of_source) return of_source.error();
@@ -66,10 +59,10 @@ Result<std::size_t> AclMirror::copy() {
         return kNone;
     }
     Acls wanted = acls_in(*of_source);
-    if (wanted.empty() && previous_.empty()) return kNone;
     const auto of_target = describe_all_acls(target_);
     if (!of_target) return of_target.error();
     if (of_target->error != ErrorCode::kNone) {
+        if (wanted.empty()) return kNone;
         observer_.warn(
             fmt::format("the source's {} ACLs are not copied, because Walrus responded with {}; "
                         "set acl_file on all brokers, and migrate as an administrator",
@@ -84,7 +77,14 @@ Result<std::size_t> AclMirror::copy() {
     std::size_t copied = wanted.size() - request.creations.size();
     previous_ = std::move(wanted);
     if (request.creations.empty()) return copied;
-    const auto created = ask_controller<CreateAclsResponse>(target_, request, 1);
+    if (is_after_cut_over && copied > 0) {
+        for (const AclCreation& acl : request.creations)
+            observer_.warn(fmt::format(
+                "the ACL \"{}\" exists only in the source, and is not copied after the cut-over",
+                describe_acl(acl)));
+        return copied;
+    }
+    const auto created = target_.ask_controller<CreateAclsResponse>(request, 1);
     if (!created) return created.error();
     for (std::size_t i = 0; i < std::min(created->results.size(), request.creations.size()); ++i) {
         const AclCreationResult& result = created->results[i];
@@ -119,22 +119,20 @@ Status AclMirror::remove_surplus(const Acls& wanted, const Acls& existing) {
             only_in_target.size(), only_in_target.front()));
     if (request.filters.empty()) return {};
     // The next copy() warns about an ACL whose deletion was rejected.
-    const auto deleted = ask_controller<DeleteAclsResponse>(target_, request, 1);
+    const auto deleted = target_.ask_controller<DeleteAclsResponse>(request, 1);
     return deleted ? Status() : deleted.error();
 }
 
 Status AclMirror::report_users_and_quotas() {
-    const auto versions = ask_controller<ApiVersionsResponse>(source_, ApiVersionsRequest{}, 0);
-    if (!versions) return versions.error();
-    if (std::ranges::count(versions->api_keys,
-                           static_cast<std::int16_t>(ApiKey::kDescribeUserScramCredentials),
-                           &ApiVersionRange::key) == 0) {
+    const auto lists_users = source_.offers(ApiKey::kDescribeUserScramCredentials);
+    if (!lists_users) return lists_users.error();
+    if (!*lists_users) {
         observer_.warn(
             "SCRAM users and quotas are not copied, and the source is too old to list them");
         return {};
     }
-    const auto users = ask_controller<DescribeUserScramCredentialsResponse>(
-        source_, DescribeUserScramCredentialsRequest{}, 0);
+    const auto users = source_.ask_controller<DescribeUserScramCredentialsResponse>(
+        DescribeUserScramCredentialsRequest{}, 0);
     if (!users) return users.error();
     if (!users->users.empty())
         observer_.warn(
@@ -142,7 +140,7 @@ Status AclMirror::report_users_and_quotas() {
                         "create them with `walrus-cli users set`",
                         users->users.size()));
     const auto quotas =
-        ask_controller<DescribeClientQuotasResponse>(source_, DescribeClientQuotasRequest{}, 0);
+        source_.ask_controller<DescribeClientQuotasResponse>(DescribeClientQuotasRequest{}, 0);
     if (!quotas) return quotas.error();
     if (quotas->entries && !quotas->entries->empty())
         observer_.warn(

@@ -20,8 +20,9 @@ public:
 
     // Creates the ACLs that the target lacks, and deletes those that have left the source since the
     // previous call.  Returns how many of the source's ACLs the target has.  Whatever a cluster
-    // rejects becomes a warning.
-    Result<std::size_t> copy();
+    // rejects becomes a warning.  After the cut-over, missing ACLs may have been revoked in the
+    // target, so they are created only if the target has none of the source's ACLs.
+    Result<std::size_t> copy(bool is_after_cut_over);
     // Warns if the source has SCRAM users or quotas.
     Status report_users_and_quotas();
 

@@ -13,86 +13,82 @@ using namespace protocol::kafka;
 
 namespace {
 
-constexpr std::int16_t kFetchWithZstdVersion = 10;
-
-Status deliver_batches(const Place& place, std::int64_t position,
-                       const FetchPartitionResponse& fetched,
-                       const BatchFetcher::OnBatch& on_batch) {
-    const Bytes bytes = fetched.records.value_or(Bytes());
-    const std::uint64_t first_size = records::batch_size_bytes(bytes);
-    if (first_size == 0 || first_size > bytes.size()) return {};
-    const auto committed = committed_batches(fetched, position, INT64_MAX, false);
-    if (!committed)
-        return Error{Errc::kCorruption,
-                     fmt::format("cannot read {} at offset {}: {}", to_string(place), position,
-                                 committed.error().message)};
-    for (Bytes rest = as_bytes(committed->bytes); !rest.empty();) {
-        const auto batch = records::RecordBatchView::parse(rest);
-        if (!batch) return batch.error();
-        WALRUS_RETURN_IF_ERROR(on_batch(place, *batch));
-        rest = rest.subspan(batch->size_bytes());
-    }
-    return {};
-}
-
-}  // namespace
-
-Status BatchFetcher::fetch_from(KafkaLink& link, const std::vector<Place>& places,
-                                const Offsets& positions, const OnBatch& on_batch,
-                                std::vector<Place>& out_of_range) {
-    FetchRequest request{.replica_id = -1,
-                         .max_wait_ms = 0,
-                         .min_bytes = 0,
-                         .max_bytes = 16 << 20,
-                         .isolation_level = 1,
-                         .session_epoch = -1};
+FetchRequest committed_fetch(const std::vector<Place>& places, const Offsets& positions) {
+    FetchRequest request{.isolation_level = 1};
     for (const Place& place : places) {
         if (request.topics.empty() || request.topics.back().name != place.first)
             request.topics.push_back({.name = place.first});
         request.topics.back().partitions.push_back(
             {.index = place.second, .fetch_offset = positions.at(place), .max_bytes = 1 << 20});
     }
-    const auto response = link.ask<FetchResponse>(request, kFetchWithZstdVersion);
-    if (!response) return response.error();
-    if (response->error != ErrorCode::kNone) return kafka_error(response->error, "cannot fetch");
-    for (const FetchTopicResponse& topic : response->topics)
-        for (const FetchPartitionResponse& partition : topic.partitions) {
-            const Place place(topic.name, partition.index);
-            if (!positions.contains(place))
-                return Error{Errc::kIo, "the Fetch response does not match the request"};
-            if (partition.error == ErrorCode::kOffsetOutOfRange)
-                out_of_range.push_back(place);
-            else if (partition.error != ErrorCode::kNone)
-                return kafka_error(partition.error, "cannot read " + to_string(place));
-            else
-                WALRUS_RETURN_IF_ERROR(
-                    deliver_batches(place, positions.at(place), partition, on_batch));
-        }
-    return {};
+    return request;
 }
 
-Result<Offsets> BatchFetcher::fetch(const Offsets& positions, const OnBatch& on_batch) {
+// Returns false if the response has no complete batch.
+Result<bool> deliver_batches(const Place& place, std::int64_t position,
+                             const FetchPartitionResponse& fetched,
+                             const BatchFetcher::OnBatch& on_batch,
+                             const BatchFetcher::OnCompacted& on_compacted) {
+    if (fetched.error != ErrorCode::kNone)
+        return kafka_error(fetched.error, "cannot read " + to_string(place));
+    const Bytes bytes = fetched.records.value_or(Bytes());
+    const std::uint64_t first_size = records::batch_size_bytes(bytes);
+    if (first_size == 0 || first_size > bytes.size()) return false;
+    const auto committed = committed_batches(fetched, position, INT64_MAX, false);
+    if (!committed)
+        return Error{Errc::kCorruption,
+                     fmt::format("cannot read {} at offset {}: {}", to_string(place), position,
+                                 committed.error().message)};
+    if (committed->has_compaction_gaps && on_compacted) WALRUS_RETURN_IF_ERROR(on_compacted(place));
+    for (Bytes rest = as_bytes(committed->bytes); !rest.empty();) {
+        const auto batch = records::RecordBatchView::parse(rest);
+        if (!batch) return batch.error();
+        WALRUS_RETURN_IF_ERROR(on_batch(place, *batch));
+        rest = rest.subspan(batch->size_bytes());
+    }
+    return true;
+}
+
+}  // namespace
+
+Result<BatchFetcher::Round> BatchFetcher::fetch(const Offsets& positions, const OnBatch& on_batch,
+                                                const OnCompacted& on_compacted) {
     std::vector<Place> places;
     for (const auto& [place, position] : positions) places.push_back(place);
     auto requests = by_leader(nodes_, places);
     if (!requests) return requests.error();
-    ++round_;
+    ++rounds_;
+    bool is_idle = true;
     std::vector<Place> out_of_range;
     for (auto& [link, led] : *requests) {
         // A broker favours the first partitions, and only the very first may exceed its size limit.
-        std::ranges::rotate(led, led.begin() + static_cast<std::ptrdiff_t>(round_ % led.size()));
-        WALRUS_RETURN_IF_ERROR(fetch_from(*link, led, positions, on_batch, out_of_range));
+        std::ranges::rotate(led, led.begin() + static_cast<std::ptrdiff_t>(rounds_ % led.size()));
+        const auto response = pacer_.fetch(*link, committed_fetch(led, positions));
+        if (!response) return response.error();
+        if (response->throttle_time_ms > 0 && response->topics.empty()) is_idle = false;
+        for (const FetchTopicResponse& topic : response->topics)
+            for (const FetchPartitionResponse& partition : topic.partitions) {
+                const Place place(topic.name, partition.index);
+                if (!positions.contains(place))
+                    return Error{Errc::kIo, "the Fetch response does not match the request"};
+                if (partition.error == ErrorCode::kOffsetOutOfRange) {
+                    out_of_range.push_back(place);
+                    continue;
+                }
+                const auto delivered =
+                    deliver_batches(place, positions.at(place), partition, on_batch, on_compacted);
+                if (!delivered) return delivered.error();
+                if (*delivered) is_idle = false;
+            }
     }
     Result<Offsets> starts = offsets_at(nodes_, out_of_range, Edge::kStart);
-    if (!starts) return starts;
+    if (!starts) return starts.error();
     for (const auto& [place, start] : *starts)
         if (start <= positions.at(place))
-            return Error{Errc::kFenced, fmt::format("cannot read {}: it ends before offset {}, so "
-                                                    "the topic was recreated or truncated, or "
-                                                    "a producer has written to Walrus; delete the "
-                                                    "topic in Walrus and run the migration again",
-                                                    to_string(place), positions.at(place))};
-    return starts;
+            return Error{Errc::kNotFound,
+                         fmt::format("cannot read {}: it now ends before offset {}",
+                                     to_string(place), positions.at(place))};
+    return Round{std::move(*starts), is_idle && out_of_range.empty()};
 }
 
 }  // namespace walrus::client::backup

@@ -2,15 +2,12 @@
 #pragma once
 
 #include <functional>
-#include <map>
 
+#include "walrus/client/backup/fetch_pacer.h"
 #include "walrus/client/backup/partitions.h"
-#include "walrus/protocol/kafka/fetch_messages.h"
 #include "walrus/records/record_batch.h"
 
 namespace walrus::client::backup {
-
-using Offsets = std::map<Place, std::int64_t>;
 
 // Used by one thread at a time.  `nodes` must outlive it.
 class BatchFetcher {
@@ -18,22 +15,28 @@ public:
     // Receives a partition's batches in order and without gaps.  Offsets without a committed record
     // come as empty batches.  It must not use `nodes`.
     using OnBatch = std::function<Status(const Place&, const records::RecordBatchView&)>;
+    // Is called before the batches of a range from which compaction has removed records.
+    using OnCompacted = std::function<Status(const Place&)>;
 
-    explicit BatchFetcher(KafkaNodes& nodes) : nodes_(nodes) {}
+    struct Round {
+        Offsets starts = {};  // The new start offset of each position that retention has passed.
+        bool is_idle = true;  // No broker returned anything, and none was enforcing a quota.
+    };
 
-    // Fetches once from each of `positions`, without waiting for new records.  For a position that
-    // retention has passed, it returns the partition's new start offset instead of batches.
-    // kFenced: a position is after the end of its partition.
-    Result<Offsets> fetch(const Offsets& positions, const OnBatch& on_batch);
+    explicit BatchFetcher(KafkaNodes& nodes, std::uint64_t bytes_per_s = 0)
+        : nodes_(nodes), pacer_(bytes_per_s) {}
+
+    // Fetches once from each of `positions`, without waiting for new records.
+    // kNotFound: a partition no longer exists, or it ends before its position.
+    Result<Round> fetch(const Offsets& positions, const OnBatch& on_batch,
+                        const OnCompacted& on_compacted = {});
+
+    KafkaNodes& nodes() const { return nodes_; }
 
 private:
-    // Sends one request, and adds the partitions whose position is out of range to `out_of_range`.
-    static Status fetch_from(KafkaLink& link, const std::vector<Place>& places,
-                             const Offsets& positions, const OnBatch& on_batch,
-                             std::vector<Place>& out_of_range);
-
     KafkaNodes& nodes_;
-    std::size_t round_ = 0;
+    FetchPacer pacer_;
+    std::size_t rounds_ = 0;
 };
 
 }  // namespace walrus::client::backup

@@ -1,85 +1,46 @@
 #include "walrus/client/backup/migration/migration.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
 
+#include "walrus/base/clock.h"
 #include "walrus/base/crc32c.h"
-#include "walrus/client/backup/migration/record_comparison.h"
-#include "walrus/client/backup/migration/topic_mirror.h"
-#include "walrus/client/backup/restore.h"
+#include "walrus/client/backup/migration/active_groups.h"
+#include "walrus/client/backup/permissions.h"
 
 namespace walrus::client::backup {
-
-using namespace protocol::kafka;
-
 namespace {
 
 std::uint32_t mark_of_source(const KafkaNodes& source) {
     return crc32c(as_bytes("migration from " + source.metadata().cluster_id.value_or("")));
 }
 
-std::vector<Place> places_of_topics(const std::vector<Topic>& topics) {
-    std::vector<Place> places;
-    for (const Topic& topic : topics)
-        for (std::int32_t i = 0; i < std::ssize(topic.partitions); ++i)
-            places.emplace_back(topic.name, i);
-    return places;
-}
-
-const Partition& partition_at(const Survey& survey, const Place& place) {
-    return find_topic(survey.topics, place.first)
-        ->partitions.at(static_cast<std::size_t>(place.second));
-}
-
 // Retention is no activity of a client, so start offsets do not count.
 bool has_same_ends(const Topic& left, const Topic& right) {
-    return left.name == right.name &&
+    return left.name == right.name && left.id == right.id &&
            std::ranges::equal(left.partitions, right.partitions, {}, &Partition::end_offset,
                               &Partition::end_offset);
 }
 
-}  // namespace
+bool shows_activity(const Survey& before, const Survey& after) {
+    return before.groups != after.groups ||
+           !std::ranges::equal(before.topics, after.topics, has_same_ends);
+}
 
-Migration::Migration(KafkaNodes& source, KafkaNodes& target, std::vector<std::string> topics,
-                     const Observer& observer)
-    : source_(source),
-      target_(target),
-      selected_(std::move(topics)),
-      observer_(observer),
-      topics_(target, mark_of_source(source), observer),
-      records_(source, target, mark_of_source(source)),
-      acls_(source, target, observer) {}
-
-Result<Survey> Migration::survey_source() {
-    WALRUS_RETURN_IF_ERROR(source_.refresh());
-    Result<Survey> survey = survey_cluster(source_);
+Result<Survey> survey_with_offsets(KafkaNodes& nodes, const std::set<std::string>& selected) {
+    const Error deleted{Errc::kNotFound, "a topic has just been created or deleted"};
+    Result<Survey> survey = survey_cluster(nodes, selected);
     if (!survey) return survey;
-    for (const std::string& name : selected_)
-        if (find_topic(survey->topics, name) == nullptr)
-            return Error{
-                Errc::kInvalidArgument,
-                fmt::format("cannot migrate topic {}: the source does not list it; check --topics",
-                            name)};
-    std::erase_if(survey->topics, [&](const Topic& topic) {
-        return !selected_.empty() && std::ranges::count(selected_, topic.name) == 0;
-    });
-    for (Group& group : survey->groups) {
-        std::erase_if(group.offsets, [&](const GroupOffset& at) {
-            return find_topic(survey->topics, at.topic) == nullptr;
-        });
-        std::ranges::sort(group.offsets, {},
-                          [](const GroupOffset& at) { return std::tie(at.topic, at.partition); });
-    }
-    std::erase_if(survey->groups, [](const Group& group) { return group.offsets.empty(); });
-    WALRUS_RETURN_IF_ERROR(add_inherited_configs(source_, survey->topics));
-    const std::vector<Place> places = places_of_topics(survey->topics);
+    for (const Topic& topic : survey->topics)
+        if (effective_config(topic, "cleanup.policy") == nullptr) return deleted;
+    const std::vector<Place> places = places_of(survey->topics);
     for (const Edge edge : {Edge::kStart, Edge::kEnd}) {
-        const Result<Offsets> offsets = offsets_at(source_, places, edge);
+        const Result<Offsets> offsets = offsets_at(nodes, places, edge);
         if (!offsets) return offsets.error();
-        if (offsets->size() < places.size())
-            return Error{Errc::kNotFound, "a topic of the source has just been deleted"};
+        if (offsets->size() < places.size()) return deleted;
         for (Topic& topic : survey->topics)
             for (std::int32_t index = 0; Partition & partition : topic.partitions)
                 (edge == Edge::kStart ? partition.start_offset : partition.end_offset) =
@@ -88,84 +49,135 @@ Result<Survey> Migration::survey_source() {
     return survey;
 }
 
-Result<bool> Migration::synchronize(bool is_cut_over) {
-    Result<Survey> survey = survey_source();
-    if (!survey) return survey.error();
-    const bool has_changed = survey->groups != survey_.groups ||
-                             !std::ranges::equal(survey->topics, survey_.topics, has_same_ends);
-    survey_ = std::move(*survey);
-    for (const std::string& group : survey_.share_groups)
+Result<Survey> survey_copies(KafkaNodes& target, const std::vector<Topic>& topics) {
+    WALRUS_RETURN_IF_ERROR(target.refresh());
+    const std::vector<std::string> names = names_of(topics);
+    return names.empty() ? Survey() : survey_with_offsets(target, {names.begin(), names.end()});
+}
+
+}  // namespace
+
+Migration::Migration(KafkaNodes& source, KafkaNodes& target, const MigrationOptions& options,
+                     const Observer& observer, ComparisonProgress on_progress)
+    : source_(source),
+      target_(target),
+      options_(options),
+      observer_(observer),
+      fetcher_(source, options.bytes_per_s),
+      topics_(fetcher_, target, mark_of_source(source), options, observer, std::move(on_progress)),
+      records_(fetcher_, target, mark_of_source(source)),
+      acls_(source, target, observer) {}
+
+Result<Survey> Migration::survey_source() {
+    WALRUS_RETURN_IF_ERROR(source_.refresh());
+    WALRUS_RETURN_IF_ERROR(check_nothing_is_hidden(source_, options_.topics.empty(),
+                                                   options_.allows_incomplete, observer_));
+    for (const auto& topic : source_.metadata().topics)
+        if (!topic.is_internal && (options_.topics.empty() || options_.topics.contains(topic.name)))
+            WALRUS_RETURN_IF_ERROR(
+                check_topic_permissions(source_, topic.name, ClusterRole::kSource));
+    Result<Survey> survey = survey_with_offsets(source_, options_.topics);
+    if (!survey) return survey;
+    // A topic that existed earlier in this run may be about to be recreated.
+    for (const std::string& name : options_.topics)
+        if (find_topic(survey->topics, name) == nullptr)
+            return Error{survey_.topics.empty() ? Errc::kInvalidArgument : Errc::kNotFound,
+                         fmt::format("cannot migrate topic {}: the source does not list it; check "
+                                     "--topics and the principal's permissions",
+                                     name)};
+    for (const std::string& group : survey->share_groups)
         observer_.warn(
             fmt::format("share group {} is not copied, because Walrus has no share groups", group));
-    if (!is_cut_over) topics_.reject_finished_topics();
-    WALRUS_RETURN_IF_ERROR(target_.refresh());
-    WALRUS_RETURN_IF_ERROR(create_mirrored_topics(target_, topics_, survey_.topics));
-    places_ = places_of_topics(survey_.topics);
-    std::vector<Place> unfinished = places_;
-    std::erase_if(unfinished,
-                  [&](const Place& place) { return topics_.finished().contains(place.first); });
-    WALRUS_RETURN_IF_ERROR(records_.resume(unfinished));
-    WALRUS_RETURN_IF_ERROR(follow_start_offsets());
-    WALRUS_RETURN_IF_ERROR(copy_group_offsets());
-    if (!selected_.empty()) {
-        observer_.warn("ACLs are not copied with --topics");
-        return has_changed;
+    return survey;
+}
+
+Result<bool> Migration::synchronize() {
+    Result<Survey> survey = survey_source();
+    if (!survey) return survey.error();
+    bool has_changed = shows_activity(survey_, *survey);
+    survey_ = std::move(*survey);
+    Result<Survey> copies = Survey();
+    for (Result<bool> is_stale = true; *is_stale; has_changed |= *is_stale) {
+        copies = survey_copies(target_, survey_.topics);
+        if (!copies) return copies.error();
+        is_stale = topics_.synchronize(survey_.topics, copies->topics, records_.positions());
+        if (!is_stale) return is_stale;
     }
-    const Result<std::size_t> acls = acls_.copy();
+    for (const auto& [name, topic] : topics_.topics())
+        has_new_topics_ |= topic.was_never_completed();
+    if (!is_retention_checked_) WALRUS_RETURN_IF_ERROR(check_retention());
+    is_retention_checked_ = true;
+    WALRUS_RETURN_IF_ERROR(resume_records());
+    auto groups =
+        mirror_groups(target_, survey_, *copies, topics_.topics(),
+                      options_.step == MigrationStep::kCutOver && !has_new_topics_, observer_);
+    if (!groups) return groups.error();
+    blocked_groups_ = std::move(groups->blocked);
+    WALRUS_RETURN_IF_ERROR(copy_acls());
+    if (options_.topics.empty()) WALRUS_RETURN_IF_ERROR(topics_.report_deleted_topics());
+    return has_changed || groups->corrected > 0;
+}
+
+Status Migration::check_retention() {
+    const auto minutes = offsets_retention_minutes(source_);
+    if (!minutes) return minutes.error();
+    if (*minutes == 0)
+        observer_.warn(
+            "cannot read the source's offsets.retention.minutes without DescribeConfigs on the "
+            "cluster; check that offsets_retention_minutes in Walrus is at least as long");
+    WALRUS_RETURN_IF_ERROR(
+        check_offsets_retention(target_, *minutes, options_.allows_incomplete, observer_));
+    if (options_.step == MigrationStep::kCutOver) return {};  // finish() reports the rest.
+    const auto raised = raised_retention();
+    return raised ? Status() : raised.error();
+}
+
+Result<ConfigsByTopic> Migration::raised_retention() {
+    std::vector<Topic> unfinished;
+    for (const auto& [name, topic] : topics_.topics())
+        if (topic.was_never_completed()) unfinished.push_back(topic.source);
+    const auto now_ms = static_cast<std::int64_t>(system_clock().wall_ms());
+    return review_retention(source_, unfinished, survey_.groups,
+                            {options_.retention, now_ms, now_ms}, observer_);
+}
+
+Status Migration::resume_records() {
+    Offsets ends;
+    for (const auto& [name, topic] : topics_.topics())
+        for (std::size_t i = 0; topic.mark && i < topic.source.partitions.size(); ++i) {
+            const Place place(name, static_cast<std::int32_t>(i));
+            const Partition& original = topic.source.partitions[i];
+            const Partition& copy = topic.target.partitions[i];
+            // Clients may already be writing to a reopened topic.
+            if (copy.end_offset <= original.end_offset) ends[place] = copy.end_offset;
+            const std::int64_t start = std::min(copy.end_offset, original.start_offset);
+            if (topic.was_never_completed() && start > copy.start_offset)
+                WALRUS_RETURN_IF_ERROR(delete_before(target_, place, start));
+        }
+    records_.resume(std::move(ends));
+    return {};
+}
+
+Status Migration::copy_acls() {
+    if (!options_.topics.empty()) {
+        observer_.warn("ACLs are not copied with --topics");
+        return {};
+    }
+    // Verifying a completed migration must not bring back an ACL that was revoked in Walrus.
+    if (options_.step == MigrationStep::kVerify && !has_new_topics_) return {};
+    const Result<std::size_t> acls = acls_.copy(!has_new_topics_ && !survey_.topics.empty());
     if (!acls) return acls.error();
     acl_count_ = *acls;
-    WALRUS_RETURN_IF_ERROR(acls_.report_users_and_quotas());
-    WALRUS_RETURN_IF_ERROR(report_deleted_topics());
-    return has_changed;
+    return acls_.report_users_and_quotas();
 }
 
-Status Migration::follow_start_offsets() {
-    Result<Offsets> starts = offsets_at(target_, places_, Edge::kStart);
-    if (!starts) return starts.error();
-    for (const auto& [place, position] : records_.positions()) {
-        const std::int64_t start = std::min(position, partition_at(survey_, place).start_offset);
-        if (start > (*starts)[place]) WALRUS_RETURN_IF_ERROR(delete_before(target_, place, start));
-    }
-    return {};
-}
-
-Status Migration::copy_group_offsets() {
-    for (const Group& group : survey_.groups) {
-        if (committed_[group.name] == group) continue;
-        const Status status = commit_offsets(target_, group);
-        if (status)
-            committed_[group.name] = group;
-        else if (status.error().code == Errc::kBusy)
-            observer_.warn(
-                fmt::format("the offsets of group {} are not copied, because it has members in "
-                            "Walrus; stop them until the cut-over",
-                            group.name));
-        else
-            return status.error();
-    }
-    std::erase_if(committed_, [&](const auto& entry) {
-        return !std::ranges::binary_search(survey_.groups, entry.first, {}, &Group::name);
-    });
-    return {};
-}
-
-Status Migration::report_deleted_topics() {
-    std::vector<std::string> names;
-    for (const MetadataTopicResponse& topic : target_.metadata().topics)
-        if (find_topic(survey_.topics, topic.name) == nullptr) names.push_back(topic.name);
-    const auto configs = topic_configs(target_, names);
-    if (!configs) return configs.error();
-    for (std::size_t i = 0; i < names.size(); ++i)
-        if (topics_.has_mark((*configs)[i]))
-            observer_.warn(
-                fmt::format("topic {0} no longer exists in the source; its copy stays without "
-                            "retention until you run `walrus-cli topics delete {0}`",
-                            names[i]));
-    return {};
+Result<bool> Migration::copy_some() {
+    return records_.copy_some(
+        [&](const Place& place) { return topics_.note_compaction(place.first); });
 }
 
 Status Migration::measure_lag() {
-    Result<Offsets> ends = offsets_at(source_, places_, Edge::kEnd);
+    Result<Offsets> ends = offsets_at(source_, places_of(survey_.topics), Edge::kEnd);
     if (!ends) return ends.error();
     lag_ = 0;
     for (const auto& [place, position] : records_.positions())
@@ -174,63 +186,48 @@ Status Migration::measure_lag() {
 }
 
 MigrationStatus Migration::status() const {
-    return {survey_.topics.size(),  places_.size(), survey_.groups.size(), acl_count_, lag_,
+    std::size_t partitions = 0;
+    for (const Topic& topic : survey_.topics) partitions += topic.partitions.size();
+    return {survey_.topics.size(),  partitions, survey_.groups.size(), acl_count_, lag_,
             records_.copied_bytes()};
 }
 
-Result<std::uint64_t> Migration::verify_records(
-    std::int64_t offsets, const std::function<Status(std::uint64_t)>& on_progress) {
-    std::map<Place, ComparedRange> ranges;
-    for (const Place& place : places_) {
-        const Partition& partition = partition_at(survey_, place);
-        const bool is_compacted = std::ranges::any_of(
-            find_topic(survey_.topics, place.first)->configs, [](const auto& config) {
-                return config.first == "cleanup.policy" &&
-                       config.second.find("compact") != std::string::npos;
-            });
-        const std::int64_t end = records_.positions().contains(place)
-                                     ? records_.positions().at(place)
-                                     : partition.end_offset;
-        ranges[place] = {std::max(partition.start_offset, end - offsets), end, is_compacted};
+Result<std::string> Migration::cut_over_obstacle() {
+    if (!blocked_groups_.empty())
+        return Error{
+            Errc::kCorruption,
+            fmt::format("verification failed: the groups {} do not have the source's offsets; stop "
+                        "their consumers in Walrus and run the cut-over again",
+                        fmt::join(blocked_groups_, ", "))};
+    const auto active = active_groups(source_, survey_, options_);
+    if (!active) return active.error();
+    if (!active->empty())
+        return fmt::format(
+            "the groups {} still have members in the source; stop them, or name them in "
+            "--ignore-groups",
+            fmt::join(*active, ", "));
+    for (const auto& [name, topic] : topics_.topics()) {
+        if (!topic.is_behind()) continue;
+        const auto stable = offsets_at(source_, places_of(topic.source), Edge::kStable);
+        if (!stable) return stable.error();
+        for (const auto& [place, offset] : *stable)
+            if (offset < topic.source.partitions[static_cast<std::size_t>(place.second)].end_offset)
+                return fmt::format(
+                    "a transaction is still open in {} of the source; let it commit or time out",
+                    to_string(place));
+        return fmt::format("topic {} still receives records in the source; stop its producers",
+                           name);
     }
-    return compare_records(source_, target_, ranges, on_progress);
+    return std::string();
 }
 
-Status Migration::verify_offsets() {
-    Result<Offsets> ends = offsets_at(target_, places_, Edge::kEnd);
-    if (!ends) return ends.error();
-    for (const Place& place : places_)
-        if ((*ends)[place] != partition_at(survey_, place).end_offset)
-            return Error{
-                Errc::kCorruption,
-                fmt::format(
-                    "verification failed: {} ends at offset {} in the source and at {} in Walrus; "
-                    "stop all producers of both clusters and run the cut-over again",
-                    to_string(place), partition_at(survey_, place).end_offset, (*ends)[place])};
-    const Result<Survey> copy = survey_cluster(target_);
-    if (!copy) return copy.error();
-    for (const Group& group : survey_.groups) {
-        Offsets copied;
-        for (const Group& same :
-             std::ranges::equal_range(copy->groups, group.name, {}, &Group::name))
-            for (const GroupOffset& at : same.offsets) copied[{at.topic, at.partition}] = at.offset;
-        for (const GroupOffset& at : group.offsets)
-            if (const Place place(at.topic, at.partition);
-                !copied.contains(place) || copied[place] != at.offset)
-                return Error{
-                    Errc::kCorruption,
-                    fmt::format(
-                        "verification failed: group {} does not have the source's offset {} for "
-                        "{}; stop its consumers in Walrus and run the cut-over again",
-                        group.name, at.offset, to_string(place))};
-    }
-    return {};
-}
-
-Status Migration::finish() {
-    WALRUS_RETURN_IF_ERROR(topics_.finish());
-    return target_.persist(
-        [&] { return mirror_topic_configs(target_, survey_.topics, observer_); });
+Result<bool> Migration::finish() {
+    const auto raised = raised_retention();
+    if (!raised) return raised.error();
+    WALRUS_RETURN_IF_ERROR(topics_.finish(*raised));
+    const Result<Survey> after = survey_source();
+    if (!after) return after.error();
+    return !shows_activity(survey_, *after);
 }
 
 }  // namespace walrus::client::backup

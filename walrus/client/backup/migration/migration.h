@@ -1,14 +1,14 @@
 // Migration: copies a running Kafka cluster to Walrus, and keeps every offset.
 //
-// It only reads from the source.  The target's topics carry the mark of new_topics.h until the
-// cut-over, so a migration that was killed recognizes them and touches no other topic.
+// It only reads from the source.  All its state is in the target, so it can be killed at any time.
 #pragma once
 
 #include <optional>
 
 #include "walrus/client/backup/migration/acl_mirror.h"
+#include "walrus/client/backup/migration/group_mirror.h"
 #include "walrus/client/backup/migration/record_mirror.h"
-#include "walrus/client/backup/new_topics.h"
+#include "walrus/client/backup/migration/topic_mirror.h"
 
 namespace walrus::client::backup {
 
@@ -21,50 +21,55 @@ struct MigrationStatus {
     std::uint64_t copied_bytes = 0;  // By this process.
 };
 
-// Used by one thread at a time.  `source`, `target` and `observer` must outlive it.  After an
-// error, the caller can continue with synchronize().
+// Used by one thread at a time.  The arguments of the constructor must outlive it.  After an error,
+// the caller can continue with synchronize().
 class Migration {
 public:
-    // An empty list of `topics` selects all topics, and the ACLs too.
-    Migration(KafkaNodes& source, KafkaNodes& target, std::vector<std::string> topics,
-              const Observer& observer);
+    Migration(KafkaNodes& source, KafkaNodes& target, const MigrationOptions& options,
+              const Observer& observer, ComparisonProgress on_progress);
 
-    // Copies new topics and partitions, start offsets, committed offsets and ACLs.  Returns true if
-    // the source's topics, end offsets or committed offsets differ from those at the previous call.
-    // With `is_cut_over`, it accepts the topics that an interrupted finish() has completed.
-    Result<bool> synchronize(bool is_cut_over);
-    // Copies further records.  Returns true if there were any.
-    Result<bool> copy_some() { return records_.copy_some(); }
+    // Checks permissions and configs, and copies new topics and partitions, start offsets,
+    // committed offsets and ACLs.  Returns true if it had to change the topics or groups of the
+    // target, or if the source's topics, end offsets or committed offsets differ from those at the
+    // previous call.
+    Result<bool> synchronize();
+    // Copies further records.  Returns false if the source has none.
+    Result<bool> copy_some();
     Status measure_lag();
     MigrationStatus status() const;
 
-    // Compares the last `offsets` copied offsets of each partition, as compare_records() does.
-    Result<std::uint64_t> verify_records(std::int64_t offsets,
-                                         const std::function<Status(std::uint64_t)>& on_progress);
-    // Checks that the target has the end offsets and committed offsets of the last synchronize().
-    Status verify_offsets();
-    // Gives the topics their real configs, which ends the migration.
-    Status finish();
+    // Describes what prevented a cut-over at the last synchronize(), or returns "".
+    Result<std::string> cut_over_obstacle();
+    // Compares the last `offsets` offsets of each partition, as of the last synchronize().
+    Result<TopicComparisons> verify_records(std::int64_t offsets) {
+        return topics_.verify(offsets);
+    }
+    // Gives the topics their real configs.  Returns false if the source has changed meanwhile.
+    Result<bool> finish();
 
 private:
-    // Reads the selected topics with their offsets, and their groups.
+    // Reads the selected topics with their offsets and groups, and checks that none is hidden.
     Result<Survey> survey_source();
-    Status follow_start_offsets();
-    // Commits the offsets that have changed.  A group with members in the target gets a warning.
-    Status copy_group_offsets();
-    // Warns about the topics of the target that have been deleted in the source.
-    Status report_deleted_topics();
+    // Reports what would otherwise surprise the user at the cut-over.
+    Status check_retention();
+    // Returns the retention limits that the topics need in order to keep the source's records.
+    Result<ConfigsByTopic> raised_retention();
+    // Trims the copies as the source has been trimmed, and continues at their ends.
+    Status resume_records();
+    Status copy_acls();
 
     KafkaNodes& source_;
     KafkaNodes& target_;
-    const std::vector<std::string> selected_;
+    const MigrationOptions& options_;
     const Observer& observer_;
-    NewTopics topics_;
+    BatchFetcher fetcher_;
+    TopicMirror topics_;
     RecordMirror records_;
     AclMirror acls_;
     Survey survey_;
-    std::vector<Place> places_;
-    std::map<std::string, Group> committed_;  // What this process has committed in the target.
+    std::set<std::string> blocked_groups_;
+    bool is_retention_checked_ = false;
+    bool has_new_topics_ = false;  // Some topic had never been cut over when this run saw it.
     std::size_t acl_count_ = 0;
     std::int64_t lag_ = 0;
 };

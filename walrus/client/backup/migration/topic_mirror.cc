@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
+#include <array>
 
+#include "walrus/base/text.h"
+#include "walrus/client/backup/copy_records.h"
+#include "walrus/client/backup/permissions.h"
 #include "walrus/protocol/kafka/admin_messages.h"
-#include "walrus/protocol/kafka/config_messages.h"
 
 namespace walrus::client::backup {
 
@@ -14,42 +16,106 @@ using namespace protocol::kafka;
 
 namespace {
 
-constexpr std::int8_t kMirroredTopicResource = 2;
+// A migration always sets these on the topic, so that no later change of a default affects them.
+constexpr std::array kPinnedConfigs = {"cleanup.policy", "retention.bytes", "retention.ms"};
 
-bool is_inherited(const DescribedConfig& config) {
-    constexpr std::int8_t kBuiltInDefault = 5;
-    const std::string& name = config.name;
-    if (name == "retention.ms" || name == "retention.bytes" || name == "cleanup.policy")
-        return true;
-    return config.source != kBuiltInDefault &&
-           (name.starts_with("message.timestamp.") || name.ends_with(".compaction.lag.ms") ||
-            name == "max.message.bytes" || name == "delete.retention.ms");
+Topic with_pinned_configs(Topic topic) {
+    for (const char* name : kPinnedConfigs)
+        if (const std::string* value = find_config(topic.inherited_configs, name))
+            topic.configs.emplace_back(name, *value);
+    return topic;
 }
 
-// A config value has less than 32 KiB.  Further partitions reach their start through empty batches.
-void add_start_offsets(Topic& topic) {
-    if (std::ranges::all_of(topic.partitions,
-                            [](const Partition& each) { return each.start_offset == 0; }))
-        return;
-    std::string list;
-    for (const Partition& partition : topic.partitions)
-        if (list.size() < 32'000)
-            list += fmt::format("{}{}", list.empty() ? "" : ",", partition.start_offset);
-    topic.configs.emplace_back("walrus.start.offsets", std::move(list));
+// Returns the index of a partition that ends later in `longer` than in `shorter`.
+std::optional<std::size_t> longer_partition(const std::vector<Partition>& longer,
+                                            const std::vector<Partition>& shorter) {
+    for (std::size_t i = 0; i < longer.size(); ++i)
+        if (longer[i].end_offset > (i < shorter.size() ? shorter[i].end_offset : 0)) return i;
+    return std::nullopt;
 }
 
-Status add_missing_partitions(KafkaNodes& target, const std::vector<Topic>& topics) {
-    CreatePartitionsRequest request{.timeout_ms =
-                                        static_cast<std::int32_t>(target.options().timeout_ms)};
-    for (const MetadataTopicResponse& existing : target.metadata().topics) {
-        const Topic* const wanted = find_topic(topics, existing.name);
-        if (wanted != nullptr && wanted->partitions.size() > existing.partitions.size())
-            request.topics.push_back(
-                {existing.name, static_cast<std::int32_t>(wanted->partitions.size())});
+// Returns the last `offsets` offsets that both clusters have in each partition.
+std::map<Place, ComparedRange> common_ranges(const MirroredTopic& topic, std::int64_t offsets) {
+    std::map<Place, ComparedRange> ranges;
+    for (std::size_t i = 0;
+         i < std::min(topic.source.partitions.size(), topic.target.partitions.size()); ++i) {
+        const Partition& original = topic.source.partitions[i];
+        const Partition& copy = topic.target.partitions[i];
+        const std::int64_t end = std::min(original.end_offset, copy.end_offset);
+        ranges[{topic.source.name, static_cast<std::int32_t>(i)}] = {
+            std::max({original.start_offset, copy.start_offset, end - offsets}), end,
+            is_compacted(topic.target)};
     }
-    if (request.topics.empty()) return {};
-    const auto link = target.controller();
-    const auto response = link ? (*link)->ask<CreatePartitionsResponse>(request, 1) : link.error();
+    return ranges;
+}
+
+std::int32_t leader_epoch_of(const KafkaNodes& nodes, const Place& place) {
+    const MetadataTopicResponse* const topic = nodes.topic(place.first);
+    if (topic == nullptr || place.second >= std::ssize(topic->partitions)) return -1;
+    return topic->partitions[static_cast<std::size_t>(place.second)].leader_epoch;
+}
+
+// Returns the index of a partition whose oldest records only the source has.
+std::optional<std::size_t> trimmed_partition(const MirroredTopic& topic) {
+    for (std::size_t i = 0;
+         i < std::min(topic.source.partitions.size(), topic.target.partitions.size()); ++i)
+        if (std::min(topic.target.partitions[i].start_offset,
+                     topic.source.partitions[i].end_offset) >
+            topic.source.partitions[i].start_offset)
+            return i;
+    return std::nullopt;
+}
+
+// Returns a difference that the start and end offsets of an unfinished copy reveal.
+std::optional<RecordDifference> offset_difference(const MirroredTopic& topic) {
+    const std::vector<Partition>& original = topic.source.partitions;
+    const auto at = [&](std::size_t index, std::int64_t offset) {
+        return RecordDifference{{topic.source.name, static_cast<std::int32_t>(index)}, offset};
+    };
+    if (topic.target.partitions.size() > original.size()) return at(original.size(), 0);
+    if (const auto i = longer_partition(topic.target.partitions, original))
+        return at(*i, original[*i].end_offset);
+    if (const auto i = trimmed_partition(topic)) return at(*i, original[*i].start_offset);
+    return std::nullopt;
+}
+
+// Returns true if an unmarked topic, whose last records match the source's, was migrated earlier.
+// It then has the pinned configs, unless it has gone into production and they were reset.
+bool was_cut_over(const MirroredTopic& topic, const TopicComparison& comparison) {
+    const auto is_set = [&](const char* config) {
+        return find_config(topic.target.configs, config) != nullptr;
+    };
+    // A restore or another migration is filling the topic.
+    if (is_set("walrus.accept.gaps") && is_set("follower.replication.throttled.replicas"))
+        return false;
+    return std::ranges::all_of(kPinnedConfigs, is_set) ||
+           (topic.is_ahead() && comparison.equal_records > 0);
+}
+
+// A completed topic belongs to its users, so its retention is reported and not changed.
+void warn_of_shorter_retention(const MirroredTopic& topic, const Observer& observer) {
+    if (trimmed_partition(topic))
+        observer.warn(
+            fmt::format("topic {} was cut over earlier, and its oldest records have since been "
+                        "removed from Walrus but not from the source",
+                        topic.source.name));
+    for (const char* name : kPinnedConfigs) {
+        const std::string* const original = effective_config(topic.source, name);
+        const std::string* const copy = effective_config(topic.target, name);
+        if (original == nullptr || copy == nullptr || *original == *copy || *copy == "-1") continue;
+        if (leading_number(*original) > 0 && leading_number(*copy) > leading_number(*original))
+            continue;
+        observer.warn(fmt::format(
+            "topic {0} was cut over earlier and keeps {1}={2}, although the source has {1}={3}",
+            topic.source.name, name, *copy, *original));
+    }
+}
+
+Status add_partitions(KafkaNodes& target, const Topic& topic) {
+    const CreatePartitionsRequest request{
+        .topics = {{topic.name, static_cast<std::int32_t>(topic.partitions.size())}},
+        .timeout_ms = static_cast<std::int32_t>(target.options().timeout_ms)};
+    const auto response = target.ask_controller<CreatePartitionsResponse>(request, 1);
     if (!response) return response.error();
     for (const CreatePartitionsResult& result : response->results)
         if (result.error != ErrorCode::kNone && result.error != ErrorCode::kInvalidPartitions)
@@ -58,84 +124,286 @@ Status add_missing_partitions(KafkaNodes& target, const std::vector<Topic>& topi
     return {};
 }
 
-// Sets the config, or deletes it if there is no value.
-Status alter_one_config(KafkaNodes& target, const std::string& topic, const std::string& name,
-                        const std::optional<std::string>& value) {
-    IncrementalAlterConfigsRequest request;
-    request.resources.push_back(
-        {kMirroredTopicResource, topic, {{name, static_cast<std::int8_t>(value ? 0 : 1), value}}});
-    const auto link = target.controller();
-    const auto response =
-        link ? (*link)->ask<IncrementalAlterConfigsResponse>(request, 0) : link.error();
-    if (!response) return response.error();
-    for (const AlteredResource& result : response->responses)
-        if (result.error != ErrorCode::kNone)
-            return kafka_error(result.error,
-                               fmt::format("topic {}: config {} is not copied", topic, name),
-                               result.error_message.value_or(""));
-    return {};
-}
-
 }  // namespace
 
-Status add_inherited_configs(KafkaNodes& source, std::vector<Topic>& topics) {
-    constexpr std::size_t kTopicsPerRequest = 200;
-    for (std::span<Topic> rest = topics; !rest.empty();) {
-        const std::span<Topic> some = rest.first(std::min(rest.size(), kTopicsPerRequest));
-        rest = rest.subspan(some.size());
-        DescribeConfigsRequest request;
-        for (const Topic& topic : some)
-            request.resources.push_back({.type = kMirroredTopicResource, .name = topic.name});
-        const auto link = source.controller();
-        const auto response =
-            link ? (*link)->ask<DescribeConfigsResponse>(request, 1) : link.error();
-        if (!response) return response.error();
-        for (const DescribedResource& resource : response->resources) {
-            if (resource.error != ErrorCode::kNone)
-                return kafka_error(resource.error,
-                                   "cannot read the configs of topic " + resource.name);
-            const auto topic = std::ranges::find(some, resource.name, &Topic::name);
-            if (topic == some.end()) continue;
-            // A throttle names the source's brokers.
-            std::erase_if(topic->configs, [](const auto& config) {
-                return config.first.ends_with(".throttled.replicas");
-            });
-            for (const DescribedConfig& config : resource.configs)
-                if (config.value && is_inherited(config) &&
-                    std::ranges::count(topic->configs, config.name, &Configs::value_type::first) ==
-                        0)
-                    topic->configs.emplace_back(config.name, *config.value);
+bool MirroredTopic::is_behind() const {
+    return source.partitions.size() > target.partitions.size() ||
+           longer_partition(source.partitions, target.partitions);
+}
+
+bool MirroredTopic::is_ahead() const {
+    return longer_partition(target.partitions, source.partitions).has_value();
+}
+
+TopicMirror::TopicMirror(BatchFetcher& source, KafkaNodes& target, std::uint32_t owner,
+                         const MigrationOptions& options, const Observer& observer,
+                         ComparisonProgress on_progress)
+    : source_(source),
+      target_(target),
+      options_(options),
+      observer_(observer),
+      on_progress_(std::move(on_progress)),
+      creator_(target, owner, observer),
+      to_recopy_(options.recopied_topics) {}
+
+Result<bool> TopicMirror::synchronize(const std::vector<Topic>& source,
+                                      const std::vector<Topic>& target, const Offsets& positions) {
+    topics_.clear();
+    for (const Topic& original : source) {
+        MirroredTopic& topic = topics_[original.name];
+        topic.source = with_pinned_configs(original);
+        if (const Topic* copy = find_topic(target, original.name)) topic.target = *copy;
+        topic.mark = creator_.mark_in(topic.target.configs);
+        if (topic.mark)
+            WALRUS_RETURN_IF_ERROR(
+                check_topic_permissions(target_.nodes(), original.name, ClusterRole::kTarget));
+    }
+    if (auto has_removed = remove_outdated_copies(); !has_removed || *has_removed)
+        return has_removed;
+    WALRUS_RETURN_IF_ERROR(check_copies(positions));
+    bool has_reopened = false;
+    for (const auto& [name, topic] : topics_) {
+        if (topic.mark || topic.target.partitions.empty()) continue;
+        warn_of_shorter_retention(topic, observer_);
+        const Result<bool> is_reopened = reopen(topic);
+        if (!is_reopened) return is_reopened.error();
+        has_reopened |= *is_reopened;
+    }
+    return has_reopened ? true : create_missing();
+}
+
+Result<bool> TopicMirror::remove_outdated_copies() {
+    for (const std::string& name : to_recopy_) {
+        const auto found = topics_.find(name);
+        if (found == topics_.end() ||
+            !(found->second.was_never_completed() || found->second.target.partitions.empty()))
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("cannot copy topic {} again: --recopy applies only to topics "
+                                     "of this migration that have not been cut over",
+                                     name)};
+    }
+    bool has_removed = false;
+    for (const auto& [name, topic] : topics_) {
+        if (topic.mark && to_recopy_.contains(name)) {
+            WALRUS_RETURN_IF_ERROR(creator_.remove(name));
+            has_removed = true;
+        } else if (topic.mark && topic.mark->id_hash != 0 && !topic.source.id.empty() &&
+                   topic.mark->id_hash != id_hash_of(topic.source)) {
+            WALRUS_RETURN_IF_ERROR(replace(topic, "was recreated in the source"));
+            has_removed = true;
+        }
+        to_recopy_.erase(name);
+    }
+    return has_removed;
+}
+
+Status TopicMirror::check_copies(const Offsets& positions) {
+    Ranges ranges;
+    std::set<std::string> whole;
+    std::map<Place, std::int32_t> epochs;
+    for (const auto& [name, topic] : topics_) {
+        if (const auto difference =
+                topic.was_never_completed() ? offset_difference(topic) : std::nullopt)
+            return handle_difference(topic, *difference);
+        // Comparing a topic once its copy has caught up keeps that work out of the cut-over.
+        if (options_.step == MigrationStep::kCopy && topic.mark &&
+            topic.mark->needs_full_comparison) {
+            const auto goal = catch_up_goals_.try_emplace(name, topic.source.partitions).first;
+            if (!longer_partition(goal->second, topic.target.partitions)) whole.insert(name);
+        } else {
+            catch_up_goals_.erase(name);
+        }
+        const bool is_due = whole.contains(name) || (!topic.mark && topic.is_behind());
+        for (const auto& [place, range] :
+             common_ranges(topic, whole.contains(name) ? INT64_MAX : kTailOffsets)) {
+            epochs[place] = leader_epoch_of(source_.nodes(), place);
+            const auto checked = checked_epochs_.find(place);
+            const auto position = positions.find(place);
+            const bool has_moved =
+                topic.mark && (position == positions.end() || position->second != range.end);
+            if (is_due || has_moved || checked == checked_epochs_.end() ||
+                checked->second != epochs[place])
+                ranges[place] = range;
         }
     }
+    const auto results = compare(ranges, whole);
+    if (!results) return results.error();
+    for (const auto& [name, result] : *results) {
+        const MirroredTopic& topic = topics_.at(name);
+        if (!topic.mark && !checked_epochs_.contains({name, 0}) && !was_cut_over(topic, result))
+            return Error{
+                Errc::kAlreadyExists,
+                fmt::format("cannot copy topic {}: it already exists in Walrus, and this migration "
+                            "did not create it; select the other topics with --topics",
+                            name)};
+    }
+    checked_epochs_ = std::move(epochs);
     return {};
 }
 
-Status create_mirrored_topics(KafkaNodes& target, NewTopics& creator, std::vector<Topic> topics) {
-    for (Topic& topic : topics) add_start_offsets(topic);
-    WALRUS_RETURN_IF_ERROR(creator.plan(topics));
-    WALRUS_RETURN_IF_ERROR(add_missing_partitions(target, topics));
-    return creator.make();
+Result<TopicComparisons> TopicMirror::verify(std::int64_t offsets) {
+    Ranges ranges;
+    std::set<std::string> whole;
+    for (const auto& [name, topic] : topics_) {
+        if (topic.mark && (topic.mark->needs_full_comparison || topic.mark->id_hash == 0))
+            whole.insert(name);
+        ranges.merge(common_ranges(topic, whole.contains(name) ? INT64_MAX : offsets));
+    }
+    return compare(ranges, whole);
 }
 
-Status mirror_topic_configs(KafkaNodes& target, const std::vector<Topic>& topics,
-                            const Observer& observer) {
-    std::vector<std::string> names;
-    names.reserve(topics.size());
-    for (const Topic& topic : topics) names.push_back(topic.name);
-    const auto existing = topic_configs(target, names);
-    if (!existing) return existing.error();
-    for (std::size_t i = 0; i < topics.size(); ++i) {
-        std::map<std::string, std::optional<std::string>> changes(topics[i].configs.begin(),
-                                                                  topics[i].configs.end());
-        for (const auto& [name, value] : (*existing)[i])
-            if (changes[name] == value || (!changes[name] && name.starts_with("walrus.")))
-                changes.erase(name);
-        for (const auto& [name, value] : changes) {
-            const Status altered = alter_one_config(target, names[i], name, value);
-            if (!altered && altered.error().code != Errc::kInvalidArgument) return altered.error();
-            if (!altered) observer.warn(altered.error().message);
-        }
+Result<TopicComparisons> TopicMirror::compare(const Ranges& ranges,
+                                              const std::set<std::string>& whole) {
+    auto results = compare_records(source_, target_, ranges, on_progress_);
+    if (!results) return results;
+    for (const auto& [name, result] : *results) {
+        MirroredTopic& topic = topics_.at(name);
+        if (result.difference) return handle_difference(topic, *result.difference);
+        if (!whole.contains(name)) continue;
+        topic.mark = {.id_hash = id_hash_of(topic.source), .is_reopened = topic.mark->is_reopened};
+        WALRUS_RETURN_IF_ERROR(creator_.set_mark(name, *topic.mark));
+        catch_up_goals_.erase(name);
     }
+    return results;
+}
+
+Error TopicMirror::handle_difference(const MirroredTopic& topic,
+                                     const RecordDifference& difference) {
+    const std::string& name = topic.source.name;
+    Error retry{Errc::kNotFound, fmt::format("topic {} has changed in the source", name)};
+    if (const Status refreshed = source_.nodes().refresh(); !refreshed) return refreshed.error();
+    if (!still_exists(source_.nodes(), topic.source)) return retry;
+    if (!topic.was_never_completed())
+        return {
+            Errc::kAlreadyExists,
+            fmt::format(
+                "verification failed: {} already exists in Walrus and differs between the clusters "
+                "at offset {}; both clusters keep their records, so move the missing ones with a "
+                "consumer and a producer, and select the other topics with --topics",
+                to_string(difference.place), difference.offset)};
+    if (difference.is_deleted_key) {
+        const Status replaced = replace(
+            topic,
+            "has keys in Walrus whose tombstones expired in the source before they were copied");
+        return replaced ? retry : replaced.error();
+    }
+    return {
+        Errc::kCorruption,
+        fmt::format("verification failed: {} differs between the clusters at offset {}, because a "
+                    "client has changed the copy or the source has lost records; save the copy "
+                    "with `walrus-cli backup`, and then pass --recopy {} to replace it",
+                    to_string(difference.place), difference.offset, name)};
+}
+
+Status TopicMirror::replace(const MirroredTopic& topic, const std::string& reason) {
+    const std::string& name = topic.source.name;
+    if (!topic.was_never_completed())
+        return Error{
+            Errc::kAlreadyExists,
+            fmt::format("topic {} {} after its cut-over; select the other topics with --topics",
+                        name, reason)};
+    if (options_.step == MigrationStep::kVerify)
+        return Error{Errc::kCorruption, fmt::format("verification failed: topic {} {}; run the "
+                                                    "command without --verify to copy it again",
+                                                    name, reason)};
+    const Result<bool> is_in_use = has_client_records(topic);
+    if (!is_in_use) return is_in_use.error();
+    if (*is_in_use)
+        return Error{
+            Errc::kCorruption,
+            fmt::format("topic {0} {1}, and a client has written to its copy; save the copy with "
+                        "`walrus-cli backup`, and then pass --recopy {0} to replace it",
+                        name, reason)};
+    observer_.warn(fmt::format("topic {} {}, so it is copied again", name, reason));
+    return creator_.remove(name);
+}
+
+Result<bool> TopicMirror::has_client_records(const MirroredTopic& topic) {
+    auto ends = offsets_at(target_.nodes(), places_of(topic.target), Edge::kEnd);
+    if (!ends) return ends.error();
+    for (const auto& [place, end] : *ends) {
+        if (end == topic.target.partitions[static_cast<std::size_t>(place.second)].start_offset)
+            continue;
+        const auto origin = origin_of_batch(target_.nodes(), place, end - 1);
+        if (!origin) return origin.error();
+        if (*origin == BatchOrigin::kClient ||
+            (*origin == BatchOrigin::kUnknown && !is_compacted(topic.target)))
+            return true;
+    }
+    return false;
+}
+
+Result<bool> TopicMirror::reopen(const MirroredTopic& topic) {
+    if (!topic.is_behind()) return false;
+    const std::string& name = topic.source.name;
+    const Result<bool> is_in_use = topic.is_ahead() ? true : has_client_records(topic);
+    if (!is_in_use) return is_in_use.error();
+    if (*is_in_use)
+        return Error{
+            Errc::kAlreadyExists,
+            fmt::format(
+                "topic {} has grown in both clusters since its cut-over; move the source's new "
+                "records with a consumer and a producer, and select the other topics with --topics",
+                name)};
+    if (options_.step == MigrationStep::kCutOver) {
+        observer_.warn(fmt::format(
+            "topic {} has grown in the source since its cut-over, so the rest is copied now",
+            name));
+        WALRUS_RETURN_IF_ERROR(
+            creator_.set_mark(name, {.id_hash = id_hash_of(topic.source), .is_reopened = true}));
+        return true;
+    }
+    std::string message = fmt::format(
+        "topic {} has grown in the source since its cut-over; stop its producers and run the "
+        "cut-over again",
+        name);
+    if (options_.step == MigrationStep::kVerify)
+        return Error{Errc::kCorruption, std::move(message)};
+    observer_.warn(message);
+    return false;
+}
+
+Result<bool> TopicMirror::create_missing() {
+    std::vector<Topic> changed;
+    for (const auto& [name, topic] : topics_) {
+        if (!topic.mark && !topic.target.partitions.empty()) continue;
+        WALRUS_RETURN_IF_ERROR(creator_.plan(topic.source, topic.mark.has_value()));
+        if (topic.source.partitions.size() > topic.target.partitions.size())
+            changed.push_back(topic.source);
+    }
+    if (changed.empty()) return false;
+    for (const Topic& topic : changed)
+        WALRUS_RETURN_IF_ERROR(topics_.at(topic.name).mark ? add_partitions(target_.nodes(), topic)
+                                                           : creator_.create(topic));
+    WALRUS_RETURN_IF_ERROR(creator_.wait_for_leaders(changed));
+    return true;
+}
+
+Status TopicMirror::note_compaction(const std::string& name) {
+    TopicMark& mark = *topics_.at(name).mark;
+    return std::exchange(mark.needs_full_comparison, true) ? Status()
+                                                           : creator_.set_mark(name, mark);
+}
+
+Status TopicMirror::finish(const ConfigsByTopic& overrides) {
+    std::vector<Topic> unfinished;
+    for (const auto& [name, topic] : topics_)
+        if (topic.mark) unfinished.push_back(topic.source);
+    return creator_.finish(unfinished, overrides);
+}
+
+Status TopicMirror::report_deleted_topics() {
+    std::vector<std::string> names;
+    for (const MetadataTopicResponse& topic : target_.nodes().metadata().topics)
+        if (!topics_.contains(topic.name)) names.push_back(topic.name);
+    const auto configs = topic_configs(target_.nodes(), names);
+    if (!configs) return configs.error();
+    for (std::size_t i = 0; i < names.size(); ++i)
+        if (creator_.mark_in((*configs)[i]))
+            observer_.warn(
+                fmt::format("topic {} no longer exists in the source; its copy stays in Walrus "
+                            "with unlimited retention",
+                            names[i]));
     return {};
 }
 

@@ -1,0 +1,83 @@
+#include "walrus/client/backup/migration/active_groups.h"
+
+#include <algorithm>
+
+#include "walrus/protocol/kafka/consumer_group_messages.h"
+#include "walrus/protocol/kafka/group_admin_messages.h"
+
+namespace walrus::client::backup {
+
+using namespace protocol::kafka;
+
+namespace {
+
+struct GroupMembership {
+    bool has_members = false;
+    std::set<std::string> topics = {};  // Empty if the subscriptions are unknown.
+};
+
+Status add_classic_members(KafkaLink& coordinator, const std::string& name,
+                           GroupMembership& found) {
+    const auto response =
+        coordinator.ask<DescribeGroupsResponse>(DescribeGroupsRequest{.groups = {name}}, 1);
+    if (!response) return response.error();
+    for (const DescribedGroup& group : response->groups) {
+        if (group.error != ErrorCode::kNone && group.error != ErrorCode::kGroupIdNotFound)
+            return kafka_error(group.error, "cannot describe consumer group " + name);
+        found.has_members |= !group.members.empty();
+        if (group.protocol_type != "consumer") continue;
+        for (const DescribedMember& member : group.members) {
+            std::int16_t version = 0;
+            std::vector<std::string> topics;
+            Reader(member.metadata, 0, false)(version, topics);
+            found.topics.insert(topics.begin(), topics.end());
+        }
+    }
+    return {};
+}
+
+// Adds the subscriptions of a group with group.protocol=consumer (KIP-848).
+Status add_consumer_members(KafkaLink& coordinator, const std::string& name,
+                            GroupMembership& found) {
+    const auto offered = coordinator.max_version(ApiKey::kConsumerGroupDescribe);
+    if (!offered) return offered.error();
+    if (*offered < 0) return {};
+    const auto response = coordinator.ask<ConsumerGroupDescribeResponse>(
+        ConsumerGroupDescribeRequest{.group_ids = {name}}, 0);
+    if (!response) return response.error();
+    for (const DescribedConsumerGroup& group : response->groups)
+        for (const DescribedConsumer& member : group.members) {
+            found.topics.insert(member.topics.begin(), member.topics.end());
+            for (const NamedHeldTopic& topic : member.target.topics)
+                found.topics.insert(topic.name);
+        }
+    return {};
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> active_groups(KafkaNodes& source, const Survey& survey,
+                                               const MigrationOptions& options) {
+    std::vector<std::string> active;
+    for (const auto& [name, listed] : survey.listed_groups) {
+        if (listed.state == "Empty" || listed.state == "Dead" ||
+            options.ignored_groups.contains(name))
+            continue;
+        const auto coordinator = source.coordinator(name);
+        if (!coordinator) return coordinator.error();
+        GroupMembership found{.has_members = !listed.state.empty()};
+        WALRUS_RETURN_IF_ERROR(add_classic_members(**coordinator, name, found));
+        if (found.topics.empty())
+            WALRUS_RETURN_IF_ERROR(add_consumer_members(**coordinator, name, found));
+        // During a rebalance, the committed offsets are the only evidence of what a group reads.
+        const bool reads_selected =
+            found.topics.empty() ? std::ranges::binary_search(survey.groups, name, {}, &Group::name)
+                                 : std::ranges::any_of(found.topics, [&](const std::string& topic) {
+                                       return options.topics.contains(topic);
+                                   });
+        if (found.has_members && (options.topics.empty() || reads_selected)) active.push_back(name);
+    }
+    return active;
+}
+
+}  // namespace walrus::client::backup

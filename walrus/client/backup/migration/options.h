@@ -1,0 +1,24 @@
+// What the user asks of a migration.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "walrus/client/backup/retention.h"
+
+namespace walrus::client::backup {
+
+enum class MigrationStep : std::uint8_t { kCopy, kVerify, kCutOver };
+
+struct MigrationOptions {
+    MigrationStep step = MigrationStep::kCopy;
+    std::set<std::string> topics = {};  // An empty set selects all topics, and the ACLs too.
+    std::set<std::string> recopied_topics = {};  // Unfinished copies to start again.
+    std::set<std::string> ignored_groups = {};   // Their members do not delay the cut-over.
+    RetentionMode retention = RetentionMode::kExtend;
+    std::uint64_t bytes_per_s = 0;   // Limits the reads from the source.  0 means no limit.
+    bool allows_incomplete = false;  // See report_omission().
+};
+
+}  // namespace walrus::client::backup

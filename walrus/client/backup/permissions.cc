@@ -1,0 +1,103 @@
+#include "walrus/client/backup/permissions.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <map>
+#include <set>
+
+#include "walrus/client/internal_topics.h"
+#include "walrus/protocol/kafka/access_messages.h"
+
+namespace walrus::client::backup {
+
+using namespace protocol::kafka;
+
+namespace {
+
+// Returns the topic patterns that the principal may not describe.  A broker authorizes a name
+// before it looks the topic up, and only an ACL can make two names differ.  So it is enough to
+// request one name for each ACL, and one that no ACL mentions.
+Result<std::set<std::string>> denied_topic_patterns(KafkaNodes& source,
+                                                    const DescribeAclsResponse& acls) {
+    const std::string suffix = "0-walrus-permission-check";
+    std::map<std::string, std::string> pattern_of_name = {{suffix, "*"}};
+    for (const AclResource& resource : acls.resources) {
+        if (resource.pattern_type == PatternType::kPrefixed)
+            pattern_of_name[resource.name + suffix] = resource.name + "*";
+        else if (resource.name != "*" && !is_internal_topic(resource.name))
+            pattern_of_name[resource.name] = resource.name;
+    }
+    std::vector<MetadataTopic> names;
+    for (const auto& [name, pattern] : pattern_of_name)
+        if (source.topic(name) == nullptr) names.push_back({.name = name});
+    const auto response = source.ask_controller<MetadataResponse>(
+        MetadataRequest{.topics = std::move(names), .allow_auto_topic_creation = false}, 5);
+    if (!response) return response.error();
+    std::set<std::string> denied;
+    for (const MetadataTopicResponse& topic : response->topics)
+        if (topic.error == ErrorCode::kTopicAuthorizationFailed)
+            denied.insert(pattern_of_name[topic.name]);
+    return denied;
+}
+
+}  // namespace
+
+Status report_omission(const std::string& omission, bool is_allowed, const Observer& observer) {
+    if (!is_allowed)
+        return Error{Errc::kIo,
+                     fmt::format("{}, or pass --allow-incomplete to continue anyway", omission)};
+    observer.warn(omission);
+    return {};
+}
+
+Status check_nothing_is_hidden(KafkaNodes& source, bool needs_all_topics, bool allows_incomplete,
+                               const Observer& observer) {
+    const auto has_acl_api = source.offers(ApiKey::kDescribeAcls);
+    if (!has_acl_api) return has_acl_api.error();
+    if (!*has_acl_api) return {};
+    constexpr std::int8_t kTopicAcls = 2;
+    const auto acls = source.ask_controller<DescribeAclsResponse>(
+        DescribeAclsRequest{{.resource_type = kTopicAcls, .pattern_type = PatternType::kAny}}, 1);
+    if (!acls) return acls.error();
+    // With this permission, ListGroups returns every group, and an unreadable group is an error.
+    if (acls->error == ErrorCode::kClusterAuthorizationFailed)
+        return report_omission(
+            "consumer groups or topics of the source may be hidden, because the principal lacks "
+            "the Describe permission on the cluster; grant that permission",
+            allows_incomplete, observer);
+    if (!needs_all_topics) return {};
+    const auto denied = denied_topic_patterns(source, *acls);
+    if (!denied) return denied.error();
+    if (denied->empty()) return {};
+    return report_omission(
+        fmt::format("topics of the source may be hidden, because the principal lacks the Describe "
+                    "permission on the topics {}; grant Read and DescribeConfigs on them",
+                    fmt::join(*denied, ", ")),
+        allows_incomplete, observer);
+}
+
+Status check_topic_permissions(const KafkaNodes& nodes, const std::string& topic,
+                               ClusterRole role) {
+    const MetadataTopicResponse* const listed = nodes.topic(topic);
+    if (listed == nullptr || listed->authorized_operations == kNoAuthorizedOperations) return {};
+    std::vector<std::string_view> missing;
+    const auto require = [&](int operation, std::string_view name) {
+        if ((listed->authorized_operations >> operation & 1) == 0) missing.push_back(name);
+    };
+    require(3, "Read");
+    require(10, "DescribeConfigs");
+    if (role == ClusterRole::kTarget) {
+        require(4, "Write");
+        require(6, "Delete");
+        require(7, "Alter");
+        require(11, "AlterConfigs");
+    }
+    if (missing.empty()) return {};
+    return Error{Errc::kIo, fmt::format("cannot copy topic {}: the principal lacks the permissions "
+                                        "{} on it in {}; grant them and run the command again",
+                                        topic, fmt::join(missing, ", "),
+                                        role == ClusterRole::kSource ? "the source" : "Walrus")};
+}
+
+}  // namespace walrus::client::backup

@@ -1,0 +1,27 @@
+// Checks that a principal can see and copy everything.  Brokers leave the topics and groups that a
+// principal may not describe out of their listings, and report no error.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "walrus/client/backup/observer.h"
+#include "walrus/client/kafka_nodes.h"
+
+namespace walrus::client::backup {
+
+// Returns an error that explains `omission`, or only warns if the user allows an incomplete copy.
+Status report_omission(const std::string& omission, bool is_allowed, const Observer& observer);
+
+// Reports an omission if the source may be hiding groups or, with `needs_all_topics`, topics.
+Status check_nothing_is_hidden(KafkaNodes& source, bool needs_all_topics, bool allows_incomplete,
+                               const Observer& observer);
+
+enum class ClusterRole : std::uint8_t { kSource, kTarget };
+
+// Fails if the last refresh() of `nodes` shows that the principal lacks a permission on `topic`
+// that any step of a copy requires.
+Status check_topic_permissions(const KafkaNodes& nodes, const std::string& topic, ClusterRole role);
+
+}  // namespace walrus::client::backup

@@ -1,0 +1,196 @@
+#include "walrus/client/backup/retention.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <optional>
+#include <set>
+
+#include "walrus/base/text.h"
+#include "walrus/client/backup/partitions.h"
+#include "walrus/client/backup/permissions.h"
+#include "walrus/protocol/kafka/config_messages.h"
+#include "walrus/protocol/kafka/log_messages.h"
+
+namespace walrus::client::backup {
+
+using namespace protocol::kafka;
+
+namespace {
+
+// Clients need some time to start, so a record that is about to expire counts as expired.
+constexpr std::int64_t kStartupMarginMs = 3'600'000;
+
+struct ExceededLimit {
+    std::string config = {};
+    std::int64_t limit = 0;
+    std::optional<std::int64_t> raised = {};  // Unset if the source is deleting the records too.
+    Offsets kept_from = {};  // The first offset that is within the limit, where that is known.
+};
+
+// Returns -1 for a config that is unknown or practically unlimited.
+std::int64_t limit_of(const Topic& topic, std::string_view name, const RetentionReview& review) {
+    const std::string* text = effective_config(topic, name);
+    if (text == nullptr) text = find_config(review.defaults, name);
+    const std::int64_t value =
+        text == nullptr ? -1 : parse_number<std::int64_t>(*text).value_or(-1);
+    return value < 0 || value > INT64_MAX / 4 ? -1 : value;
+}
+
+Status check_age(KafkaNodes& nodes, const Topic& topic, const RetentionReview& review,
+                 std::vector<ExceededLimit>& all) {
+    const std::int64_t limit = limit_of(topic, "retention.ms", review);
+    if (limit < 0 || limit >= review.served_ms) return {};
+    auto oldest = offsets_by_time(nodes, places_of(topic), 0);
+    if (!oldest) return oldest.error();
+    const std::int64_t expired_ms = review.now_ms - limit + std::min(kStartupMarginMs, limit / 10);
+    std::vector<Place> affected;
+    for (const auto& [place, record] : *oldest)
+        if (record.timestamp_ms >= 0 && record.timestamp_ms < expired_ms) affected.push_back(place);
+    if (affected.empty()) return {};
+    const auto unexpired = offsets_by_time(nodes, affected, review.served_ms - limit);
+    if (!unexpired) return unexpired.error();
+    const auto kept = offsets_by_time(nodes, affected, expired_ms);
+    if (!kept) return kept.error();
+
+    ExceededLimit exceeded{"retention.ms", limit};
+    for (const auto& [place, record] : *kept)
+        exceeded.kept_from[place] =
+            record.offset >= 0
+                ? record.offset
+                : topic.partitions.at(static_cast<std::size_t>(place.second)).end_offset;
+    const std::int64_t segment_ms = limit_of(topic, "segment.ms", review);
+    for (const auto& [place, record] : *unexpired) {
+        if (record.offset < 0) continue;
+        // Bounds how much newer the last record of the oldest record's segment can be.
+        const std::int64_t first_ms = (*oldest)[place].timestamp_ms;
+        std::int64_t span_ms = std::max<std::int64_t>(0, review.served_ms - first_ms);
+        if (segment_ms >= 0)
+            span_ms = std::min(span_ms, std::max(segment_ms, record.timestamp_ms - first_ms));
+        exceeded.raised = std::max(exceeded.raised.value_or(limit),
+                                   limit + span_ms + review.now_ms - review.served_ms);
+    }
+    if (effective_config(topic, "retention.ms") == nullptr) exceeded.raised = -1;
+    all.push_back(std::move(exceeded));
+    return {};
+}
+
+// Returns the size of the topic's largest replica, or nothing if the principal cannot read it.
+Result<std::optional<std::int64_t>> largest_replica_bytes(KafkaNodes& nodes, const Topic& topic) {
+    std::optional<std::int64_t> largest;
+    // A backup knows the sizes of its partitions.
+    for (const Partition& partition : topic.partitions)
+        for (std::int64_t size = 0; const Piece& piece : partition.pieces) {
+            size += static_cast<std::int64_t>(piece.size_bytes);
+            largest = std::max(largest.value_or(0), size);
+        }
+    if (largest) return largest;
+    const auto leaders = by_leader(nodes, places_of(topic));
+    if (!leaders) return leaders.error();
+    for (const auto& [link, places] : *leaders) {
+        LogDirTopic wanted{.name = topic.name};
+        for (const Place& place : places) wanted.partitions.push_back(place.second);
+        const auto response =
+            link->ask<DescribeLogDirsResponse>(DescribeLogDirsRequest{std::vector{wanted}}, 1);
+        if (!response) return response.error();
+        for (const DescribedLogDir& directory : response->directories)
+            for (const DescribedLogDirTopic& described : directory.topics)
+                for (const LogDirPartition& partition : described.partitions)
+                    largest = std::max(largest.value_or(0), partition.size_bytes);
+    }
+    return largest;
+}
+
+Status check_size(KafkaNodes& nodes, const Topic& topic, const RetentionReview& review,
+                  std::vector<ExceededLimit>& all) {
+    const std::int64_t limit = limit_of(topic, "retention.bytes", review);
+    if (limit < 0) return {};
+    const auto size = largest_replica_bytes(nodes, topic);
+    if (!size) return size.error();
+    if (*size && **size <= limit) return {};
+    const std::int64_t segment_bytes =
+        std::max<std::int64_t>(0, limit_of(topic, "segment.bytes", review));
+    all.push_back({"retention.bytes", limit, std::max(size->value_or(0), limit + segment_bytes)});
+    return {};
+}
+
+// Returns a clause that names the groups that have not read the affected records, or "".
+std::string unread_clause(
+    const ExceededLimit& exceeded,
+    const std::multimap<Place, std::pair<std::string_view, std::int64_t>>& commits) {
+    std::set<std::string_view> names;
+    for (const auto& [place, kept_from] : exceeded.kept_from)
+        for (auto [at, end] = commits.equal_range(place); at != end; ++at)
+            if (at->second.second < kept_from) names.insert(at->second.first);
+    return names.empty() ? ""
+                         : fmt::format(" that the groups {} have not read", fmt::join(names, ", "));
+}
+
+}  // namespace
+
+Result<ConfigsByTopic> review_retention(KafkaNodes& nodes, const std::vector<Topic>& topics,
+                                        const std::vector<Group>& groups,
+                                        const RetentionReview& review, const Observer& observer) {
+    std::multimap<Place, std::pair<std::string_view, std::int64_t>> commits;
+    for (const Group& group : groups)
+        for (const GroupOffset& at : group.offsets)
+            commits.insert({{at.topic, at.partition}, {group.name, at.offset}});
+    ConfigsByTopic raised;
+    for (const Topic& topic : topics) {
+        const std::string* const policy = effective_config(topic, "cleanup.policy");
+        if (policy != nullptr && policy->find("delete") == std::string::npos) continue;
+        std::vector<ExceededLimit> all;
+        WALRUS_RETURN_IF_ERROR(check_age(nodes, topic, review, all));
+        WALRUS_RETURN_IF_ERROR(
+            nodes.persist([&] { return check_size(nodes, topic, review, all); }));
+        for (const ExceededLimit& each : all) {
+            if (review.mode == RetentionMode::kExact || !each.raised) {
+                observer.warn(
+                    fmt::format("topic {0} has records beyond {1}={2}{3}, which can expire in "
+                                "Walrus as soon as the copy is complete; raise {1} to keep them",
+                                topic.name, each.config, each.limit, unread_clause(each, commits)));
+                continue;
+            }
+            raised[topic.name].emplace_back(each.config, std::to_string(*each.raised));
+            observer.warn(fmt::format(
+                "topic {0} has records beyond {1}={2}{3}, which Walrus would expire sooner than "
+                "the source; the topic therefore gets {1}={4}, unless you pass --retention exact",
+                topic.name, each.config, each.limit, unread_clause(each, commits), *each.raised));
+        }
+    }
+    return raised;
+}
+
+Result<std::int64_t> offsets_retention_minutes(KafkaNodes& nodes) {
+    constexpr std::int8_t kBrokerResource = 4;
+    std::int64_t minutes = 0;
+    const auto describe_broker = [&]() -> Status {
+        const DescribeConfigsRequest request{
+            .resources = {{kBrokerResource, std::to_string(nodes.metadata().controller_id)}}};
+        const auto response = nodes.ask_controller<DescribeConfigsResponse>(request, 1);
+        if (!response) return response.error();
+        for (const DescribedResource& resource : response->resources)
+            for (const DescribedConfig& config : resource.configs)
+                if (config.name == "offsets.retention.minutes")
+                    minutes = parse_number<std::int64_t>(config.value.value_or("")).value_or(0);
+        return {};
+    };
+    WALRUS_RETURN_IF_ERROR(nodes.persist(describe_broker));
+    return minutes;
+}
+
+Status check_offsets_retention(KafkaNodes& target, std::int64_t source_minutes,
+                               bool allows_incomplete, const Observer& observer) {
+    const auto minutes = offsets_retention_minutes(target);
+    if (!minutes) return minutes.error();
+    if (*minutes == 0 || *minutes >= source_minutes) return {};
+    return report_omission(
+        fmt::format(
+            "the source keeps the offsets of idle consumer groups for {0} minutes, but Walrus "
+            "keeps them for {1}; set offsets_retention_minutes to {0} on all brokers",
+            source_minutes, *minutes),
+        allows_incomplete, observer);
+}
+
+}  // namespace walrus::client::backup

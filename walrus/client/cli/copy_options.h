@@ -1,0 +1,35 @@
+// The options that backup, restore and migrate share.
+#pragma once
+
+#include <CLI/CLI.hpp>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "walrus/client/backup/retention.h"
+
+namespace walrus::client {
+
+inline void add_rate_option(CLI::App& command, std::uint64_t& bytes_per_s) {
+    command
+        .add_option("--max-rate", bytes_per_s,
+                    "Read at most this many bytes per second from the source, such as 20MB "
+                    "(default: no limit)")
+        ->transform(CLI::AsSizeValue(true).description("SIZE"));
+}
+
+inline void add_retention_option(CLI::App& command, std::optional<backup::RetentionMode>& mode,
+                                 const std::string& default_text) {
+    const auto set = [&mode](const std::string& word) {
+        mode = word == "exact" ? backup::RetentionMode::kExact : backup::RetentionMode::kExtend;
+    };
+    command
+        .add_option_function<std::string>(
+            "--retention", set,
+            "If a topic has records beyond its retention limit, extend the limit to keep them, or "
+            "apply the exact limit (default: " +
+                default_text + ")")
+        ->check(CLI::IsMember({"extend", "exact"}));
+}
+
+}  // namespace walrus::client
