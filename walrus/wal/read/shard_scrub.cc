@@ -45,13 +45,16 @@ Result<Scrubbed> Shard::scrub(std::string_view name, Offset from, Offset end,
 Status Shard::leave_file(std::uint64_t number) {
     constexpr std::uint64_t kBlocksPerSync = 256;  // Appends wait for no more than these.
     MutexLock lock(writer_->mutex());
-    for (std::uint64_t blocks = 1; index_->current().number() == number; ++blocks) {
+    if (index_->current().number() < number) return {};  // It is a rewritten file.
+    // Until a topic catalog is stored, recovery also scans the file before the current one.
+    const std::uint64_t last = catalog_.empty() ? number + 1 : number;
+    for (std::uint64_t blocks = 1; index_->current().number() <= last; ++blocks) {
         WALRUS_RETURN_IF_ERROR(begin_reign(lock));
         WALRUS_RETURN_IF_ERROR(
             writer_->reserve(lock, 2 * env::kBlockSize, LogWriter::Admission::kData));
         writer_->staging().pad_to_next_block();
         writer_->staged(false);
-        if (blocks % kBlocksPerSync == 0 || index_->current().number() != number)
+        if (blocks % kBlocksPerSync == 0 || index_->current().number() > last)
             WALRUS_RETURN_IF_ERROR(writer_->sync(lock));
     }
     return {};
