@@ -104,12 +104,16 @@ private:
                                                                             : cluster::Mark{};
     }
 
+    std::ptrdiff_t surviving_replicas(const Segment& segment) const {
+        return std::ranges::count_if(segment.replicas, [&](const cluster::ReplicaId& replica) {
+            return survives(replica.node);
+        });
+    }
+
     // Returns true if every record that the unsealed segment acknowledged is on some survivor.
     bool has_fence_quorum(const Segment& segment) const {
-        const auto count = std::ranges::count_if(
-            segment.replicas,
-            [&](const cluster::ReplicaId& replica) { return survives(replica.node); });
-        return segment.durability == cluster::Durability::kDisk && count >= segment.fence_quorum();
+        return segment.durability == cluster::Durability::kDisk &&
+               surviving_replicas(segment) >= segment.fence_quorum();
     }
 
     // Seals the segment at its longest surviving replica.
@@ -133,7 +137,7 @@ private:
             if (!partition.is_companion() && !has_fence_quorum(segment)) {
                 segment.lost_records = segment.max_records - kept.length;
                 report_loss(partition, segment.base + kept.length,
-                            segment.base + segment.max_records, false);
+                            segment.base + segment.max_records, surviving_replicas(segment) == 0);
             }
         }
         segment.state = cluster::SegmentState::kSealed;

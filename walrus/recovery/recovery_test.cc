@@ -94,7 +94,7 @@ TEST_F(RecoveryTest, TwoOfFiveOnSeparateHostsKeepTheReplicasOfBoth) {
     EXPECT_EQ(run(2, {"member/2", "member/1"}).value(), Outcome::kRecovered);
     EXPECT_EQ(run(2, {"member/2", "member/1"}).value(), Outcome::kNothingToDo);
     std::erase_if(report_.losses, [](const LostRange& range) { return !range.is_certain; });
-    EXPECT_EQ(report_.losses, (std::vector<LostRange>{{"neither", 0, 0, 2, true}}));
+    EXPECT_EQ(report_.losses, (std::vector<LostRange>{{"neither", 0, 0, 4, true}}));
 
     for (const NodeId each : {1U, 2U}) ASSERT_TRUE(members_.start(each));
     EXPECT_EQ(members_[1].identity().cluster, members_[2].identity().cluster);

@@ -13,7 +13,7 @@ struct LostRange {
     std::int32_t partition = 0;
     std::uint64_t begin = 0;
     std::uint64_t end = 0;
-    // False: the range is the rest of an open segment, and may never have been written.
+    // False: the range follows a survivor's replica of an open segment, which may be complete.
     bool is_certain = false;
 
     bool operator==(const LostRange&) const = default;

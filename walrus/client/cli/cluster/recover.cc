@@ -117,7 +117,8 @@ void print_recovery_report(const Context& context, const recovery::Report& repor
         for (const recovery::LostRange& range : report.losses)
             table.add({range.topic, std::to_string(range.partition), std::to_string(range.begin),
                        std::to_string(range.end - 1),
-                       range.is_certain ? "lost" : "may be lost, if any were written"});
+                       range.is_certain ? "lost: no surviving replica"
+                                        : "may be lost, if any were written"});
         table.print(context);
         print_line("");
     }
