@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "walrus/cluster/member/test_members.h"
 #include "walrus/recovery/survivor.h"
 #include "walrus/testing/seed.h"
@@ -31,6 +33,13 @@ protected:
         for (const char* record : {"a", "b", "c"}) EXPECT_TRUE(members_.append(id, record));
         members_.run_for(500);
         return id;
+    }
+    // Returns the broker's records up to the first offset that it lacks.
+    Records read(NodeId broker, TopicId id) {
+        Records found;
+        while (const auto batches = members_.read(broker, id, Offset{found.size()}))
+            found.emplace_back(batches->front().data.text());
+        return found;
     }
     testing::SimEnv& disk(NodeId id) { return *members_.node(id).disk; }
     Result<Outcome> run(NodeId id, const std::vector<std::string>& files = {}, bool agrees = true) {
@@ -67,7 +76,9 @@ TEST_F(RecoveryTest, OneOfThreeServesAndGrowsAgain) {
     EXPECT_TRUE(members_.run_until([&] {
         const cluster::Topic& partition = *members_[2].state().topic(id);
         return partition.config.min_ack == 2 && partition.config.settings.empty() &&
-               partition.first().replicas.size() == 3 && partition.last().replicas.size() == 3 &&
+               std::ranges::all_of(
+                   partition.segments,
+                   [](const auto& entry) { return entry.second.replicas.size() == 3; }) &&
                members_.states_agree();
     }));
     members_.kill(2);
@@ -100,10 +111,10 @@ TEST_F(RecoveryTest, TwoOfFiveOnSeparateHostsKeepTheReplicasOfBoth) {
     EXPECT_EQ(members_[1].identity().cluster, members_[2].identity().cluster);
     EXPECT_EQ(members_.append(neither, "d"), Offset{4});
     for (const TopicId id : {first, second, both})
-        EXPECT_TRUE(members_.run_until([&] {
-            return members_.read_all(1, id) == Records{"a", "b", "c"} &&
-                   members_.read_all(2, id).size() == 3;
-        }));
+        for (const NodeId each : {1U, 2U})
+            EXPECT_TRUE(members_.run_until([&] {
+                return read(each, id) == Records{"a", "b", "c"};
+            }));
 }
 
 TEST_F(RecoveryTest, ASealedSegmentKeepsThePrefixThatTheSurvivorHas) {
@@ -132,7 +143,7 @@ TEST_F(RecoveryTest, APowerFailureAtAnyStepIsRepairedByRepeating) {
         const Result<Outcome> repeated = run(1);
         ASSERT_TRUE(repeated) << repeated.error().message;
         ASSERT_TRUE(members_.start(1));
-        ASSERT_EQ(members_.read_all(1, id), (Records{"a", "b", "c"}));
+        ASSERT_EQ(read(1, id), (Records{"a", "b", "c"}));
         ASSERT_EQ(members_.append(id, "d"), Offset{4});
         members_.kill(1);
     }

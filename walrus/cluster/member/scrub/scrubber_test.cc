@@ -14,6 +14,7 @@ protected:
         ASSERT_TRUE(members_.make_cluster(ids));
         cluster::TopicConfig config = ids.size() == 1 ? single_config() : triple_config();
         config.limits.max_records = 10;
+        config.assigned = ids;
         partition_ = members_.create_topic(1, "t", config);
         for (int i = 0; i < 25; ++i)
             ASSERT_TRUE(members_.append(
@@ -23,6 +24,7 @@ protected:
     void corrupt(cluster::NodeId id, const std::string& text) {
         testing::SimEnv& disk = *members_.node(id).disk;
         for (const std::string& path : disk.files()) {
+            if (!disk.exists(path)) continue;
             const auto bytes = disk.read_file(path).value();
             const std::size_t at = as_text(bytes).find(text);
             if (at != std::string_view::npos) disk.flip_bit(path, at * 8);
