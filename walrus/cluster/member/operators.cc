@@ -438,6 +438,7 @@ Operators::Step Operators::repair() {
     if (scan.segments == 0) parts_.segments.repair_planner().request_scan();
     const auto visit = [&](const cluster::Topic& topic, const cluster::Segment& segment) {
         ++scan.segments;
+        if (segment.length == 0 && segment.lost_records > 0) return 1U;
         if (cluster::live_replicas(data, segment) >= topic.config.replication_factor) return 1U;
         ++scan.under_replicated;
         scan.pending += cluster::repairable_replicas(data, topic.config, segment);

@@ -32,6 +32,8 @@ void count(const cluster::ClusterState& state, const cluster::Topic& topic,
             facts.draining.bytes += segment.bytes;
         }
     }
+    // A segment whose records are all lost has nothing to replicate.
+    if (segment.length == 0 && segment.lost_records > 0) return;
     const bool is_under_replicated = serving < topic.config.replication_factor;
     if (is_under_replicated) ++facts.under_replicated;
     if (!is_under_replicated && !cluster::is_pinned(topic.config)) return;

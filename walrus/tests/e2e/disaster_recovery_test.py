@@ -75,6 +75,7 @@ class DisasterRecoveryTest(ClusterCase):
         self.node(2)
         self.node(3)
         self.create_topic()
+        self.cli("topics", "create", "empty", "--replicas=3")
         self.commit(b"before", 1)
         self.expect(1, [b"before"], 1)
         self.begin("abandoned", b"never committed")
@@ -101,8 +102,9 @@ class DisasterRecoveryTest(ClusterCase):
         for number in (2, 3):
             shutil.rmtree(Path(self.data_dir, f"node_{number}"))
             self.node(number)
-        until("three replicas of every segment", lambda: all(
-            len(segment["replicas"]) == 3 for segment in self.cli("cluster", "segments")))
+        until("three replicas of every record",
+              lambda: "walrus_under_replicated_segments 0" in self.nodes[1].get("/metrics"))
+        self.cli("cluster", "may-stop", "1", "--wait")
         self.expect(3, [b"before", b"after"], 2)
 
 
