@@ -273,6 +273,10 @@ void PeerWire::close() {
     transfer_.reset();
     user_ = nullptr;
     asio::error_code error;
+    // After a normal close the kernel keeps sending, and old heartbeats would pass for new ones.
+    if (side_ == TlsSide::kDialer &&
+        context_->loop.now_ms() - last_sign_ms_ >= context_->options.silence_ms / 2)
+        socket_->set_option(asio::socket_base::linger(true, 0), error);
     socket_->close(error);
     // The wire may outlive the transport and the loop; the socket may not.
     tls_.reset();
