@@ -38,6 +38,13 @@ void ClusterHealth::on(NodeId from, const NodeHeartbeat& heartbeat) {
 void ClusterHealth::on(NodeId from, HealthHeartbeat heartbeat) {
     Broker& broker = brokers_[from];
     if (broker.boot != heartbeat.boot) broker = {.boot = heartbeat.boot};
+    // After a pause, this broker reads complaints about a time in which it sent nothing.  They show
+    // no blocked link, so a complaint may grow only as this broker's own ticks pass.
+    if (const auto own = heartbeat.silent_ticks.find(self_); own != heartbeat.silent_ticks.end()) {
+        const std::uint64_t before =
+            std::max(broker.report.silent_ticks[self_], kReportedSilenceTicks);
+        own->second = std::min(own->second, before + 2 * (ticks_ - broker.heard_at));
+    }
     broker.report = std::move(heartbeat);
     broker.heard_at = ticks_;
     broker.is_lost = false;

@@ -181,6 +181,25 @@ TEST(StuckMetadata, IsReportedByTheBrokerThatIsBehind) {
     EXPECT_EQ(health.sick().at(3).symptom, Symptom::kStuckMetadata);
 }
 
+TEST(PausedBroker, DoesNotMistakeItsOwnSilenceForABlockedLink) {
+    TestNodes nodes(3);
+    nodes.set_cluster_version(kClusterVersion5);
+    ClusterHealth health(3, nodes.state(), 30);
+    HealthHeartbeat heartbeat{.boot = 1, .applied_index = nodes.state().applied_index()};
+    const auto run = [&](int ticks) {
+        for (int i = 0; i < ticks; ++i) {
+            for (const NodeId id : {1U, 2U}) health.on(id, heartbeat);
+            health.tick(false);
+        }
+    };
+    run(50);
+    heartbeat.silent_ticks = {{3, 60}};
+    run(3);
+    EXPECT_TRUE(health.sick().empty());
+    run(30);
+    EXPECT_TRUE(health.sick().contains(3));
+}
+
 TEST(SlowFollower, DoesNotLeadEvenIfItIsAskedTo) {
     TestNodes nodes(3);
     const TopicId topic = nodes.create_topic(2);
