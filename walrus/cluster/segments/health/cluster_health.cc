@@ -14,9 +14,12 @@ constexpr std::uint32_t kMinSymptomTicks = 20;
 // A shorter silence is normal, and is left out of heartbeats.
 constexpr std::uint64_t kReportedSilenceTicks = 4;
 // A sick broker must be free of symptoms for these times before it gets replicas and leaders.  Each
-// relapse doubles the first time and quadruples the second.
+// relapse doubles the first time.
 constexpr std::uint64_t kProbationTicks = 100;
 constexpr std::uint64_t kLeaderProbationTicks = 600;
+// A disk that fails only under load looks healthy while it is idle, and each new attempt costs its
+// partitions two segments.
+constexpr std::uint64_t kRelapsedLeaderProbationTicks = 12'000;
 constexpr std::uint32_t kMaxRelapses = 2;
 constexpr std::uint64_t kRelapseMemoryTicks = 24'000;
 // A broker that returns from a pause is marked live within this time, and keeps its clients.
@@ -275,8 +278,9 @@ bool ClusterHealth::may_lead(NodeId node) const {
     const Broker* const broker = find(node);
     if (broker == nullptr) return true;
     if (broker->report.disk.is_full) return false;
-    return !broker->withheld_at || ticks_ - *broker->withheld_at >= kLeaderProbationTicks
-                                                                        << (2 * broker->relapses);
+    const std::uint64_t probation =
+        broker->relapses == 0 ? kLeaderProbationTicks : kRelapsedLeaderProbationTicks;
+    return !broker->withheld_at || ticks_ - *broker->withheld_at >= probation;
 }
 
 bool ClusterHealth::has_applied(NodeId node, Index index) const {
