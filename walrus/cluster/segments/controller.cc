@@ -69,6 +69,11 @@ void Controller::notice_nodes(Output& out) {
     std::map<NodeId, Seen> now;
     std::set<NodeId> silent_nodes;
     for (const auto& [id, node] : state_.data().nodes) {
+        // A joining broker registers before it knows where to send heartbeats.
+        const auto before = seen_.find(id);
+        if (before != seen_.end() && before->second.heard_boot != node.boot && id != self_ &&
+            !health_.heard_boot(id))
+            health_.on(id, NodeHeartbeat{node.boot, node.disk});
         now[id] = {is_unavailable(id), health_.heard_boot(id).value_or(node.boot), node.version};
         if (now[id].is_unavailable) silent_nodes.insert(id);
     }
