@@ -426,7 +426,6 @@ void ClusterMember::Impl::apply(const raft::Entry& command) {
         state_.apply(command.index, as_bytes(command.data.text()), &body);
     if (shards_ != nullptr) shards_->metadata_changed(body, result);
     if (result.topic != 0) {
-        tell_of_segment(result);
         changed_topics_.insert(result.topic);
     } else {
         nodes_changed_ = true;
@@ -437,31 +436,6 @@ void ClusterMember::Impl::apply(const raft::Entry& command) {
         repair_rate_.applied(loop_.now_ms(), state_, as_bytes(command.data.text()), result);
     if (registered_) health_reporter_->on_applied(body, result);
     proposals_->applied(command, result);
-}
-
-// Reigns, seals and rollovers: whatever has changed a topic's last segment.
-void ClusterMember::Impl::tell_of_segment(const cluster::CommandResult& result) const {
-    const cluster::Topic* const topic = state_.topic(result.topic);
-    if (topic == nullptr || topic->last().version != result.index) return;
-    const cluster::Segment& last = topic->last();
-    const std::string where =
-        "partition " + topic->name + ": segment " + std::to_string(last.number);
-    switch (last.state) {
-        case cluster::SegmentState::kOpen:
-            log(LogLevel::kDebug, where + " begins at offset " + std::to_string(last.base.value) +
-                                      ", led by broker " + std::to_string(last.leader.node) +
-                                      " in epoch " + std::to_string(last.epoch.value));
-            break;
-        case cluster::SegmentState::kSealing:
-            log(LogLevel::kDebug, where + " is being sealed in epoch " +
-                                      std::to_string(last.epoch.value) +
-                                      ": determining its end offset");
-            break;
-        case cluster::SegmentState::kSealed:
-            log(LogLevel::kDebug,
-                where + " is sealed with " + std::to_string(last.length) + " records");
-            break;
-    }
 }
 
 cluster::ClusterState ClusterMember::Impl::replace_state(cluster::ClusterState state) {

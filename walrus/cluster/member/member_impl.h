@@ -69,7 +69,6 @@ private:
     // After a snapshot was installed, marks the next slice of its partitions as changed.
     void announce_partitions();
     void notice_leader();
-    void tell_of_segment(const cluster::CommandResult& result) const;
     void receive(net::PeerId from, std::uint8_t channel, const Payload& frame);
     void log_bad_frame(net::PeerId from, const Error& error);
     void lost(net::PeerId peer);

@@ -30,11 +30,37 @@ std::string describe_sickness(const cluster::Sickness& sickness) {
     return "it has stopped applying the metadata log; check its data_dir and its server log";
 }
 
+// Logs the steps of a failover or rollover at debug level.
+void log_last_segment(const cluster::ClusterState& state, const cluster::CommandResult& result) {
+    const cluster::Topic* const topic = state.topic(result.topic);
+    if (topic == nullptr || topic->last().version != result.index) return;
+    const cluster::Segment& last = topic->last();
+    const std::string where =
+        "partition " + topic->name + ": segment " + std::to_string(last.number);
+    switch (last.state) {
+        case cluster::SegmentState::kOpen:
+            log(LogLevel::kDebug, where + " begins at offset " + std::to_string(last.base.value) +
+                                      ", led by broker " + std::to_string(last.leader.node) +
+                                      " in epoch " + std::to_string(last.epoch.value));
+            break;
+        case cluster::SegmentState::kSealing:
+            log(LogLevel::kDebug, where + " is being sealed in epoch " +
+                                      std::to_string(last.epoch.value) +
+                                      ": determining its end offset");
+            break;
+        case cluster::SegmentState::kSealed:
+            log(LogLevel::kDebug,
+                where + " is sealed with " + std::to_string(last.length) + " records");
+            break;
+    }
+}
+
 }  // namespace
 
 void HealthReporter::on_applied(const cluster::CommandBody& command,
                                 const cluster::CommandResult& result) {
     if (!result.applied()) return;
+    if (result.topic != 0) log_last_segment(state_, result);
     if (std::holds_alternative<cluster::Seal>(command)) {
         ++counters_.failovers;
         if (const cluster::Topic* const partition = state_.topic(result.topic))
@@ -54,6 +80,8 @@ std::string HealthReporter::why_down(cluster::NodeId node) const {
     constexpr std::uint64_t kUsualSilenceTicks = 4;
     if (health_.is_lost(node)) return "its peer port refuses connections";
     if (const auto found = sick_.find(node); found != sick_.end()) return found->second;
+    if (node != self_ && !health_.heard_boot(node))
+        return "it has sent no heartbeat yet, and may still be starting";
     if (health_.silent_ticks(node) <= kUsualSilenceTicks)
         return "the server log of the controller gives the reason";
     return fmt::format("it has sent no heartbeat for {} ms (see broker_session_timeout_ms)",
