@@ -36,6 +36,34 @@ void add_health_metrics(Exposition& out, const member::HealthReporter& health) {
             counters.replica_rollovers);
 }
 
+void add_peer_metrics(Exposition& out, const net::PeerTransport& transport) {
+    const net::PeerStats& peers = transport.stats();
+    out.one("walrus_peer_sent_frames_total", kCounter, "Number of messages sent to other brokers.",
+            peers.sent_frames);
+    out.one("walrus_peer_received_frames_total", kCounter,
+            "Number of messages received from other brokers.", peers.received_frames);
+    out.one("walrus_peer_sent_bytes_total", kCounter, "Bytes sent to other brokers.",
+            peers.sent_bytes);
+    out.one("walrus_peer_received_bytes_total", kCounter, "Bytes received from other brokers.",
+            peers.received_bytes);
+    out.family("walrus_peer_dropped_frames_total", kCounter,
+               "Number of messages to other brokers that were dropped, by reason: unconnected (no "
+               "connection) or full (send queue full).");
+    out.sample({{"reason", "unconnected"}}, peers.dropped_unconnected);
+    out.sample({{"reason", "full"}}, peers.dropped_full);
+    out.one("walrus_peer_disconnects_total", kCounter,
+            "Number of connections to other brokers that were lost.", peers.disconnects);
+    out.family("walrus_peer_connected", kGauge,
+               "1 if this broker is connected to the broker in the label node, otherwise 0.");
+    for (const net::PeerStatus& peer : transport.peers())
+        out.sample({{"node", std::to_string(peer.peer)}}, peer.is_connected ? 1 : 0);
+    out.family("walrus_peer_certificate_expiry_timestamp_seconds", kGauge,
+               "Unix time at which the TLS certificate that this broker presents to other brokers "
+               "expires.");
+    if (const std::int64_t end_s = transport.tls_expires_s(); end_s != 0)
+        out.sample({}, static_cast<double>(end_s));
+}
+
 }  // namespace
 
 std::string MemberAdmin::metrics(const ClusterFacts& facts) const {
@@ -97,31 +125,7 @@ std::string MemberAdmin::metrics(const ClusterFacts& facts) const {
     out.one("walrus_segment_replicas_limit", kGauge,
             "Maximum number of segment replicas that this broker can hold in one durability class.",
             usage.limit);
-    const net::PeerStats& peers = transport_.stats();
-    out.one("walrus_peer_sent_frames_total", kCounter, "Number of messages sent to other brokers.",
-            peers.sent_frames);
-    out.one("walrus_peer_received_frames_total", kCounter,
-            "Number of messages received from other brokers.", peers.received_frames);
-    out.one("walrus_peer_sent_bytes_total", kCounter, "Bytes sent to other brokers.",
-            peers.sent_bytes);
-    out.one("walrus_peer_received_bytes_total", kCounter, "Bytes received from other brokers.",
-            peers.received_bytes);
-    out.family("walrus_peer_dropped_frames_total", kCounter,
-               "Number of messages to other brokers that were dropped, by reason: unconnected (no "
-               "connection) or full (send queue full).");
-    out.sample({{"reason", "unconnected"}}, peers.dropped_unconnected);
-    out.sample({{"reason", "full"}}, peers.dropped_full);
-    out.one("walrus_peer_disconnects_total", kCounter,
-            "Number of connections to other brokers that were lost.", peers.disconnects);
-    out.family("walrus_peer_connected", kGauge,
-               "1 if this broker is connected to the broker in the label node, otherwise 0.");
-    for (const net::PeerStatus& peer : transport_.peers())
-        out.sample({{"node", std::to_string(peer.peer)}}, peer.is_connected ? 1 : 0);
-    out.family("walrus_peer_certificate_expiry_timestamp_seconds", kGauge,
-               "Unix time at which the TLS certificate that this broker presents to other brokers "
-               "expires.");
-    if (const std::int64_t end_s = transport_.tls_expires_s(); end_s != 0)
-        out.sample({}, static_cast<double>(end_s));
+    add_peer_metrics(out, transport_);
     return out.take();
 }
 
