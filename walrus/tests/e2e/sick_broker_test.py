@@ -84,15 +84,16 @@ class SickBroker(ClusterCase):
         self.nodes[3].wait_for_log("broker 3 is marked live again")
         until("it is ready", lambda: not self.complaint(3, "/readyz"))
         with self.nodes[3].text_client() as text:
+            until("the topic exists", lambda: text.ask("REGISTER t") == "OK")
             self.put(text, "t", "served again")
 
     def test_clients_are_disconnected_while_the_event_loop_is_blocked(self) -> None:
-        config = self.write("third.toml", "")
-        self.start_three(f"--config={config}")
+        log_file = self.write("third.log", "")
+        self.start_three(f"--log-file={log_file}")
         client = self.connect()
-        # Reading a pipe without a writer blocks the reload, as a hung disk would.
-        os.remove(config)
-        os.mkfifo(config)
+        # Reopening the log blocks on a pipe without a reader, as it would on a hung disk.
+        os.remove(log_file)
+        os.mkfifo(log_file)
         self.nodes[3].send_signal(signal.SIGHUP)
         self.addCleanup(self.nodes[3].kill)
         self.assertEqual(client.recv(1), b"")

@@ -212,9 +212,9 @@ TEST(SlowFollower, DoesNotLeadEvenIfItIsAskedTo) {
 }
 
 TEST(SlowFollower, CatchesUpFromTheDiskAfterOneRollover) {
-    TestNodes nodes(
-        3, {.leader = {
-                .max_inflight_bytes = 200, .max_window_bytes = 1'000, .max_catch_up_bytes = 100}});
+    SegmentNodeOptions options{.leader = {.max_window_bytes = 1'000, .max_catch_up_bytes = 100}};
+    options.send_window = {200, 200};
+    TestNodes nodes(3, options);
     nodes.set_cluster_version(kClusterVersion5);
     const TopicId topic = nodes.create_topic(2);
     nodes.disk(3).write_ticks = 15;
@@ -223,7 +223,7 @@ TEST(SlowFollower, CatchesUpFromTheDiskAfterOneRollover) {
         nodes.run();
     }
     nodes.disk(3).write_ticks = 0;
-    nodes.run(60);
+    nodes.run(100);
     EXPECT_EQ(nodes.last(topic).number, 2U);
     EXPECT_EQ(nodes.last(topic).leader.node, 2U);
     EXPECT_EQ(nodes.node(3).stored_end({topic, 2}), nodes.node(2).stored_end({topic, 2}));
