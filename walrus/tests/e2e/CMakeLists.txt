@@ -66,6 +66,7 @@ set(programs
   released_test
   released_transactions_test
   released_version4_test
+  released_version5_test
   resource_limits_test
   rolling_upgrade_test
   sanitizer_report_test

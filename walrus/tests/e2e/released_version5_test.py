@@ -1,0 +1,87 @@
+#!/usr/bin/python3
+"""Opens what cluster version 5 stores: a reassignment, a default rotation and a sparse segment.
+
+released_version5_test.py --make ARCHIVE creates such an archive with the current broker.
+"""
+
+import os
+import struct
+import subprocess
+import sys
+import tempfile
+import unittest
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager
+from pathlib import Path
+
+from lib.kafka_wire import Wire, batch, text
+from lib.waiting import until
+from lib.walrusd_process import Walrusd, extract_data
+
+ARCHIVES = sorted(Path(__file__).parents[1].glob("released/*/version5.txz"))
+PEER_PORTS = {1: 27971, 2: 27972, 3: 27973}  # The brokers look for each other at these ports.
+CONFIGS = {"walrus.replication.factor": "1", "walrus.accept.gaps": "true", "retention.ms": "-1"}
+DESCRIBE_CONFIGS, ALTER_REASSIGNMENTS, LIST_REASSIGNMENTS = 32, 45, 46
+FLEXIBLE_START = b"\0" + struct.pack(">i", 30_000)  # The header's tagged fields, and a timeout.
+
+
+@contextmanager
+def brokers(data: Path, count: int) -> Iterator[list[Walrusd]]:
+    with ExitStack() as stack:
+        servers = [stack.enter_context(closing(Walrusd(
+            os.environ["WALRUSD"], "--ring-size-bytes=1MiB", "--wal-file-bytes=1MiB",
+            f"--node-id={node}", f"--raft-port={PEER_PORTS[node]}",
+            "--bootstrap" if node == 1 else f"--join=127.0.0.1:{PEER_PORTS[1]}",
+            data_dir=data, wait=False))) for node in range(1, count + 1)]
+        for server in servers:
+            server.wait_until_ready()
+        yield servers
+
+
+def broker_list(*ids: int) -> bytes:
+    return struct.pack(f">b{len(ids)}i", len(ids) + 1, *ids)
+
+
+def reassign(client: Wire, replicas: bytes) -> None:
+    client.ask(ALTER_REASSIGNMENTS, 0, FLEXIBLE_START + b"\2\2t\2\0\0\0\0" + replicas + b"\0\0\0")
+
+
+def is_moving_from_2_to_3(client: Wire) -> bool:
+    listed = client.ask(LIST_REASSIGNMENTS, 0, FLEXIBLE_START + b"\0\0") or b""
+    return broker_list(3, 2) + broker_list(3) + broker_list(2) in listed
+
+
+def make(archive: str) -> None:
+    with tempfile.TemporaryDirectory() as scratch:
+        with brokers(Path(scratch, "data"), 3) as servers, Wire(servers[1].kafka) as client:
+            assert client.create_topic("t", 1, CONFIGS) == (0, None)
+            reassign(client, broker_list(2))
+            until("broker 2 leads", lambda: client.produce("t", batch(b"kept"))[0] == 0)
+            servers[2].end()
+            reassign(client, broker_list(3))
+            assert is_moving_from_2_to_3(client)
+        subprocess.run(["tar", "--owner=0", "--group=0", "--sparse", "-cJf", archive, "-C", scratch,
+                        "data/node_1", "data/node_2"], check=True)
+
+
+class Released(unittest.TestCase):
+    def check(self, client: Wire) -> None:
+        until("the reassignment is listed", lambda: is_moving_from_2_to_3(client))
+        reassign(client, b"\0")
+        self.assertFalse(is_moving_from_2_to_3(client))
+        until("broker 2 leads", lambda: b"kept" in client.fetch("t", 0)[1])
+        request = struct.pack(">ib", 1, 2) + text("t") + struct.pack(">i", -1)
+        self.assertIn(text("walrus.leader.rotation") + text("replicas"),
+                      client.ask(DESCRIBE_CONFIGS, 0, request) or b"")
+
+    def test_a_reassignment_to_a_dead_broker_is_kept_and_can_be_cancelled(self) -> None:
+        self.assertTrue(ARCHIVES)
+        for archive in ARCHIVES:
+            scratch = Path(self.enterContext(tempfile.TemporaryDirectory()))
+            extract_data(archive, scratch)
+            with brokers(scratch / "data", 2) as servers, Wire(servers[1].kafka) as client:
+                self.check(client)
+
+
+if __name__ == "__main__":
+    make(sys.argv[2]) if sys.argv[1:2] == ["--make"] else unittest.main()
