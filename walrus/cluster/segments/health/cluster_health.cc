@@ -25,6 +25,21 @@ constexpr std::uint64_t kRelapseMemoryTicks = 24'000;
 // A broker that returns from a pause is marked live within this time, and keeps its clients.
 constexpr std::uint64_t kFenceTicks = 10;
 
+// Estimates how many brokers must be left out so that no blocked link remains.  Each step keeps the
+// broker with the fewest blocked links, and leaves out the other ends of those links.
+std::size_t brokers_to_leave_out(std::map<NodeId, std::set<NodeId>> cut_off) {
+    std::size_t count = 0;
+    while (!cut_off.empty()) {
+        const auto kept = cut_off.extract(std::ranges::min_element(
+            cut_off, {}, [](const auto& entry) { return entry.second.size(); }));
+        for (const NodeId other : kept.mapped()) {
+            count += cut_off.erase(other);
+            for (auto& [id, links] : cut_off) links.erase(other);
+        }
+    }
+    return count;
+}
+
 }  // namespace
 
 ClusterHealth::ClusterHealth(NodeId self, const ClusterState& state, std::uint32_t session_ticks)
@@ -194,6 +209,11 @@ bool ClusterHealth::blame_one_link(std::set<NodeId>& blamed) {
         }
     }
     if (suspects.empty()) return false;
+    // Without a fully connected majority, as in a ring, the blame would move around for ever.  The
+    // controller then keeps its role, and works with the brokers that it hears.
+    const auto running = static_cast<std::size_t>(std::ranges::count_if(
+        brokers_, [](const auto& entry) { return entry.second.running_ticks > 0; }));
+    if (2 * (running - blamed.size() - brokers_to_leave_out(cut_off)) <= members_) return false;
     // Either end of a single link will do, so the choice avoids a failover and an election.
     const auto is_controller = [&](NodeId id) { return brokers_.at(id).report.is_controller; };
     const auto worst = std::ranges::max_element(suspects, {}, [&](const auto& suspect) {

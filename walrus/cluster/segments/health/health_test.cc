@@ -167,6 +167,20 @@ TEST_P(SickBroker, ARestartedBrokerHasNoProbation) {
 
 INSTANTIATE_TEST_SUITE_P(Brokers, SickBroker, ::testing::Values(3, 5));
 
+TEST(RingOfFive, KeepsItsControllerAndTheControllersNeighbours) {
+    TestNodes nodes(5, {.controller = {.suspect_ticks = 30}});
+    nodes.set_cluster_version(kClusterVersion5);
+    nodes.run(40);
+    nodes.lose = [](const Message& message) {
+        return message.from % 5 + 1 != message.to && message.to % 5 + 1 != message.from;
+    };
+    nodes.run(60);
+    for (NodeId id = 1; id <= 5; ++id) {
+        EXPECT_TRUE(nodes.node(id).health().sick().empty());
+        EXPECT_EQ(nodes.state().node(id)->serves(), id != 3 && id != 4);
+    }
+}
+
 TEST(StuckMetadata, IsReportedByTheBrokerThatIsBehind) {
     TestNodes nodes(3);
     nodes.set_cluster_version(kClusterVersion5);
