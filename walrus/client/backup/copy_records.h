@@ -50,6 +50,8 @@ public:
     Status copy(const Place& place, Partition& partition);
 
     const Copied& copied() const { return copied_; }
+    // Returns to earlier counts, after the caller has discarded what was copied since.
+    void reset_counts(const Copied& earlier) { copied_ = earlier; }
 
 private:
     enum class Isolation : std::uint8_t { kUncommitted, kCommitted };

@@ -136,9 +136,10 @@ Status update_topic(KafkaNodes& nodes, RecordCopier& copier, const Manifest& las
     Topic whole = topic;
     WALRUS_RETURN_IF_ERROR(take_over(nodes, last, topic, observer));
     const bool is_incremental = topic != whole;
-    const std::uint64_t ranges_before = copier.copied().compacted_ranges;
+    const Copied before = copier.copied();
     WALRUS_RETURN_IF_ERROR(copy_topic(nodes, copier, topic, observer));
-    if (!is_incremental || copier.copied().compacted_ranges == ranges_before) return {};
+    if (!is_incremental || copier.copied().compacted_ranges == before.compacted_ranges) return {};
+    copier.reset_counts(before);
     topic = std::move(whole);
     return copy_topic(nodes, copier, topic, observer);
 }
