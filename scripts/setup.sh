@@ -100,6 +100,7 @@ if $with_checks; then
         redis-tools
     )
 fi
+if $with_kafka; then packages+=(python3-kafka); fi # scripts/diff_kafka.py
 
 die() {
     echo "setup.sh: $1" >&2

@@ -34,6 +34,13 @@ def again_and_again(*command: str) -> Trial:
     return through_kills
 
 
+def differential(nodes: Nodes) -> None:
+    """Runs the differential test, which starts and restarts its own clusters."""
+    subprocess.run([str(Path(__file__).parents[1] / "diff_kafka.py"), nodes.program, "--seed=1",
+                    f"--brokers={nodes.count}", "--requests=8000", "--shrink-seconds=60",
+                    f"--directory={nodes.directory}"], stdout=sys.stderr, check=True)
+
+
 ROWS: list[tuple[str, str, Trial]] = [
     ("Kafka Streams 4.4.0", "word count, at least once; its store is wiped and restored",
      program(*JAVA, "CountWords", "at_least_once")),
@@ -62,6 +69,7 @@ ROWS: list[tuple[str, str, Trial]] = [
      again_and_again("node", "platformatic.mjs")),
     ("every client library above", "compacted gaps at the start, middle and end of a log, "
      "with `read_committed`", compacted_gaps),
+    ("differential test", "8,000 random requests get the responses of Kafka 4.4.0", differential),
 ]
 
 
@@ -72,7 +80,8 @@ def verdict(trial: Trial, nodes: Nodes) -> str:
     except (AssertionError, subprocess.SubprocessError) as error:
         print(f"{error}; see {nodes.directory}", file=sys.stderr)
         return "FAILS"
-    return "works" + (f"; kills: {nodes.kills - kills}" if nodes.kills > kills else "")
+    saw_kills = nodes.kills > kills and trial is not differential
+    return "works" + (f"; kills: {nodes.kills - kills}" if saw_kills else "")
 
 
 def main() -> int:

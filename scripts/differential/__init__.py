@@ -1,0 +1,1 @@
+"""The differential test of Walrus against Apache Kafka.  README.md describes it."""
