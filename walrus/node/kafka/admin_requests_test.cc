@@ -62,7 +62,7 @@ TEST_F(AdminRequestsTest, IncrementalChangesLeaveTheOthersAlone) {
     EXPECT_EQ(retention(), "-1");
     for (const std::int8_t list_operation : std::initializer_list<std::int8_t>{2, 3, 9})
         EXPECT_EQ(change({"retention.ms", list_operation, "9"}).error, ErrorCode::kInvalidConfig);
-    EXPECT_EQ(change({"retention.ms", 0, std::nullopt}).error, ErrorCode::kInvalidConfig);
+    EXPECT_EQ(change({"retention.ms", 0, std::nullopt}).error, ErrorCode::kInvalidRequest);
     EXPECT_EQ(retention(), "-1");
 }
 

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/node/kafka/test_kafka.h"
@@ -104,6 +105,18 @@ TEST_F(ConformanceTest, ANullConfigValueDoesNotSelectTheDefault) {
     creation.topics = {{.name = "new", .configs = {{.name = "retention.ms"}}}};
     EXPECT_EQ(call<wire::CreateTopicsResponse>(5, creation).topics.at(0).error,
               ErrorCode::kInvalidConfig);
+}
+
+TEST_F(ConformanceTest, AMemberIsDescribedWithThePartitionsThatItHasNotRevokedYet) {
+    wire::ConsumerGroupHeartbeatRequest beat{.group_id = "g", .member_id = "m"};
+    beat.rebalance_timeout_ms = 60'000;
+    beat.topics = std::vector<std::string>{"t"};
+    beat.member_epoch = call<wire::ConsumerGroupHeartbeatResponse>(1, beat).member_epoch;
+    beat.topics = std::vector<std::string>{"other"};
+    ASSERT_EQ(call<wire::ConsumerGroupHeartbeatResponse>(1, beat).error, ErrorCode::kNone);
+    const wire::ConsumerGroupDescribeRequest request{.group_ids = {"g"}};
+    const auto response = call<wire::ConsumerGroupDescribeResponse>(1, request);
+    EXPECT_EQ(response.groups.at(0).members.at(0).assignment.topics.at(0).name, "t");
 }
 
 TEST(ConfigConformanceTest, ValuesAreCheckedAndReportedAsInKafka) {

@@ -59,14 +59,17 @@ ConsumerGroupHeartbeatResponse response_to(const broker::ConsumerAnswer& answer,
 }
 
 // Members with the same subscription share the encoding of its topics.
-void write_consumers(const broker::ConsumerGroup& group, ReplyBuilder& out) {
-    std::map<Uuid, std::string> names;
-    for (const auto& [topic, shape] : group.topics()) names[shape.id] = topic;
+void write_consumers(const broker::Broker& broker, const Asker& asker,
+                     const broker::ConsumerGroup& group, ReplyBuilder& out) {
     const auto named = [&](const broker::PartitionIds& parts) {
         NamedHeldTopics held{by_topic<NamedHeldTopic>(parts)};
-        std::erase_if(held.topics,
-                      [&](const NamedHeldTopic& topic) { return !names.contains(topic.id); });
-        for (NamedHeldTopic& topic : held.topics) topic.name = names[topic.id];
+        for (NamedHeldTopic& topic : held.topics)
+            if (const std::string* name = broker.topic_name(topic.id)) topic.name = *name;
+        // The caller has authorized only the topics that the group still subscribes to.
+        std::erase_if(held.topics, [&](const NamedHeldTopic& topic) {
+            return topic.name.empty() || (!group.topics().contains(topic.name) &&
+                                          !asker.sees(Resource::kTopic, topic.name));
+        });
         return held;
     };
     std::map<std::uint64_t, broker::SharedBytes> topic_lists;
@@ -74,6 +77,8 @@ void write_consumers(const broker::ConsumerGroup& group, ReplyBuilder& out) {
     for (const auto& [id, member] : group.members()) {
         const std::int32_t epoch = member.is_away ? broker::ConsumerHeartbeat::kWillBeBack
                                                   : static_cast<std::int32_t>(member.epoch);
+        broker::PartitionIds owned = member.assigned;
+        owned.insert(member.revoking.begin(), member.revoking.end());
         const DescribedConsumer described{
             .member_id = id,
             .instance_id = member.instance_id,
@@ -82,7 +87,7 @@ void write_consumers(const broker::ConsumerGroup& group, ReplyBuilder& out) {
             .client_id = member.client_id,
             .client_host = member.client_host,
             .pattern = member.subscription->pattern,
-            .assignment = named(member.assigned),
+            .assignment = named(owned),
             .target = named(member.target),
             .member_type = static_cast<std::int8_t>(member.classic ? 0 : 1)};
         broker::SharedBytes& topics = topic_lists[member.subscription->number];
@@ -117,7 +122,8 @@ void describe_consumers(const std::string& name, bool includes_operations,
     described.state = broker::group_state_name(group->state());
     described.group_epoch = described.assignment_epoch = static_cast<std::int32_t>(group->epoch());
     described.assignor = group->assignor();
-    out.write_replacing(described, described.members, [&] { write_consumers(*group, out); });
+    out.write_replacing(described, described.members,
+                        [&] { write_consumers(list.context().broker, asker, *group, out); });
 }
 
 }  // namespace

@@ -309,7 +309,8 @@ void Produces::on_append(void* context, const broker::AppendResult& result) {
             pending.call.version == kVersionWithAbortableError)
             error = ErrorCode::kTransactionAbortable;
         ProducePartitionResponse& part = pending.part(append);
-        if (result.outcome != broker::AppendOutcome::kFailed)
+        if (result.outcome != broker::AppendOutcome::kFailed &&
+            result.outcome != broker::AppendOutcome::kInvalidTimestamp)
             part.log_start_offset = static_cast<std::int64_t>(result.log_start_offset.value);
         if (error == ErrorCode::kNone) {
             part.base_offset = static_cast<std::int64_t>(result.base_offset.value);

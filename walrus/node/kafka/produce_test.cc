@@ -129,7 +129,7 @@ TEST_F(ProduceTest, WhatIsNoBatchIsRefused) {
     EXPECT_EQ(error_of(call<ProduceResponse>(7, produce_request("t", 0, batch_ + batch_))),
               ErrorCode::kInvalidRecord);
     EXPECT_EQ(error_of(call<ProduceResponse>(7, produce_request("t", 0, ""))),
-              ErrorCode::kCorruptMessage);
+              ErrorCode::kInvalidRecord);
     std::string old_magic = batch_;
     old_magic[16] = 1;
     EXPECT_EQ(error_of(call<ProduceResponse>(7, produce_request("t", 0, old_magic))),

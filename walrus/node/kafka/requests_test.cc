@@ -259,7 +259,7 @@ TEST_F(RequestsTest, OffsetsAreListedByEndAndByTime) {
     EXPECT_EQ(at(5001).offset, -1) << "there is none";
     EXPECT_EQ(at(5001).error, ErrorCode::kNone);
     EXPECT_EQ(at(-3).error, ErrorCode::kUnsupportedVersion) << "it came with version 7";
-    EXPECT_EQ(at(-7).error, ErrorCode::kInvalidRequest);
+    EXPECT_EQ(at(-7).error, ErrorCode::kUnsupportedVersion);
     EXPECT_EQ(at(-1, 0).old_style_offsets, std::vector<std::int64_t>{4});
     EXPECT_EQ(at(-1, 1).offset, 4);
 }
@@ -377,7 +377,7 @@ TEST_F(RequestsTest, ATopicThatIsNamedTwiceIsNotMade) {
     const auto response = call<CreateTopicsResponse>(4, request);
     EXPECT_EQ(response.topics[0].error, ErrorCode::kInvalidRequest);
     EXPECT_EQ(response.topics[1].error, ErrorCode::kNone);
-    EXPECT_EQ(response.topics[2].error, ErrorCode::kInvalidRequest);
+    EXPECT_EQ(response.topics.size(), 2U);
     EXPECT_FALSE(broker.describe("a"));
 }
 

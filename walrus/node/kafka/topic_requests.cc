@@ -106,7 +106,6 @@ Refusal make_spec(const Context& context, const broker::ClusterDescription& clus
 // topic.
 void describe_created(const Asker& asker, const broker::TopicSpec& spec,
                       CreateTopicResult& result) {
-    result.configs.emplace();
     if (!asker.sees_configs(result.name)) {
         result.config_error = ErrorCode::kTopicAuthorizationFailed;
         return;
@@ -160,6 +159,7 @@ void handle(const Context& context, CreateTopicsRequest request, Call call) {
     for (std::size_t i = 0; i < request.topics.size(); ++i) {
         CreateTopicResult& result = answer->response.topics[i];
         result.name = request.topics[i].name;
+        result.configs.emplace();
         broker::TopicSpec spec;
         Refusal refusal = make_spec(context, cluster, request.topics[i], spec);
         if (twice.contains(result.name))
