@@ -122,6 +122,15 @@ ALLOWED = [
             and f"owned by {asked(d, 'MemberId')} " in d.structs[0]["ErrorMessage"]),
     Allowed("Static members", r"ConsumerGroupDescribe\.Groups\.(GroupState|Members\.Assignment.*)",
             lambda d: "'MemberEpoch': -2" in str(d.exchange.response)),
+    Allowed("Static members", r"ConsumerGroupHeartbeat\.(CurrentAssignment.*|EpochRose)"
+            r"|SyncGroup\.Assignment\.AssignedPartitions.*",
+            lambda d: after(d, "static member left"), ends_case=True),
+    Allowed("OffsetDelete", r"OffsetDelete\..*ErrorCode",
+            lambda d: is_pair(d, "GROUP_SUBSCRIBED_TO_TOPIC", "NONE")
+            and after(d, "now: rebalancing")),
+    Allowed("Empty groups", r"(Txn)?OffsetCommit\..*ErrorCode",
+            lambda d: d.kafka == "UNKNOWN_MEMBER_ID" and asked(d, "MemberId") in ("", "unknown")
+            and d.walrus in ("GROUP_ID_NOT_FOUND", "ILLEGAL_GENERATION")),
     Allowed("Empty groups", r"(DeleteGroups|OffsetDelete|DescribeGroups)\.(\w+\.)?ErrorCode",
             lambda d: is_pair(d, "NONE", "GROUP_ID_NOT_FOUND")
             and d.structs[0].get("GroupState", "Empty") == "Empty", ends_case=False),
@@ -129,12 +138,17 @@ ALLOWED = [
             lambda d: is_pair(d, "Empty", "Dead")),
     Allowed("Empty groups", r"ListGroups\.Groups",
             lambda d: d.walrus == ABSENT and d.kafka["ProtocolType"] == ""),
+    Allowed("Mixed groups", r"SyncGroup\.ErrorCode",
+            lambda d: is_pair(d, "REBALANCE_IN_PROGRESS", "NONE")
+            and after(d, "now: consumer group")),
     Allowed("Mixed groups", r"SyncGroup\.Assignment\.(Version|UserData)",
             lambda d: after(d, "now: consumer group")),
     Allowed("Committing an aborted transaction", r"EndTxn\.ErrorCode",
             lambda d: is_pair(d, "INVALID_TXN_STATE", "PRODUCER_FENCED") and asked(d, "Committed")),
     Allowed("DescribeTransactions", r".*\.TransactionStartTimeMs",
             lambda d: d.walrus == -1 and d.structs[1]["TransactionState"] != "Ongoing"),
+    Allowed("DescribeGroups", r"DescribeGroups\..*\.MemberAssignment",
+            lambda d: d.kafka == b"" and "Rebalance'" in str(d.exchange.response)),
     Allowed("DescribeGroups", r"DescribeGroups\..*", lambda d: after(d, "now: consumer group")),
     Allowed("DescribeProducers", PRODUCERS + r"\.LastTimestamp",
             lambda d: has_marker(d) or d.walrus == -1 and after(d, "records deleted", "compacted")),
@@ -166,8 +180,13 @@ ALLOWED = [
     Allowed("Error messages", r".*ErrorMessage"),
     Allowed("Several errors at once", r"(Txn)?OffsetCommit\..*ErrorCode",
             lambda d: d.kafka != "NONE" and d.walrus == "OFFSET_METADATA_TOO_LARGE"),
-    Allowed("Rejected batches", PRODUCED + "LogStartOffset",
+    Allowed("Fields beside an error", PRODUCED + "LogStartOffset",
             lambda d: d.structs[0]["ErrorCode"] != "NONE" and -1 in (d.kafka, d.walrus)),
+    Allowed("Fields beside an error", FETCHED + "AbortedTransactions",
+            lambda d: is_pair(d, {}, None) and d.structs[0]["ErrorCode"] != "NONE"),
+    # The field Consumed shows whether a consumer skips the same records.
+    Allowed("Aborted transactions", FETCHED + "AbortedTransactions",
+            lambda d: ABSENT in (d.kafka, d.walrus)),
     Allowed("Duplicate batches", PRODUCED + "LogAppendTimeMs",
             lambda d: str(d.kafka).startswith("time ") and d.walrus == -1),
     Allowed("Duplicate batches", PRODUCED + "ErrorCode",

@@ -79,9 +79,9 @@ def join_group(c: Client) -> None:
     member = c.pick(*c.members[:2])
     if not member.id:
         member.instance_id = c.pick(None, None, "instance-" + member.label)
-    elif member.instance_id and c.chance(0.5):
-        member.id = ""  # The static member was restarted.
-    if not member.topics or c.chance(0.3):
+    if member.id and member.instance_id and c.chance(0.5):
+        member.id = ""  # It restarts with the same topics.  See "Static members" in differences.md.
+    elif not member.topics or c.chance(0.3):
         member.topics = groups.subscription(c)
     rebalance(c, member)
     if c.chance(0.7):

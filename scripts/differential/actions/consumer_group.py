@@ -75,6 +75,8 @@ def consumer_leave(c: Client) -> None:
     member = c.pick(*c.members[2:])
     if member.id:
         is_temporary = member.instance_id and c.chance(0.6)
+        if is_temporary:
+            c.facts.add("static member left")
         send(c, member, {"MemberEpoch": LEAVE_TEMPORARILY if is_temporary else LEAVE})
 
 

@@ -86,6 +86,8 @@ def fetch_offsets(c: Client) -> None:
 
 
 def delete_offset(c: Client) -> None:
+    if description(c)["GroupState"] == "PreparingRebalance":
+        c.facts.add("now: rebalancing")
     topic, index = c.any_partition()
     call(c, "OffsetDelete", GroupId=c.group,
          Topics=c.topic(topic, Partitions=[{"PartitionIndex": index}]))
