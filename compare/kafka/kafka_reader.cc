@@ -100,12 +100,26 @@ private:
         }
     }
 
+    // Looks up the offset for a special timestamp of ListOffsets.  In librdkafka 2.0,
+    // rd_kafka_query_watermark_offsets() ignores its timeout while the leader is unreachable.
+    rd_kafka_resp_err_t list_offset(std::int64_t timestamp, std::int64_t& offset) {
+        const client::RdPartitions list(rd_kafka_topic_partition_list_new(1));
+        rd_kafka_topic_partition_list_add(list.get(), name_.c_str(), partition_)->offset =
+            timestamp;
+        const rd_kafka_resp_err_t code =
+            rd_kafka_offsets_for_times(handle_.get(), list.get(), kQueryMs);
+        if (code != RD_KAFKA_RESP_ERR_NO_ERROR) return code;
+        offset = list->elems[0].offset;
+        return list->elems[0].err;
+    }
+
     Status ask_for_watermarks() {
         harness::PacedClock& clock = harness::machine_clock();
         const std::uint64_t begin_ns = clock.monotonic_ns();
         for (;;) {
-            const rd_kafka_resp_err_t code = rd_kafka_query_watermark_offsets(
-                handle_.get(), name_.c_str(), partition_, &position_, &asked_end_, kQueryMs);
+            rd_kafka_resp_err_t code = list_offset(RD_KAFKA_OFFSET_BEGINNING, position_);
+            if (code == RD_KAFKA_RESP_ERR_NO_ERROR)
+                code = list_offset(RD_KAFKA_OFFSET_END, asked_end_);
             if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
             const std::uint64_t patience_ns =
                 is_unknown_topic(code) ? kUnknownPatienceNs : kPatienceNs;
