@@ -65,13 +65,23 @@ public:
 class CorruptFault final : public NodeFault {
 public:
     using NodeFault::NodeFault;
+    // Searching the files takes seconds, which must not count towards first_ack_within.
+    ProcessSignal* prepare() override {
+        if (tools_.record && !flipped_) {
+            flipped_ = flip_bit_of_record(facts().data,
+                                          nearest_stored_record(facts().data, *tools_.record));
+        }
+        return nullptr;
+    }
     Result<std::string> inject() override {
-        if (!tools_.record) return Error{Errc::kNotFound, "no record was acknowledged yet"};
-        return flip_bit_of_record(facts().data,
-                                  nearest_stored_record(facts().data, *tools_.record));
+        prepare();
+        return flipped_.value_or(Error{Errc::kNotFound, "no record was acknowledged yet"});
     }
     Result<std::string> heal() override { return std::string("the repair is left to the system"); }
     Result<std::string> await_healed() override { return std::string(); }
+
+private:
+    std::optional<Result<std::string>> flipped_;
 };
 
 class DiskFullFault final : public NodeFault {
