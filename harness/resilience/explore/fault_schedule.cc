@@ -9,6 +9,9 @@
 namespace walrus::harness {
 namespace {
 
+// A lasting cap leaves this much for heartbeats, metadata and acknowledgements.
+constexpr std::uint64_t kControlBytesPerS = 250'000;
+
 // Returns true for faults that end the node's process.
 bool stops_node(FaultKind kind) {
     return kind == FaultKind::kKill || kind == FaultKind::kTerm || kind == FaultKind::kPowerLoss ||
@@ -19,8 +22,8 @@ bool stops_node(FaultKind kind) {
 
 std::vector<FaultKind> survivable_faults(Durability durability, std::uint32_t nodes) {
     using enum FaultKind;
-    std::vector<FaultKind> kinds = {kPause, kCutClients, kIsolate,   kCutPeers, kHalves,
-                                    kRing,  kOneWay,     kClockJump, kClosePort};
+    std::vector<FaultKind> kinds = {kPause, kCutClients, kIsolate,   kCutPeers,  kHalves,
+                                    kRing,  kOneWay,     kClockJump, kClosePort, kLoadBurst};
     if (durability >= Durability::kProcess)
         kinds.insert(kinds.end(), {kKill, kTerm, kRestartStorm, kSlowDns});
     if (durability >= Durability::kDisk)
@@ -51,6 +54,17 @@ FaultSchedule ScheduleDrawer::next() {
     if (std::erase(chosen, FaultKind::kSlowDns) > 0) {
         schedule.push_back(draw_lasting(FaultKind::kSlowDns));
         chosen.push_back(FaultKind::kKill);
+    }
+    // This link carries the usual load to two followers, but not a large burst.
+    const bool can_cap_links =
+        nodes_ > 1 && std::ranges::count(kinds_, FaultKind::kThrottleLink) > 0;
+    if (can_cap_links && std::ranges::count(chosen, FaultKind::kLoadBurst) > 0 &&
+        random_.chance(2, 3)) {
+        schedule.push_back({.kind = FaultKind::kThrottleLink,
+                            .target = Role::kAll,
+                            .lasts = true,
+                            .extra_keys = fmt::format("bytes_per_s = {}\n",
+                                                      3 * load_.bytes_per_s + kControlBytesPerS)});
     }
     std::vector repeated = chosen;
     std::erase_if(repeated, is_permanent);
@@ -92,6 +106,10 @@ DrawnFault ScheduleDrawer::draw(FaultKind kind) {
     if (is_clock_fault(kind)) {
         const char* sign = random_.chance(1, 2) ? "-" : "";
         fault.extra_keys = fmt::format("offset = \"{}{}s\"\n", sign, 1U << random_.below(13));
+    }
+    if (kind == FaultKind::kLoadBurst) {
+        fault.target = Role::kAll;
+        fault.extra_keys = fmt::format("factor = {}\n", 2 + random_.below(11));
     }
     if (limits_disk(kind)) draw_disk_limits(fault);
     if (needs_namespaces(kind)) draw_network_limits(fault);
