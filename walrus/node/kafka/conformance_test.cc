@@ -119,6 +119,11 @@ TEST_F(ConformanceTest, AMemberIsDescribedWithThePartitionsThatItHasNotRevokedYe
     EXPECT_EQ(response.groups.at(0).members.at(0).assignment.topics.at(0).name, "t");
 }
 
+TEST_F(ConformanceTest, ADeadGroupHasAuthorizedOperations) {
+    const wire::DescribeGroupsRequest request{{"g"}, true};
+    EXPECT_GT(call<wire::DescribeGroupsResponse>(5, request).groups.at(0).authorized_operations, 0);
+}
+
 TEST(ConfigConformanceTest, ValuesAreCheckedAndReportedAsInKafka) {
     const auto is_valid = [](const std::string& name, const std::string& value) {
         return broker::check_config(*broker::find_config_rule(name), {name, value}).has_value();

@@ -67,6 +67,8 @@ void describe_group(const std::string& name, bool includes_operations,
         if (list.call().version >= kUnknownGroupIsError) {
             described.error = ErrorCode::kGroupIdNotFound;
             described.error_message = "there is no classic group with this id";
+        } else if (includes_operations) {
+            described.authorized_operations = asker.operations_on(Resource::kGroup, name);
         }
         return out.write(described);
     }
