@@ -21,6 +21,7 @@ from lib.kafka_wire import Wire
 from lib.walrusd_process import PATIENCE_S, Walrusd
 
 CORRUPT_MESSAGE, UNKNOWN_TOPIC, TIMED_OUT, INVALID_TOPIC, STORAGE_ERROR = 2, 3, 7, 17, 56
+INVALID_RECORD = 87
 UNSUPPORTED_VERSION = 35
 IDLE_CONNECTIONS = 10_000
 
@@ -141,7 +142,7 @@ class BadClients(unittest.TestCase):
                 broken = bytearray(batch)
                 broken[at] ^= 0x10
                 self.assertEqual(client.produce("t", bytes(broken))[0], CORRUPT_MESSAGE, at)
-            self.assertEqual(client.produce("t", batch[:-1])[0], CORRUPT_MESSAGE)
+            self.assertEqual(client.produce("t", batch[:-1])[0], INVALID_RECORD)
             self.assertEqual(client.produce("t", batch), (0, 0), "the first that is stored")
 
     def test_an_unknown_topic_and_a_name_that_is_no_text_are_named(self) -> None:
