@@ -66,6 +66,14 @@ ALLOWED = [
     Allowed("Fetching from a follower", FETCHED + "ErrorCode",
             lambda d: d.walrus == "NOT_LEADER_OR_FOLLOWER"
             and after(d, f"now: does not lead {d.structs[0]['PartitionIndex']}")),
+    Allowed("Cancelling a reassignment", r"Metadata\..*\.(LeaderId|ReplicaNodes)",
+            lambda d: after(d, "now: cancelled")
+            and sorted(d.structs[0]["ReplicaNodes"]) == sorted(d.structs[1]["ReplicaNodes"])),
+    Allowed("ListPartitionReassignments", r"ListPartitionReassignments\..*\.Replicas",
+            lambda d: sorted(d.kafka) == sorted(d.walrus) and d.kafka[0] == d.walrus[0]),
+    Allowed("Producers on a new replica", PRODUCERS,
+            lambda d: d.kafka == ABSENT and after(d, "leader changed")
+            and after(d, "records deleted"), ends_case=True),
     Allowed("Leader hints", r"(Fetch|Produce)\.(NodeEndpoints|.*\.CurrentLeader\..*)",
             lambda d: d.walrus in (ABSENT, -1)),
     Allowed("DescribeLogDirs", r"DescribeLogDirs\..*\.PartitionSize"),
@@ -82,6 +90,15 @@ ALLOWED = [
             lambda d: re.search(WIDER_RANGES, d.structs[0]["ErrorMessage"] or "")),
     Allowed("Config synonyms and documentation", CONFIGS + r"\.(Synonyms|Documentation)",
             lambda d: d.walrus in (ABSENT, None)),
+    Allowed("Config spelling", r"CreateTopics\.Topics\.Configs\.Value",
+            lambda d: f"'Value': {d.kafka!r}" in str(d.exchange.request)),
+    Allowed("Config spelling", r"DescribeConfigs\.Results\.Configs\.Value",
+            lambda d: after(d, "now: list with spaces"), ends_case=True),
+    Allowed("Config spelling", r"IncrementalAlterConfigs\.Responses\.ErrorCode",
+            lambda d: "'Value': '', 'ConfigOperation': 2" in str(d.exchange.request)
+            and d.kafka == "INVALID_CONFIG"),
+    Allowed("Deleting an unknown config", r"IncrementalAlterConfigs\.Responses\.ErrorCode",
+            lambda d: d.kafka == "NONE" and "unknown topic config" in d.structs[1]["ErrorMessage"]),
     Allowed("Validating a new topic", r"CreateTopics\.Topics\.TopicId",
             lambda d: asked(d, "validateOnly") and d.walrus == "no id"),
     Allowed("Several errors at once", CONFIG_ERROR,
@@ -91,8 +108,8 @@ ALLOWED = [
     Allowed("Records without a key", FETCHED + "Consumed",
             lambda d: after(d, "compacted") and d.kafka == ABSENT and d.walrus["Key"] is None),
     Allowed("Compaction", FETCHED + "(Batches|Consumed).*|" + LISTED + "(Offset|Timestamp)",
-            lambda d: after(d, "cleanup policy set") and after(d, "leader changed")
-            and not d.path.endswith("LeaderEpoch"), ends_case=True),
+            lambda d: after(d, "compaction enabled") and after(d, "leader changed")
+            and not d.path.endswith(("LeaderEpoch", "CoordinatorEpoch")), ends_case=True),
     Allowed("Search by timestamp", LISTED + "(Offset|Timestamp|LeaderEpoch)",
             lambda d: d.structs[0]["Offset"] != d.structs[1]["Offset"] and (
                 asked(d, "Timestamp") == -3 and (after(d, "records deleted") or (
@@ -110,6 +127,17 @@ ALLOWED = [
             lambda d: "[consumer.heartbeat" in d.path and is_pair(d, "5000", "1000")),
     Allowed("Generations and member epochs", r".*\.(GenerationId|(Member|Group|Assignment)Epoch)",
             lambda d: d.kafka > 0 and d.walrus > 0),
+    Allowed("Generations and member epochs", r"(ConsumerGroupHeartbeat|JoinGroup)\.EpochRose",
+            lambda d: d.walrus and after(d, "restarted") and "Targets" in d.structs[1],
+            ends_case=True),
+    Allowed("ConsumerGroupHeartbeat", r"ConsumerGroupHeartbeat\.ErrorCode",
+            lambda d: is_pair(d, "FENCED_MEMBER_EPOCH", "NONE")
+            and "smaller member epoch" in d.structs[0]["ErrorMessage"]),
+    Allowed("OffsetFetch", r"OffsetFetch\.Groups\.ErrorCode",
+            lambda d: d.walrus == "NONE" and asked(d, "MemberEpoch") == -1),
+    Allowed("Unstable offsets", r"OffsetFetch\..*ErrorCode",
+            lambda d: is_pair(d, "UNSTABLE_OFFSET_COMMIT", "NONE")
+            and after(d, "offset committed")),
     Allowed("Assignors", r"\w+\.Targets\.Target", assigns_same_partitions, ends_case=True),
     Allowed("Changing `group.protocol`", r".*\.IsConsumerGroup", lambda d: d.walrus,
             ends_case=True),
@@ -177,9 +205,14 @@ ALLOWED = [
     Allowed("APIs and features", r"ApiVersions\.\w+Features",
             lambda d: re.search(r"\[(share|streams|eligible|kraft)\.", d.path)),
     Allowed("APIs and features", r"ApiVersions\.SupportedFeatures\.MinVersion"),
+    Allowed("APIs and features", r"ApiVersions\.SupportedFeatures",
+            lambda d: d.kafka == ABSENT and d.exchange.version == 3),
     Allowed("Error messages", r".*ErrorMessage"),
     Allowed("Several errors at once", r"(Txn)?OffsetCommit\..*ErrorCode",
             lambda d: d.kafka != "NONE" and d.walrus == "OFFSET_METADATA_TOO_LARGE"),
+    Allowed("Several errors at once", r"TxnOffsetCommit\..*ErrorCode",
+            lambda d: re.search("PRODUCER|TXN|TRANSACTION", d.kafka)
+            and re.search("GENERATION|MEMBER|INSTANCE|GROUP|REBALANCE", d.walrus)),
     Allowed("Fields beside an error", PRODUCED + "LogStartOffset",
             lambda d: d.structs[0]["ErrorCode"] != "NONE" and -1 in (d.kafka, d.walrus)),
     Allowed("Fields beside an error", FETCHED + "AbortedTransactions",
@@ -188,11 +221,11 @@ ALLOWED = [
     Allowed("Aborted transactions", FETCHED + "AbortedTransactions",
             lambda d: ABSENT in (d.kafka, d.walrus)),
     Allowed("Duplicate batches", PRODUCED + "LogAppendTimeMs",
-            lambda d: str(d.kafka).startswith("time ") and d.walrus == -1),
+            lambda d: after(d, "now: duplicate") and d.walrus == -1),
     Allowed("Duplicate batches", PRODUCED + "ErrorCode",
             lambda d: is_pair(d, "OUT_OF_ORDER_SEQUENCE_NUMBER", "DUPLICATE_SEQUENCE_NUMBER")),
     Allowed("Sequence gaps", PRODUCED + "ErrorCode",
             lambda d: d.walrus == "REQUEST_TIMED_OUT"
             and (d.kafka == "OUT_OF_ORDER_SEQUENCE_NUMBER" or after(d, "now: gap", "expired"))
-            and after(d, "leader changed", "compacted", "records deleted")),
+            and after(d, "leader changed")),
 ]

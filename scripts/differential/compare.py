@@ -108,7 +108,7 @@ def compare(kafka: list[Exchange], walrus: list[Exchange], rules: Sequence[Allow
         if expected.api == END and expected.response["Outcome"] != "finished":
             result.kafka_failure = expected.response["Outcome"]
             break
-        has_diverged = (expected.step, expected.api) != (actual.step, actual.api)
+        has_diverged = expected[:3] != actual[:3]  # The step, the API and its version.
         if has_diverged or expected.api == END:
             outcome = actual.response.get("Outcome", "other requests")
             result.is_complete = not has_diverged and outcome == "finished"

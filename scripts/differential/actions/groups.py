@@ -53,7 +53,8 @@ def identity(c: Client, member: Member, may_be_wrong: bool = True) -> Message:
     member_id, epoch = member.id, member.epoch
     if may_be_wrong:
         member_id, epoch = c.usually((member_id, epoch), ("unknown", epoch),
-                                     (member_id, epoch + FAR_AHEAD), (member_id, member.previous_epoch))
+                                     (member_id, epoch + FAR_AHEAD),
+                                     (member_id, member.previous_epoch))
     return dict(GroupId=c.group, MemberId=member_id, GroupInstanceId=member.instance_id,
                 GenerationId=epoch, GenerationIdOrMemberEpoch=epoch, MemberEpoch=epoch)
 
@@ -74,7 +75,8 @@ def commit_request(c: Client) -> Message:
 
 
 def commit_offset(c: Client) -> None:
-    call(c, "OffsetCommit", **commit_request(c))
+    if not errors_of(call(c, "OffsetCommit", **commit_request(c))):
+        c.facts.add("offset committed")
 
 
 def fetch_offsets(c: Client) -> None:

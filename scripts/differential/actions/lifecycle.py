@@ -8,6 +8,7 @@ def set_up(c: Client) -> None:
     c.call("CreateTopics", 1, Topics=[topics.new_topic(c, "main", 2)], timeoutMs=TIMEOUT_MS)
     consumer_group.set_session_timeout(c, groups.LONG_SESSION_MS)
     placement.settle(c)
+    groups.description(c)  # Kafka accepts every heartbeat until its coordinator has loaded.
     c.reset_clock()
 
 
@@ -34,6 +35,7 @@ def reconnect(c: Client) -> None:
     """Continues after the runner has restarted the cluster."""
     c.disconnect()
     c.facts |= {"restarted", "leader changed"}
+    placement.await_same_replicas(c)
     placement.settle(c)
     groups.description(c)
     for producer in c.producers[1:]:

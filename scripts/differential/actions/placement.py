@@ -39,6 +39,18 @@ def settle(c: Client) -> None:
                         for partition, state in c.partitions.items()}
 
 
+def await_same_replicas(c: Client) -> None:
+    """Waits until Walrus has undone the moves that "Replica placement" in differences.md allows."""
+    def are_back() -> bool:
+        now = read_partitions(c)
+        return all(partition in now and now[partition]["ReplicaNodes"] == state["ReplicaNodes"]
+                   and set(now[partition]["IsrNodes"]) == set(state["ReplicaNodes"])
+                   for partition, state in c.partitions.items())
+
+    c.await_metadata()
+    until("the assigned replicas", are_back, 120)
+
+
 def replicas(c: Client, count: int = 0) -> list[int]:
     return c.random.sample(list(c.ports), count or c.pick(*c.ports))
 
@@ -77,7 +89,8 @@ def move_leader(c: Client) -> None:
 def throttled_reassignment(c: Client) -> None:
     """Starts a move that cannot finish, looks at it, and then cancels or releases it."""
     partition, brokers = c.partition(), replicas(c)
-    if set(brokers) <= set(c.partitions[partition]["ReplicaNodes"]):
+    original = c.partitions[partition]["ReplicaNodes"]
+    if set(brokers) <= set(original):
         return
     batch = records.build([dict(Timestamp=c.timestamp(), Key=b"large", Value=bytes(4096))])
     if any(errors_of(log.send_batch(c, partition, batch)) for _ in range(6)):
@@ -91,10 +104,15 @@ def throttled_reassignment(c: Client) -> None:
     c.await_metadata()
     c.call("ListPartitionReassignments", 1, TimeoutMs=TIMEOUT_MS,
            Topics=c.topic(partition[0], PartitionIndexes=[partition[1]]))
-    if c.chance(0.7):
+    if cancels := c.chance(0.7):
         alter_reassignment(c, partition, None)
     c.configure(TOPIC_RESOURCE, partition[0], {throttled: None})
     await_reassignment(c, partition)
+    if cancels:
+        c.facts.add("now: cancelled")
+        c.call("Metadata", 1, Topics=[{"Name": partition[0]}])
+        alter_reassignment(c, partition, original)  # This gives both clusters the same order again.
+        await_reassignment(c, partition)
 
 
 def elect_leaders(c: Client) -> None:

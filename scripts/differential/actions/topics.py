@@ -39,10 +39,10 @@ GROUP_CONFIGS = {
 
 def some_configs(c: Client, table: dict[str, list[str]]) -> list[Message]:
     names = [c.pick(next(iter(table)), *[c.pick(*table)] * 4) for _ in range(c.pick(1, 1, 2))]
-    if "cleanup.policy" in names:
-        c.facts.add("cleanup policy set")
-    return [dict(Name=name, Value=c.usually(c.pick(*table[name]), "", "", "word", None))
-            for name in names]
+    values = [c.usually(c.pick(*table[name]), "", "", "word", None) for name in names]
+    if "compact" in str(values):
+        c.facts.add("compaction enabled")
+    return [dict(Name=name, Value=value) for name, value in zip(names, values)]
 
 
 def new_topic(c: Client, name: str, partitions: int) -> Message:
@@ -82,6 +82,8 @@ def validate_topic(c: Client) -> None:
 def delete_topic(c: Client) -> None:
     name, count = c.prefix + "extra", c.usually(1, 2)
     topic = c.pick({"Name": name}, dict(Name=None, TopicId=c.topic(name)[0]["TopicId"]))
+    # After a restart, Kafka can report a deleted topic's configs for a new topic of that name.
+    c.query("AlterConfigs", 1, 2, Resources=[dict(ResourceType=TOPIC_RESOURCE, ResourceName=name)])
     c.call("DeleteTopics", 1, Topics=[topic] * count, TopicNames=[name] * count,
            TimeoutMs=TIMEOUT_MS)
     if name in c.topic_ids:
@@ -113,8 +115,13 @@ def alter_configs(c: Client) -> None:
     resource, table = some_resource(c)
     configs = [dict(config, ConfigOperation=c.pick(0, 0, 0, 0, 1, 2, 3))
                for config in some_configs(c, table)]
+    if any(config["ConfigOperation"] > 1 and ", " in str(config["Value"]) for config in configs):
+        c.facts.add("now: list with spaces")
     api = c.pick("AlterConfigs", "IncrementalAlterConfigs", "IncrementalAlterConfigs")
-    validates = c.chance(0.4)
+    # Applying one of these values could end the case.  See "Config ranges" in differences.md.
+    validates = c.chance(0.4) or any(
+        config["Name"].startswith("segment.") or config["Value"] == "3000000000"
+        for config in configs)
     response = c.call(api, c.pick(*c.ports), Resources=[dict(resource, Configs=configs)],
                       ValidateOnly=validates)
     if not errors_of(response) and not validates:
