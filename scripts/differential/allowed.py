@@ -58,6 +58,8 @@ def has_marker(d: Difference) -> bool:
 
 ALLOWED = [
     # Replication
+    Allowed("ISR (in-sync replicas)", r".*\.IsrNodes",
+            lambda d: after(d, "restarted") and set(d.walrus) < set(d.kafka)),
     Allowed("Log truncation", EPOCH_END + "EndOffset",
             lambda d: after(d, "now: earlier epoch") and d.walrus > d.kafka),
     Allowed("Log truncation", EPOCH_END + "LeaderEpoch", lambda d: after(d, "now: earlier epoch")),
@@ -93,7 +95,8 @@ ALLOWED = [
     Allowed("Config spelling", r"CreateTopics\.Topics\.Configs\.Value",
             lambda d: f"'Value': {d.kafka!r}" in str(d.exchange.request)),
     Allowed("Config spelling", r"DescribeConfigs\.Results\.Configs\.Value",
-            lambda d: after(d, "now: list with spaces"), ends_case=True),
+            lambda d: after(d, "list with spaces")
+            and re.search(r"cleanup.policy|throttled.replicas", d.path), ends_case=True),
     Allowed("Config spelling", r"IncrementalAlterConfigs\.Responses\.ErrorCode",
             lambda d: "'Value': '', 'ConfigOperation': 2" in str(d.exchange.request)
             and d.kafka == "INVALID_CONFIG"),

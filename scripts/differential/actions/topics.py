@@ -40,6 +40,8 @@ GROUP_CONFIGS = {
 def some_configs(c: Client, table: dict[str, list[str]]) -> list[Message]:
     names = [c.pick(next(iter(table)), *[c.pick(*table)] * 4) for _ in range(c.pick(1, 1, 2))]
     values = [c.usually(c.pick(*table[name]), "", "", "word", None) for name in names]
+    if any(", " in str(value) for value in values):
+        c.facts.add("list with spaces")
     if "compact" in str(values):
         c.facts.add("compaction enabled")
     return [dict(Name=name, Value=value) for name, value in zip(names, values)]
@@ -115,8 +117,6 @@ def alter_configs(c: Client) -> None:
     resource, table = some_resource(c)
     configs = [dict(config, ConfigOperation=c.pick(0, 0, 0, 0, 1, 2, 3))
                for config in some_configs(c, table)]
-    if any(config["ConfigOperation"] > 1 and ", " in str(config["Value"]) for config in configs):
-        c.facts.add("now: list with spaces")
     api = c.pick("AlterConfigs", "IncrementalAlterConfigs", "IncrementalAlterConfigs")
     # Applying one of these values could end the case.  See "Config ranges" in differences.md.
     validates = c.chance(0.4) or any(

@@ -48,7 +48,10 @@ def adopt(c: Client, producer: Producer, response: Message) -> None:
 
 def initialize(c: Client, producer: Producer, timeout_ms: int = LONG_TIMEOUT_MS,
                resumes: bool = False) -> None:
-    request = identity(c, producer) if resumes else {"TransactionalId": producer.transactional_id}
+    request: Message = {"TransactionalId": producer.transactional_id}
+    if resumes:  # See "Rejected requests" in differences.md.
+        is_ongoing = producer.transactional_id and state_of(c, producer) == "Ongoing"
+        request = identity(c, producer, may_be_wrong=not is_ongoing)
     adopt(c, producer, c.call("InitProducerId", coordinator(producer), **request,
                               TransactionTimeoutMs=timeout_ms))
 
@@ -77,6 +80,12 @@ def add_partitions(c: Client) -> None:
     add_partition(c, initialized(c, c.producers[1]), c.any_partition(), True)
 
 
+def abort(c: Client, producer: Producer) -> None:
+    """Aborts as a client does after an error.  See "Rejected requests" in differences.md."""
+    adopt(c, producer, c.call("EndTxn", coordinator(producer), 5, Committed=False,
+                              **identity(c, producer, may_be_wrong=False)))
+
+
 def send(c: Client, producer: Producer, partition: Partition, batch: bytes) -> bool:
     """Returns true if the batch is acknowledged."""
     if partition in producer.rejected_in:
@@ -88,6 +97,8 @@ def send(c: Client, producer: Producer, partition: Partition, batch: bytes) -> b
                                       producer.transactional_id))
     if (errors or "now: duplicate" in c.facts) and producer.transactional_id:
         producer.rejected_in.add(partition)
+    if errors & {"INVALID_RECORD", "MESSAGE_TOO_LARGE"} and producer.uses_kip_890:
+        abort(c, producer)
     return not errors
 
 
@@ -135,9 +146,7 @@ def commit_in_transaction(c: Client) -> None:
     response = groups.call(c, "TxnOffsetCommit", version_for(c, producer, "TxnOffsetCommit"),
                            **identity(c, producer), **groups.commit_request(c))
     if errors_of(response) and producer.uses_kip_890:
-        # Clients abort now.  See "Rejected offset commits" in differences.md.
-        adopt(c, producer, c.call("EndTxn", coordinator(producer), 5, Committed=False,
-                                  **identity(c, producer, may_be_wrong=False)))
+        abort(c, producer)
 
 
 def end(c: Client, producer: Producer, may_be_wrong: bool = True) -> None:
