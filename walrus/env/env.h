@@ -59,7 +59,7 @@ public:
     virtual FileSystemFacts file_system() const { return {}; }
     // Asks the kernel to drop its cached pages of this range, so that the next read goes to the
     // disk.  Pages that are not written back yet stay.
-    virtual void evict_pages(std::uint64_t position, std::uint64_t size_bytes) = 0;
+    virtual void evict_pages(std::uint64_t /*position*/, std::uint64_t /*size_bytes*/) {}
 };
 
 // Memory that is mapped twice in a row: bytes [0, size) stand again at [size, 2 * size), so that a

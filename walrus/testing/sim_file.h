@@ -22,7 +22,6 @@ public:
     Status preallocate(std::uint64_t size) override;
     Status truncate(std::uint64_t size) override;
     Result<std::uint64_t> size() override;
-    void evict_pages(std::uint64_t, std::uint64_t) override {}
     env::FileSystemFacts file_system() const override;
 
     const std::shared_ptr<SimNode>& node() const { return node_; }
