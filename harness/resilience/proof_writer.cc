@@ -86,8 +86,8 @@ void ProofWriter::run() {
         if (slot == nullptr) break;
         send(*slot, plan_.pace.due_ns(usual_ns));
     }
-    const Status drained = producer_->drain();
-    static_cast<void>(drained.has_value());  // What has no outcome by now is unknown.
+    // What has no outcome by now is unknown.  The client must not send it during the final reads.
+    if (!producer_->drain()) producer_.reset();
 }
 
 // One after the other, each when its last record is due.  Records have their transaction's outcome.
