@@ -14,6 +14,15 @@ void Raft::reset_election_timer() {
     election_timeout_ = options_.election_ticks + spread;
 }
 
+// Returns the factor for the election timeout.  It grows with each term that had no leader, until
+// the timeout covers the time that voters with disks as slow as this node's need to store a vote.
+std::uint32_t Raft::election_backoff() const {
+    if (role_ == Role::kPreCandidate) return 1;  // A pre-vote needs no disk.
+    const Term failed_terms = std::min<Term>(term_ - log_.last_term(), 2);
+    return std::min(1U << (2 * failed_terms),
+                    1 + 2 * slowest_write_ticks_ / options_.election_ticks);
+}
+
 void Raft::become_follower(Term term, NodeId leader) {
     if (role_ == Role::kLeader) leave_leadership();
     if (term != term_) vote_ = kNobody;

@@ -134,14 +134,17 @@ Status Raft::dispatch(Message& message) {
 void Raft::tick() {
     ++ticks_;
     write_stall_.tick(persisted_batch_ < batch_, persisted_batch_);
+    slowest_write_ticks_ = leader_ != kNobody ? 0 : std::max(slowest_write_ticks_, stalled_ticks());
     if (role_ == Role::kLeader) {
         tick_leader();
         return;
     }
+    // A vote is sent only when it is durable, so a new term would discard it before it is counted.
+    if (leader_ == kNobody && 2 * stalled_ticks() > options_.election_ticks) return;
     ++election_elapsed_;
     const std::uint32_t grace = leader_ != kNobody ? options_.leader_grace_ticks : 0;
     const std::uint32_t handicap = is_unhealthy(options_.id) ? 4 * options_.election_ticks : 0;
-    if (election_elapsed_ >= election_timeout_ + grace + handicap) campaign();
+    if (election_elapsed_ >= election_timeout_ * election_backoff() + grace + handicap) campaign();
 }
 
 void Raft::tick_leader() {

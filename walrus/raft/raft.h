@@ -134,6 +134,7 @@ private:
     bool may_campaign() const;
     bool hears_leader() const;
     bool is_unhealthy(NodeId node) const;
+    std::uint32_t election_backoff() const;
     // Starts a transfer to a healthy voter that has all committed entries, if there is one.
     void transfer_to_healthy();
     bool grants(const Message& message, const VoteRequest& request) const;
@@ -243,6 +244,7 @@ private:
     std::uint64_t batch_ = 0;  // Last batch handed out.
     std::uint64_t persisted_batch_ = 0;
     StallTimer write_stall_;
+    std::uint32_t slowest_write_ticks_ = 0;  // Since this node last knew a leader.
 };
 
 }  // namespace walrus::raft

@@ -389,5 +389,23 @@ TEST(Raft, ContradictoryOptionsAreRefused) {
     EXPECT_FALSE(Raft::open({.id = 1, .election_ticks = 1, .heartbeat_ticks = 1}, {}, random));
 }
 
+TEST(RaftElection, SucceedsWhenEveryWriteTakesLongerThanTheElectionTimeout) {
+    for (const std::size_t size : {3U, 5U}) {
+        for (const std::uint32_t write_ticks : {8U, 15U, 40U, 120U}) {
+            TestCluster cluster(size);
+            for (NodeId id = 1; id <= size; ++id) cluster.hold_disk(id);
+            for (std::uint32_t i = 0; i < 12 * write_ticks && cluster.leader() == kNobody; ++i) {
+                cluster.tick_all(1);
+                for (auto& [id, node] : cluster.nodes()) {
+                    if (node.raft().stalled_ticks() < write_ticks) continue;
+                    while (node.persist_one()) {
+                    }
+                }
+            }
+            EXPECT_NE(cluster.leader(), kNobody) << size << " voters, " << write_ticks << " ticks";
+        }
+    }
+}
+
 }  // namespace
 }  // namespace walrus::raft

@@ -94,7 +94,9 @@ void RaftHost::lost(net::PeerId node) {
 // ids, so that they do not stand against each other; the timeout is there for what goes wrong.
 void RaftHost::stand_for_election() {
     if (lost_leader_ == raft::kNobody) return;
-    if (raft_->leader() != raft::kNobody || ticks_ - lost_tick_ > kStandTicks) {
+    // With slow disks, each turn would interrupt the election of the previous one.
+    if (raft_->leader() != raft::kNobody || ticks_ - lost_tick_ > kStandTicks ||
+        raft_->stalled_ticks() > 2 * kTurnTicks) {
         lost_leader_ = raft::kNobody;
         return;
     }
