@@ -73,8 +73,15 @@ void UringQueue::submit(IoRequest& request) {
         done_.push_back(&request);
         return;
     }
-    ++in_kernel_;
+    if (in_kernel_++ == 0) progress_at_ = std::chrono::steady_clock::now();
     start(request);
+}
+
+bool UringQueue::detect_slow_disk(std::chrono::steady_clock::time_point now) {
+    constexpr std::chrono::milliseconds kSlowRequest{200};
+    constexpr std::chrono::seconds kRemembered{30};
+    if (now - progress_at_ >= kSlowRequest) slow_until_ = now + kRemembered;
+    return now < slow_until_;
 }
 
 void UringQueue::start(IoRequest& request) {
@@ -87,6 +94,9 @@ void UringQueue::start(IoRequest& request) {
     if (is_write(request)) {
         ::io_uring_prep_write(entry, fd, rest.data(), length, position);
         entry->rw_flags = request.durability == Durability::kData ? RWF_DSYNC : 0;
+        // The kernel starts a write in the calling thread, where the file system can make it wait
+        // for the disk.  A kernel worker costs a thread switch, so only slow disks use one.
+        if (detect_slow_disk(std::chrono::steady_clock::now())) entry->flags |= IOSQE_ASYNC;
     } else {
         ::io_uring_prep_read(entry, fd, rest.data(), length, position);
     }
@@ -138,6 +148,9 @@ IoRequest* UringQueue::complete(bool block) {
             note_wake(result);
             continue;
         }
+        const auto now = std::chrono::steady_clock::now();
+        detect_slow_disk(now);
+        progress_at_ = now;
         auto* request = static_cast<IoRequest*>(tag);
         if (finish(*request, result)) {
             --in_kernel_;

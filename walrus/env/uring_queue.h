@@ -3,6 +3,7 @@
 
 #include <liburing.h>
 
+#include <chrono>
 #include <memory>
 
 #include "walrus/env/inline_queue.h"
@@ -41,6 +42,8 @@ private:
     // Lets the kernel watch for the next wake().
     void watch_for_wake();
     void note_wake(int result);
+    // Returns true if the kernel has recently made no progress with a request for a long time.
+    bool detect_slow_disk(std::chrono::steady_clock::time_point now);
 
     const std::size_t depth_;
     io_uring ring_{};
@@ -49,6 +52,9 @@ private:
     UniqueFd wake_event_;         // An eventfd that wake() adds to.
     bool watching_ = false;       // The kernel watches the event.
     bool woken_ = false;          // A wake() that no complete(true) has answered yet.
+
+    std::chrono::steady_clock::time_point progress_at_;
+    std::chrono::steady_clock::time_point slow_until_;
 };
 
 }  // namespace walrus::env
