@@ -14,6 +14,14 @@ namespace {
 // Long requests: without a checkpoint everything is read.
 constexpr std::uint64_t kReadBytes = 4 << 20;
 
+bool ends_with_removal(CopyLog& log, const wal::TopicInfo& topic) {
+    if (topic.log_end_offset == topic.log_start_offset) return false;
+    const auto last = log.wal().read_at(topic.name, Offset{topic.log_end_offset.value - 1}, 1);
+    if (!last || last->begin() == last->end()) return false;
+    const Result<Record> record = decode((*last->begin()).data);
+    return record && std::holds_alternative<cluster::RemoveCopy>(*record);
+}
+
 }  // namespace
 
 void ReplicaStore::load_entry(SavedCopy saved, Loaded& loaded) {
@@ -86,6 +94,8 @@ Status ReplicaStore::restore(CopyLog& log, const wal::TopicInfo& topic, Loaded& 
     std::optional<SavedCopy> saved = take_entry(*stream, loaded);
     const bool is_saved = saved.has_value();
     auto copy = restore_copy(log, *stream, topic, std::move(saved));
+    // A replica that was removed because it is corrupt stays in the WAL for a few more seconds.
+    if (!copy && is_damage(copy.error()) && ends_with_removal(log, topic)) copy = Restored{};
     if (!copy && is_saved && copy.error().code == Errc::kCorruption) {
         loaded.fault = "it does not match " + topic.name;
         copy = restore_copy(log, *stream, topic, std::nullopt);

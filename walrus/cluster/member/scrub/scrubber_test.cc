@@ -70,6 +70,16 @@ TEST_F(ScrubberTest, RepairsOpenAndSealedReplicasThatAreStillSoundInMemory) {
     EXPECT_EQ(members_.read_all(2, partition_).size(), 25U);
 }
 
+TEST_F(ScrubberTest, ABrokerThatIsKilledDirectlyAfterARepairStartsAgain) {
+    fill({1, 2, 3});
+    corrupt(2, "<24 record>");
+    EXPECT_EQ(run_pass(2).corrupt_replicas, 1U);
+    ASSERT_TRUE(members_.run_until([&] { return status(2).unrepaired_replicas == 0; }));
+    members_.kill(2);
+    const Status started = members_.start(2);
+    ASSERT_TRUE(started) << started.error().message;
+}
+
 TEST_F(ScrubberTest, ABackgroundPassReportsAndKeepsTheOnlyReplica) {
     members_.defaults().scrub.interval_ms = 20'000;
     fill({1});
