@@ -133,8 +133,10 @@ Status ServerGroup::start_all() {
     const bool one_by_one = kind_.brand == Brand::kWalrusd && count() > 1 && !has_data(count() - 1);
     for (std::uint32_t i = 0; i < count(); ++i) {
         choose_entry(i);
+        // A broker that joined in an earlier attempt may need the next ones for a majority.
+        const bool is_new = !has_data(i);
         WALRUS_RETURN_IF_ERROR(launch(i));
-        if (one_by_one) WALRUS_RETURN_IF_ERROR(wait_ready(i, timeout_ms));
+        if (one_by_one && is_new) WALRUS_RETURN_IF_ERROR(wait_ready(i, timeout_ms));
     }
     for (std::uint32_t i = 0; i < count(); ++i) WALRUS_RETURN_IF_ERROR(wait_ready(i, timeout_ms));
     return count() == 1 ? Status() : wait_until_formed();
