@@ -184,6 +184,7 @@ private:
         const auto nodes = context_.get("/v1/nodes");
         Json brokers = Json::parse(nodes ? nodes->body : "", nullptr, false);
         check_brokers(brokers);
+        if (is_ready) check_corruption(brokers);
         check_racks(brokers);
         check_cluster_version();
         check_version(*address);
@@ -255,10 +256,27 @@ private:
                     {{"node_id", id}});
             else if (node["state"] == "down")
                 add("health", Verdict::kWarning,
-                    fmt::format("broker {} is marked down; check that it runs and can reach the "
-                                "peer ports of the other brokers",
+                    fmt::format("broker {} is marked down; check that it runs, that its disks "
+                                "respond, and that it can reach the other brokers' peer ports",
                                 id.dump()),
                     {{"node_id", id}});
+        }
+    }
+
+    // Reports the corrupt replicas that the scrubbers of the live brokers have not repaired.
+    void check_corruption(Json& document) {
+        if (!document.contains("nodes")) return;
+        for (Json& node : document["nodes"]) {
+            if (node["state"] != "live") continue;
+            const Json id = node["node_id"];
+            const auto response = context_.get(fmt::format("/v1/nodes/{}/scrub", id.dump()));
+            const Json status = Json::parse(response ? response->body : "", nullptr, false);
+            if (!status.is_object() || status.value("unrepaired_replicas", 0) == 0) continue;
+            add("health", Verdict::kWarning,
+                fmt::format("broker {} has corrupt replicas that are not repaired; run "
+                            "`walrus-cli cluster scrub`",
+                            id.dump()),
+                {{"node_id", id}});
         }
     }
 

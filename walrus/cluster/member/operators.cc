@@ -254,8 +254,9 @@ Operators::Step Operators::drain(const RunningPtr& running) {
     switch (parts_.state.node(node)->state) {
         case NodeState::kRemoved: break;
         case NodeState::kDown:
-            return Error{Errc::kBusy,
-                         name_of(node) + " is down and cannot be drained; start it or remove it"};
+            return Error{
+                Errc::kBusy,
+                name_of(node) + " is down and cannot be drained; start, repair or remove it"};
         case NodeState::kLive:
             if (auto wrong = need_others(*running)) return wrong;
             if (running->others_suffice) set_state(running, NodeState::kDraining);

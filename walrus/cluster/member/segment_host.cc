@@ -321,9 +321,11 @@ void SegmentHost::note_damage(const cluster::SegmentKey& key, const Error& error
     const cluster::Replica* copy = node_->replica(key);
     if (!replica_store::is_damage(error) || !node_->stored_end(key)) return;
     if (copy != nullptr && copy->damaged()) return;
+    const cluster::Topic* const partition = state_.topic(key.topic);
     log(LogLevel::kError,
         "this broker's replica of segment " + std::to_string(key.segment) + " of partition id " +
-            std::to_string(key.topic) + " is corrupt: " + error.to_string() +
+            std::to_string(key.topic) + (partition != nullptr ? " (" + partition->name + ")" : "") +
+            " is corrupt: " + error.to_string() +
             "; it will be rebuilt once another replica is verified to be complete");
     node_->found_damaged(key);
 }
