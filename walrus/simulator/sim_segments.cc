@@ -135,7 +135,7 @@ void SimSegments::tick() {
         {.stalled_ticks = std::max(store_->tick_stall(), raft_.raft().stalled_ticks()),
          .is_full = store_->out_of_space()});
     node_->tick(host_.clock().wall_ms());
-    raft_.raft().set_unhealthy(node_->health().excluded());
+    raft_.raft().set_unhealthy(node_->health().unfit_controllers());
     handled();
     work();
     const auto checkpoint = store_->next_checkpoint(replica_store::trusted_by(*node_));

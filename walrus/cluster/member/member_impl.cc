@@ -291,7 +291,7 @@ void ClusterMember::Impl::tick_cores(std::uint64_t wall_ms) {
     const std::string* const slowest = shards_ == nullptr ? nullptr : shards_->add_health(sum);
     segments_->set_broker_disk_status(sum.disk);
     segments_->tick(wall_ms);
-    raft_->raft().set_unhealthy(node.health().excluded());
+    raft_->raft().set_unhealthy(node.health().unfit_controllers());
     health_reporter_->tick(slowest != nullptr ? *slowest : options_.directory,
                            sum.replica_rollovers);
 }

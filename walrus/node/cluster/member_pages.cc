@@ -130,6 +130,7 @@ public:
     bool gather() override {
         const cluster::Node* const node = member_.state().node(node_);
         is_known_ = node != nullptr && node->state != cluster::NodeState::kRemoved;
+        is_down_ = is_known_ && node->state == cluster::NodeState::kDown;
         return is_known_ && !is_lost_ && check_.go_on();
     }
     Result<std::string> write() override {
@@ -145,6 +146,8 @@ public:
         }
         for (const auto& [id, cause] : sick_)
             if (id != node_) reasons.push_back(fmt::format("broker {} is sick: {}", id, cause));
+        // A sick broker is marked down only while a majority works without it.
+        if (is_down_ && sick_.contains(node_)) reasons.clear();
         if (is_lost_)
             reasons = {
                 "cannot check because no controller is known: fewer than a majority of the brokers "
@@ -169,6 +172,7 @@ private:
     const bool is_fenced_;
     const std::map<cluster::NodeId, std::string> sick_;
     bool is_known_ = false;
+    bool is_down_ = false;
     StopCheck check_;
 };
 

@@ -25,6 +25,9 @@ std::string describe_sickness(const cluster::Sickness& sickness) {
                 "the heartbeats of broker {0} do not reach broker {1}; check the firewall rules "
                 "for the peer port of broker {1}",
                 sickness.from, sickness.to);
+        case cluster::Symptom::kHungDisk:
+            return "its disk completes no writes, and too few brokers are healthy to continue "
+                   "without it; check its disks";
         case cluster::Symptom::kStuckMetadata: break;
     }
     return "it has stopped applying the metadata log; check its data_dir and its server log";

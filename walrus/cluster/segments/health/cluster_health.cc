@@ -24,6 +24,8 @@ constexpr std::uint32_t kMaxRelapses = 2;
 constexpr std::uint64_t kRelapseMemoryTicks = 24'000;
 // A broker that returns from a pause is marked live within this time, and keeps its clients.
 constexpr std::uint64_t kFenceTicks = 10;
+// A disk that completes nothing for so long counts as hung, not as slow.
+constexpr std::uint64_t kHungTicks = 160;
 
 // Estimates how many brokers must be left out so that no blocked link remains.  Each step keeps the
 // broker with the fewest blocked links, and leaves out the other ends of those links.
@@ -166,6 +168,9 @@ bool ClusterHealth::is_outlier(std::uint64_t stalled_ticks) const {
 }
 
 void ClusterHealth::check_progress(NodeId id, Broker& broker) {
+    const std::uint32_t peak = std::ranges::max(broker.peak_stalls);
+    const bool is_slow = is_fresh(broker) && peak >= timeout_ / 3 && is_outlier(peak);
+    broker.slow_ticks = is_slow ? broker.slow_ticks + 1 : 0;
     if (is_fresh(broker)) {
         const std::uint64_t stalled = broker.report.disk.stalled_ticks;
         // Applying an entry can wait for two writes.
@@ -173,10 +178,14 @@ void ClusterHealth::check_progress(NodeId id, Broker& broker) {
         // A sick disk has little to write, so it must be well within the limit to recover.
         const bool was_stalled =
             broker.sickness && broker.sickness->symptom == Symptom::kStalledDisk;
+        // A needed broker with a slow disk would otherwise be marked down during every write.
+        broker.has_written = broker.is_needed && (broker.has_written || stalled < timeout_);
+        const std::uint64_t limit = broker.has_written ? std::max(timeout_, kHungTicks) : timeout_;
         if (stalled >= (was_stalled ? timeout_ / 6 : timeout_) && is_outlier(stalled))
-            diagnose(id, {Symptom::kStalledDisk}, stalled >= timeout_);
+            diagnose(id, {Symptom::kStalledDisk}, stalled >= limit);
         else if (stuck >= timeout_ && is_outlier(stuck))
-            diagnose(id, broker.sickness.value_or(Sickness{Symptom::kStuckMetadata}), true);
+            diagnose(id, broker.sickness.value_or(Sickness{Symptom::kStuckMetadata}),
+                     stuck >= limit);
     }
     if (ticks_ - broker.symptom_at < kProbationTicks << broker.relapses) return;
     broker.sickness.reset();
@@ -285,13 +294,26 @@ bool ClusterHealth::doubts_itself() const {
 
 std::map<NodeId, Sickness> ClusterHealth::sick() const {
     std::map<NodeId, Sickness> found;
-    for (const auto& [id, broker] : brokers_)
-        if (broker.sickness) found.emplace(id, *broker.sickness);
+    for (const auto& [id, broker] : brokers_) {
+        if (broker.sickness)
+            found.emplace(id, *broker.sickness);
+        else if (is_fresh(broker) &&
+                 broker.report.disk.stalled_ticks >= std::max(timeout_, kHungTicks))
+            found.emplace(id, Sickness{Symptom::kHungDisk});
+    }
     return found;
 }
 
 bool ClusterHealth::is_excluded(NodeId node) const {
     return std::ranges::count(excluded_, node) > 0;
+}
+
+std::vector<NodeId> ClusterHealth::unfit_controllers() const {
+    std::vector<NodeId> unfit = excluded_;
+    // One slow write is remembered for up to three periods, and must not cause an election.
+    for (const auto& [id, broker] : brokers_)
+        if (broker.slow_ticks >= 4 * timeout_ && !is_excluded(id)) unfit.push_back(id);
+    return unfit;
 }
 
 bool ClusterHealth::may_lead(NodeId node) const {

@@ -22,6 +22,7 @@ enum class Symptom : std::uint8_t {
     kStalledDisk,    // Its writes are overdue, and those of a majority are not.
     kBlockedLink,    // Its heartbeats to or from another running broker do not arrive.
     kStuckMetadata,  // It does not apply the metadata that other brokers have applied.
+    kHungDisk,       // It has written nothing for seconds, but no majority can do without it.
 };
 
 struct Sickness {
@@ -64,6 +65,9 @@ public:
     // Returns the sick brokers that must have no role.  A majority of the brokers always remains.
     const std::vector<NodeId>& excluded() const { return excluded_; }
     bool is_excluded(NodeId node) const;
+    // Returns the excluded brokers, and those whose disk stays much slower than the others'.  Every
+    // offset commit and transaction waits for the controller's disk.
+    std::vector<NodeId> unfit_controllers() const;
     // Returns false until the broker has been healthy for long enough to get leaders back.
     bool may_lead(NodeId node) const;
     // Returns false if the broker reports that it has not applied the metadata up to `index`.
@@ -91,10 +95,12 @@ private:
         std::uint64_t running_ticks = 0;
         // The longest disk stalls in the current and the previous period of `timeout_`.
         std::array<std::uint32_t, 2> peak_stalls = {};
+        std::uint64_t slow_ticks = 0;  // Its disk has been the slow one for so long.
         std::optional<Sickness> sickness = {};
         std::uint64_t symptom_at = 0;  // Probation counts from here.
         std::uint64_t unusable_at = 0;
         bool is_needed = false;
+        bool has_written = false;  // Its disk has completed a write since it became needed.
         std::optional<std::uint64_t> withheld_at = {};
         std::uint32_t relapses = 0;
     };

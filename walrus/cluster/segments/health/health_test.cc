@@ -100,6 +100,20 @@ TEST_P(SickBroker, ASlowDiskDoesNotRollSegmentsAgainAndAgain) {
     EXPECT_EQ(most_segments(), 2U);
 }
 
+TEST_P(SickBroker, AControllerWhoseDiskStaysSlowGivesUpOnlyThatRole) {
+    const ClusterHealth& health = nodes_.node(1).health();
+    nodes_.disk(1).write_ticks = 15;
+    run(60);
+    EXPECT_TRUE(health.unfit_controllers().empty());
+    run(100);
+    EXPECT_EQ(health.unfit_controllers(), std::vector<NodeId>{1});
+    EXPECT_TRUE(down().empty());
+
+    for (NodeId id = 2; id <= GetParam(); ++id) nodes_.disk(id).write_ticks = 15;
+    run(30);
+    EXPECT_TRUE(health.unfit_controllers().empty());
+}
+
 TEST_P(SickBroker, LeadersStayIfAllDisksAreSlow) {
     for (NodeId id = 1; id <= GetParam(); ++id)
         nodes_.disk(id).write_ticks = static_cast<std::uint32_t>(20 + 25 * id);
@@ -124,6 +138,23 @@ TEST_P(SickBroker, TheOnlyReplicaOfAPartitionSkipsProbation) {
     nodes_.disk(3).write_ticks = 0;
     run(20);
     EXPECT_TRUE(write_all());
+}
+
+TEST_P(SickBroker, TheOnlyReplicaOfAPartitionStaysLiveWhileItsDiskIsSlow) {
+    create(3, {.replication_factor = 1, .ack_quorum = 1, .min_ack = 1});
+    nodes_.disk(3).write_ticks = 80;
+    run(150);
+    for (int i = 0; i < 30; ++i) {
+        run(10);
+        ASSERT_TRUE(down().empty()) << "round " << i;
+    }
+}
+
+TEST_P(SickBroker, HungDisksOfAMajorityAreReportedButCostNoRole) {
+    for (NodeId id = 2; id <= GetParam(); ++id) nodes_.disk(id).write_ticks = TestDisk::kHung;
+    run(200);
+    EXPECT_EQ(nodes_.node(1).health().sick().size(), GetParam() - 1);
+    EXPECT_TRUE(down().empty());
 }
 
 TEST_P(SickBroker, OneBlockedLinkCostsOneBrokerThatIsNotTheController) {
