@@ -299,24 +299,6 @@ Status SegmentHost::maintain() {
     return {};
 }
 
-void SegmentHost::read_for_peer(const cluster::DiskRead& request) {
-    const auto plan = store_->plan(request.key, request.first, request.max_bytes);
-    if (!plan) return node_->read_done({.request = request});
-    jobs_.run([store = store_.get(), plan = *plan] { return store->read(plan); },
-              [this, request](Result<replica_store::Found> found) {
-                  cluster::DiskReadDone done{.request = request, .ok = found.has_value()};
-                  if (!found) note_damage(request.key, found.error());
-                  if (found) {
-                      store_->note_end(request.key, found->next);
-                      done.prev_chain = found->prev_chain;
-                      done.batches = std::move(found->batches);
-                  }
-                  node_->read_done(std::move(done));
-                  touched_.push_back(request.key);
-                  options_.wake();
-              });
-}
-
 void SegmentHost::note_damage(const cluster::SegmentKey& key, const Error& error) {
     const cluster::Replica* copy = node_->replica(key);
     if (!replica_store::is_damage(error) || !node_->stored_end(key)) return;

@@ -1,4 +1,4 @@
-// How a shard verifies one piece of a replica for the scrubber.
+// How a shard verifies one piece of a replica for the scrubber or for another broker.
 #include <algorithm>
 #include <utility>
 
@@ -17,7 +17,55 @@ Result<wal::Scrubbed> scrub_range(const replica_store::StoredRange& range,
     }
 }
 
+// Verifies the part of `range` from which `found` was read.
+Status verify_on_disk(replica_store::StoredRange range, const replica_store::ReadPlan& plan,
+                      const replica_store::Found& found) {
+    if (plan.adopted == nullptr) {
+        range.begin = plan.from;
+        range.end = found.next.at;
+    } else {
+        range.begin = range.end = plan.adopted->first + found.first;
+        for (const cluster::Batch& batch : found.batches) range.end = range.end + batch.records;
+    }
+    while (range.begin < range.end) {
+        const Result<wal::Scrubbed> piece = scrub_range(range, ~std::uint64_t{0});
+        if (!piece) return piece.error();
+        range.begin = piece->next;
+    }
+    return {};
+}
+
 }  // namespace
+
+void SegmentHost::read_for_peer(const cluster::DiskRead& request) {
+    const auto plan = store_->plan(request.key, request.first, request.max_bytes);
+    if (!plan) return node_->read_done({.request = request});
+    // A broker that has a replica of a sealed segment reads this one before it deletes its own, so
+    // a cache must not hide that this one is corrupt too.
+    const cluster::Segment* segment = state_.segment(request.key);
+    const bool must_verify =
+        segment != nullptr && segment->state == cluster::SegmentState::kSealed &&
+        request.for_node != options_.node.id && segment->has_replica(request.for_node);
+    const auto stored = must_verify ? store_->stored_range(request.key) : std::nullopt;
+    auto read_batches = [store = store_.get(), where = *plan,
+                         stored]() -> Result<replica_store::Found> {
+        Result<replica_store::Found> found = store->read(where);
+        if (found && stored) WALRUS_RETURN_IF_ERROR(verify_on_disk(*stored, where, *found));
+        return found;
+    };
+    jobs_.run(std::move(read_batches), [this, request](Result<replica_store::Found> found) {
+        cluster::DiskReadDone done{.request = request, .ok = found.has_value()};
+        if (!found) note_damage(request.key, found.error());
+        if (found) {
+            store_->note_end(request.key, found->next);
+            done.prev_chain = found->prev_chain;
+            done.batches = std::move(found->batches);
+        }
+        node_->read_done(std::move(done));
+        touched_.push_back(request.key);
+        options_.wake();
+    });
+}
 
 void SegmentHost::scrub(const ScrubRequest& request, ScrubCallback done) {
     const cluster::SegmentKey key = request.key;

@@ -80,6 +80,17 @@ TEST_F(ScrubberTest, ABrokerThatIsKilledDirectlyAfterARepairStartsAgain) {
     ASSERT_TRUE(started) << started.error().message;
 }
 
+TEST_F(ScrubberTest, KeepsACorruptReplicaIfTheOthersAreSoundOnlyInMemory) {
+    fill({1, 2, 3});
+    corrupt(1, "<17 record>");
+    corrupt(2, "<17 record>");
+    corrupt(3, "<12 record>");
+    EXPECT_EQ(run_pass(3).corrupt_replicas, 1U);
+    members_.run_for(20'000);
+    for (const cluster::NodeId id : {1U, 2U, 3U}) EXPECT_EQ(members_[id].damaged_copies(), 1U);
+    EXPECT_EQ(status(3).unrepaired_replicas, 1U);
+}
+
 TEST_F(ScrubberTest, ABackgroundPassReportsAndKeepsTheOnlyReplica) {
     members_.defaults().scrub.interval_ms = 20'000;
     fill({1});
