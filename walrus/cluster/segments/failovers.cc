@@ -21,6 +21,13 @@ SegmentKey last_key(const Topic& topic) {
     return {topic.id, topic.last().number};
 }
 
+// Returns the broker that stores a partition without replication, or kNobody.
+NodeId only_replica(const Topic& topic) {
+    const std::vector<ReplicaId>& replicas = topic.last().replicas;
+    return topic.config.replication_factor == 1 && replicas.size() == 1 ? replicas[0].node
+                                                                        : kNobody;
+}
+
 }  // namespace
 
 Failovers::Failovers(const Options& options, NodeId self, const ClusterState& state,
@@ -234,12 +241,18 @@ NodeId Failovers::choose_leader(const Topic& topic, const NodeLoads& loads) cons
     if (candidates.empty()) return kNobody;
     return std::ranges::min(candidates, {}, [&](NodeId id) {
         const auto load = loads.find(id);
-        return std::tuple(!health_.may_lead(id), !topic.last().has_replica(id), id == previous,
+        return std::tuple(id != only_replica(topic), !health_.may_lead(id),
+                          !topic.last().has_replica(id), id == previous,
                           load == loads.end() ? 0 : load->second.leads, id < previous, id);
     });
 }
 
 std::optional<NextSegment> Failovers::place_next(const Topic& topic) {
+    // Another leader could not read the partition's records from a sick broker.
+    if (const NodeId only = only_replica(topic); only != kNobody && health_.sick().contains(only)) {
+        health_.mark_needed(only);
+        if (silent_.contains(only) || !state_.node(only)->serves()) return std::nullopt;
+    }
     // A draining broker may be about to be removed, and must not get new replicas.
     const bool keeps_absent =
         std::ranges::none_of(topic.last().replicas, [&](const ReplicaId& replica) {

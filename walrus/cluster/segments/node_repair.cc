@@ -25,9 +25,10 @@ void SegmentNode::handle(NodeId, const CopyRequest& body) {
 const Replica* SegmentNode::prepare_copy(const SegmentKey& key, const Segment& segment) {
     if (is_member(segment) && holds_complete(key)) return nullptr;
     const Replica* own = find_replica(key);
-    if (own != nullptr && own->damaged()) return nullptr;  // It has to go first.
+    if (own != nullptr && own->damaged() && is_member(segment))
+        return nullptr;  // It has to go first.
     // A source had something else.  The receiver has found another live replica to copy from.
-    if (own != nullptr && own->corrupt()) remove_copy(key);
+    if (own != nullptr && (own->corrupt() || own->damaged())) remove_copy(key);
     if (find_replica(key) == nullptr) create_copy(key.topic, segment);
     return replica(key);
 }

@@ -111,8 +111,14 @@ bool SegmentNode::is_unwanted(const SegmentKey& key) const {
     if (topic == nullptr) return state_.was_deleted(key.topic);
     const Segment* segment = topic->segment(key.segment);
     if (segment == nullptr) return key.segment < topic->last().number;
-    return segment->state == SegmentState::kSealed && !is_member(*segment) &&
-           !copies_.contains(key);
+    if (segment->state != SegmentState::kSealed || is_member(*segment) || copies_.contains(key))
+        return false;
+    // A replica that missed the seal stays until the segment is fully replicated again.  A repair
+    // then copies only its missing end, and its records survive the loss of the other brokers.
+    const Replica* own = replica(key);
+    const bool is_sound = own != nullptr && own->end().length > 0 && !own->damaged() &&
+                          !own->corrupt() && !own->failed() && !own->lossy();
+    return !is_sound || segment->replicas.size() >= topic->config.replication_factor;
 }
 
 void SegmentNode::write_removal(const SegmentKey& key, std::uint64_t last_ticket) {

@@ -90,6 +90,27 @@ TEST_P(SickBroker, AHungDiskLosesItsLeadersAndGetsThemBackOnlyAfterProbation) {
     EXPECT_EQ(leaders()[3], 2);
 }
 
+TEST(SickReplica, KeepsItsRecordsUntilTheSegmentIsFullyReplicated) {
+    TestNodes nodes{3, {.controller = {.suspect_ticks = 30}}};
+    nodes.set_cluster_version(kClusterVersion5);
+    const TopicConfig config;
+    const auto first = place_segment(nodes.state().data(), {.config = config, .leader = 3});
+    const TopicId id = nodes.apply(CreateTopic{"t", config, first.value()}).topic;
+    nodes.append(id, "stored");
+    nodes.run(40);
+    nodes.disk(3).write_ticks = TestDisk::kHung;
+    nodes.append(id, "missed");
+    nodes.run(60);
+    nodes.disk(3).write_ticks = 0;
+    nodes.run(20);
+    ASSERT_FALSE(nodes.state().segment({id, 1})->has_replica(3));
+    EXPECT_TRUE(nodes.node(3).stored_end({id, 1}));
+
+    nodes.run(400);
+    EXPECT_TRUE(nodes.state().segment({id, 1})->has_replica(3));
+    EXPECT_TRUE(nodes.node(3).holds_complete({id, 1}));
+}
+
 TEST_P(SickBroker, ASlowDiskDoesNotRollSegmentsAgainAndAgain) {
     for (const std::uint32_t latency : {25U, 35U, 10U}) {
         nodes_.disk(3).write_ticks = latency;
@@ -148,6 +169,15 @@ TEST_P(SickBroker, TheOnlyReplicaOfAPartitionStaysLiveWhileItsDiskIsSlow) {
         run(10);
         ASSERT_TRUE(down().empty()) << "round " << i;
     }
+}
+
+TEST_P(SickBroker, TheOnlyReplicaOfAPartitionStaysItsLeaderBehindABlockedLink) {
+    const TopicId id = create(3, {.replication_factor = 1, .ack_quorum = 1, .min_ack = 1});
+    blocked_ = {{2, 3}};
+    run(120);
+    EXPECT_TRUE(down().empty());
+    EXPECT_EQ(nodes_.last(id).leader.node, 3U);
+    EXPECT_TRUE(write_all());
 }
 
 TEST_P(SickBroker, HungDisksOfAMajorityAreReportedButCostNoRole) {
