@@ -130,9 +130,7 @@ Status plan_topics(KafkaNodes& nodes, const std::vector<Topic>& topics, NewTopic
 
 Status finish_topics(KafkaNodes& nodes, const Manifest& manifest, NewTopics& creator,
                      const RestoreOptions& options) {
-    const bool is_of_walrus =
-        !manifest.topics.empty() &&
-        effective_config(manifest.topics.front(), "walrus.retention.records") != nullptr;
+    const bool is_of_walrus = !manifest.topics.empty() && is_walrus_topic(manifest.topics.front());
     const RetentionReview review{
         .mode = options.retention.value_or(is_of_walrus ? RetentionMode::kExact
                                                         : RetentionMode::kExtend),

@@ -239,6 +239,10 @@ Result<std::vector<Configs>> topic_configs(KafkaNodes& nodes,
     return all;
 }
 
+bool is_walrus_topic(const Topic& topic) {
+    return effective_config(topic, "walrus.retention.records") != nullptr;
+}
+
 bool still_exists(const KafkaNodes& nodes, const Topic& topic) {
     const MetadataTopicResponse* const listed = nodes.topic(topic.name);
     return listed != nullptr && topic_id_text(listed->id) == topic.id;

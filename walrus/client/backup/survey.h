@@ -35,6 +35,9 @@ struct Survey {
 // metadata and retry.  If `selected` is not empty, other topics and their offsets are left out.
 Result<Survey> survey_cluster(KafkaNodes& nodes, const std::set<std::string>& selected = {});
 
+// Returns true if the configs of `topic` show that its cluster is Walrus.
+bool is_walrus_topic(const Topic& topic);
+
 // Returns true if the last refresh() of `nodes` lists `topic` with the same topic id.
 bool still_exists(const KafkaNodes& nodes, const Topic& topic);
 

@@ -41,15 +41,20 @@ Status look_up_ends(KafkaNodes& nodes, std::vector<Topic>& topics) {
     return {};
 }
 
-// Then records of `known` may have given way to later ones, and tombstones behind it may be gone.
-Result<bool> is_compacted_beyond(KafkaNodes& nodes, const Topic& known) {
-    const auto ends = offsets_at(nodes, places_of(known), Edge::kCompacted);
-    if (!ends) return ends.error();
-    return std::ranges::any_of(*ends, [&](const auto& end) {
+// Returns true if one of `ends` is after the last stable offset of its partition in `known`.
+bool ends_after(const Offsets& ends, const Topic& known) {
+    return std::ranges::any_of(ends, [&](const auto& end) {
         const auto index = static_cast<std::size_t>(end.first.second);
         return index < known.partitions.size() &&
                end.second > known.partitions[index].stable_offset();
     });
+}
+
+// Then records of `known` may have given way to later ones, and tombstones behind it may be gone.
+Result<bool> is_compacted_beyond(KafkaNodes& nodes, const Topic& known) {
+    const auto ends = offsets_at(nodes, places_of(known), Edge::kCompacted);
+    if (!ends) return ends.error();
+    return ends_after(*ends, known);
 }
 
 // What is stable of `known`, and can still be read.
@@ -104,17 +109,36 @@ void note_deleted(const Manifest& last, const std::vector<Topic>& topics,
                             topic.name, last.number));
 }
 
+// Kafka does not report how far it has compacted a partition.  If records of `wanted` were missing
+// and the topic has grown, the records that replaced them may lie after its end offsets.
+Result<bool> may_be_compacted_beyond(KafkaNodes& nodes, const Topic& wanted, const Topic& copied,
+                                     bool has_gaps) {
+    const bool has_same_starts =
+        std::ranges::equal(wanted.partitions, copied.partitions, {}, &Partition::start_offset,
+                           &Partition::start_offset);
+    if (!has_gaps && (has_same_starts || !is_compacted(wanted))) return false;
+    const auto ends = offsets_at(nodes, places_of(wanted), Edge::kStable);
+    if (!ends) return ends.error();
+    return ends_after(*ends, wanted);
+}
+
 // Where compaction passes the end of the backup, that moves on: else keys would be missing.
 Status copy_topic(KafkaNodes& nodes, RecordCopier& copier, Topic& topic, const Observer& observer) {
-    for (bool is_told = false;; is_told = true) {
+    for (int pass = 0;; ++pass) {
         const Topic wanted = topic;
+        const auto gaps = copier.copied().compacted_ranges;
         for (std::size_t i = 0; i < topic.partitions.size(); ++i)
             WALRUS_RETURN_IF_ERROR(
                 copier.copy({topic.name, static_cast<std::int32_t>(i)}, topic.partitions[i]));
-        const auto is_overtaken = is_compacted_beyond(nodes, wanted);
+        const auto is_overtaken =
+            is_walrus_topic(topic)
+                ? is_compacted_beyond(nodes, wanted)
+                : may_be_compacted_beyond(nodes, wanted, topic,
+                                          copier.copied().compacted_ranges > gaps);
         if (!is_overtaken) return is_overtaken.error();
         if (!*is_overtaken) return {};
-        if (!is_told)
+        // In Kafka, the gaps of the first pass may be older than the backup.
+        if (pass == (is_walrus_topic(topic) ? 0 : 1))
             observer.note(
                 fmt::format("topic {} was compacted during the backup, so it is saved as of a "
                             "later time than the other topics; to prevent this, set "

@@ -64,6 +64,14 @@ class KafkaAsSource(unittest.TestCase):
         self.assertEqual([(topic["name"], topic["replication_factor"])
                           for topic in manifest["topics"]], [("orders", 2)])
 
+    def test_records_that_replace_compacted_ones_during_the_backup_are_saved(self) -> None:
+        self.kafka.offsets = [0, 1, 2]
+        self.kafka.later_offsets = [[2, 3, 4], [2, 4, 5], [2, 4, 5, 6]]
+        done = self.backup("60s")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        partition = read_manifest(self.directory)["topics"][0]["partitions"][0]
+        self.assertEqual((partition["records"], partition["end_offset"]), (3, 6))
+
     def test_a_broker_that_does_not_list_its_groups_fails_the_backup(self) -> None:
         for error in (GROUP_AUTHORIZATION_FAILED, COORDINATOR_LOAD_IN_PROGRESS):
             self.kafka.list_groups_errors[2] = error

@@ -1,16 +1,16 @@
 """A fake Kafka cluster that serves the requests of `walrus-cli backup`.
 
 As in Kafka, each broker coordinates some of the consumer groups and lists only those.  Broker N
-leads partition N - 1 of __consumer_offsets.  All partitions are empty.
+leads partition N - 1 of __consumer_offsets.
 """
 
 import socketserver
 import struct
 import threading
 
-from lib.kafka_wire import Answer, text
+from lib.kafka_wire import Answer, batch, text
 
-LIST_OFFSETS, METADATA, OFFSET_FETCH, FIND_COORDINATOR = 2, 3, 9, 10
+FETCH, LIST_OFFSETS, METADATA, OFFSET_FETCH, FIND_COORDINATOR = 1, 2, 3, 9, 10
 LIST_GROUPS, API_VERSIONS, DESCRIBE_CONFIGS = 16, 18, 32
 NOT_COORDINATOR = 16
 NO_THROTTLE = struct.pack(">i", 0)
@@ -29,6 +29,8 @@ class FakeKafka:
         self.list_groups_errors: dict[int, int] = {}  # By broker.
         self.offsets_leaders = [1, 2]
         self.topic_error = 0
+        self.offsets: list[int] = []  # The offsets of `orders` that have a record.
+        self.later_offsets: list[list[int]] = []  # Each fetch first moves one entry to `offsets`.
         self.servers = {broker: self.listen(broker) for broker in (1, 2)}
         self.address = f"127.0.0.1:{self.port(1)}"
 
@@ -76,7 +78,7 @@ class FakeKafka:
             offset = struct.pack(">iqi", 0, 0, -1) + text("") + struct.pack(">h", 0)
             return NO_THROTTLE + array([text("orders") + array([offset])]) + struct.pack(">h", 0)
         handlers = {METADATA: self.metadata, DESCRIBE_CONFIGS: self.describe_configs,
-                    LIST_OFFSETS: self.list_offsets}
+                    LIST_OFFSETS: self.list_offsets, FETCH: self.fetch}
         return NO_THROTTLE + handlers[api](request)
 
     def metadata(self, _: Answer) -> bytes:
@@ -99,10 +101,26 @@ class FakeKafka:
 
         return array(request.list(resource))
 
+    def end(self) -> int:
+        return max(self.offsets, default=-1) + 1
+
+    def fetch(self, request: Answer) -> bytes:
+        """Serves version 5 for the only partition of `orders`."""
+        if self.later_offsets:
+            self.offsets = self.later_offsets.pop(0)
+        for field in "iiiibi":
+            request.take(field)
+        request.text()
+        *_, start = (request.take(field) for field in "iiq")
+        batches = b"".join(struct.pack(">q", offset) + batch(b"value")[8:]
+                           for offset in self.offsets if offset >= start)
+        partition = struct.pack(">ihqqqii", 0, 0, self.end(), self.end(), 0, 0, len(batches))
+        return array([text("orders") + array([partition + batches])])
+
     def list_offsets(self, request: Answer) -> bytes:
         def partition() -> bytes:
-            index, _ = request.take("i"), request.take("q")
-            return struct.pack(">ihqq", index, 0, -1, 0)
+            index, timestamp = request.take("i"), request.take("q")
+            return struct.pack(">ihqq", index, 0, -1, self.end() if timestamp == -1 else 0)
 
         request.take("i")
         request.take("b")
