@@ -14,13 +14,14 @@ constexpr std::int16_t kListOffsetsVersion = 2;
 constexpr std::int16_t kDeleteRecordsVersion = 1;
 constexpr std::size_t kPlacesPerRequest = 1000;
 
-ListOffsetsRequest question(const std::vector<Place>& places, std::int64_t timestamp,
+ListOffsetsRequest question(const std::vector<Place>& places, const Timestamps& times_ms,
                             bool is_committed_only) {
     ListOffsetsRequest request{.isolation_level = is_committed_only};
     for (const auto& [topic, partition] : places) {
         if (request.topics.empty() || request.topics.back().name != topic)
             request.topics.push_back({.name = topic});
-        request.topics.back().partitions.push_back({.index = partition, .timestamp = timestamp});
+        request.topics.back().partitions.push_back(
+            {.index = partition, .timestamp = times_ms.at({topic, partition})});
     }
     return request;
 }
@@ -79,8 +80,16 @@ Result<Offsets> offsets_at(KafkaNodes& nodes, std::vector<Place> places, Edge ed
 Result<std::map<Place, TimedOffset>> offsets_by_time(KafkaNodes& nodes, std::vector<Place> places,
                                                      std::int64_t timestamp_ms,
                                                      bool is_committed_only) {
+    Timestamps times_ms;
+    for (Place& place : places) times_ms.emplace(std::move(place), timestamp_ms);
+    return offsets_by_time(nodes, times_ms, is_committed_only);
+}
+
+Result<std::map<Place, TimedOffset>> offsets_by_time(KafkaNodes& nodes, const Timestamps& times_ms,
+                                                     bool is_committed_only) {
     std::map<Place, TimedOffset> found;
-    std::ranges::sort(places);
+    std::vector<Place> places;
+    for (const auto& [place, time_ms] : times_ms) places.push_back(place);
     const auto ask = [&]() -> Status {
         // Deleted ones are in no metadata.
         std::erase_if(places, [&](const Place& place) {
@@ -92,14 +101,15 @@ Result<std::map<Place, TimedOffset>> offsets_by_time(KafkaNodes& nodes, std::vec
         Status last;
         for (const auto& [link, asked] : *parts) {
             const auto answer = link->ask<ListOffsetsResponse>(
-                question(asked, timestamp_ms, is_committed_only), kListOffsetsVersion);
+                question(asked, times_ms, is_committed_only), kListOffsetsVersion);
             if (!answer) return answer.error();
             for (const ListOffsetsTopicResponse& topic : answer->topics)
                 for (const ListOffsetsPartitionResponse& partition : topic.partitions) {
                     const Place place{topic.name, partition.index};
+                    if (!times_ms.contains(place)) continue;
                     if (partition.error == ErrorCode::kNone)
                         found[place] = {partition.offset, partition.timestamp};
-                    else if (timestamp_ms == kCompactedEnd &&
+                    else if (times_ms.at(place) == kCompactedEnd &&
                              (partition.error == ErrorCode::kInvalidRequest ||
                               partition.error == ErrorCode::kUnsupportedVersion))
                         found[place] = {};  // A server that does not know the question.

@@ -37,6 +37,10 @@ struct TimedOffset {
 Result<std::map<Place, TimedOffset>> offsets_by_time(KafkaNodes& nodes, std::vector<Place> places,
                                                      std::int64_t timestamp_ms,
                                                      bool is_committed_only = false);
+// Does the same with a separate timestamp for each partition.
+using Timestamps = std::map<Place, std::int64_t>;
+Result<std::map<Place, TimedOffset>> offsets_by_time(KafkaNodes& nodes, const Timestamps& times_ms,
+                                                     bool is_committed_only = false);
 
 // Nothing before `offset`, up to which all was acknowledged, can be read from now on.
 Status delete_before(KafkaNodes& nodes, const Place& place, std::int64_t offset);

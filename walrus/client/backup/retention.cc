@@ -19,15 +19,23 @@ using namespace protocol::kafka;
 
 namespace {
 
-// Clients need some time to start, so a record that is about to expire counts as expired.
-constexpr std::int64_t kStartupMarginMs = 3'600'000;
+// Clients need some time to start, so a record that expires within this time counts as expired.
+// Other records may expire this much sooner than in the source.
+constexpr std::int64_t kMaxMarginMs = 3'600'000;
+// Walrus does not wait for the expiry of a record that is dated further ahead (expiry.cc).
+constexpr std::int64_t kPlausibleLeadMs = 3'600'000;
+// A producer with a wrong time zone stays within this lead.
+constexpr std::int64_t kTimeZoneLeadMs = 86'400'000;
 
 struct ExceededLimit {
     std::string config = {};
     std::int64_t limit = 0;
-    std::optional<std::int64_t> raised = {};  // Unset if the source is deleting the records too.
-    Offsets kept_from = {};  // The first offset that is within the limit, where that is known.
+    std::int64_t raised = 0;      // -1 means no limit.
+    bool is_exceeded_now = true;  // Otherwise, the records would expire too soon at a later time.
+    Offsets kept_from = {};       // The first offset that is within the limit, where that is known.
 };
+
+using TimedOffsets = std::map<Place, TimedOffset>;
 
 // Returns -1 for a config that is unknown or practically unlimited.
 std::int64_t limit_of(const Topic& topic, std::string_view name, const RetentionReview& review) {
@@ -38,41 +46,93 @@ std::int64_t limit_of(const Topic& topic, std::string_view name, const Retention
     return value < 0 || value > INT64_MAX / 4 ? -1 : value;
 }
 
-Status check_age(KafkaNodes& nodes, const Topic& topic, const RetentionReview& review,
-                 std::vector<ExceededLimit>& all) {
-    const std::int64_t limit = limit_of(topic, "retention.ms", review);
-    if (limit < 0 || limit >= review.served_ms) return {};
-    auto oldest = offsets_by_time(nodes, places_of(topic), 0);
-    if (!oldest) return oldest.error();
-    const std::int64_t expired_ms = review.now_ms - limit + std::min(kStartupMarginMs, limit / 10);
+// Returns the time to add to retention.ms for records from the future, or -1 if none is enough.
+Result<std::int64_t> future_lead_ms(KafkaNodes& nodes, const Topic& topic,
+                                    const TimedOffsets& oldest, std::int64_t now_ms) {
+    const auto is_future = [&](const auto& entry) {
+        return entry.second.timestamp_ms > now_ms + kPlausibleLeadMs;
+    };
+    // A search by timestamp cannot find the age of the records that follow such a first record.
+    if (std::ranges::any_of(oldest, is_future)) return -1;
+    for (const std::int64_t lead_ms : {std::int64_t{0}, kTimeZoneLeadMs}) {
+        const auto found =
+            offsets_by_time(nodes, places_of(topic), now_ms + kPlausibleLeadMs + lead_ms + 1);
+        if (!found) return found.error();
+        if (std::ranges::none_of(*found, is_future)) return lead_ms;
+    }
+    return -1;
+}
+
+// Raises the limit for the partitions whose oldest record is dated before `expired_ms`.
+Status keep_expired_records(KafkaNodes& nodes, const Topic& topic, const TimedOffsets& oldest,
+                            std::int64_t expired_ms, const RetentionReview& review,
+                            ExceededLimit& age) {
     std::vector<Place> affected;
-    for (const auto& [place, record] : *oldest)
+    for (const auto& [place, record] : oldest)
         if (record.timestamp_ms >= 0 && record.timestamp_ms < expired_ms) affected.push_back(place);
-    if (affected.empty()) return {};
-    const auto unexpired = offsets_by_time(nodes, affected, review.served_ms - limit);
+    age.is_exceeded_now = !affected.empty();
+    const auto unexpired = offsets_by_time(nodes, affected, review.served_ms - age.limit);
     if (!unexpired) return unexpired.error();
     const auto kept = offsets_by_time(nodes, affected, expired_ms);
     if (!kept) return kept.error();
-
-    ExceededLimit exceeded{"retention.ms", limit};
     for (const auto& [place, record] : *kept)
-        exceeded.kept_from[place] =
+        age.kept_from[place] =
             record.offset >= 0
                 ? record.offset
                 : topic.partitions.at(static_cast<std::size_t>(place.second)).end_offset;
     const std::int64_t segment_ms = limit_of(topic, "segment.ms", review);
     for (const auto& [place, record] : *unexpired) {
-        if (record.offset < 0) continue;
-        // Bounds how much newer the last record of the oldest record's segment can be.
-        const std::int64_t first_ms = (*oldest)[place].timestamp_ms;
+        // Bounds how much newer the newest record of the oldest record's segment can be.  That
+        // record is not found if it is a transaction marker or lies before the log start offset.
+        const std::int64_t first_ms = oldest.at(place).timestamp_ms;
         std::int64_t span_ms = std::max<std::int64_t>(0, review.served_ms - first_ms);
-        if (segment_ms >= 0)
+        if (segment_ms >= 0 && record.offset >= 0)
             span_ms = std::min(span_ms, std::max(segment_ms, record.timestamp_ms - first_ms));
-        exceeded.raised = std::max(exceeded.raised.value_or(limit),
-                                   limit + span_ms + review.now_ms - review.served_ms);
+        age.raised = std::max(age.raised, age.limit + span_ms + review.now_ms - review.served_ms);
     }
-    if (effective_config(topic, "retention.ms") == nullptr) exceeded.raised = -1;
-    all.push_back(std::move(exceeded));
+    return {};
+}
+
+// Raises the limit if a record may share its segment with one that is over `margin_ms` newer.
+Status keep_unexpired_records(KafkaNodes& nodes, const Topic& topic, const TimedOffsets& oldest,
+                              std::int64_t margin_ms, const RetentionReview& review,
+                              ExceededLimit& age) {
+    Timestamps times_ms;
+    for (const auto& [place, record] : oldest)
+        if (record.timestamp_ms >= 0 && record.timestamp_ms < review.served_ms - margin_ms)
+            times_ms[place] = record.timestamp_ms + margin_ms;
+    const auto newer = offsets_by_time(nodes, times_ms);
+    if (!newer) return newer.error();
+    const std::int64_t segment_ms = limit_of(topic, "segment.ms", review);
+    for (const auto& [place, record] : *newer) {
+        std::int64_t span_ms = review.served_ms - oldest.at(place).timestamp_ms;
+        if (segment_ms >= 0) span_ms = std::min(span_ms, segment_ms);
+        if (record.offset >= 0 && span_ms > margin_ms)
+            age.raised = std::max(age.raised, age.limit + span_ms);
+    }
+    const auto lead_ms = future_lead_ms(nodes, topic, oldest, review.now_ms);
+    if (!lead_ms) return lead_ms.error();
+    age.raised = *lead_ms < 0 ? -1 : age.raised + *lead_ms;
+    return {};
+}
+
+Status check_age(KafkaNodes& nodes, const Topic& topic, const RetentionReview& review,
+                 std::vector<ExceededLimit>& all) {
+    const std::int64_t limit = limit_of(topic, "retention.ms", review);
+    if (limit < 0 || limit >= review.served_ms) return {};
+    const auto oldest = offsets_by_time(nodes, places_of(topic), 0);
+    if (!oldest) return oldest.error();
+    const std::int64_t margin_ms = std::min(kMaxMarginMs, limit / 10);
+    ExceededLimit age{.config = "retention.ms", .limit = limit, .raised = limit};
+    WALRUS_RETURN_IF_ERROR(keep_expired_records(nodes, topic, *oldest,
+                                                review.now_ms - limit + margin_ms, review, age));
+    // A backup of an earlier release has no inherited configs, so its source's limits are unknown.
+    if (review.mode == RetentionMode::kExtend && !topic.inherited_configs.empty())
+        WALRUS_RETURN_IF_ERROR(
+            keep_unexpired_records(nodes, topic, *oldest, margin_ms, review, age));
+    if (age.raised == limit) return {};
+    if (effective_config(topic, "retention.ms") == nullptr) age.raised = -1;
+    all.push_back(std::move(age));
     return {};
 }
 
@@ -145,18 +205,19 @@ Result<ConfigsByTopic> review_retention(KafkaNodes& nodes, const std::vector<Top
         WALRUS_RETURN_IF_ERROR(
             nodes.persist([&] { return check_size(nodes, topic, review, all); }));
         for (const ExceededLimit& each : all) {
-            if (review.mode == RetentionMode::kExact || !each.raised) {
+            if (review.mode == RetentionMode::kExact) {
                 observer.warn(
                     fmt::format("topic {0} has records beyond {1}={2}{3}, which can expire in "
                                 "Walrus as soon as the copy is complete; raise {1} to keep them",
                                 topic.name, each.config, each.limit, unread_clause(each, commits)));
                 continue;
             }
-            raised[topic.name].emplace_back(each.config, std::to_string(*each.raised));
+            raised[topic.name].emplace_back(each.config, std::to_string(each.raised));
             observer.warn(fmt::format(
-                "topic {0} has records beyond {1}={2}{3}, which Walrus would expire sooner than "
+                "topic {0} has records {5} {1}={2}{3}, which Walrus would expire sooner than "
                 "the source; the topic therefore gets {1}={4}, unless you pass --retention exact",
-                topic.name, each.config, each.limit, unread_clause(each, commits), *each.raised));
+                topic.name, each.config, each.limit, unread_clause(each, commits), each.raised,
+                each.is_exceeded_now ? "beyond" : "within"));
         }
     }
     return raised;

@@ -1,7 +1,7 @@
-// Finds the records that a source still serves although they are beyond their retention limit.
+// Finds the records that Walrus would delete sooner than their source.
 //
 // Kafka deletes only whole segments, so it keeps a record until the newest record of its segment
-// expires.  With the same configs, Walrus would delete such a record at its next retention check.
+// expires.  With the same configs, Walrus deletes each record as soon as it has expired.
 #pragma once
 
 #include <cstdint>

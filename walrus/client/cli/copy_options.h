@@ -24,11 +24,11 @@ inline void add_retention_option(CLI::App& command, std::optional<backup::Retent
         mode = word == "exact" ? backup::RetentionMode::kExact : backup::RetentionMode::kExtend;
     };
     command
-        .add_option_function<std::string>(
-            "--retention", set,
-            "If a topic has records beyond its retention limit, extend the limit to keep them, or "
-            "apply the exact limit (default: " +
-                default_text + ")")
+        .add_option_function<std::string>("--retention", set,
+                                          "If records would expire sooner than in the source, "
+                                          "extend the retention limit to keep them, or "
+                                          "apply the exact limit (default: " +
+                                              default_text + ")")
         ->check(CLI::IsMember({"extend", "exact"}));
 }
 

@@ -264,6 +264,23 @@ class Migration(TwoClusters):
             self.assertEqual(self.config("retention.bytes") == "300", days == 7)
             delete_topic(self.new, "t")
 
+    def test_retention_covers_every_record_that_a_newer_one_would_keep_in_kafka(self):
+        # Maps each topic to the ages of its records and to its expected retention, in days.
+        topics = {"fresh": ([0.02, 0.01], 7), "burst": ([3, 3], 7), "unexpired": ([6, 1], 13),
+                  "expired": ([30], 37), "time-zone": ([2, -0.5], 10), "future": ([2, -400], -1),
+                  "future-first": ([-0.5, 400], -1)}
+        for topic, (ages, _) in topics.items():
+            self.fill(*(batch_at([now_ms() - int(age * DAY_MS)]) for age in ages), topic=topic,
+                      configs={"message.timestamp.after.max.ms": str(500 * DAY_MS)})
+        self.backup()
+        for copy, flag in ((self.migrate, "--cut-over"), (self.restore, "--retention=extend")):
+            copy(flag)
+            for topic, (_, days) in topics.items():
+                limit = int(describe_configs(self.new, topic)["retention.ms"][0])
+                self.assertEqual(limit // DAY_MS, days, topic)
+                self.assertEqual(limit == 7 * DAY_MS, days == 7, topic)
+                delete_topic(self.new, topic)
+
     def test_the_rate_limit_and_a_quota_slow_the_copy_without_timeouts(self):
         self.fill(*[batch(b"x" * 50_000)] * 4)
         began = time.monotonic()
