@@ -190,6 +190,8 @@ private:
     }
 
     ExitCode conclude() {
+        if (const Status kept = migration_.check_nothing_was_removed(); !kept)
+            return context_.fail(kept.error());
         const backup::MigrationStatus status = migration_.status();
         if (context_.json()) {
             Json document = status_json(arguments_.cut_over ? "complete" : "verified");
@@ -326,8 +328,9 @@ void add_migrate(CLI::App& app, Context& context) {
     add_rate_option(*command, options.bytes_per_s);
     add_retention_option(*command, arguments->retention, "extend");
     command->add_flag("--allow-incomplete", options.allows_incomplete,
-                      "Continue even if missing permissions may hide topics or consumer groups, or "
-                      "if Walrus expires committed offsets sooner than the source");
+                      "Continue even if missing permissions may hide topics or consumer groups, if "
+                      "Walrus expires committed offsets sooner than the source, or if it has "
+                      "deleted records since the cut-over");
     add_source_options(command, arguments.get());
     command->callback([&context, arguments] {
         context.work = [&context, arguments] { return migrate_cluster(context, *arguments); };

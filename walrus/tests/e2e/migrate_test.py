@@ -210,6 +210,20 @@ class Migration(TwoClusters):
         self.assertIn("at offset 2", self.migrate("--cut-over", code=1))
         self.assertEqual(describe_configs(self.new, "t"), before)
 
+    def test_a_completed_migration_is_not_verified_if_only_the_source_has_some_records(self):
+        self.fill(batch(b"first"))
+        self.migrate("--cut-over")
+        self.fill(batch(b"source"))
+        self.new.produce("t", batch(b"target"))
+        delete_records(self.new, "t", 2)
+        for step in ("--verify", "--cut-over"):
+            self.assertIn("oldest records of the topics t;", self.migrate(step, code=1))
+        self.migrate("--verify", "--allow-incomplete")
+        self.fill(batch(b"forgotten"), topic="late")
+        for _ in range(2):
+            self.assertIn("late exist only in the source", self.migrate("--verify", code=1))
+        self.migrate("--cut-over")
+
     def test_a_later_stage_leaves_completed_topics_alone_and_drops_deleted_groups(self):
         for topic in ("t", "second"):
             self.fill(batch_at([5] * 9), topic=topic)

@@ -221,6 +221,19 @@ Result<std::string> Migration::cut_over_obstacle() {
     return std::string();
 }
 
+Status Migration::check_nothing_was_removed() const {
+    if (has_new_topics_ || options_.retention == RetentionMode::kExact) return {};
+    std::vector<std::string_view> names;
+    for (const auto& [name, topic] : topics_.topics())
+        if (topic.lacks_oldest_records()) names.push_back(name);
+    if (names.empty()) return {};
+    return report_omission(
+        fmt::format("only the source still has the oldest records of the topics {}; save them with "
+                    "`walrus-cli backup` before you shut the source down",
+                    fmt::join(names, ", ")),
+        options_.allows_incomplete, observer_);
+}
+
 Result<bool> Migration::finish() {
     const auto raised = raised_retention();
     if (!raised) return raised.error();

@@ -46,6 +46,9 @@ public:
     }
     // Gives the topics their real configs.  Returns false if the source has changed meanwhile.
     Result<bool> finish();
+    // Reports an omission if this run only repeats or verifies a cut-over, and the target has since
+    // deleted records that the source still serves.  Those records could not be compared.
+    Status check_nothing_was_removed() const;
 
 private:
     // Reads the selected topics with their offsets and groups, and checks that none is hidden.

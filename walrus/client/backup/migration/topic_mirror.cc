@@ -1,6 +1,7 @@
 #include "walrus/client/backup/migration/topic_mirror.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -94,7 +95,7 @@ bool was_cut_over(const MirroredTopic& topic, const TopicComparison& comparison)
 
 // A completed topic belongs to its users, so its retention is reported and not changed.
 void warn_of_shorter_retention(const MirroredTopic& topic, const Observer& observer) {
-    if (trimmed_partition(topic))
+    if (topic.lacks_oldest_records())
         observer.warn(
             fmt::format("topic {} was cut over earlier, and its oldest records have since been "
                         "removed from Walrus but not from the source",
@@ -109,6 +110,22 @@ void warn_of_shorter_retention(const MirroredTopic& topic, const Observer& obser
             "topic {0} was cut over earlier and keeps {1}={2}, although the source has {1}={3}",
             topic.source.name, name, *copy, *original));
     }
+}
+
+// Fails if all copies have been cut over, but the source has a topic without a copy.
+Status check_no_late_topic(const MirroredTopics& topics) {
+    std::vector<std::string_view> missing;
+    for (const auto& [name, topic] : topics) {
+        if (topic.was_never_completed()) return {};
+        if (topic.target.partitions.empty()) missing.push_back(name);
+    }
+    if (missing.empty() || missing.size() == topics.size()) return {};
+    return Error{
+        Errc::kCorruption,
+        fmt::format(
+            "verification failed: the topics {} exist only in the source; stop their producers and "
+            "run the cut-over again, or select the other topics with --topics",
+            fmt::join(missing, ", "))};
 }
 
 Status add_partitions(KafkaNodes& target, const Topic& topic) {
@@ -129,6 +146,10 @@ Status add_partitions(KafkaNodes& target, const Topic& topic) {
 bool MirroredTopic::is_behind() const {
     return source.partitions.size() > target.partitions.size() ||
            longer_partition(source.partitions, target.partitions);
+}
+
+bool MirroredTopic::lacks_oldest_records() const {
+    return trimmed_partition(*this).has_value();
 }
 
 bool MirroredTopic::is_ahead() const {
@@ -158,6 +179,8 @@ Result<bool> TopicMirror::synchronize(const std::vector<Topic>& source,
             WALRUS_RETURN_IF_ERROR(
                 check_topic_permissions(target_.nodes(), original.name, ClusterRole::kTarget));
     }
+    if (options_.step == MigrationStep::kVerify)
+        WALRUS_RETURN_IF_ERROR(check_no_late_topic(topics_));
     if (auto has_removed = remove_outdated_copies(); !has_removed || *has_removed)
         return has_removed;
     WALRUS_RETURN_IF_ERROR(check_copies(positions));

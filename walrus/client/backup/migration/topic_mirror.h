@@ -25,6 +25,8 @@ struct MirroredTopic {
     bool is_behind() const;
     // Returns true if the target has offsets that the source lacks.
     bool is_ahead() const;
+    // Returns true if the target has deleted offsets that the source still serves.
+    bool lacks_oldest_records() const;
 };
 using MirroredTopics = std::map<std::string, MirroredTopic>;
 
