@@ -258,6 +258,19 @@ class Migration(TwoClusters):
         self.migrate("--cut-over", "--topics=other")
         self.migrate("--cut-over", "--ignore-groups=g")
 
+    def test_the_cut_over_waits_for_the_offsets_of_an_open_transaction(self):
+        self.fill(batch(b"record"))
+        commit(self.old, "g", "t", 0)
+        producer = Producer({"bootstrap.servers": self.source.kafka, "transactional.id": "p"})
+        producer.init_transactions(PATIENCE_S)
+        producer.begin_transaction()
+        group = self.consumer(self.source).consumer_group_metadata()
+        producer.send_offsets_to_transaction([TopicPartition("t", 0, 1)], group, PATIENCE_S)
+        self.assert_cut_over_waits("transaction has offsets of the groups g")
+        producer.commit_transaction(PATIENCE_S)
+        self.migrate("--cut-over")
+        self.assertEqual(committed(self.new, "g", "t"), 1)
+
     def test_the_cut_over_waits_for_a_slow_regular_producer(self):
         self.fill(*(batch_at([now_ms() - age]) for age in (20_000, 10_000)))
         self.copy_and_kill("t", 2)

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "walrus/client/backup/partitions.h"
 #include "walrus/protocol/kafka/consumer_group_messages.h"
 #include "walrus/protocol/kafka/group_admin_messages.h"
+#include "walrus/protocol/kafka/offset_messages.h"
 
 namespace walrus::client::backup {
 
@@ -54,7 +56,55 @@ Status add_consumer_members(KafkaLink& coordinator, const std::string& name,
     return {};
 }
 
+// Returns the topics for which an open transaction has offsets of the group.
+Result<std::set<std::string>> topics_with_pending_offsets(KafkaLink& coordinator,
+                                                          const std::string& name,
+                                                          const Survey& survey) {
+    constexpr std::int16_t kRequireStableVersion = 7;
+    const auto offered = coordinator.max_version(ApiKey::kOffsetFetch);
+    if (!offered) return offered.error();
+    std::set<std::string> pending;
+    if (*offered < kRequireStableVersion) return pending;
+    OffsetFetchRequest request{.group_id = name, .require_stable = true};
+    auto response = coordinator.ask<OffsetFetchResponse>(request, kRequireStableVersion);
+    if (response && response->topics.empty()) {
+        // Kafka reports a group's first offsets only if the request names their partitions.
+        auto& topics = request.topics.emplace();
+        for (const Topic& topic : survey.topics) {
+            topics.push_back({.name = topic.name});
+            for (const Place& place : places_of(topic))
+                topics.back().partitions.push_back(place.second);
+        }
+        response = coordinator.ask<OffsetFetchResponse>(request, kRequireStableVersion);
+    }
+    if (!response) return response.error();
+    if (response->error != ErrorCode::kNone && response->error != ErrorCode::kGroupIdNotFound)
+        return kafka_error(response->error, "cannot read the offsets of consumer group " + name);
+    for (const OffsetFetchTopicResponse& topic : response->topics)
+        for (const OffsetFetchPartitionResponse& partition : topic.partitions)
+            if (partition.error == ErrorCode::kUnstableOffsetCommit &&
+                find_topic(survey.topics, topic.name) != nullptr)
+                pending.insert(topic.name);
+    return pending;
+}
+
 }  // namespace
+
+Result<std::vector<std::string>> groups_in_transactions(KafkaNodes& source, const Survey& survey,
+                                                        const MigrationOptions& options) {
+    std::vector<std::string> groups;
+    for (const auto& [name, listed] : survey.listed_groups) {
+        if (name.empty() || listed.protocol_type == "share" ||
+            options.ignored_groups.contains(name))
+            continue;
+        const auto coordinator = source.coordinator(name);
+        if (!coordinator) return coordinator.error();
+        const auto pending = topics_with_pending_offsets(**coordinator, name, survey);
+        if (!pending) return pending.error();
+        if (!pending->empty()) groups.push_back(name);
+    }
+    return groups;
+}
 
 Result<std::vector<std::string>> active_groups(KafkaNodes& source, const Survey& survey,
                                                const MigrationOptions& options) {

@@ -218,7 +218,12 @@ Result<std::string> Migration::cut_over_obstacle() {
         return fmt::format("topic {} still receives records in the source; stop its producers",
                            name);
     }
-    return std::string();
+    const auto pending = groups_in_transactions(source_, survey_, options_);
+    if (!pending) return pending.error();
+    if (pending->empty()) return std::string();
+    return fmt::format(
+        "an open transaction has offsets of the groups {} in the source; let it commit or time out",
+        fmt::join(*pending, ", "));
 }
 
 Status Migration::check_nothing_was_removed() const {
