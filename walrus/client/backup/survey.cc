@@ -43,6 +43,11 @@ bool affects_stored_records(std::string_view name) {
            name == "walrus.retention.records";
 }
 
+// The default rotation depends on how a topic was created, and a copy would get "replicas".
+bool is_unusual_rotation(const DescribedConfig& config) {
+    return config.name == "walrus.leader.rotation" && config.value != "replicas";
+}
+
 std::string topic_id_text(const Uuid& id) {
     return id == Uuid{} ? "" : protocol::base64_encode(as_text(Bytes(id)));
 }
@@ -53,7 +58,7 @@ TopicDescription description_of(const DescribedResource& resource) {
         if (!config.value) continue;
         if (config.source == kDynamicTopicConfig)
             description.configs.emplace_back(config.name, *config.value);
-        else if (affects_stored_records(config.name))
+        else if (affects_stored_records(config.name) || is_unusual_rotation(config))
             description.inherited.emplace_back(config.name, *config.value);
         if (config.name == kReplicationFactorConfig)
             description.replication_factor = parse_number<std::int32_t>(*config.value);

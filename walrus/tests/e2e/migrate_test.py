@@ -308,6 +308,14 @@ class Migration(TwoClusters):
                 self.assertEqual(limit == 7 * DAY_MS, days == 7, topic)
                 delete_topic(self.new, topic)
 
+    def test_a_topic_of_the_text_protocol_keeps_its_leader_rotation(self):
+        subprocess.run([*self.cli(self.source), "register", "t"], check=True, capture_output=True)
+        self.backup()
+        for copy in (self.restore, lambda: self.migrate("--cut-over")):
+            copy()
+            self.assertEqual(self.config("walrus.leader.rotation"), "cluster")
+            delete_topic(self.new, "t")
+
     def test_the_rate_limit_and_a_quota_slow_the_copy_without_timeouts(self):
         self.fill(*[batch(b"x" * 50_000)] * 4)
         began = time.monotonic()
