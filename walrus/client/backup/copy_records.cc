@@ -68,16 +68,19 @@ Result<bool> is_same(KafkaNodes& nodes, const Place& place, const Partition& kno
     const std::int64_t stable = known.stable_offset();
     if (now.end_offset < known.end_offset || now.stable_offset() < stable) return false;
     if (known.last_base_offset < 0 || now.start_offset >= stable) return true;
+    // The batch that stands for lost offsets begins at the requested offset.
+    const std::int64_t from =
+        std::max(std::min(known.last_base_offset, stable - 1), now.start_offset);
     bool same = false;
     const auto look = [&]() -> Status {
         FetchPacer pacer;
-        const auto records = fetch(nodes, pacer, place, stable - 1, 1);
+        const auto records = fetch(nodes, pacer, place, from, 1);
         // Deleted since its start was looked up.
         if (!records && records.error().code == Errc::kOutOfRange) same = true;
         if (same) return {};
         if (!records) return records.error();
-        const auto last = committed_batches(*records, stable - 1, stable, true);
-        if (!last) return senseless(place, stable - 1, last.error().message);
+        const auto last = committed_batches(*records, from, stable, true);
+        if (!last) return senseless(place, from, last.error().message);
         same = last->last_base_offset == known.last_base_offset && last->last_crc == known.last_crc;
         return {};
     };

@@ -91,6 +91,10 @@ class DisasterRecoveryTest(ClusterCase):
         self.node(1, disks)
         self.assertEqual(self.cli("cluster", "status")["cluster_id"], cluster_id)
         self.expect(1, [b"before"], 1)
+        # A backup takes the skipped offsets neither for records nor for a change.
+        first, second = (self.cli("backup", f"{self.directory}/backup") for _ in range(2))
+        self.assertEqual(first["records"], 1)
+        self.assertEqual(second["new_bytes"], 0)
 
         for number in (2, 3):
             self.nodes[number].start(wait=False)
