@@ -189,6 +189,14 @@ Result<ConnectionSettings> connection_settings(const KafkaOptions& options) {
     return settings;
 }
 
+Result<bool> apply_tls_properties(ssl_ctx_st* context, const KafkaOptions& options) {
+    const auto parsed = ParsedProperties::parse(options);
+    if (!parsed) return parsed.error();
+    net::trust_intermediate_authorities(context);
+    WALRUS_RETURN_IF_ERROR(configure_tls(context, *parsed));
+    return (*parsed)["enable.ssl.certificate.verification"] != "false";
+}
+
 Result<TcpStream> open_stream(const Address& address, const ConnectionSettings& settings,
                               std::uint32_t timeout_ms) {
     const std::uint64_t deadline_ns = TcpStream::deadline_ns(timeout_ms);

@@ -140,6 +140,8 @@ Result<RdConf> make_conf(const KafkaOptions& options) {
     rd_kafka_conf_set_log_cb(conf.get(), on_log);
     WALRUS_RETURN_IF_ERROR(set_conf(conf.get(), "bootstrap.servers", options.bootstrap));
     WALRUS_RETURN_IF_ERROR(set_conf(conf.get(), "client.id", options.client_id));
+    // This is not the default before librdkafka 2.0.
+    WALRUS_RETURN_IF_ERROR(set_conf(conf.get(), "ssl.endpoint.identification.algorithm", "https"));
     if (options.tls) WALRUS_RETURN_IF_ERROR(set_tls(conf.get(), *options.tls));
     // A connection that broke is tried again soon: people wait in front of it.
     WALRUS_RETURN_IF_ERROR(set_conf(conf.get(), "reconnect.backoff.max.ms", "1000"));

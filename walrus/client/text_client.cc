@@ -28,7 +28,7 @@ TextClient::TextClient(TcpStream stream, const TextOptions& options)
       room_(kReceiveBytes) {}
 
 Result<TextClient> TextClient::connect(const Address& address, const TextOptions& options) {
-    auto stream = TcpStream::connect(address, options.timeout_ms, options.tls);
+    auto stream = open_stream(address, options.connection, options.timeout_ms);
     if (!stream) return std::move(stream).error();
     return TextClient(std::move(*stream), options);
 }

@@ -9,6 +9,7 @@
 
 #include "walrus/base/result.h"
 #include "walrus/client/address.h"
+#include "walrus/client/connection_settings.h"
 #include "walrus/client/tcp_stream.h"
 #include "walrus/protocol/frame_decoder.h"
 #include "walrus/protocol/text_codec.h"
@@ -19,7 +20,7 @@ struct TextOptions {
     std::uint32_t timeout_ms = 10'000;  // For connecting, and for each reply.
     // A record that came in through Kafka's protocol may be far longer than a command.
     std::size_t max_reply_bytes = 256 << 20;
-    std::optional<net::TlsFiles> tls = {};  // Nothing: without TLS.
+    ConnectionSettings connection = {};  // The text protocol has no SASL.
 };
 
 // One thread at a time.  After kClosed, kTimeout, kIo or kTooLarge the connection has lost its

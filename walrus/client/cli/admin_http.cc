@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "walrus/client/cli/print.h"
+#include "walrus/client/connection_settings.h"
 
 namespace walrus::client {
 namespace {
@@ -37,18 +38,28 @@ Error http_error(httplib::Error code, const std::string& url) {
     }
 }
 
+Status configure_https(httplib::Client& client, const net::TlsFiles& files,
+                       const std::vector<std::string>& properties) {
+    KafkaOptions options{.tls = files};
+    WALRUS_RETURN_IF_ERROR(add_properties(options, properties));
+    // This error names the file that is wrong.
+    if (const auto usable = connection_settings(options); !usable) return usable.error();
+    if (client.ssl_context() == nullptr)
+        return Error{Errc::kInvalidArgument, "cannot use HTTPS with this address; check --admin"};
+    const Result<bool> verifies = apply_tls_properties(client.ssl_context(), options);
+    if (!verifies) return verifies.error();
+    client.enable_server_certificate_verification(*verifies);
+    // Without a path, httplib also trusts the system's CAs.
+    if (!files.authority.empty()) client.set_ca_cert_path(files.authority);
+    return {};
+}
+
 Result<HttpAnswer> ask(const Address& address, const HttpOptions& options,
                        const std::function<httplib::Result(httplib::Client&)>& send) {
     const std::string url = (options.tls ? "https://" : "http://") + address.to_string();
-    const net::TlsFiles files = options.tls.value_or(net::TlsFiles());
-    if (options.tls) {  // The library does not say which file is wrong.
-        const auto usable = net::TlsContext::load("TLS", net::TlsRole::kClient, files);
-        if (!usable) return usable.error();
-    }
-    httplib::Client client(url, files.certificate, files.key);
-    if (!files.authority.empty()) client.set_ca_cert_path(files.authority);
-    if (options.tls && client.ssl_context() != nullptr)
-        net::trust_intermediate_authorities(client.ssl_context());
+    httplib::Client client(url);
+    if (options.tls)
+        WALRUS_RETURN_IF_ERROR(configure_https(client, *options.tls, options.properties));
     const auto seconds = static_cast<time_t>(options.timeout_ms / 1000);
     const auto microseconds = static_cast<time_t>(options.timeout_ms % 1000 * 1000);
     if (!options.token.empty()) client.set_bearer_token_auth(options.token.c_str());

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "walrus/base/result.h"
 #include "walrus/client/address.h"
@@ -20,8 +21,9 @@ struct HttpAnswer {
 
 struct HttpOptions {
     std::uint32_t timeout_ms = 10'000;
-    std::string token = {};                 // For a server that wants one; "": none.
-    std::optional<net::TlsFiles> tls = {};  // Nothing: plain HTTP.
+    std::string token = {};                    // For a server that wants one; "": none.
+    std::optional<net::TlsFiles> tls = {};     // Nothing: plain HTTP.
+    std::vector<std::string> properties = {};  // The ssl.* ones ("name=value") apply to HTTPS.
 };
 
 // kClosed: nobody listens there.  kTimeout: no answer in time.  kFenced: the server does not let

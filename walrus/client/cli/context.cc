@@ -83,7 +83,7 @@ void on_interrupt(int) {
 Result<KafkaOptions> Context::kafka_options() const {
     KafkaOptions options{.bootstrap = kafka_address, .timeout_ms = timeout_ms};
     options.client_id = "walrus-cli";
-    options.tls = tls_files();
+    if (!tls.empty()) options.tls = tls;
     WALRUS_RETURN_IF_ERROR(add_properties(options, properties));
     if (verbose)
         options.log = [](std::string_view text) {
@@ -92,14 +92,19 @@ Result<KafkaOptions> Context::kafka_options() const {
     return options;
 }
 
-std::optional<net::TlsFiles> Context::tls_files() const {
-    return tls.empty() ? std::nullopt : std::optional(tls);
+Result<ConnectionSettings> Context::connection() const {
+    const auto options = kafka_options();
+    if (!options) return options.error();
+    return connection_settings(*options);
 }
 
 Result<TextClient> Context::connect_text() const {
     const auto address = parse_address(text_address, kDefaultTextPort);
     if (!address) return address.error();
-    auto client = TextClient::connect(*address, {.timeout_ms = timeout_ms, .tls = tls_files()});
+    const auto settings = connection();
+    if (!settings) return settings.error();
+    auto client =
+        TextClient::connect(*address, {.timeout_ms = timeout_ms, .connection = *settings});
     // On standard error, where it is in nobody's way: `get` prints the record and nothing else.
     if (client) note("\u2192 connected target: " + text_address);
     return client;
@@ -107,7 +112,7 @@ Result<TextClient> Context::connect_text() const {
 
 HttpOptions Context::http() const {
     return {timeout_ms, admin_token,
-            admin_address.starts_with("https://") ? std::optional(tls) : std::nullopt};
+            admin_address.starts_with("https://") ? std::optional(tls) : std::nullopt, properties};
 }
 
 Result<HttpAnswer> Context::get(const std::string& path) const {

@@ -70,7 +70,8 @@ struct Context {
 
     Result<KafkaOptions> kafka_options() const;
     Result<TextClient> connect_text() const;
-    std::optional<net::TlsFiles> tls_files() const;
+    // Returns the TLS settings of kafka_options(), which also apply to the text listener.
+    Result<ConnectionSettings> connection() const;
     // Of the admin port; errors as http_get() has them.
     Result<HttpAnswer> get(const std::string& path) const;
     Result<HttpAnswer> post(const std::string& path, const std::string& body = {}) const;

@@ -80,9 +80,11 @@ private:
     void check_text() {
         const auto address = parse_address(context_.text_address, kDefaultTextPort);
         if (!address) return add_error("text", address.error());
+        const auto settings = context_.connection();
+        if (!settings) return add_error("text", settings.error());
         const std::uint64_t begin = system_clock().monotonic_ns();
         auto client = TextClient::connect(
-            *address, {.timeout_ms = context_.timeout_ms, .tls = context_.tls_files()});
+            *address, {.timeout_ms = context_.timeout_ms, .connection = *settings});
         if (!client) return add_error("text", client.error());
         const auto reply = client->send({.command = protocol::TextCommand::kMetrics});
         if (!reply) return add_error("text", reply.error());

@@ -5,7 +5,7 @@
 
 #include "walrus/client/cli/admin_http.h"
 #include "walrus/client/cli/print.h"
-#include "walrus/client/tcp_stream.h"
+#include "walrus/client/connection_settings.h"
 #include "walrus/protocol/frame_decoder.h"
 #include "walrus/protocol/text_codec.h"
 
@@ -24,7 +24,9 @@ Error unexpected(const Context& context) {
 Status read_past(const Context& context, const std::string& topic, std::int64_t count) {
     const auto address = parse_address(context.text_address, kDefaultTextPort);
     if (!address) return address.error();
-    auto stream = TcpStream::connect(*address, context.timeout_ms, context.tls_files());
+    const auto settings = context.connection();
+    if (!settings) return settings.error();
+    auto stream = open_stream(*address, *settings, context.timeout_ms);
     if (!stream) return std::move(stream).error();
     const std::string command =
         protocol::encode_text_request({.command = protocol::TextCommand::kGet, .topic = topic});

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The subcommands of walrus-cli agree on connection settings, whichever Kafka client they use."""
+"""The subcommands of walrus-cli agree on connection settings, whichever client they use."""
 
 import os
 import subprocess
@@ -14,14 +14,14 @@ from lib.waiting import PATIENCE_S
 
 class ConnectionSettings(ServerCase):
     timeout_s = PATIENCE_S
+    commands = ["topics list", "quotas list"]  # Only the first one uses librdkafka.
 
     def exit_codes(self, *properties: str) -> set[int]:
-        """Runs one subcommand that uses librdkafka, and one that does not."""
         flags = [word for each in properties for word in ("-X", each)]
         return {subprocess.run([os.environ["WALRUS_CLI"], "--kafka", self.server.kafka, "--admin",
-                                self.server.admin, f"--timeout={self.timeout_s}", *flags, name,
-                                "list"], stdout=subprocess.DEVNULL).returncode
-                for name in ("topics", "quotas")}
+                                f"https://{self.server.admin}", "--addr", self.server.client,
+                                f"--timeout={self.timeout_s}", *flags, *command.split()],
+                               stdout=subprocess.DEVNULL).returncode for command in self.commands}
 
     def test_sasl_and_general_properties(self) -> None:
         users = subprocess.check_output([os.environ["WALRUS_CLI"], "users", "line", "alice"],
@@ -35,6 +35,7 @@ class ConnectionSettings(ServerCase):
         self.assertEqual(self.exit_codes(*user, "no.such.property=1"), {2})
 
     def test_tls_properties(self) -> None:
+        self.commands = [*self.commands, "register t", "cluster brokers"]
         ours, theirs = (Authority(Path(self.directory, name)) for name in ("ours", "theirs"))
         certificate, key = ours.issue("both")
         self.server = self.start(*SMALL, "--client-tls=required", "--client-tls-auth=required",
