@@ -10,6 +10,7 @@
 #include <thread>
 #include <utility>
 
+#include "walrus/base/clock.h"
 #include "walrus/env/piece_outcome.h"
 #include "walrus/env/posix_error.h"
 
@@ -73,15 +74,15 @@ void UringQueue::submit(IoRequest& request) {
         done_.push_back(&request);
         return;
     }
-    if (in_kernel_++ == 0) progress_at_ = std::chrono::steady_clock::now();
+    if (in_kernel_++ == 0) progress_ns_ = system_clock().monotonic_ns();
     start(request);
 }
 
-bool UringQueue::detect_slow_disk(std::chrono::steady_clock::time_point now) {
-    constexpr std::chrono::milliseconds kSlowRequest{200};
-    constexpr std::chrono::seconds kRemembered{30};
-    if (now - progress_at_ >= kSlowRequest) slow_until_ = now + kRemembered;
-    return now < slow_until_;
+bool UringQueue::detect_slow_disk(std::uint64_t now_ns) {
+    constexpr std::uint64_t kSlowRequestNs = 200'000'000;
+    constexpr std::uint64_t kRememberedNs = 30'000'000'000;
+    if (now_ns - progress_ns_ >= kSlowRequestNs) slow_until_ns_ = now_ns + kRememberedNs;
+    return now_ns < slow_until_ns_;
 }
 
 void UringQueue::start(IoRequest& request) {
@@ -96,7 +97,7 @@ void UringQueue::start(IoRequest& request) {
         entry->rw_flags = request.durability == Durability::kData ? RWF_DSYNC : 0;
         // The kernel starts a write in the calling thread, where the file system can make it wait
         // for the disk.  A kernel worker costs a thread switch, so only slow disks use one.
-        if (detect_slow_disk(std::chrono::steady_clock::now())) entry->flags |= IOSQE_ASYNC;
+        if (detect_slow_disk(system_clock().monotonic_ns())) entry->flags |= IOSQE_ASYNC;
     } else {
         ::io_uring_prep_read(entry, fd, rest.data(), length, position);
     }
@@ -148,9 +149,9 @@ IoRequest* UringQueue::complete(bool block) {
             note_wake(result);
             continue;
         }
-        const auto now = std::chrono::steady_clock::now();
-        detect_slow_disk(now);
-        progress_at_ = now;
+        const auto now_ns = system_clock().monotonic_ns();
+        detect_slow_disk(now_ns);
+        progress_ns_ = now_ns;
         auto* request = static_cast<IoRequest*>(tag);
         if (finish(*request, result)) {
             --in_kernel_;

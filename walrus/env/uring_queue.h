@@ -3,7 +3,7 @@
 
 #include <liburing.h>
 
-#include <chrono>
+#include <cstdint>
 #include <memory>
 
 #include "walrus/env/inline_queue.h"
@@ -43,7 +43,7 @@ private:
     void watch_for_wake();
     void note_wake(int result);
     // Returns true if the kernel has recently made no progress with a request for a long time.
-    bool detect_slow_disk(std::chrono::steady_clock::time_point now);
+    bool detect_slow_disk(std::uint64_t now_ns);
 
     const std::size_t depth_;
     io_uring ring_{};
@@ -53,8 +53,8 @@ private:
     bool watching_ = false;       // The kernel watches the event.
     bool woken_ = false;          // A wake() that no complete(true) has answered yet.
 
-    std::chrono::steady_clock::time_point progress_at_;
-    std::chrono::steady_clock::time_point slow_until_;
+    std::uint64_t progress_ns_ = 0;
+    std::uint64_t slow_until_ns_ = 0;
 };
 
 }  // namespace walrus::env
