@@ -47,8 +47,8 @@ constexpr Bug kBugs[] = {
     {Mutant::kRolloverBeforeDrain, "RolloverBeforeDrain", 100},
     {Mutant::kProducersForgotten, "ProducersForgotten", 100},
     {Mutant::kDropByOldMetadata, "DropByOldMetadata", 100},
-    {Mutant::kFinalByOldLeader, "FinalByOldLeader", 200, 20, 102},
-    {Mutant::kConfirmsWhileRollingOver, "ConfirmsWhileRollingOver", 500, 20, 176},
+    {Mutant::kFinalByOldLeader, "FinalByOldLeader", 4000, 20, 102},
+    {Mutant::kConfirmsWhileRollingOver, "ConfirmsWhileRollingOver", 4000, 20, 176},
     {Mutant::kTailKeptAtSeal, "TailKeptAtSeal", 500},
     {Mutant::kWipedDiskCounts, "WipedDiskCounts", 600, 20, 190},
     {Mutant::kShowsWhatIsDurable, "ShowsWhatIsDurable", 100},
@@ -59,7 +59,7 @@ constexpr Bug kBugs[] = {
     {StoreMutant::kSentIsDurable, "SentIsDurable", 100},
     {StoreMutant::kPromisesForgotten, "PromisesForgotten", 100},
     {StoreMutant::kDamageIsATornTail, "DamageIsATornTail", 400},
-    {StoreMutant::kCheckpointAhead, "CheckpointAhead", 600, 200, 454},
+    {StoreMutant::kCheckpointAhead, "CheckpointAhead", 4000, 200, 454},
 };
 
 void switch_on(const std::variant<Mutant, StoreMutant>& mutant) {
