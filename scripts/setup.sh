@@ -1,11 +1,16 @@
 #!/usr/bin/env bash
-# Installs what building and checking Walrus needs, on Debian 12 or a child of it.
-# Safe to run again: when everything is there it changes nothing and asks no network.
-#   setup.sh [--with-kafka] [--with-nats] [--without-checks] [--without-rust]
-#     --with-kafka      also Java, Maven and a Kafka broker, to be measured against
-#     --with-nats       also build a current NATS server for scenarios/known (needs Go 1.26)
-#     --without-checks  not what only the tests need: enough for scripts/compare.sh
-#     --without-rust    not what the original crate needs, to be measured against
+# Installs the dependencies of Walrus through apt, on Debian 12, Debian 13 or Ubuntu 24.04.  Without
+# options, it installs everything that scripts/check.sh needs.  It is safe to run again: if nothing
+# is missing, it changes nothing and does not use the network.
+#   setup.sh [OPTION...]
+#     --minimal         only what walrusd and walrus-cli need, and kcat for the quickstart
+#     --without-checks  omit what only the tests need; the rest is enough for walrus-harness
+#     --without-rust    omit Rust, which only the comparison with the original Rust Walrus needs
+#     --with-kafka      add Java, Maven and a Kafka broker to compare against
+#     --with-nats       build a current NATS server for scenarios/known (needs Go 1.26)
+#     --with-packaging  add the tools of scripts/package.sh
+#     --list            print the apt packages, except Java, Maven and Rust, and install nothing
+# For other distributions, or without root, see walrus/docs/operations/install.md.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -13,8 +18,14 @@ with_kafka=false
 with_nats=false
 with_checks=true
 with_rust=true
+with_harness=true
+with_packaging=false
+list=false
 for argument in "$@"; do
     case $argument in
+        --minimal) with_harness=false with_checks=false with_rust=false ;;
+        --list) list=true ;;
+        --with-packaging) with_packaging=true ;;
         --with-kafka) with_kafka=true ;;
         --with-nats) with_nats=true ;;
         --without-checks) with_checks=false ;;
@@ -29,6 +40,17 @@ for argument in "$@"; do
             ;;
     esac
 done
+
+# Prints a field of os-release(5).
+os_field() { sed -n "s/^$1=//p" /etc/os-release 2>/dev/null | tr -d '"' || true; }
+
+# Debian 12's default Clang cannot compile GCC 12's ranges, and its default Rust is too old.
+clang_suffix=
+cargo_package=cargo
+if grep -qs '^12\.' /etc/debian_version || [[ $(os_field VERSION_CODENAME) == bookworm ]]; then
+    clang_suffix=-16
+    cargo_package=cargo-web
+fi
 
 packages=(
     # Build.
@@ -48,35 +70,41 @@ packages=(
     libcli11-dev         # command lines
     nlohmann-json3-dev   # results, -o json
     libtomlplusplus-dev  # scenarios
-    libyaml-cpp-dev      # workloads of the OpenMessaging Benchmark
     zlib1g-dev           # protocol: record batches
     libsnappy-dev
     liblz4-dev
     libzstd-dev
-    librocksdb-dev       # compare/rocksdb
     libssl-dev           # net: TLS between nodes; harness/report: SHA-256
     libasio-dev          # net: sockets
     libre2-dev           # node/kafka: subscriptions by pattern
-    libcpp-httplib-dev   # node: admin HTTP
+    libcpp-httplib-dev   # walrus-cli and the harness: HTTP
     libedit-dev          # walrus-cli: history and completion
     librdkafka-dev       # client, compare/kafka
-    libnats-dev          # compare/command: native clients, with the next one
-    libhiredis-dev
-    libfuse3-dev         # harness/resilience/faultfs: power cuts
-    fuse3
-    e2fsprogs            # harness/resilience/faultfs: throttled block devices
-    # Tools that the harness cuts networks with.
-    iproute2
-    nftables
-    # What `walrus-harness gate` counts with.
-    valgrind
-    strace
 )
+if $with_harness; then
+    packages+=(
+        libyaml-cpp-dev  # workloads of the OpenMessaging Benchmark
+        librocksdb-dev   # compare/rocksdb
+        libnats-dev      # compare/command: native clients, with the next one
+        libhiredis-dev
+        libfuse3-dev     # harness/resilience/faultfs: power cuts
+        fuse3
+        e2fsprogs        # harness/resilience/faultfs: throttled block devices
+        # Tools that the harness cuts networks with.
+        iproute2
+        nftables
+        # What `walrus-harness gate` counts with.
+        valgrind
+        strace
+    )
+else
+    packages+=(kcat) # The quickstart produces with it.
+fi
 if $with_checks; then
     packages+=(
-        clang-16             # fuzz preset; version 14 cannot compile GCC 12's ranges
-        libclang-rt-16-dev   # libFuzzer and sanitizers of clang
-        clang-tidy-16        # .clang-tidy
+        "clang$clang_suffix"            # fuzz preset
+        "libclang-rt$clang_suffix-dev"  # libFuzzer and sanitizers of clang
+        "clang-tidy$clang_suffix"       # .clang-tidy
         clang-format         # .clang-format
         shellcheck           # scripts/lint.py, with the next two
         flake8
@@ -88,7 +116,6 @@ if $with_checks; then
         python3-jsonschema   # harness/report/schema_test.py
         python3-yaml         # harness/gate/gate_test.py, and jq
         jq
-        chromium             # harness/report/browser_test.py
         openssl              # certificates for walrus/tests/e2e/cluster_tls_test.py
         # Clients that the server's tests use.
         curl                 # the commands of the manual use it
@@ -99,8 +126,18 @@ if $with_checks; then
         python3-redis
         redis-tools
     )
+    # For harness/report/browser_test.py.  Ubuntu has Chromium only as a snap.
+    [[ -n $(os_field UBUNTU_CODENAME) ]] || packages+=(chromium)
 fi
+if $with_packaging; then packages+=(debhelper help2man patchelf po-debconf); fi
 if $with_kafka; then packages+=(python3-kafka); fi # scripts/diff_kafka.py
+if $list; then
+    printf '%s\n' "${packages[@]}"
+    exit 0
+fi
+
+other_systems="For other systems, or without root,
+see 'Other distributions' in walrus/docs/operations/install.md."
 
 die() {
     echo "setup.sh: $1" >&2
@@ -116,8 +153,7 @@ missing_packages() {
 }
 
 if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then
-    die "this is no Debian-like system. Install what these Debian packages hold, then build with
-CMake (scripts/check.sh --no-setup): ${packages[*]}"
+    die "this system has no apt. $other_systems"
 fi
 
 as_root=()
@@ -126,7 +162,7 @@ if [[ $(id -u) -ne 0 ]]; then as_root=(sudo); fi
 apt() {
     local attempt
     [[ ${#as_root[@]} -eq 0 ]] || command -v sudo >/dev/null ||
-        die "needs root: run it as root, or install sudo"
+        die "installing packages requires root or sudo. $other_systems"
     for attempt in 1 2 3; do
         "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
             apt-get -qq -o Acquire::Retries=3 -o DPkg::Lock::Timeout=120 "$@" && return
@@ -149,8 +185,8 @@ install_packages() {
     apt update ||
         die "apt-get update failed: is the package mirror reachable (proxy, DNS, sources)?"
     apt install -y --no-install-recommends "${missing[@]}" ||
-        die "apt-get could not install: ${missing[*]}. Debian 12 has them all in 'main'; an older
-release does not."
+        die "apt-get could not install: ${missing[*]}. This script is for Debian 12, Debian 13 and
+Ubuntu 24.04 with 'universe', and this system is $(os_field PRETTY_NAME). $other_systems"
 }
 
 # compare/upstream: a Rust toolchain and the original crate with what it is made of.  Everything
@@ -170,9 +206,10 @@ fetch_crates() {
 
 prepare_upstream() {
     if ! rust_is_new; then
-        echo "setup.sh: installing cargo-web"
+        echo "setup.sh: installing $cargo_package"
         # The package replaces an older rustc and does not live beside rustup's: nothing is removed.
-        { apt update && apt install -y --no-install-recommends --no-remove cargo-web; } || return
+        apt update || return
+        apt install -y --no-install-recommends --no-remove "$cargo_package" || return
     fi
     if fetch_crates --offline 2>/dev/null; then
         echo "setup.sh: the crates of compare/upstream are there"
@@ -187,7 +224,7 @@ prepare_upstream() {
 fetch_jars() {
     local what=$1 pom=$2 jars=$3
     local tools=()
-    command -v java >/dev/null || tools+=(openjdk-17-jre-headless)
+    command -v java >/dev/null || tools+=(default-jre-headless)
     if cmp -s "$pom" "$jars/pom.xml"; then
         echo "setup.sh: $what is there"
     else
@@ -211,11 +248,13 @@ fetch_promtool() {
     [[ -x build/tools/promtool ]] || command -v promtool >/dev/null && return
     echo "setup.sh: fetching promtool"
     mkdir -p build/tools && apt update || return
+    local package=prometheus # Releases after Debian 12 have a separate package.
+    if [[ -n $(apt-cache search --names-only '^promtool$') ]]; then package=promtool; fi
     (
-        cd build/tools && apt-get -qq download prometheus &&
-            dpkg-deb --fsys-tarfile prometheus_*.deb |
+        cd build/tools && apt-get -qq download "$package" &&
+            dpkg-deb --fsys-tarfile "$package"_*.deb |
             tar -x --strip-components=3 ./usr/bin/promtool &&
-            rm prometheus_*.deb
+            rm "$package"_*.deb
     )
 }
 
@@ -266,7 +305,7 @@ if $with_checks && ! fetch_jars "TLC, the model checker" walrus/spec/pom.xml bui
 against its specification. Everything else is complete." >&2
 fi
 if $with_rust && ! prepare_upstream; then
-    echo "setup.sh: WARNING: no Rust 1.85 (cargo-web) or no crates: walrus-harness will be built
+    echo "setup.sh: WARNING: no Rust 1.85 or no crates: walrus-harness will be built
 without the original crate (driver upstream). Everything else is complete." >&2
 fi
 echo "setup.sh: done"
