@@ -82,10 +82,7 @@ LIBRARIES = {
     "gtest/": ("*_test.cc", "*/test_*", "walrus/testing/*", "walrus/simulator/*"),
     "hiredis/": ("compare/command/native/*",),
     "histedit": ("walrus/client/cli/*",),
-    "httplib": (
-        *("walrus/node/*", "walrus/client/cli/*", "compare/kafka/*", "harness/worker/*"),
-        "*_test.cc",
-    ),
+    "httplib": ("walrus/client/cli/*", "compare/kafka/*", "harness/worker/*", "*_test.cc"),
     "isa-l": ("walrus/base/*",),
     "librdkafka/": ("walrus/client/*", "compare/kafka/*", "*_test.cc"),
     "liburing": ("walrus/env/*",),

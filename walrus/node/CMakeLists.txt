@@ -22,16 +22,16 @@ walrus_room(node
           cluster/stop_check.cc cluster/trace_page.cc cluster/version_admin.cc
           memory/memory_limit.cc memory/memory_manager.cc memory/memory_plan.cc
           memory/memory_report.cc cgroups.cc usable_cores.cc
+          admin/http_message.cc admin/http_router.cc
   DEPS    walrus::base walrus::broker walrus::env walrus::net walrus::node_access walrus::node_kafka
-          walrus::node_text walrus::protocol walrus::wal
-  PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json PkgConfig::httplib
-               tomlplusplus::tomlplusplus
+          walrus::node_text walrus::protocol walrus::records walrus::wal
+  PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus
   TESTS   admin/admin_access_test.cc config/config_test.cc disk_watch_test.cc log_output_test.cc
           ready_watch_test.cc config/reload_test.cc service_manager_test.cc
           admin/survey_test.cc config/security_warnings_test.cc
           admin/allowed_hosts_test.cc admin/exposition_test.cc admin/http_framer_test.cc
           cluster/upgrade/adoption_test.cc cluster/stop_check_test.cc
-          memory/memory_limit_test.cc memory/memory_plan_test.cc
+          memory/memory_limit_test.cc memory/memory_plan_test.cc admin/http_message_test.cc
   TEST_DEPS walrus::testing
 )
 

@@ -1,13 +1,13 @@
 #include "walrus/node/admin/admin_server.h"
 
 #include <fmt/format.h>
-#include <httplib.h>
 
 #include <algorithm>
 #include <atomic>
 #include <charconv>
 #include <chrono>
 #include <condition_variable>
+#include <exception>
 #include <functional>
 #include <mutex>
 #include <optional>
@@ -19,7 +19,9 @@
 #include "walrus/node/admin/admin_documents.h"
 #include "walrus/node/admin/exposition.h"
 #include "walrus/node/admin/http_listener.h"
+#include "walrus/node/admin/http_router.h"
 #include "walrus/node/admin/status_page.h"
+#include "walrus/protocol/base64.h"
 
 namespace walrus::node {
 namespace {
@@ -32,7 +34,6 @@ constexpr const char* kStopping = "the broker is shutting down";
 constexpr std::uint64_t kLivenessNs = 1'000'000'000;
 constexpr std::uint64_t kMaxMessages = 1000;
 constexpr std::uint64_t kMaxTraced = 200;
-constexpr int kUnsetStatus = -1;  // cpp-httplib turns it into 200.
 
 // What the loop answers; it may come when nobody waits any more.
 class Answer {
@@ -96,16 +97,16 @@ int status_of(Errc code) {
     return 500;
 }
 
-void refuse(httplib::Response& response, int status, std::string_view why) {
+void refuse(HttpResponse& response, int status, std::string_view why) {
     response.status = status;
     response.set_content(error_json(why), kJson);
 }
 
 // False: it is there and no number; the response says so.
-bool read_number(const httplib::Request& request, const char* name, std::uint64_t& value,
-                 httplib::Response& response) {
+bool read_number(const HttpRequest& request, const char* name, std::uint64_t& value,
+                 HttpResponse& response) {
     if (!request.has_param(name)) return true;
-    const std::string text = request.get_param_value(name);
+    const std::string text = request.param(name);
     const auto [end, fault] = std::from_chars(text.data(), text.data() + text.size(), value);
     if (fault == std::errc{} && end == text.data() + text.size()) return true;
     refuse(
@@ -131,8 +132,8 @@ HttpQueue classify(std::string_view method, std::string_view path) {
     return needs_metadata ? HttpQueue::kAfterStartup : HttpQueue::kGeneral;
 }
 
-// Returns the message for a response that cpp-httplib has generated.
-std::string_view library_error(int status) {
+// Returns the message for an error that does not come from a handler.
+std::string_view generic_error(int status) {
     switch (status) {
         case 404:
             return "no such endpoint; the GET endpoints are /, /livez, /readyz, /metrics, "
@@ -173,28 +174,30 @@ private:
     using Ask = std::function<void(const AdminSource&, const AnswerPtr&)>;
 
     void route();
+    HttpResponse respond(HttpRequest& request);
     // Makes the waiting and all later requests fail with 503.
     void leave_loop();
     // Returns false, and fills in the response, if the Host header names another host.
-    bool check_host(const httplib::Request& request, httplib::Response& response);
-    void liveness(httplib::Response& response);
-    void metrics(httplib::Response& response);
+    bool check_host(const HttpRequest& request, HttpResponse& response);
+    void liveness(HttpResponse& response);
+    void metrics(HttpResponse& response);
     // False: the response says why.
-    bool admit(const httplib::Request& request, httplib::Response& response);
+    bool admit(const HttpRequest& request, HttpResponse& response);
     void get(const char* path, const char* type, Make make);
     void get_page(const char* path, const char* type, MakePage make);
     void get_page(const char* path, ClusterPage which);
-    void ask(httplib::Response& response, const char* type, const Ask& ask);
+    void ask(HttpResponse& response, const char* type, const Ask& ask);
     void route_operations();
     void route_access();
-    AdminEntry entry_of(const httplib::Request& request, AdminVisit& visit);
-    bool ask_rules(const AdminVisit& visit, httplib::Response& response);
-    void operate(const OperationRequest& request, httplib::Response& response);
-    void health(const httplib::Request& request, httplib::Response& response);
-    void may_stop(const httplib::Request& request, httplib::Response& response);
-    void messages(const httplib::Request& request, httplib::Response& response);
-    void trace(const httplib::Request& request, httplib::Response& response);
+    AdminEntry entry_of(const HttpRequest& request, AdminVisit& visit);
+    bool ask_rules(const AdminVisit& visit, HttpResponse& response);
+    void operate(const OperationRequest& request, HttpResponse& response);
+    void health(const HttpRequest& request, HttpResponse& response);
+    void may_stop(const HttpRequest& request, HttpResponse& response);
+    void messages(const HttpRequest& request, HttpResponse& response);
+    void trace(const HttpRequest& request, HttpResponse& response);
 
+    HttpRouter router_;
     HttpListener http_;
     std::uint16_t port_ = 0;
     const AdminSource* source_ = nullptr;
@@ -226,7 +229,7 @@ Status HttpServer::bind(const std::string& host, std::uint16_t port) {
 void HttpServer::serve(const AdminSource& source) {
     source_ = &source;
     route();
-    http_.start();
+    http_.start([this](HttpRequest& request) { return respond(request); });
 }
 
 void HttpServer::leave_loop() {
@@ -236,7 +239,7 @@ void HttpServer::leave_loop() {
 }
 
 // Lets the loop make the answer, waits for it and writes it.
-void HttpServer::ask(httplib::Response& response, const char* type, const Ask& ask) {
+void HttpServer::ask(HttpResponse& response, const char* type, const Ask& ask) {
     const auto answer = std::make_shared<Answer>();
     {
         const std::scoped_lock lock(mutex_);
@@ -261,21 +264,21 @@ void HttpServer::ask(httplib::Response& response, const char* type, const Ask& a
 }
 
 void HttpServer::get(const char* path, const char* type, Make make) {
-    http_.Get(path, [this, type, make = std::move(make)](const httplib::Request&,
-                                                         httplib::Response& response) {
-        ask(response, type, [make](const AdminSource& source, const AnswerPtr& answer) {
-            answer->set(written(make(source)));
-        });
-    });
+    router_.get(path,
+                [this, type, make = std::move(make)](const HttpRequest&, HttpResponse& response) {
+                    ask(response, type, [make](const AdminSource& source, const AnswerPtr& answer) {
+                        answer->set(written(make(source)));
+                    });
+                });
 }
 
 void HttpServer::get_page(const char* path, const char* type, MakePage make) {
-    http_.Get(path, [this, type, make = std::move(make)](const httplib::Request&,
-                                                         httplib::Response& response) {
-        ask(response, type, [make](const AdminSource& source, const AnswerPtr& answer) {
-            gather(*source.loop, answer, make(source));
-        });
-    });
+    router_.get(path,
+                [this, type, make = std::move(make)](const HttpRequest&, HttpResponse& response) {
+                    ask(response, type, [make](const AdminSource& source, const AnswerPtr& answer) {
+                        gather(*source.loop, answer, make(source));
+                    });
+                });
 }
 
 void HttpServer::get_page(const char* path, ClusterPage which) {
@@ -284,13 +287,8 @@ void HttpServer::get_page(const char* path, ClusterPage which) {
 }
 
 void HttpServer::route() {
-    http_.set_pre_routing_handler(
-        [this](const httplib::Request& request, httplib::Response& response) {
-            using Handled = httplib::Server::HandlerResponse;
-            return admit(request, response) ? Handled::Unhandled : Handled::Handled;
-        });
-    http_.Get("/metrics",
-              [this](const httplib::Request&, httplib::Response& response) { metrics(response); });
+    router_.get("/metrics",
+                [this](const HttpRequest&, HttpResponse& response) { metrics(response); });
     get("/v1/node", kJson, node_json);
     get_page("/v1/topics", kJson, topics_page);
     get_page("/v1/groups", kJson, groups_page);
@@ -298,46 +296,54 @@ void HttpServer::route() {
     get_page("/v1/nodes", ClusterPage::kNodes);
     get_page("/v1/segments", ClusterPage::kSegments);
     get("/v1/config", kJson, config_json);
-    http_.Get("/livez",
-              [this](const httplib::Request&, httplib::Response& response) { liveness(response); });
-    http_.Get("/v1/version", [](const httplib::Request&, httplib::Response& response) {
+    router_.get("/livez",
+                [this](const HttpRequest&, HttpResponse& response) { liveness(response); });
+    router_.get("/v1/version", [](const HttpRequest&, HttpResponse& response) {
         response.set_content(version_json(), kJson);
     });
     for (const char* path : {"/readyz", "/healthz"})
-        http_.Get(path, [this](const httplib::Request& request, httplib::Response& response) {
+        router_.get(path, [this](const HttpRequest& request, HttpResponse& response) {
             health(request, response);
         });
-    http_.Get("/v1/may-stop", [this](const httplib::Request& request, httplib::Response& response) {
+    router_.get("/v1/may-stop", [this](const HttpRequest& request, HttpResponse& response) {
         may_stop(request, response);
     });
-    http_.Get("/v1/trace", [this](const httplib::Request& request, httplib::Response& response) {
+    router_.get("/v1/trace", [this](const HttpRequest& request, HttpResponse& response) {
         trace(request, response);
     });
-    http_.Get(R"(/v1/topics/([^/]+))",
-              [this](const httplib::Request& request, httplib::Response& response) {
-                  const std::string topic = request.matches[1];
-                  ask(response, kJson, [topic](const AdminSource& source, const AnswerPtr& answer) {
-                      answer->set(topic_json(source, topic));
-                  });
-              });
-    http_.Get(R"(/v1/topics/([^/]+)/messages)",
-              [this](const httplib::Request& request, httplib::Response& response) {
-                  messages(request, response);
-              });
+    router_.get("/v1/topics/*", [this](const HttpRequest& request, HttpResponse& response) {
+        const std::string topic = request.wildcards[0];
+        ask(response, kJson, [topic](const AdminSource& source, const AnswerPtr& answer) {
+            answer->set(topic_json(source, topic));
+        });
+    });
+    router_.get("/v1/topics/*/messages",
+                [this](const HttpRequest& request, HttpResponse& response) {
+                    messages(request, response);
+                });
     route_operations();
     route_access();
-    http_.Get("/", [](const httplib::Request&, httplib::Response& response) {
+    router_.get("/", [](const HttpRequest&, HttpResponse& response) {
         response.set_content(std::string(status_page()), "text/html; charset=utf-8");
-    });
-    http_.set_error_handler([](const httplib::Request&, httplib::Response& response) {
-        if (response.body.empty())
-            response.set_content(error_json(library_error(response.status)), kJson);
     });
 }
 
+HttpResponse HttpServer::respond(HttpRequest& request) {
+    HttpResponse response;
+    int error = request.error_status;
+    try {
+        if (error == 0 && admit(request, response) && !router_.dispatch(request, response))
+            error = 404;
+    } catch (const std::exception&) {  // For example, from the JSON library.
+        error = 500;
+    }
+    if (error != 0) refuse(response, error, generic_error(error));
+    return response;
+}
+
 // A browser says where a page comes from: no page of others may change the cluster.
-bool HttpServer::admit(const httplib::Request& request, httplib::Response& response) {
-    if (request.method == "POST" && request.has_header("Origin")) {
+bool HttpServer::admit(const HttpRequest& request, HttpResponse& response) {
+    if (request.method == "POST" && !request.header_values("Origin").empty()) {
         refuse(response, 403,
                "a POST request with an Origin header is rejected, so that web pages cannot change "
                "the cluster; use walrus-cli or curl");
@@ -345,9 +351,9 @@ bool HttpServer::admit(const httplib::Request& request, httplib::Response& respo
     }
     AdminVisit visit{.changes = request.method != "GET" && request.method != "HEAD",
                      .path = request.path,
-                     .host = request.remote_addr,
-                     .has_tls = HttpListener::has_tls(request),
-                     .certified = HttpListener::certified_name(request)};
+                     .host = request.peer_address,
+                     .has_tls = request.certified_name.has_value(),
+                     .certified = request.certified_name.value_or("")};
     const AdminEntry entry = entry_of(request, visit);
     // A request that lacks required credentials gets 401 under any name, so that a browser prompts.
     const bool is_anonymous = !visit.has_token && visit.certified.empty() &&
@@ -365,7 +371,7 @@ bool HttpServer::admit(const httplib::Request& request, httplib::Response& respo
             return false;
         case AdminEntry::kNeedsProof: break;
     }
-    response.set_header("WWW-Authenticate", "Basic realm=\"walrus\"");
+    response.headers.emplace_back("WWW-Authenticate", "Basic realm=\"walrus\"");
     refuse(response, 401,
            "authentication required: send the token from admin_token_file as 'Authorization: "
            "Bearer TOKEN' (walrus-cli --admin-token-file; in a browser, as the password of the "
@@ -373,10 +379,9 @@ bool HttpServer::admit(const httplib::Request& request, httplib::Response& respo
     return false;
 }
 
-bool HttpServer::check_host(const httplib::Request& request, httplib::Response& response) {
+bool HttpServer::check_host(const HttpRequest& request, HttpResponse& response) {
     const std::scoped_lock lock(access_mutex_);
-    for (std::size_t i = 0; i < request.get_header_value_count("Host"); ++i) {
-        const std::string host = request.get_header_value("Host", i);
+    for (const std::string& host : request.header_values("Host")) {
         if (allowed_hosts_.allows(host)) continue;
         refuse(response, 403,
                fmt::format(
@@ -388,23 +393,22 @@ bool HttpServer::check_host(const httplib::Request& request, httplib::Response& 
     return true;
 }
 
-AdminEntry HttpServer::entry_of(const httplib::Request& request, AdminVisit& visit) {
+AdminEntry HttpServer::entry_of(const HttpRequest& request, AdminVisit& visit) {
     const std::scoped_lock lock(access_mutex_);
     const std::string& token = access_.token;
-    const std::string given = request.get_header_value("Authorization");
+    const std::string given = request.header("Authorization");
     // A person's browser asks for a name, too.
-    const std::string in_browser =
-        httplib::make_basic_authentication_header("walrus", token).second;
+    const std::string in_browser = "Basic " + protocol::base64_encode("walrus:" + token);
     visit.has_token =
         !token.empty() && (is_same(given, "Bearer " + token) || is_same(given, in_browser));
     return admin_entry(access_, visit);
 }
 
-bool HttpServer::ask_rules(const AdminVisit& visit, httplib::Response& response) {
+bool HttpServer::ask_rules(const AdminVisit& visit, HttpResponse& response) {
     Status verdict =
         Error{Errc::kClosed,
               "cannot check the ACLs because the broker is shutting down or overloaded; try again"};
-    httplib::Response unused;
+    HttpResponse unused;
     ask(unused, kJson, [visit, &verdict](const AdminSource& source, const AnswerPtr& answer) {
         // A writing runs on the thread that waits for it, or never.
         answer->set([checked = check_admin_rules(*source.guard, visit), &verdict] {
@@ -428,7 +432,7 @@ void HttpServer::route_access() {
                     "this broker has not caught up with the cluster metadata yet; try again"};
             return std::string(notebook.read(broker::kAccessNote));
         });
-    http_.Post(kAccessPath, [this](const httplib::Request& request, httplib::Response& response) {
+    router_.post(kAccessPath, [this](const HttpRequest& request, HttpResponse& response) {
         const auto more = AccessBook::decode(request.body);
         if (!more) return refuse(response, 400, more.error().message);
         const auto add = [more = *more](std::string_view bytes) -> Result<std::string> {
@@ -448,45 +452,39 @@ void HttpServer::route_access() {
 
 // Without a body: all of it stands in the address.
 void HttpServer::route_operations() {
-    const auto param = [](const httplib::Request& request, const char* name) {
-        return request.has_param(name) ? request.get_param_value(name) : std::string();
-    };
-    http_.Post(R"(/v1/nodes/([^/]+)/([^/]+))",
-               [this, param](const httplib::Request& request, httplib::Response& response) {
-                   operate({.verb = request.matches[2],
-                            .node = request.matches[1],
-                            .rate_bytes = param(request, "rate_bytes")},
-                           response);
-               });
-    http_.Get(R"(/v1/nodes/([^/]+)/scrub)",
-              [this](const httplib::Request& request, httplib::Response& response) {
-                  operate({.verb = "scrub-status", .node = request.matches[1]}, response);
-              });
-    http_.Post(R"(/v1/topics/([^/]+)/([^/]+))",
-               [this, param](const httplib::Request& request, httplib::Response& response) {
-                   operate({.verb = request.matches[2],
-                            .topic = request.matches[1],
-                            .to = param(request, "to"),
-                            .reason = param(request, "reason"),
-                            .partition = param(request, "partition")},
-                           response);
-               });
-    http_.Post("/v1/controller/transfer",
-               [this, param](const httplib::Request& request, httplib::Response& response) {
-                   operate({.verb = "transfer", .to = param(request, "to")}, response);
-               });
+    router_.post("/v1/nodes/*/*", [this](const HttpRequest& request, HttpResponse& response) {
+        operate({.verb = request.wildcards[1],
+                 .node = request.wildcards[0],
+                 .rate_bytes = request.param("rate_bytes")},
+                response);
+    });
+    router_.get("/v1/nodes/*/scrub", [this](const HttpRequest& request, HttpResponse& response) {
+        operate({.verb = "scrub-status", .node = request.wildcards[0]}, response);
+    });
+    router_.post("/v1/topics/*/*", [this](const HttpRequest& request, HttpResponse& response) {
+        operate({.verb = request.wildcards[1],
+                 .topic = request.wildcards[0],
+                 .to = request.param("to"),
+                 .reason = request.param("reason"),
+                 .partition = request.param("partition")},
+                response);
+    });
+    router_.post("/v1/controller/transfer",
+                 [this](const HttpRequest& request, HttpResponse& response) {
+                     operate({.verb = "transfer", .to = request.param("to")}, response);
+                 });
     const auto by_verb = [this](const char* verb) {
-        return [this, verb](const httplib::Request&, httplib::Response& response) {
+        return [this, verb](const HttpRequest&, HttpResponse& response) {
             operate({.verb = verb}, response);
         };
     };
-    http_.Get("/v1/cluster/version", by_verb("version"));
-    http_.Post("/v1/cluster/version/hold", by_verb("version-hold"));
-    http_.Post("/v1/cluster/version/release", by_verb("version-release"));
-    http_.Post("/v1/repair", by_verb("repair"));
+    router_.get("/v1/cluster/version", by_verb("version"));
+    router_.post("/v1/cluster/version/hold", by_verb("version-hold"));
+    router_.post("/v1/cluster/version/release", by_verb("version-release"));
+    router_.post("/v1/repair", by_verb("repair"));
 }
 
-void HttpServer::operate(const OperationRequest& request, httplib::Response& response) {
+void HttpServer::operate(const OperationRequest& request, HttpResponse& response) {
     ask(response, kJson, [request](const AdminSource& source, const AnswerPtr& answer) {
         source.cluster->operate(
             request, [answer](Result<std::string> text) { answer->set(written(std::move(text))); });
@@ -494,7 +492,7 @@ void HttpServer::operate(const OperationRequest& request, httplib::Response& res
 }
 
 // Any number of probes together cost the event loop about one task per second.
-void HttpServer::liveness(httplib::Response& response) {
+void HttpServer::liveness(HttpResponse& response) {
     if (system_clock().monotonic_ns() < *alive_until_ns_)
         return response.set_content("ok\n", "text/plain");
     ask(response, "text/plain", [](const AdminSource&, const AnswerPtr& answer) {
@@ -502,11 +500,11 @@ void HttpServer::liveness(httplib::Response& response) {
     });
 }
 
-void HttpServer::metrics(httplib::Response& response) {
+void HttpServer::metrics(HttpResponse& response) {
     ask(response, kExposition, [](const AdminSource& source, const AnswerPtr& answer) {
         gather(*source.loop, answer, metrics_page(source));
     });
-    if (response.status != kUnsetStatus) return;
+    if (response.status != 200) return;
     Exposition out;
     out.one("walrus_admin_connections", kGauge, "Number of open connections at the admin listener.",
             http_.open_connections());
@@ -517,7 +515,7 @@ void HttpServer::metrics(httplib::Response& response) {
     response.body += out.take();
 }
 
-void HttpServer::health(const httplib::Request& request, httplib::Response& response) {
+void HttpServer::health(const HttpRequest& request, HttpResponse& response) {
     const auto is_ready = std::make_shared<std::atomic<bool>>(false);
     ask(response, kJson, [is_ready](const AdminSource& source, const AnswerPtr& answer) {
         const Readiness readiness = node::readiness(source);
@@ -532,7 +530,7 @@ void HttpServer::health(const httplib::Request& request, httplib::Response& resp
 }
 
 // The status says it for scripts: 200 or 503.
-void HttpServer::may_stop(const httplib::Request& request, httplib::Response& response) {
+void HttpServer::may_stop(const HttpRequest& request, HttpResponse& response) {
     std::uint64_t number = 0;
     if (!read_number(request, "node", number, response)) return;
     std::optional<std::uint32_t> node;
@@ -542,11 +540,11 @@ void HttpServer::may_stop(const httplib::Request& request, httplib::Response& re
     ask(response, kJson, [node, may](const AdminSource& source, const AnswerPtr& answer) {
         gather(*source.loop, answer, source.cluster->stop_page(node, may));
     });
-    if (!*may && response.status == kUnsetStatus) response.status = 503;
+    if (!*may && response.status == 200) response.status = 503;
 }
 
-void HttpServer::messages(const httplib::Request& request, httplib::Response& response) {
-    MessagesQuery query{.topic = request.matches[1]};
+void HttpServer::messages(const HttpRequest& request, HttpResponse& response) {
+    MessagesQuery query{.topic = request.wildcards[0]};
     std::uint64_t partition = 0;
     if (!read_number(request, "partition", partition, response) ||
         !read_number(request, "offset", query.offset, response) ||
@@ -563,13 +561,12 @@ void HttpServer::messages(const httplib::Request& request, httplib::Response& re
     });
 }
 
-void HttpServer::trace(const httplib::Request& request, httplib::Response& response) {
+void HttpServer::trace(const HttpRequest& request, HttpResponse& response) {
     std::uint64_t limit = 20;
     if (!read_number(request, "limit", limit, response)) return;
     if (limit == 0 || limit > kMaxTraced)
         return refuse(response, 400, "query parameter limit must be from 1 to 200");
-    const std::string order =
-        request.has_param("order") ? request.get_param_value("order") : "last";
+    const std::string order = request.has_param("order") ? request.param("order") : "last";
     if (order != "last" && order != "slowest")
         return refuse(response, 400, "query parameter order must be last or slowest");
     const bool stops = request.has_param("stop");

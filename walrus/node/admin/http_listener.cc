@@ -1,8 +1,9 @@
 #include "walrus/node/admin/http_listener.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -10,7 +11,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <ctime>
 #include <system_error>
 #include <tuple>
 #include <utility>
@@ -22,8 +22,6 @@
 namespace walrus::node {
 namespace {
 
-// A client cannot forge this header, because a header name cannot contain a colon.
-constexpr const char* kCertifiedHeader = ":certified";
 constexpr int kBacklog = 4096;
 constexpr int kGeneralWorkers = 4;
 constexpr int kAcceptsPerPoll = 64;
@@ -38,48 +36,30 @@ std::uint64_t monotonic_ms() {
     return system_clock().monotonic_ns() / 1'000'000;
 }
 
-// Formats a time as RFC 9110 requires, in any locale: "Sun, 06 Nov 1994 08:49:37 GMT".
-std::string http_date(std::uint64_t wall_ms) {
-    constexpr std::array kDays = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-    constexpr std::array kMonths = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                    "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-    const auto seconds = static_cast<std::time_t>(wall_ms / 1000);
-    std::tm at{};
-    ::gmtime_r(&seconds, &at);
-    return fmt::format("{}, {:02} {} {} {:02}:{:02}:{:02} GMT",
-                       kDays[static_cast<std::size_t>(at.tm_wday)], at.tm_mday,
-                       kMonths[static_cast<std::size_t>(at.tm_mon)], at.tm_year + 1900, at.tm_hour,
-                       at.tm_min, at.tm_sec);
+// Returns a non-blocking socket that listens on `address`, or -1 with errno set.
+int listening_socket(const addrinfo& address) {
+    const int socket = ::socket(address.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (socket < 0) return -1;
+    const int yes = 1;
+    const int no = 0;
+    ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
+    ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);  // Connections inherit it.
+    if (address.ai_family == AF_INET6)
+        ::setsockopt(socket, IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof no);
+    if (::bind(socket, address.ai_addr, address.ai_addrlen) == 0 && ::listen(socket, kBacklog) == 0)
+        return socket;
+    const int cause = errno;
+    ::close(socket);
+    errno = cause;
+    return -1;
 }
 
-// Lets cpp-httplib read a request from memory and write its response to memory.
-class ExchangeStream final : public httplib::Stream {
-public:
-    explicit ExchangeStream(HttpExchange& exchange)
-        : exchange_(exchange), unread_(exchange.request) {}
-
-    bool is_readable() const override { return true; }
-    bool is_writable() const override { return true; }
-    ssize_t read(char* to, std::size_t max_size) override {
-        if (unread_.empty()) return -1;
-        const std::size_t size = unread_.copy(to, max_size);
-        unread_.remove_prefix(size);
-        return static_cast<ssize_t>(size);
-    }
-    ssize_t write(const char* from, std::size_t size) override {
-        exchange_.response.append(from, size);
-        return static_cast<ssize_t>(size);
-    }
-    void get_remote_ip_and_port(std::string& ip, int&) const override {
-        ip = exchange_.peer_address;
-    }
-    void get_local_ip_and_port(std::string&, int&) const override {}
-    socket_t socket() const override { return INVALID_SOCKET; }
-
-private:
-    HttpExchange& exchange_;
-    std::string_view unread_;
-};
+std::uint16_t bound_port(int socket) {
+    sockaddr_in6 address{};  // An IPv4 address has its port at the same position.
+    socklen_t size = sizeof address;
+    ::getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size);
+    return ntohs(address.sin6_port);
+}
 
 }  // namespace
 
@@ -87,49 +67,43 @@ HttpListener::HttpListener(std::uint32_t max_connections, std::size_t max_buffer
                            Classify classify)
     : max_connections_(max_connections),
       max_buffered_bytes_(max_buffered_bytes),
-      classify_(std::move(classify)) {
-    // The library's default, SO_REUSEPORT, would let two brokers listen on one port.
-    set_socket_options([](socket_t socket) {
-        const int yes = 1;
-        ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
-    });
-    set_post_routing_handler([](const httplib::Request&, httplib::Response& response) {
-        response.set_header("Date", http_date(system_clock().wall_ms()));
-    });
-    set_tcp_nodelay(true);
-    set_payload_max_length(HttpFramer::kMaxBodyBytes);
-    // These two only fill in the Keep-Alive header.
-    set_keep_alive_max_count(1000);
-    set_keep_alive_timeout(HttpConnection::kIdleTimeoutMs / 1000);
-}
+      classify_(std::move(classify)) {}
 
 HttpListener::~HttpListener() {
     shut_down();
-    if (svr_sock_ != INVALID_SOCKET) ::close(svr_sock_);
+    if (listen_fd_ >= 0) ::close(listen_fd_);
     if (wake_fd_ >= 0) ::close(wake_fd_);
 }
 
 Result<std::uint16_t> HttpListener::open(const std::string& host, std::uint16_t port) {
-    errno = 0;
-    const int bound = port == 0 ? bind_to_any_port(host) : bind_to_port(host, port) ? port : -1;
-    if (bound <= 0) {
-        const bool is_in_use = errno == EADDRINUSE;
-        return Error{is_in_use ? Errc::kBusy : Errc::kInvalidArgument,
-                     fmt::format("admin: cannot listen on {}:{}: {}", host, port,
-                                 is_in_use ? "Address already in use"
-                                           : "admin_host is not an address of this host, its DNS "
-                                             "lookup failed, or the port is privileged")};
+    const auto failure = [&](Errc code, std::string_view cause) {
+        return Error{code, fmt::format("admin: cannot listen on {}:{}: {}", host, port, cause)};
+    };
+    addrinfo hints{};
+    hints.ai_socktype = SOCK_STREAM;
+    addrinfo* addresses = nullptr;
+    bool is_in_use = false;
+    if (::getaddrinfo(host.empty() ? nullptr : host.c_str(), std::to_string(port).c_str(), &hints,
+                      &addresses) == 0) {
+        for (const addrinfo* each = addresses; each != nullptr; each = each->ai_next) {
+            listen_fd_ = listening_socket(*each);
+            is_in_use = listen_fd_ < 0 && errno == EADDRINUSE;
+            if (listen_fd_ >= 0 || is_in_use) break;
+        }
+        ::freeaddrinfo(addresses);
     }
+    if (is_in_use) return failure(Errc::kBusy, "Address already in use");
+    if (listen_fd_ < 0)
+        return failure(Errc::kInvalidArgument,
+                       "admin_host is not an address of this host, its DNS lookup failed, or the "
+                       "port is privileged");
     wake_fd_ = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    // Listening again raises the library's backlog of 5, at which a burst of clients delays probes.
-    if (wake_fd_ < 0 || ::listen(svr_sock_, kBacklog) != 0 ||
-        ::fcntl(svr_sock_, F_SETFL, O_NONBLOCK) != 0)
-        return Error{Errc::kIo, fmt::format("admin: cannot listen on {}:{}: {}", host, port,
-                                            std::generic_category().message(errno))};
-    return static_cast<std::uint16_t>(bound);
+    if (wake_fd_ < 0) return failure(Errc::kIo, std::generic_category().message(errno));
+    return bound_port(listen_fd_);
 }
 
-void HttpListener::start() {
+void HttpListener::start(Handle handle) {
+    handle_ = std::move(handle);
     const auto add_worker = [this](HttpQueue queue) {
         workers_.emplace_back([this, queue] {
             set_thread_name("admin-worker");
@@ -173,14 +147,6 @@ void HttpListener::finish_startup() {
     general.changed.notify_all();
 }
 
-bool HttpListener::has_tls(const httplib::Request& request) {
-    return request.has_header(kCertifiedHeader);
-}
-
-std::string HttpListener::certified_name(const httplib::Request& request) {
-    return request.get_header_value(kCertifiedHeader);
-}
-
 void HttpListener::wake_io() const {
     ::eventfd_write(wake_fd_, 1);
 }
@@ -202,7 +168,7 @@ void HttpListener::poll_once(bool accepts) {
     for (const auto& connection : connections_)
         polled.push_back({connection->socket(), connection->events(), 0});
     polled.push_back({wake_fd_, POLLIN, 0});
-    polled.push_back({accepts ? svr_sock_.load() : -1, POLLIN, 0});
+    polled.push_back({accepts ? listen_fd_ : -1, POLLIN, 0});
     ::poll(polled.data(), polled.size(), kPollTimeoutMs);
     eventfd_t ignored = 0;
     ::eventfd_read(wake_fd_, &ignored);
@@ -226,7 +192,7 @@ void HttpListener::accept_connections() {
         sockaddr_storage storage{};
         auto* const address = reinterpret_cast<sockaddr*>(&storage);
         socklen_t size = sizeof storage;
-        const int socket = ::accept4(svr_sock_, address, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        const int socket = ::accept4(listen_fd_, address, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (socket < 0) {
             if (errno == EAGAIN || errno == ECONNABORTED) return;
             // accept4() reports a lack of descriptors even if no client is waiting.  Only the first
@@ -323,18 +289,18 @@ void HttpListener::run_worker(WorkQueue& queue) {
 }
 
 void HttpListener::process(HttpExchange& exchange) {
-    ExchangeStream stream(exchange);
-    bool is_parsed = false;
-    bool client_closes = false;
-    const bool is_written = process_request(
-        stream, exchange.closes_connection, client_closes, [&](httplib::Request& request) {
-            is_parsed = true;
-            request.headers.erase("Expect");  // The connection has already responded to it.
-            request.headers.erase(kCertifiedHeader);
-            if (exchange.certified_name)
-                request.headers.emplace(kCertifiedHeader, *exchange.certified_name);
-        });
-    if (!is_written || !is_parsed || client_closes) exchange.closes_connection = true;
+    HttpRequest request = parse_http_request(exchange.request);
+    request.peer_address = exchange.peer_address;
+    request.certified_name = exchange.certified_name;
+    HttpResponse response = handle_(request);
+    if (!request.wants_keep_alive) exchange.closes_connection = true;
+    response.headers.emplace_back("Connection",
+                                  exchange.closes_connection ? "close" : "keep-alive");
+    if (!exchange.closes_connection)
+        response.headers.emplace_back(
+            "Keep-Alive", fmt::format("timeout={}", HttpConnection::kIdleTimeoutMs / 1000));
+    exchange.response =
+        encode_http_response(request, std::move(response), system_clock().wall_ms());
 }
 
 }  // namespace walrus::node

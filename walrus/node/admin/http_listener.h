@@ -2,11 +2,8 @@
 // certificates that can change while it runs.
 //
 // One I/O thread does all reading and writing without blocking.  Worker threads see only complete
-// requests in memory, so an idle or slow client never occupies a thread.  cpp-httplib parses and
-// routes the requests.  Its own accept loop is not used, because it gives each connection a thread.
+// requests in memory, so an idle or slow client never occupies a thread.
 #pragma once
-
-#include <httplib.h>
 
 #include <array>
 #include <atomic>
@@ -24,6 +21,7 @@
 #include "walrus/base/result.h"
 #include "walrus/net/tls_context.h"
 #include "walrus/node/admin/http_connection.h"
+#include "walrus/node/admin/http_message.h"
 
 namespace walrus::node {
 
@@ -35,22 +33,26 @@ enum class HttpQueue : std::uint8_t {
     kAfterStartup,  // Waits for finish_startup(), and then is the same as kGeneral.
 };
 
-class HttpListener final : public httplib::Server {
+class HttpListener {
 public:
     // Chooses the queue for a request.  Runs on the I/O thread.  `path` is not percent-decoded.
     using Classify = std::function<HttpQueue(std::string_view method, std::string_view path)>;
+    // Responds to a request, which may be malformed.  Runs on worker threads.
+    using Handle = std::function<HttpResponse(HttpRequest&)>;
 
     // `max_buffered_bytes` limits the requests and unsent responses of all connections together.
     // Above it, the connections with large buffers are closed, longest-waiting first.  The last one
     // is kept.
     HttpListener(std::uint32_t max_connections, std::size_t max_buffered_bytes, Classify classify);
-    ~HttpListener() override;
+    ~HttpListener();
+    HttpListener(const HttpListener&) = delete;
+    HttpListener& operator=(const HttpListener&) = delete;
 
     // Listens and returns the port.  Connections wait in the kernel until start().  kBusy: the port
     // is in use.  kInvalidArgument: `host` is not an address of this host.  kIo: no descriptor.
     Result<std::uint16_t> open(const std::string& host, std::uint16_t port);
-    // Starts the threads.  All routes must be registered before this call.
-    void start();
+    // Starts the threads.
+    void start(Handle handle);
     // Sends the responses in flight, for at most a second, and joins the threads.
     void shut_down();
 
@@ -61,10 +63,6 @@ public:
     std::uint64_t open_connections() const { return open_connections_; }
     // Returns how many connections were closed to stay within the limits.
     std::uint64_t evicted_connections() const { return evicted_connections_; }
-
-    static bool has_tls(const httplib::Request& request);
-    // Returns the subject of the client certificate, or "" if the client presented none.
-    static std::string certified_name(const httplib::Request& request);
 
 private:
     struct WorkQueue {
@@ -94,6 +92,8 @@ private:
     const std::uint32_t max_connections_;
     const std::size_t max_buffered_bytes_;
     const Classify classify_;
+    Handle handle_;
+    int listen_fd_ = -1;
     int wake_fd_ = -1;  // An eventfd.
     std::thread io_thread_;
     std::vector<std::thread> workers_;
