@@ -1,6 +1,7 @@
 #include "compare/command/command_system.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>

@@ -1,6 +1,7 @@
 #include "compare/command/launch_plan.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <map>
 #include <optional>

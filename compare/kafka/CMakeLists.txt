@@ -28,7 +28,7 @@ walrus_room(compare_kafka
           java/java_appender.cc leader_queries.cc
   DEPS         walrus::base walrus::harness_driver
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json walrus::harness_metrics
-               walrus::client OpenSSL::Crypto OpenSSL::SSL PkgConfig::httplib PkgConfig::rdkafka
+               walrus::client OpenSSL::Crypto OpenSSL::SSL walrus::httplib PkgConfig::rdkafka
                walrus::protocol
   LABEL        system
   TESTS        kafka_broker_test.cc kafka_driver_test.cc server_process_test.cc

@@ -1,6 +1,7 @@
 #include "compare/kafka/kafka_driver.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <filesystem>

@@ -1,6 +1,7 @@
 #include "compare/kafka/kafka_server.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>

@@ -1,6 +1,7 @@
 #include "compare/kafka/server_certificate.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/program.h"

@@ -1,6 +1,7 @@
 #include "compare/kafka/server_group.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <filesystem>

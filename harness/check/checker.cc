@@ -1,6 +1,7 @@
 #include "harness/check/checker.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 

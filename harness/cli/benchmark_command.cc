@@ -1,6 +1,7 @@
 #include "harness/cli/benchmark_command.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <CLI/CLI.hpp>
 #include <filesystem>

@@ -1,5 +1,6 @@
 // The verdict for people: a comment for reviewers, and tables for the terminal.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cmath>

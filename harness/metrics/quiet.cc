@@ -1,6 +1,7 @@
 #include "harness/metrics/quiet.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cmath>

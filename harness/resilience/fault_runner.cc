@@ -1,6 +1,7 @@
 #include "harness/resilience/fault_runner.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <filesystem>

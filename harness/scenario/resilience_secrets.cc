@@ -1,6 +1,7 @@
 #include "harness/scenario/resilience_secrets.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <optional>
 #include <sstream>

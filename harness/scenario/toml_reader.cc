@@ -1,6 +1,7 @@
 #include "harness/scenario/toml_reader.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "harness/driver/settings.h"
 

@@ -1,5 +1,6 @@
 // Finds bundles below directories.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <filesystem>

@@ -3,5 +3,5 @@ walrus_room(harness_worker COLD
   SOURCES protocol.cc remote_generator.cc stream_json.cc worker_server.cc worker_session.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_streams
                nlohmann_json::nlohmann_json
-  PRIVATE_DEPS walrus::harness_report fmt::fmt PkgConfig::httplib
+  PRIVATE_DEPS walrus::harness_report fmt::fmt walrus::httplib
 )

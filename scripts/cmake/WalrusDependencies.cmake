@@ -6,14 +6,27 @@ find_package(fmt CONFIG REQUIRED)
 pkg_check_modules(liburing REQUIRED IMPORTED_TARGET liburing)
 pkg_check_modules(isal REQUIRED IMPORTED_TARGET libisal)
 
+# Defines walrus::<name> for a library that has a pkg-config module on some systems and only a CMake
+# package on others.
+function(walrus_find_library name module package package_target)
+  pkg_check_modules(pc_${name} QUIET IMPORTED_TARGET ${module})
+  if(pc_${name}_FOUND)
+    add_library(walrus::${name} ALIAS PkgConfig::pc_${name})
+  else()
+    find_package(${package} CONFIG REQUIRED)
+    add_library(walrus::${name} ALIAS ${package_target})
+  endif()
+endfunction()
+
 # --- what only the server and its tools need ---
 if(WALRUS_BUILD_SERVER)
-  pkg_check_modules(httplib REQUIRED IMPORTED_TARGET cpp-httplib)
+  walrus_find_library(httplib cpp-httplib httplib httplib::httplib)
+  walrus_find_library(snappy snappy Snappy Snappy::snappy)
   pkg_check_modules(xxhash REQUIRED IMPORTED_TARGET libxxhash)
   pkg_check_modules(re2 REQUIRED IMPORTED_TARGET re2)
   # Its -pthread would not fit the headers that are compiled once for all.
   set_property(TARGET PkgConfig::re2 PROPERTY INTERFACE_COMPILE_OPTIONS "")
-  foreach(library IN ITEMS liblz4 libzstd snappy zlib)
+  foreach(library IN ITEMS liblz4 libzstd zlib)
     pkg_check_modules(${library} REQUIRED IMPORTED_TARGET ${library})
   endforeach()
   # asio has neither a CMake package nor a .pc file.

@@ -1,7 +1,10 @@
 #include "walrus/base/log.h"
 
 #include <gtest/gtest.h>
+#include <unistd.h>
 
+#include <array>
+#include <cstdio>
 #include <string>
 #include <thread>
 #include <vector>
@@ -9,15 +12,31 @@
 namespace walrus {
 namespace {
 
+// Returns the start of what `action` writes to stderr.
+std::string stderr_of(void (*action)()) {
+    const int original = ::dup(STDERR_FILENO);
+    std::FILE* const file = std::tmpfile();
+    if (file == nullptr) return "no temporary file";
+    ::dup2(::fileno(file), STDERR_FILENO);
+    action();
+    std::fflush(stderr);
+    ::dup2(original, STDERR_FILENO);
+    std::array<char, 256> text{};
+    std::rewind(file);
+    const std::size_t size = std::fread(text.data(), 1, text.size(), file);
+    std::fclose(file);
+    ::close(original);
+    return {text.data(), size};
+}
+
 class LogTest : public ::testing::Test {
 protected:
     ~LogTest() override { set_log_sink({}); }
 };
 
 TEST_F(LogTest, IsSilentWithoutASink) {
-    testing::internal::CaptureStderr();
-    log(LogLevel::kError, "nobody listens");
-    EXPECT_EQ(testing::internal::GetCapturedStderr(), "");
+    const std::string output = stderr_of([] { log(LogLevel::kError, "nobody listens"); });
+    EXPECT_EQ(output, "");
 }
 
 TEST_F(LogTest, HandsEveryEventToTheSink) {
@@ -45,11 +64,11 @@ TEST_F(LogTest, CallsTheSinkOfManyThreadsOneAfterAnother) {
 
 TEST_F(LogTest, WritesOneEscapedLinePerEventToStderr) {
     set_log_sink(stderr_log_sink(LogLevel::kInfo));
-    testing::internal::CaptureStderr();
-    log(LogLevel::kDebug, "too quiet");
-    log(LogLevel::kWarn, "a \"b\"\nc\\\x01");
-    EXPECT_EQ(testing::internal::GetCapturedStderr(),
-              "level=warn msg=\"a \\\"b\\\"\\nc\\\\\\x01\"\n");
+    const std::string output = stderr_of([] {
+        log(LogLevel::kDebug, "too quiet");
+        log(LogLevel::kWarn, "a \"b\"\nc\\\x01");
+    });
+    EXPECT_EQ(output, "level=warn msg=\"a \\\"b\\\"\\nc\\\\\\x01\"\n");
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "walrus/net/distinguished_name.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <openssl/err.h>
 #include <openssl/objects.h>
 #include <openssl/x509.h>

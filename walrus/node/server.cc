@@ -1,6 +1,7 @@
 #include "walrus/node/server.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <optional>

@@ -8,11 +8,11 @@ walrus_room(records
           producer_table.cc record_batch.cc record_batch_builder.cc record_reader.cc record_scan.cc
           sparse_writer.cc transaction_ledger.cc legacy_messages.cc
   DEPS    walrus::base
-  PRIVATE_DEPS PkgConfig::liblz4 PkgConfig::libzstd PkgConfig::snappy PkgConfig::xxhash
+  PRIVATE_DEPS PkgConfig::liblz4 PkgConfig::libzstd walrus::snappy PkgConfig::xxhash
                PkgConfig::zlib fmt::fmt
   TESTS   batch_check_test.cc batch_copy_test.cc compression_test.cc producer_table_test.cc
           record_batch_test.cc record_reader_test.cc record_scan_test.cc legacy_messages_test.cc
-  TEST_DEPS walrus::testing PkgConfig::liblz4 PkgConfig::libzstd PkgConfig::snappy
+  TEST_DEPS walrus::testing PkgConfig::liblz4 PkgConfig::libzstd walrus::snappy
             PkgConfig::zlib
   FUZZERS record_batch_fuzz.cc
 )

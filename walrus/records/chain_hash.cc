@@ -1,7 +1,7 @@
 #include "walrus/records/chain_hash.h"
 
 #include <xxhash.h>
-#ifdef __x86_64__
+#if defined(__x86_64__) && __has_include(<xxh_x86dispatch.h>)
 #include <xxh_x86dispatch.h>  // Its names below: the same hash, by the best that the processor has.
 #endif
 

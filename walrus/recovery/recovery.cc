@@ -1,6 +1,7 @@
 #include "walrus/recovery/recovery.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <iterator>

@@ -1,6 +1,7 @@
 #include "compare/kafka/properties/java_properties.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>

@@ -1,6 +1,7 @@
 #include "harness/gate/command/benchmark_output.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cctype>

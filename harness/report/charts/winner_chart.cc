@@ -1,5 +1,6 @@
 // The chart of who won: one bar per row, to the right for a win and to the left for a loss.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cmath>

@@ -1,6 +1,7 @@
 #include "harness/resilience/conditions/emulated_testbed.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <sys/mount.h>
 #include <unistd.h>
 

@@ -1,6 +1,7 @@
 #include "harness/resilience/explore/explorer.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <filesystem>

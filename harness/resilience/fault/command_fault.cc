@@ -1,6 +1,7 @@
 #include "harness/resilience/fault/command_fault.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <filesystem>
 #include <sstream>

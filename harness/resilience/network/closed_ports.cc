@@ -1,6 +1,7 @@
 #include "harness/resilience/network/closed_ports.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <poll.h>
 #include <sys/socket.h>
 

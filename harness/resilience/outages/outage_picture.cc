@@ -1,6 +1,7 @@
 #include "harness/resilience/outages/outage_picture.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>

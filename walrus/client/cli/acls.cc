@@ -1,7 +1,10 @@
 // walrus-cli acls: the ACLs that the cluster stores, in the syntax of walrusd's ACL file.
+#include <fmt/ranges.h>
+
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>
+#include <sstream>
 
 #include "walrus/client/cli/acl_enforcement.h"
 #include "walrus/client/cli/cluster/cluster_request.h"
@@ -11,6 +14,19 @@
 
 namespace walrus::client {
 namespace {
+
+// Splits a list and trims its items.  An empty list has one empty item.
+std::vector<std::string> comma_separated(const std::string& list) {
+    constexpr const char* kSpace = " \t\r\n";
+    std::vector<std::string> items;
+    std::istringstream stream(list);
+    for (std::string item; std::getline(stream, item, ',');) {
+        item.erase(0, item.find_first_not_of(kSpace));
+        items.push_back(item.substr(0, item.find_last_not_of(kSpace) + 1));
+    }
+    if (items.empty()) items.emplace_back();
+    return items;
+}
 
 using namespace protocol::kafka;
 using AclWords = std::vector<std::string>;
@@ -67,12 +83,12 @@ Result<std::vector<AclCreation>> acls_of_resource(const AclArguments& arguments)
                  arguments.host, 0,
                  arguments.verdict == "allow" ? Permission::kAllow : Permission::kDeny};
     std::vector<AclCreation> acls;
-    for (const std::string& word : CLI::detail::split(arguments.operations, ',')) {
+    for (const std::string& word : comma_separated(arguments.operations)) {
         acl.entry.operation = acl_number(kAclOperations, word);
         if (acl.entry.operation == 0)
             return Error{Errc::kInvalidArgument,
                          fmt::format("unknown operation '{}': expected one of {}", word,
-                                     CLI::detail::join(kAclOperations, ", "))};
+                                     fmt::join(kAclOperations, ", "))};
         acls.push_back(acl);
     }
     return acls;
@@ -87,8 +103,8 @@ Result<std::vector<AclCreation>> acls_of(AclArguments arguments, bool with_unspl
     if (!acls || !arguments.on.starts_with(kTopic) || arguments.on.find(',') == std::string::npos)
         return acls;
     if (!with_unsplit) acls->clear();
-    for (const std::string& name : CLI::detail::split(arguments.on.substr(kTopic.size()), ',')) {
-        arguments.on = CLI::detail::trim_copy(name);
+    for (const std::string& name : comma_separated(arguments.on.substr(kTopic.size()))) {
+        arguments.on = name;
         if (!arguments.on.starts_with(kTopic)) arguments.on.insert(0, kTopic);
         const auto more = acls_of_resource(arguments);
         if (!more) return more.error();

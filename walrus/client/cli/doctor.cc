@@ -1,5 +1,6 @@
 // Looks at a server from a client's side: what is reachable, how fast, and what does not fit.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>

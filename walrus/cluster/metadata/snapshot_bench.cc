@@ -128,14 +128,14 @@ void BM_ApplyFailover(benchmark::State& bench) {
     bench.SetItemsProcessed(bench.iterations() * static_cast<std::int64_t>(2 * partitions));
 }
 
-void sizes(benchmark::internal::Benchmark* bench) {
+constexpr auto kSizes = [](auto* bench) {
     bench->ArgName("percent")->Arg(10)->Arg(100)->Iterations(1)->Unit(benchmark::kMillisecond);
-}
-BENCHMARK(BM_SnapshotInOneStep)->Apply(sizes);
-BENCHMARK(BM_SnapshotFromCopy)->Apply(sizes);
-BENCHMARK(BM_SnapshotInSlices)->Apply(sizes);
-BENCHMARK(BM_LoadSnapshot)->Apply(sizes);
-BENCHMARK(BM_ApplyFailover)->Apply(sizes);
+};
+BENCHMARK(BM_SnapshotInOneStep)->Apply(kSizes);
+BENCHMARK(BM_SnapshotFromCopy)->Apply(kSizes);
+BENCHMARK(BM_SnapshotInSlices)->Apply(kSizes);
+BENCHMARK(BM_LoadSnapshot)->Apply(kSizes);
+BENCHMARK(BM_ApplyFailover)->Apply(kSizes);
 
 }  // namespace
 }  // namespace walrus::cluster

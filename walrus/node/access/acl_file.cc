@@ -1,5 +1,6 @@
 // Parses the ACL file.  rules.h shows the syntax.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <fstream>

@@ -1,6 +1,7 @@
 #include "walrus/node/access/rules.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>

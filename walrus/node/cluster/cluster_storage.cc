@@ -1,6 +1,7 @@
 #include "walrus/node/cluster/cluster_storage.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <optional>

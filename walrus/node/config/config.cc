@@ -1,6 +1,7 @@
 #include "walrus/node/config/config.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 

@@ -1,6 +1,7 @@
 #include "walrus/node/config/door_settings.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <fstream>
 #include <utility>

@@ -1,6 +1,7 @@
 #include "walrus/node/config/security_warnings.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>

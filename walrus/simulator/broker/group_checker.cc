@@ -1,5 +1,7 @@
 #include "walrus/simulator/broker/group_checker.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 
 namespace walrus::broker_sim {

@@ -226,37 +226,37 @@ void append_topics(benchmark::State& state) {
 constexpr std::int64_t kProcessClass = 0;
 constexpr std::int64_t kDiskClass = 1;
 
-void writers(benchmark::internal::Benchmark* bench) {
+constexpr auto kWriters = [](auto* bench) {
     for (const int threads : {1, 2, 10, 64, 256}) bench->Threads(threads);
     bench->UseRealTime()->Setup(open_log)->Teardown(drop_log);
-}
+};
 
-void once(benchmark::internal::Benchmark* bench) {
+constexpr auto kOnce = [](auto* bench) {
     bench->UseRealTime()->Setup(open_log)->Teardown(drop_log);
-}
+};
 
-BENCHMARK(append_single)->ArgNames({"disk", "size"})->Args({kProcessClass, 800})->Apply(writers);
-BENCHMARK(append_single)->ArgNames({"disk", "size"})->Args({kDiskClass, 800})->Apply(writers);
+BENCHMARK(append_single)->ArgNames({"disk", "size"})->Args({kProcessClass, 800})->Apply(kWriters);
+BENCHMARK(append_single)->ArgNames({"disk", "size"})->Args({kDiskClass, 800})->Apply(kWriters);
 BENCHMARK(append_single)
     ->ArgNames({"disk", "size"})
     ->ArgsProduct({{kProcessClass, kDiskClass}, {100, 4 << 10, 64 << 10}})
-    ->Apply(once);
+    ->Apply(kOnce);
 BENCHMARK(append_through_files)
     ->ArgNames({"disk", "size"})
     ->Args({kProcessClass, 800})
-    ->Apply(once);
+    ->Apply(kOnce);
 BENCHMARK(append_batch)
     ->ArgNames({"disk", "size", "batch"})
     ->ArgsProduct({{kProcessClass, kDiskClass}, {800}, {1, 16, 256}})
-    ->Apply(once);
+    ->Apply(kOnce);
 BENCHMARK(append_window)
     ->ArgNames({"disk", "size", "window"})
     ->ArgsProduct({{kDiskClass}, {800}, {1, 64, 512}})
-    ->Apply(once);
+    ->Apply(kOnce);
 BENCHMARK(append_driven)
     ->ArgNames({"disk", "size", "window"})
     ->ArgsProduct({{kDiskClass}, {800}, {1, 64, 512}})
-    ->Apply(once);
+    ->Apply(kOnce);
 BENCHMARK(device_window)
     ->ArgNames({"window", "writes"})
     ->Args({1, 1})
@@ -266,11 +266,11 @@ BENCHMARK(append_topics)
     ->ArgNames({"disk", "topics"})
     ->ArgsProduct({{kDiskClass}, {1, 100, 10'000}})
     ->Threads(64)
-    ->Apply(once);
+    ->Apply(kOnce);
 BENCHMARK(append_topics)
     ->ArgNames({"disk", "topics"})
     ->ArgsProduct({{kProcessClass}, {1, 100, 10'000}})
-    ->Apply(once);
+    ->Apply(kOnce);
 
 }  // namespace
 }  // namespace walrus::wal

@@ -1,6 +1,7 @@
 #include "walrus/cluster/member/shards/shard_layout.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <optional>
