@@ -14,7 +14,6 @@
 #include <cstdlib>
 #include <exception>
 #include <filesystem>
-#include <functional>
 #include <map>
 #include <memory>
 #include <new>
@@ -23,25 +22,25 @@
 #include <string>
 #include <string_view>
 #include <system_error>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include "walrus/base/clock.h"
 #include "walrus/base/log.h"
-#include "walrus/base/thread_name.h"
 #include "walrus/base/version.h"
 #include "walrus/client/missing_value.h"
 #include "walrus/net/asio_loop.h"
 #include "walrus/node/admin/admin_source.h"
 #include "walrus/node/config/config.h"
 #include "walrus/node/config/door_settings.h"
+#include "walrus/node/config/ephemeral.h"
 #include "walrus/node/config/reload.h"
 #include "walrus/node/config/security_warnings.h"
 #include "walrus/node/disk_facts.h"
 #include "walrus/node/log_output.h"
 #include "walrus/node/server.h"
 #include "walrus/node/service_manager.h"
+#include "walrus/node/signals.h"
 
 extern char** environ;
 
@@ -63,6 +62,8 @@ constexpr const char* kFooter = R"(
 Examples:
   Start one broker on loopback (Kafka on 9092, text protocol on 8080, admin on 9090):
     walrusd
+  Start a broker for a test, on free ports and with temporary data:
+    walrusd --ephemeral
   Accept Kafka clients from other hosts:
     walrusd --data-dir /var/lib/walrus --kafka-host 0.0.0.0 --kafka-advertise-host broker1
   Start a cluster, then add a second broker:
@@ -104,7 +105,9 @@ struct Arguments {
     std::string config_file;
     bool check_config = false;
     bool print_config = false;
+    bool ephemeral = false;
     std::vector<Given> flags;
+    std::unique_ptr<EphemeralDirectory> temporary;  // Null without --ephemeral.
 };
 
 int complain(int code, std::string_view message) {
@@ -178,6 +181,11 @@ std::optional<int> parse_arguments(int argc, char** argv, Arguments& arguments) 
     app.add_flag(
         "--print-config", arguments.print_config,
         wrapped("Print the effective configuration with the source of each value, and exit."));
+    app.add_flag(
+        "--ephemeral", arguments.ephemeral,
+        wrapped(
+            "Run a broker for tests. It listens on free ports, prints its addresses, ignores "
+            "/etc/walrus/walrus.toml, and deletes its temporary data directory when it stops."));
 
     std::map<std::string_view, std::vector<std::string>> values;
     for (const Setting& setting : settings()) add_flag(app, setting, values[setting.name]);
@@ -191,7 +199,8 @@ std::optional<int> parse_arguments(int argc, char** argv, Arguments& arguments) 
         return app.exit(error) == 0 ? kClean : kUsage;
     }
     if (const std::vector<std::string> extras = app.remaining(); !extras.empty()) {
-        std::vector<std::string> known = {"--config", "--check-config", "--print-config"};
+        std::vector<std::string> known = {"--config", "--check-config", "--print-config",
+                                          "--ephemeral"};
         for (const std::string& name : setting_names()) known.push_back(flag_of(name));
         const std::string flag = extras.front().substr(0, extras.front().find('='));
         return complain(kUsage, fmt::format("unknown flag {}{} (see walrusd --help)", flag,
@@ -217,7 +226,7 @@ std::vector<std::string> environment() {
 std::string config_file_of(const Arguments& arguments) {
     if (!arguments.config_file.empty()) return arguments.config_file;
     if (const char* file = std::getenv("WALRUS_CONFIG"); file != nullptr) return file;
-    return ::access(kSystemConfig, F_OK) == 0 ? kSystemConfig : "";
+    return !arguments.ephemeral && ::access(kSystemConfig, F_OK) == 0 ? kSystemConfig : "";
 }
 
 enum class Reading { kFirst, kAgain };
@@ -245,6 +254,7 @@ Result<ResolvedConfig> load_config(const Arguments& arguments, Reading reading) 
     // A node begins a cluster once.  Its file may have been told since whom to join if it is lost.
     if (reading == Reading::kAgain)
         std::erase_if(given, [](const Given& one) { return one.name == "bootstrap"; });
+    if (arguments.temporary) return resolve_ephemeral_config(given, arguments.temporary->path());
     return resolve_config(given);
 }
 
@@ -315,7 +325,7 @@ void log_start(const Config& config, rlim_t open_files) {
         fmt::format("limits: {} connections per listener, {} open files, {} bytes per request",
                     config.max_connections, open_files, config.max_request_bytes));
     for (const std::string& directory : config.node_dirs())
-        if (const std::string why = why_volatile(directory); !why.empty())
+        if (const std::string why = why_volatile(directory); !why.empty() && !config.is_ephemeral)
             log(LogLevel::kWarn,
                 fmt::format("data directory {} is on {}; no record survives a power failure, "
                             "regardless of the durability class, so choose another data_dir",
@@ -337,37 +347,6 @@ void tell_ready(const OpenPorts& ports) {
     fmt::print("walrusd {}\n", ready);
     std::fflush(stdout);
 }
-
-// One that comes while the server starts has its effect afterwards.
-void hold_hangups(int how) {
-    sigset_t hangup;
-    sigemptyset(&hangup);
-    sigaddset(&hangup, SIGHUP);
-    ::pthread_sigmask(how, &hangup, nullptr);
-}
-
-// Hears signals on a thread of its own: who has lost patience must not wait for a loop that is
-// busy.
-class SignalThread {
-public:
-    explicit SignalThread(const std::function<void(int)>& on_signal) {
-        loop_.watch_signals({SIGTERM, SIGINT, SIGHUP}, on_signal);
-        thread_ = std::thread([this] {
-            set_thread_name("signals");
-            loop_.run();
-        });
-    }
-    ~SignalThread() {
-        loop_.stop();
-        thread_.join();
-    }
-    SignalThread(const SignalThread&) = delete;
-    SignalThread& operator=(const SignalThread&) = delete;
-
-private:
-    net::AsioLoop loop_;
-    std::thread thread_;
-};
 
 // Of the process while it serves.
 class Running {
@@ -415,9 +394,11 @@ int Running::run() {
     server_ = *std::move(server);
 
     const SignalThread signals([this](int signal) { on_signal(signal); });
-    hold_hangups(SIG_UNBLOCK);
+    hold_signals(SIG_UNBLOCK, {SIGHUP, SIGINT, SIGTERM});
     loop_.run();
     server_.reset();
+    // Once `signals` is gone, a signal would end the process before it has deleted its directory.
+    if (arguments_.temporary) hold_signals(SIG_BLOCK, {SIGHUP, SIGINT, SIGTERM});
     log(LogLevel::kInfo, fmt::format("stopped with exit code {}", exit_code_));
     return exit_code_;
 }
@@ -442,6 +423,7 @@ void Running::on_signal(int signal) {
     if (signal == SIGHUP && !is_gone) return loop_.post([this] { read_again(); });
     if (is_ending_.exchange(true)) {
         log(LogLevel::kWarn, "received a second signal; stopping immediately");
+        if (arguments_.temporary) arguments_.temporary->remove();
         ::_exit(128 + signal);
     }
     loop_.post([this, signal] { end(signal); });
@@ -522,17 +504,6 @@ void Running::notify_reloading() {
 
 // --- the process ---
 
-// What would end the process though nobody means that: a signal for another program, a file that
-// has reached a limit (the write then fails), a pipe that nobody reads.  Somebody's handler stays.
-void ignore_stray_signals() {
-    for (const int signal :
-         {SIGALRM, SIGIO, SIGPIPE, SIGPROF, SIGPWR, SIGUSR1, SIGUSR2, SIGVTALRM, SIGXFSZ}) {
-        struct sigaction action {};
-        ::sigaction(signal, nullptr, &action);
-        if (action.sa_handler == SIG_DFL) ::signal(signal, SIG_IGN);
-    }
-}
-
 // Threads and event loops are created in many places, and report a lack of resources only by an
 // exception.  The handler allocates nothing, because memory may be what is lacking.
 void explain_exhausted_resources() {
@@ -574,9 +545,17 @@ int check_config(const ResolvedConfig& config, bool is_quiet) {
 int main_of(int argc, char** argv) {
     ignore_stray_signals();
     explain_exhausted_resources();
-    hold_hangups(SIG_BLOCK);
+    hold_signals(SIG_BLOCK, {SIGHUP});
     Arguments arguments;
     if (const auto code = parse_arguments(argc, argv, arguments)) return *code;
+    if (arguments.ephemeral) {
+        hold_signals(SIG_BLOCK, {SIGINT, SIGTERM});  // They would leave the directory behind.
+        const char* const parent = std::getenv("TMPDIR");
+        auto directory =
+            EphemeralDirectory::create(parent != nullptr && *parent != '\0' ? parent : "/tmp");
+        if (!directory) return complain(kIo, directory.error().message);
+        arguments.temporary = *std::move(directory);
+    }
     arguments.config_file = config_file_of(arguments);
     const auto resolved = load_config(arguments, Reading::kFirst);
     if (!resolved) return complain(kBadConfig, resolved.error().message);

@@ -258,7 +258,8 @@ Status LogFiles::make_live(std::uint64_t number,
         const Result<std::uint64_t> size = file->size();
         if (!size) return size.error();
         const bool written = *size == config_.file_size;  // A spare that nobody shrank.
-        WALRUS_RETURN_IF_ERROR(file->preallocate(config_.file_size));
+        WALRUS_RETURN_IF_ERROR(config_.sparse_files ? file->truncate(config_.file_size)
+                                                    : file->preallocate(config_.file_size));
         if (!written && config_.zero_fill) WALRUS_RETURN_IF_ERROR(fill_new(*file));
         const AlignedBuffer head(kFileHeaderSize);
         const auto epoch = static_cast<std::uint32_t>(config_.random->next());

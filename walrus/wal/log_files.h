@@ -50,6 +50,7 @@ struct LogFilesConfig {
     std::uint32_t spare_files = 0;
     // For looking only: nothing is cleared away, files open read-only and may be missing.
     bool offline = false;
+    bool sparse_files = false;  // See wal::Options.
 };
 
 // What becomes of the rest of a file that is being written with zeros.

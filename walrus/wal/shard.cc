@@ -108,7 +108,8 @@ LogFilesConfig Shard::files_config() const {
     files.file_size = config_.file_size;
     files.direct = config_.direct;
     files.mapped = config_.mapped;
-    files.zero_fill = options_.durability == DurabilityClass::kDisk;
+    files.zero_fill = options_.durability == DurabilityClass::kDisk && !options_.sparse_files;
+    files.sparse_files = options_.sparse_files;
     files.spare_files = options_.spare_files;
     return files;
 }

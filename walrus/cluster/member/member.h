@@ -96,6 +96,7 @@ struct MemberOptions {
     env::Env* env = nullptr;
     Clock* clock = nullptr;
     Random* random = nullptr;
+    bool sparse_files = false;  // See wal::Options.
 };
 
 // What a member knows that the directory did not say.

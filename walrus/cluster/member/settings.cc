@@ -58,6 +58,7 @@ raft_storage::Options raft_store_options(const MemberOptions& options, std::uint
     store.node = options.id;
     store.file_size_bytes = std::min<std::uint64_t>(store.file_size_bytes, options.log_file_bytes);
     store.backend = options.backend;
+    store.sparse_files = options.sparse_files;
     store.threading = options.threading;
     store.env = options.env;
     store.clock = options.clock;
@@ -82,6 +83,7 @@ replica_store::Options replica_store_options(const MemberOptions& options, std::
     store.adopted_directory = options.adopted_directory;
     store.stamp_of = options.stamp_of;
     store.backend = options.backend;
+    store.sparse_files = options.sparse_files;
     store.threading = options.threading;
     store.env = options.env;
     store.clock = options.clock;

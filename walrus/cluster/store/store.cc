@@ -40,6 +40,7 @@ wal::Options log_options(const Options& options) {
     log.shards = 1;
     log.spare_files = 1;
     log.quick_start = true;
+    log.sparse_files = options.sparse_files;
     log.read_cache = options.read_cache;
     log.read_ahead_bytes = std::min(options.read_ahead_bytes, options.file_size_bytes);
     log.limits.max_batch_bytes = log.limits.max_record_bytes = max_frame_bytes(options);

@@ -73,6 +73,7 @@ struct Options {
     env::Env* env = nullptr;
     Clock* clock = nullptr;
     Random* random = nullptr;
+    bool sparse_files = false;  // See wal::Options.
 };
 
 // The WAL records that hold a replica.  `log` lives as long as the store.

@@ -55,6 +55,7 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
     options.scrub = {config.scrub_interval_ms, config.scrub_rate_bytes};
     options.ring_size_bytes = config.ring_size_bytes;
     options.log_file_bytes = config.log_file_bytes;
+    options.sparse_files = config.is_ephemeral;
     options.max_segment_replicas = config.max_segment_replicas;
     options.read_cache = parts.read_cache;
     options.read_ahead_bytes = parts.memory.read_ahead_bytes;

@@ -123,6 +123,8 @@ struct Config {
     bool balance_replicas = true;
     bool hold_cluster_version = false;
 
+    bool is_ephemeral = false;  // Set by --ephemeral, which is deliberately not a setting.
+
     // Returns node_dir(), followed by the same subdirectory of each of the extra_data_dirs.
     std::vector<std::string> node_dirs() const;
     // <data_dir>/node_<id>

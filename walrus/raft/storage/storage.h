@@ -46,6 +46,7 @@ struct Options {
     env::Env* env = nullptr;
     Clock* clock = nullptr;
     Random* random = nullptr;
+    bool sparse_files = false;  // See wal::Options.
 };
 
 // A piece of a snapshot file for another node.

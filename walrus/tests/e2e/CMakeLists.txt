@@ -42,6 +42,7 @@ set(programs
   disaster_recovery_test
   doors_test
   early_requests_test
+  ephemeral_test
   event_loops_test
   fetch_sessions_test
   groups_test
