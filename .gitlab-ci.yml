@@ -10,10 +10,10 @@ perf:
   before_script:
     - apt-get update && apt-get install -y git
     - scripts/setup.sh --without-checks --without-rust
-    - cmake --preset gate -DWALRUS_BUILD_TESTS=OFF
-    - cmake --build --preset gate --target walrus-harness
+    - cmake --preset harness
+    - cmake --build --preset harness --target walrus-harness
   script:
-    - build/gate/harness/walrus-harness gate $GATE_OPTIONS --out perf
+    - build/harness/harness/walrus-harness gate $GATE_OPTIONS --out perf
       "$CI_MERGE_REQUEST_DIFF_BASE_SHA" HEAD
   allow_failure:
     exit_codes: 11  # Inconclusive: a regression was neither confirmed nor ruled out.

@@ -12,6 +12,7 @@ import argparse
 import hashlib
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -25,7 +26,7 @@ from tidy_batches import Flags, batches, compile_flags, join_sources, restore_lo
 ROOT = Path(__file__).resolve().parent.parent
 OLDER = ROOT / "scripts" / "clang_tidy_older.txt"
 # Version 14, Debian 12's default, cannot parse the ranges of GCC 12's standard library.
-CLANG_TIDY = "clang-tidy-16"
+CLANG_TIDY = "clang-tidy-16" if shutil.which("clang-tidy-16") else "clang-tidy"
 COMPILE_ERROR = "[clang-diagnostic-error]"
 PROJECT_INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*"([^"\n]+)"', re.MULTILINE)
 

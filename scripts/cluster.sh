@@ -137,7 +137,7 @@ wait_ready() { # NODE
 
 built_walrusd() {
     local build
-    for build in release gate compare; do
+    for build in broker harness release gate compare; do
         walrusd=$root/build/$build/walrus/node/walrusd
         [ -x "$walrusd" ] && return
     done
@@ -148,8 +148,8 @@ build() {
     local log=$root/build/cluster-build.log
     echo "cluster.sh: building walrusd, which takes some minutes once (log in $log)" >&2
     mkdir -p "$root/build"
-    (cd "$root" && scripts/setup.sh && cmake --preset gate &&
-        cmake --build build/gate --target walrusd walrus-cli) >"$log" 2>&1 && return
+    (cd "$root" && scripts/setup.sh --minimal && cmake --preset broker &&
+        cmake --build --preset broker --target walrusd walrus-cli) >"$log" 2>&1 && return
     tail -n 20 "$log" >&2
     fail "the build failed"
 }

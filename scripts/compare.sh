@@ -69,9 +69,8 @@ show_progress() {
 build() {
     local target=$1
     shift
-    if ! { cmake --preset gate -B build/compare -D CMAKE_CXX_FLAGS_RELWITHDEBINFO=-O2 \
+    if ! { cmake --preset harness -B build/compare -D CMAKE_CXX_FLAGS_RELWITHDEBINFO=-O2 \
         -D WALRUS_COLD_FLAGS=-O0 -D WALRUS_HARNESS_PROOFS=$everything \
-        -D WALRUS_BUILD_TESTS=OFF -D WALRUS_BUILD_BENCH=OFF \
         "$@" && NINJA_STATUS='[%f/%t] ' cmake --build build/compare --target "$target"; } 2>&1 |
         tee -a "$log" | show_progress "$target" >&2; then
         tail -n 40 "$log" >&2

@@ -29,15 +29,15 @@ jobs:
           restore-keys: gate-
       - name: Build the harness
         run: |
-          cmake --preset gate -DWALRUS_BUILD_TESTS=OFF
-          cmake --build --preset gate --target walrus-harness
+          cmake --preset harness
+          cmake --build --preset harness --target walrus-harness
       - name: Measure
         env:
           GATE_OPTIONS: ${{ vars.GATE_OPTIONS }}
         run: |
           code=0
           # shellcheck disable=SC2086  # Several options are several words.
-          build/gate/harness/walrus-harness gate $GATE_OPTIONS --out perf HEAD^1 HEAD || code=$?
+          build/harness/harness/walrus-harness gate $GATE_OPTIONS --out perf HEAD^1 HEAD || code=$?
           if [ "$code" = 11 ]; then
             echo "::warning::A regression was not ruled out: $(head -n 1 perf/comment.md)"
             code=0

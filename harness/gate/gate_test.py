@@ -94,8 +94,8 @@ class GateTest(unittest.TestCase):
         self.git("add", ".")
         self.git("commit", "--quiet", "--message", "first")
         self.git("commit", "--quiet", "--allow-empty", "--message", message)
-        (self.place / "build/gate/harness").mkdir(parents=True)
-        (self.place / "build/gate/harness/walrus-harness").symlink_to(HARNESS)
+        (self.place / "build/harness/harness").mkdir(parents=True)
+        (self.place / "build/harness/harness/walrus-harness").symlink_to(HARNESS)
 
     def gate(self, *words: str) -> subprocess.CompletedProcess:
         return run([HARNESS, "gate", "--quiet", "--out", "perf", *words], self.place)
