@@ -22,7 +22,7 @@ function(walrus_install)
   install(EXPORT walrusTargets NAMESPACE walrus:: DESTINATION ${package_dir})
   configure_package_config_file(${template_dir}/walrusConfig.cmake.in walrusConfig.cmake
                                 INSTALL_DESTINATION ${package_dir})
-  write_basic_package_version_file(walrusConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+  write_basic_package_version_file(walrusConfigVersion.cmake COMPATIBILITY SameMajorVersion)
   install(FILES ${CMAKE_CURRENT_BINARY_DIR}/walrusConfig.cmake
                 ${CMAKE_CURRENT_BINARY_DIR}/walrusConfigVersion.cmake DESTINATION ${package_dir})
 

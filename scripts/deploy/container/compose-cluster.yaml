@@ -2,7 +2,7 @@
 #   scripts/package.sh && docker compose -f scripts/deploy/container/compose-cluster.yaml up -d
 #   kcat -L -b 127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094
 x-node: &node
-  image: walrus:0.1.0
+  image: walrus:0.4.0
   build:
     context: ../../../build/packages
     dockerfile: ../../scripts/deploy/container/Containerfile

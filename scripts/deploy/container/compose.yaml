@@ -2,7 +2,7 @@
 #   scripts/package.sh && docker compose -f scripts/deploy/container/compose.yaml up -d
 services:
   walrus:
-    image: walrus:0.1.0
+    image: walrus:0.4.0
     build:
       context: ../../../build/packages
       dockerfile: ../../scripts/deploy/container/Containerfile
