@@ -11,6 +11,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 OLDER = ROOT / "scripts" / "lint_older.txt"
+FOLDERS = ("compare", "harness", "results", "scenarios", "scripts", "walrus")
 
 
 def is_test(path: str) -> bool:
@@ -31,16 +32,21 @@ def commands(paths: list[str]) -> list[list[str]]:
     return [[*command, *files] for command, files in wanted if files]
 
 
-def tracked() -> list[str]:
+def script_files(root: Path) -> list[str]:
+    """Returns the tracked scripts.  In a source tarball, returns those of the source folders."""
+    patterns = ("*.py", "*.sh")
+    if not (root / ".git").exists():
+        return sorted(path.relative_to(root).as_posix() for folder in FOLDERS
+                      for pattern in patterns for path in (root / folder).rglob(pattern))
     listed = subprocess.run(
-        ["git", "ls-files", "*.py", "*.sh"], cwd=ROOT, check=True, capture_output=True, text=True
+        ["git", "ls-files", *patterns], cwd=root, check=True, capture_output=True, text=True
     )
     return listed.stdout.splitlines()
 
 
 def main() -> int:
     older = set(OLDER.read_text().splitlines())
-    paths = [path for path in tracked() if path not in older and (ROOT / path).exists()]
+    paths = [path for path in script_files(ROOT) if path not in older and (ROOT / path).exists()]
     gone = sorted(path for path in older if not (ROOT / path).exists())
     for path in gone:
         print(f"{OLDER.name}: {path} is gone; take it off the list")

@@ -1,6 +1,8 @@
 """Which linter sees which file."""
 
+import tempfile
 import unittest
+from pathlib import Path
 
 import lint
 
@@ -12,6 +14,13 @@ class Commands(unittest.TestCase):
         self.assertEqual(found[0][1:], ["a.sh"])
         self.assertEqual(found[1][2:], ["b.py", "c_test.py", "d/test_e.py"])
         self.assertEqual(found[2][-1:], ["b.py"])
+
+    def test_a_source_tarball_is_checked_without_its_build_directory(self):
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name in ("scripts/a.sh", "walrus/tests/b.py", "walrus/c.cc", "build/d.py"):
+            (root / name).parent.mkdir(parents=True, exist_ok=True)
+            (root / name).touch()
+        self.assertEqual(lint.script_files(root), ["scripts/a.sh", "walrus/tests/b.py"])
 
     def test_nothing_is_run_for_nothing(self):
         self.assertEqual(lint.commands(["README.md"]), [])

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Makes what others install, of the last commit: Debian packages of the server with its tools, of
-# the harness and of the library, and an archive for any Linux with glibc 2.36 or newer.
-#
-#   scripts/package.sh [--out DIR] [--jobs N]
-#
-# They replace earlier ones in DIR (build/packages).  DEBFULLNAME and DEBEMAIL name who made them.
-# Needs what scripts/setup.sh installs, and: debhelper help2man patchelf po-debconf; lintian, if it
-# is there, has a say.
+# Builds Debian packages of the broker, the harness and the library, and an archive that includes
+# its libraries.  In a clone, it builds the last commit.  In a source tarball, it builds the files.
+#   package.sh [--only broker] [--out DIR] [--jobs N]
+#     --only broker   only the package walrusd, for which setup.sh --minimal is enough
+#     --out DIR       where the files replace earlier ones (default: build/packages)
+#     --jobs N        number of parallel compilations (default: one per core)
+# Run scripts/setup.sh --with-packaging first.  DEBFULLNAME and DEBEMAIL name the maintainer.  If
+# lintian is installed, it checks the packages.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -14,19 +14,22 @@ root=$PWD
 out=$root/build/packages
 work=$root/build/package
 jobs=$(nproc)
+only=
 
 usage() {
-    sed -n '2,/^set -e/p' "${BASH_SOURCE[0]}" | sed 's/^# \{0,1\}//; /^set -e/d' >&2
-    exit 2
+    sed -n '2,/^set -e/p' "${BASH_SOURCE[0]}" | sed 's/^# \{0,1\}//; /^set -e/d'
 }
 
 while [ $# -gt 0 ]; do
     case $1 in
         --out) out=$(realpath -m "${2:?}") && shift 2 ;;
         --jobs) jobs=${2:?} && shift 2 ;;
-        *) usage ;;
+        --only) only=${2:?} && shift 2 ;;
+        --help) usage && exit 0 ;;
+        *) usage >&2 && exit 2 ;;
     esac
 done
+[[ $only =~ ^(broker)?$ ]] || { usage >&2 && exit 2; }
 
 need() { # PROGRAM PACKAGE
     command -v "$1" >/dev/null || missing+=("$2")
@@ -37,26 +40,43 @@ need help2man help2man
 need patchelf patchelf
 need po2debconf po-debconf
 [ ${#missing[@]} -eq 0 ] || {
-    echo "package.sh: first: apt-get install ${missing[*]}" >&2
+    echo "package.sh: missing: ${missing[*]}; run scripts/setup.sh --with-packaging" >&2
     exit 1
 }
 
-# A later commit is a newer package.
-version=$(sed -n 's/^project(walrus VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt)
-version+=+git$(TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=%cd.%h)
 stage=$work/stage
+preset=harness
+[ "$only" != broker ] || preset=broker
 
-# In a checkout of its own: what was changed since the commit is in no package.
+# Sets the source directory, and what the packages say about it.
+choose_source() {
+    if [ -e .git ]; then
+        # A separate checkout keeps uncommitted changes out of the packages.
+        source=$work/source
+        [ -e "$source/.git" ] || git worktree add --force --detach "$source" >/dev/null
+        git -C "$source" checkout -q --detach "$(git rev-parse HEAD)"
+        origin="commit $(git rev-parse HEAD)"
+        date=$(git log -1 --format=%cD)
+        email=$(git log -1 --format=%ce)
+    else
+        source=$root
+        origin="a source tarball"
+        date=$(date -R -r CMakeLists.txt)
+        email=walrus@packages.invalid
+    fi
+    version=$(sed -n 's/^project(walrus VERSION \([0-9.]*\).*/\1/p' "$source/CMakeLists.txt")
+    if [ -e .git ]; then # A later commit gives a newer package.
+        version+=+git$(TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=%cd.%h)
+    fi
+}
+
 build() {
-    local source=$work/source
-    [ -e "$source/.git" ] || git worktree add --force --detach "$source" >/dev/null
-    git -C "$source" checkout -q --detach "$(git rev-parse HEAD)"
-    (cd "$source" && cmake --preset gate -DCMAKE_INSTALL_PREFIX=/usr -DWALRUS_BUILD_TESTS=OFF \
-        -DWALRUS_BUILD_BENCH=OFF -DWALRUS_COMPARE_UPSTREAM=OFF \
-        -DCMAKE_EXE_LINKER_FLAGS=-Wl,-z,relro,-z,now >/dev/null)
-    cmake --build "$source/build/gate" -j "$jobs"
+    local tree=$source/build/packaging
+    cmake -S "$source" -B "$tree" --preset "$preset" -DCMAKE_INSTALL_PREFIX=/usr \
+        -DWALRUS_COMPARE_UPSTREAM=OFF -DCMAKE_EXE_LINKER_FLAGS=-Wl,-z,relro,-z,now >/dev/null
+    cmake --build "$tree" -j "$jobs"
     rm -rf "$stage"
-    DESTDIR=$stage cmake --install "$source/build/gate" >/dev/null
+    DESTDIR=$stage cmake --install "$tree" >/dev/null
 }
 
 # --- what only people read ---
@@ -80,8 +100,8 @@ document() {
     local verb program share=$stage/usr/share
     local PATH=$stage/usr/bin:$PATH
     mkdir -p "$share/man/man1" "$share/bash-completion/completions" "$share/zsh/vendor-completions"
-    for program in walrusd walrus-cli walrus-wal walrus-replicas walrus-harness; do
-        man_page "$program" "$program"
+    for program in "$stage"/usr/bin/*; do
+        man_page "${program##*/}" "${program##*/}"
     done
     for verb in $(walrus-cli --help |
         sed -n '/^Text protocol/,/^Examples/s/^  \([a-z]*\)  .*/\1/p'); do
@@ -89,14 +109,14 @@ document() {
     done
     walrus-cli completions bash >"$share/bash-completion/completions/walrus-cli"
     walrus-cli completions zsh >"$share/zsh/vendor-completions/_walrus-cli"
-    scripts/ship_manual.py "$work/source" "$share/doc/walrus/manual"
+    scripts/ship_manual.py "$source" "$share/doc/walrus/manual"
 }
 
 # --- Debian ---
 
 debian_packages() {
     local tree=$work/debian/walrus-$version
-    local maintainer="${DEBFULLNAME:-Walrus contributors} <${DEBEMAIL:-$(git log -1 --format=%ce)}>"
+    local maintainer="${DEBFULLNAME:-Walrus contributors} <${DEBEMAIL:-$email}>"
     rm -rf "$work/debian"
     mkdir -p "$tree"
     cp -r scripts/deploy/debian scripts/deploy/container/walrus-member "$tree/"
@@ -105,10 +125,11 @@ debian_packages() {
     cat >"$tree/debian/changelog" <<END
 walrus ($version) unstable; urgency=medium
 
-  * Built from commit $(git rev-parse HEAD).
+  * Built from $origin.
 
- -- $maintainer  $(git log -1 --date=rfc2822 --format=%cd)
+ -- $maintainer  $date
 END
+    [ "$only" != broker ] || export DH_OPTIONS="-Nwalrus-harness -Nlibwalrus-dev"
     (cd "$tree" && debconf-updatepo &&
         WALRUS_STAGE=$stage dpkg-buildpackage --build=binary --no-sign --no-check-builddeps)
     mv "$work/debian"/*.deb "$out/"
@@ -141,13 +162,14 @@ archive() {
     tar -C "$work/archive" --owner=0 --group=0 -czf "$out/$name.tar.gz" "$name"
 }
 
+choose_source
 build
 document
 mkdir -p "$out"
 # One of a kind: who installs `walrusd_*.deb` means the newest.
 rm -f "$out"/{walrusd,walrus-harness,libwalrus-dev}*_*.deb "$out"/walrus-*-linux-*.tar.gz
 debian_packages
-archive
+[ "$only" = broker ] || archive
 if command -v lintian >/dev/null; then
     lintian --allow-root --fail-on error "$out"/*.deb
 fi
