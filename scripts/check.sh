@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks what must hold, from a bare Debian 12 on: rules, the release build, all tests, the
+# Checks what must hold, on a bare Debian system: rules, the release build, all tests, the
 # specification, and every fault once on real servers.
 #   check.sh [--quick | --full | --only STEP,...] [--no-setup] [--help]
 #     --quick     the rules and the dev preset (ASan, UBSan) only
@@ -61,6 +61,28 @@ table=()
 passed=0
 failed=0
 
+# Prints how far a step is, from the last counter of Ninja or CTest in its log.
+progress_of() {
+    tail -n 200 "$1" | awk -F'[][/ ]+' '
+        /^\[[0-9]+\/[0-9]+\] / { state = "building, " $2 " of " $3 }
+        /^ *[0-9]+\/[0-9]+ Test / { sub(/^ +/, ""); state = "testing, " $1 " of " $2 }
+        END { print state ? state : "running" }'
+}
+
+# show_progress LOG: updates one line on a terminal, or else prints a line every minute.  It polls
+# the log, because a pipe would stay open for as long as any process that a test left behind.
+show_progress() {
+    local next=$((SECONDS + 60))
+    while sleep 1 >/dev/null 2>&1 && kill -0 $$ 2>/dev/null; do
+        if [[ -t 1 ]]; then
+            printf '\r\033[K   %s (at %d s; log in %s)' "$(progress_of "$1")" "$SECONDS" "$1"
+        elif ((SECONDS >= next)); then
+            printf '   %s (at %d s)\n' "$(progress_of "$1")" "$SECONDS"
+            next=$((SECONDS + 60))
+        fi
+    done
+}
+
 # step NAME COMMAND...: runs it into its log, shows the log when it fails, and goes on.
 step() {
     local name=$1 begin=$SECONDS result=ok
@@ -70,8 +92,12 @@ step() {
     step_failed=0
     step_skipped=0
     printf -- '-- %-10s (at %d s)\n' "$name" "$SECONDS"
-    if ! "$@" >"$log" 2>&1; then
-        result=FAILED
+    show_progress "$log" &
+    local reporter=$!
+    "$@" >"$log" 2>&1 || result=FAILED
+    kill "$reporter" 2>/dev/null || true
+    if [[ -t 1 ]]; then printf '\r\033[K'; fi
+    if [[ $result == FAILED ]]; then
         # Without the lines that say what went well.
         grep -vE '^\[[0-9]+/[0-9]+\] |^ +Start +[0-9]+: | +Passed +[0-9.]+ sec$' "$log" |
             grep -vE '\*\*\*Skipped|\(Skipped\)$| \.\.\. ok$|^\[(=+|-+| RUN +| +OK )\]|^$' |
