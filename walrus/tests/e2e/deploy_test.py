@@ -53,6 +53,9 @@ class Deploy(unittest.TestCase):
             self.assertEqual(set(re.findall(r"image: (\S+)", path.read_text())),
                              {f"walrus:{version}"}, path)
         self.assertIn(f"-t walrus:{version} ", (DEPLOY / "container" / "Containerfile").read_text())
+        operations = ROOT / "walrus" / "docs" / "operations"
+        self.assertIn(f"-t walrus:{version} ", (operations / "kubernetes.md").read_text())
+        self.assertIn(f"\n| {version} |", (operations / "rolling-upgrade.md").read_text())
 
     def ship_manual(self, source: Path, destination: Path) -> subprocess.CompletedProcess[str]:
         return subprocess.run([sys.executable, "-B", ROOT / "scripts" / "ship_manual.py", source,
