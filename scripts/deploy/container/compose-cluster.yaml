@@ -1,11 +1,11 @@
 # Three brokers on this host.  The cluster stays available if any one of them fails.
-#   scripts/package.sh && docker compose -f scripts/deploy/container/compose-cluster.yaml up -d
+#   docker compose -f scripts/deploy/container/compose-cluster.yaml up -d
 #   kcat -L -b 127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094
 x-node: &node
   image: walrus:0.4.0
   build:
-    context: ../../../build/packages
-    dockerfile: ../../scripts/deploy/container/Containerfile
+    context: ../../..
+    dockerfile: scripts/deploy/container/Containerfile
   entrypoint: [/usr/libexec/walrus/walrus-member, walrus-1, walrus-2, walrus-3]
   read_only: true
   cap_drop: [ALL]

@@ -1,11 +1,11 @@
 # One broker for clients on this host:
-#   scripts/package.sh && docker compose -f scripts/deploy/container/compose.yaml up -d
+#   docker compose -f scripts/deploy/container/compose.yaml up -d
 services:
   walrus:
     image: walrus:0.4.0
     build:
-      context: ../../../build/packages
-      dockerfile: ../../scripts/deploy/container/Containerfile
+      context: ../../..
+      dockerfile: scripts/deploy/container/Containerfile
     environment:
       # These are addresses inside the container.  `ports` decides which clients can connect.
       WALRUS_ADMIN_HOST: 0.0.0.0
