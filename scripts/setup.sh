@@ -10,7 +10,7 @@
 #     --with-nats       build a current NATS server for scenarios/known (needs Go 1.26)
 #     --with-packaging  add the tools of scripts/package.sh
 #     --list            print the apt packages, except Java, Maven and Rust, and install nothing
-# For other distributions, or without root, see walrus/docs/operations/install.md.
+# For other distributions, see walrus/docs/operations/install.md.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -136,7 +136,7 @@ if $list; then
     exit 0
 fi
 
-other_systems="For other systems, or without root,
+other_systems="For other ways to build,
 see 'Other distributions' in walrus/docs/operations/install.md."
 
 die() {
