@@ -69,6 +69,7 @@ class Comparison:
     unlisted: dict[str, Difference] = field(default_factory=dict)  # The first of each kind.
     kafka_failure: str = ""
     is_complete: bool = False
+    ended_by: str = ""  # The row of the allowed difference that ended the comparison early.
 
 
 def differences(path: str, kafka: Message, walrus: Message,
@@ -130,7 +131,8 @@ def compare(kafka: list[Exchange], walrus: list[Exchange], rules: Sequence[Allow
             else:
                 result.unlisted.setdefault(found.kind, found)
             ends_case = rule.ends_case if rule else None
-            has_diverged |= changed_one_cluster(found) if ends_case is None else ends_case
+            if changed_one_cluster(found) if ends_case is None else ends_case:
+                has_diverged, result.ended_by = True, rule.row if rule else ""
         if has_diverged:
             break
     return result

@@ -25,6 +25,7 @@ class Search:
         self.runner, self.seed, self.directory = runner, seed, directory
         self.requests: Counter[str] = Counter()
         self.allowed: Counter[str] = Counter()
+        self.ended: Counter[str] = Counter()
         self.cases: Counter[str] = Counter()
         self.findings: dict[str, Message] = {}  # The shortest case for each kind of difference.
 
@@ -60,6 +61,8 @@ class Search:
         for case, pair, result in zip(cases, traces, results):
             self.requests += result.requests
             self.allowed += result.allowed
+            if result.ended_by:
+                self.ended[result.ended_by] += 1
             self.cases["were compared up to the final state"] += result.is_complete
             for difference in result.unlisted.values():
                 self.save(case, pair, difference)
@@ -98,12 +101,14 @@ class Search:
 
     def summary(self) -> Message:
         return dict(seed=self.seed, requests=self.requests.total(), requests_by_api=self.requests,
-                    cases=self.cases, allowed_by_row=self.allowed,
+                    cases=self.cases, allowed_by_row=self.allowed, ended_by_row=self.ended,
                     unlisted=list(self.findings.values()))
 
     def text(self) -> str:
-        lines = ["Fields that differ as differences.md describes, by row:"]
-        lines += [f"{count:8}  {row}" for row, count in self.allowed.most_common()]
+        lines = ["Allowed differences, and the cases that they ended early:",
+                 "  FIELDS  CASES  ROW OF differences.md"]
+        lines += [f"{count:8} {self.ended[row]:6}  {row}"
+                  for row, count in self.allowed.most_common()]
         for _, finding in sorted(self.findings.items()):
             names = [name for name, _ in finding["steps"]]
             lines += ["", f"{finding['field']} (version {finding['version']})",
