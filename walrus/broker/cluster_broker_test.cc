@@ -107,6 +107,27 @@ TEST_F(ClusterBrokerTest, ConfigsAreChangedOnEveryPartition) {
     EXPECT_EQ(world_.configure(2, "nope", {}).error().code, Errc::kNotFound);
 }
 
+TEST_F(ClusterBrokerTest, AStrongerDurabilityClassAppliesToTheNextWrite) {
+    make(1, {.name = "t", .configs = {{"walrus.durability", "process"}}});
+    ASSERT_TRUE(world_.produce(1, "t", {"before"}).status);
+    ASSERT_TRUE(world_.configure(1, "t", {{"walrus.durability", "disk"}}));
+    ASSERT_TRUE(world_.produce(1, "t", {"after"}).status);
+    const cluster::Segment& last = world_.member(1).state().find_topic("t")->last();
+    EXPECT_EQ(last.durability, cluster::Durability::kDisk);
+    EXPECT_EQ(last.base, Offset{1});
+}
+
+TEST_F(ClusterBrokerTest, AHigherAckQuorumAppliesToTheNextWrite) {
+    make();
+    const cluster::NodeId leader = world_.leader("t");
+    ASSERT_TRUE(world_.produce(leader, "t", {"before"}).status);
+    ASSERT_TRUE(world_.configure(leader, "t", {{"walrus.ack.quorum", "3"}}));
+    ASSERT_TRUE(world_.produce(leader, "t", {"after"}).status);
+    const cluster::Segment& last = world_.member(leader).state().find_topic("t")->last();
+    EXPECT_EQ(last.ack_quorum, 3U);
+    EXPECT_EQ(last.base, Offset{1});
+}
+
 TEST_F(ClusterBrokerTest, ATopicGrowsWithConfigsAndKeepsItsRecords) {
     make(3, {.name = "t", .partitions = 2, .configs = {{"retention.ms", "1234"}}});
     ASSERT_TRUE(world_.put(1, "t", "kept"));

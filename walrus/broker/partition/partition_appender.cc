@@ -119,7 +119,7 @@ void PartitionAppender::append_kept(Bytes batch, const KeepBytes& keep, AppendOp
 bool PartitionAppender::append_now(const cluster::Topic& found,
                                    const records::CheckedBatch& checked, AppendCallback done) {
     const cluster::Segment& last = found.last();
-    const bool is_at_once = last.replicas.size() == 1 && found.config.min_ack == 1 &&
+    const bool is_at_once = last.replicas.size() == 1 && is_durable_enough(found) &&
                             last.durability != cluster::Durability::kDisk && is_idle();
     const bool is_as_it_came = checked.is_head_right && !found.config.append_time;
     if (!is_at_once || !is_as_it_came || checked.producer.is_transactional()) return false;
@@ -196,8 +196,7 @@ void PartitionAppender::give_time(Append& append) const {
 void PartitionAppender::submit(const cluster::Topic& found, Append&& append) {
     if (const Status enough = check_min_in_sync(core_, found); !enough)
         return answer(append, {.outcome = AppendOutcome::kFailed, .status = enough});
-    // A segment keeps its ack quorum, so a raised min.insync.replicas needs a new segment.
-    if (found.last().ack_quorum < found.config.min_ack) {
+    if (!is_durable_enough(found)) {
         core_.member->roll_over(partition_.place().topic);
         return hold_back(std::move(append));
     }

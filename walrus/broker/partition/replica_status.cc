@@ -146,14 +146,21 @@ void describe_replicas(const Core& core, const cluster::Topic& partition,
     }
 }
 
+bool is_durable_enough(const cluster::Topic& partition) {
+    const cluster::Segment& last = partition.last();
+    const cluster::TopicConfig& config = partition.config;
+    return last.durability >= config.durability && last.ack_quorum >= config.min_ack &&
+           last.ack_quorum >= std::min<std::size_t>(config.ack_quorum, last.replicas.size());
+}
+
 Status check_min_in_sync(const Core& core, const cluster::Topic& partition) {
     const cluster::Segment& last = partition.last();
     const auto available = std::ranges::count_if(
         last.replicas,
         [&](const cluster::ReplicaId& replica) { return is_available(core, replica); });
     const std::uint32_t required = std::max(partition.config.min_ack, last.ack_quorum);
-    const bool is_durable_enough = last.ack_quorum >= partition.config.min_ack;
-    if ((available >= required && is_durable_enough) || can_open_segment(core, partition.config))
+    if ((available >= required && is_durable_enough(partition)) ||
+        can_open_segment(core, partition.config))
         return {};
     return Error{
         Errc::kResourceExhausted,

@@ -28,6 +28,10 @@ void describe_replicas(const Core& core, const cluster::Topic& partition,
 bool has_whole_partition(const Core& core, const cluster::Topic& partition,
                          const SegmentSummary& segments, cluster::NodeId id);
 
+// Returns false if the topic's durability class, ack quorum or min.insync.replicas is now above
+// what the open segment was opened with.  The next write then needs a new segment.
+bool is_durable_enough(const cluster::Topic& partition);
+
 // Succeeds if a write can be acknowledged now, or once a new segment has replaced the dead
 // replicas.  Otherwise it fails with kResourceExhausted, and the caller must not append.
 Status check_min_in_sync(const Core& core, const cluster::Topic& partition);
