@@ -158,9 +158,12 @@ void Group::replace_static(JoinRequest request, JoinCallback done) {
     if (keeps) {
         heard_of(found->first, member);
         // It would be fenced by itself if a restart brought back its former id.
-        return keep([this, new_id = found->first, leader_told, skips] {
+        return keep([this, new_id = found->first, leader_told, skips](const Status& status) {
             const auto back = members_.find(new_id);
             if (state_ != GroupState::kStable || back == members_.end()) return;
+            // A group that is too large is persisted without members, so no former id remains.
+            if (!status && status.error().code != Errc::kTooLarge)
+                return answer(back->second.join, {.error = ErrorCode::kCoordinatorNotAvailable});
             JoinAnswer same = joined(new_id);
             same.skip_assignment = skips;
             if (!skips) same.leader = leader_told;
@@ -337,7 +340,7 @@ void Group::become_empty() {
     protocol_.clear();
     leader_.clear();
     empty_since_ms_ = world_.loop.wall_ms();
-    keep([] {});
+    keep();
 }
 
 // --- assignments ---
@@ -368,7 +371,7 @@ void Group::sync(SyncRequest request, SyncCallback done) {
         const auto assigned = members_.find(id);
         if (assigned != members_.end()) assigned->second.assignment = std::move(assignment);
     }
-    keep([this, generation = generation_] {
+    keep([this, generation = generation_](const Status&) {
         if (generation == generation_ && state_ == GroupState::kCompletingRebalance)
             become_stable();
     });
@@ -406,8 +409,12 @@ ErrorCode Group::find(const MemberIdentity& who, Members::iterator& found) {
     if (who.instance_id) {
         const auto known = static_ids_.find(*who.instance_id);
         if (known == static_ids_.end()) return ErrorCode::kUnknownMemberId;
+        // Only a later generation can have a newer id than the persisted one.  A JoinGroup request
+        // has no generation.
+        const bool may_be_newer =
+            is_restored_ && (who.generation < 0 || who.generation > generation_);
         if (known->second != who.member_id)
-            return is_restored_ ? ErrorCode::kUnknownMemberId : ErrorCode::kFencedInstanceId;
+            return may_be_newer ? ErrorCode::kUnknownMemberId : ErrorCode::kFencedInstanceId;
     }
     found = members_.find(who.member_id);
     return found == members_.end() ? ErrorCode::kUnknownMemberId : ErrorCode::kNone;

@@ -104,7 +104,7 @@ private:
     // Returns the member's entry for the group's protocol, or an empty one.
     const GroupProtocol& protocol_of(const Member& member) const;
     void become_stable();
-    void keep(std::function<void()> then);
+    void keep(StatusCallback then = [](const Status&) {});
     void keep_generation();
     // Persists the image, or deletes the persisted metadata if there is no image.
     void write(const std::optional<GroupImage>& image, StatusCallback done);

@@ -70,13 +70,13 @@ GroupImage Group::image() const {
 }
 
 // A group that could not be kept works all the same; after a restart its members join again.
-void Group::keep(std::function<void()> then) {
+void Group::keep(StatusCallback then) {
     // Nothing is worth remembering of one that left no offsets.
     const bool is_past = members_.empty() && !world_.offsets.has_offsets(name_);
     write(is_past ? std::nullopt : std::optional(image()),
           [this, then = std::move(then)](const Status& status) {
               if (!status && status.error().code == Errc::kTooLarge) keep_generation();
-              world_.run(then);
+              world_.run([&] { then(status); });
           });
 }
 
@@ -124,7 +124,7 @@ void Group::update_idle() {
 std::uint64_t Group::record_empty_since_ms() {
     if (empty_since_ms_ == 0 && has_a_past() && world_.offsets.features().has_large_groups) {
         empty_since_ms_ = world_.loop.wall_ms();
-        if (world_.offsets.has_offsets(name_)) keep([] {});
+        if (world_.offsets.has_offsets(name_)) keep();
     }
     return empty_since_ms_;
 }

@@ -425,6 +425,37 @@ TEST_F(GroupsTest, AStaticMemberThatReadsSomethingElseRebalances) {
     EXPECT_EQ(state(), GroupState::kPreparingRebalance);
 }
 
+TEST_F(GroupsTest, ANewCoordinatorFencesAReplacedStaticMemberButNotANewerOne) {
+    const auto replaced = join(static_request("a"));
+    loop.advance_ms(300);
+    sync(*replaced);
+    const auto persisted = join(static_request("a"));
+    loop.run();
+    join(static_request("a", persisted->member_id));  // This starts a rebalance.
+    const auto newer = join(static_request("a"));
+    ASSERT_TRUE(newer);
+    restart();
+    EXPECT_EQ(commit({"g", replaced->generation, replaced->member_id, "a"}, 1),
+              ErrorCode::kFencedInstanceId);
+    EXPECT_EQ(commit({"g", newer->generation, newer->member_id, "a"}, 1),
+              ErrorCode::kUnknownMemberId);
+    EXPECT_EQ(join(static_request("a", newer->member_id))->error, ErrorCode::kUnknownMemberId);
+}
+
+TEST_F(GroupsTest, AStaticMemberRetriesIfItsNewIdCannotBePersisted) {
+    const auto first = join(static_request("a"));
+    loop.advance_ms(300);
+    sync(*first, {{first->member_id, "part"}});
+    store->keep_status = Error{Errc::kTimeout, "no quorum"};
+    const auto failed = join(static_request("a"));
+    loop.run();
+    EXPECT_EQ(failed->error, ErrorCode::kCoordinatorNotAvailable);
+    store->keep_status = {};
+    const auto retried = join(static_request("a"));
+    loop.run();
+    EXPECT_EQ(sync(*retried)->assignment, "part");
+}
+
 TEST_F(GroupsTest, AStaticMemberIsTakenOutByItsName) {
     const auto a = join(static_request("a"));
     loop.advance_ms(300);

@@ -68,6 +68,7 @@ public:
         write(std::move(record), std::move(done));
     }
     void keep_group(std::string_view group, std::string image, StatusCallback done) override {
+        if (!keep_status) return loop_.post([done, status = keep_status] { done(status); });
         written_bytes += image.size();
         write({.kind = OffsetRecordKind::kImage,
                .name = std::string(group),
@@ -118,6 +119,7 @@ public:
     Status coordinates() const override { return coordinator_status; }
 
     Status commit_status = {};  // An error makes every commit fail.
+    Status keep_status = {};    // An error makes every keep_group() fail.
     Status coordinator_status = {};
     OffsetStoreFeatures supported = {true, true, true};
     int commit_calls = 0;
