@@ -192,6 +192,7 @@ OffsetFetchGroupResponse committed_of(const Context& context, const Call& call,
         unstable = context.broker.transactions()->unstable(asked.group_id);
         if (!unstable) response.error = ErrorCode::kCoordinatorLoadInProgress;
     }
+    if (response.error != ErrorCode::kNone && call.version >= kOffsetsOfGroups) return response;
     const auto fill = [&](OffsetFetchTopicResponse& topic, std::int32_t index,
                           std::optional<broker::CommittedOffset> found) {
         OffsetFetchPartitionResponse& part = topic.partitions.emplace_back();

@@ -202,6 +202,14 @@ TEST_F(VersionsTest, OffsetsOfSeveralGroupsAreFetchedAtOnce) {
     }
 }
 
+TEST_F(VersionsTest, AGroupWhoseOffsetFetchFailsHasNoTopics) {
+    OffsetFetchRequest request{.groups = {{.group_id = ""}}};
+    request.groups[0].topics = {{{"t", {1}}}};
+    const auto group = call<OffsetFetchResponse>(9, request).groups.at(0);
+    EXPECT_EQ(group.error, ErrorCode::kInvalidGroupId);
+    EXPECT_TRUE(group.topics.empty());
+}
+
 TEST_F(VersionsTest, AGroupThatNobodyKnowsIsAnErrorToNewClients) {
     const DescribeGroupsRequest request{.groups = {"none"}};
     EXPECT_EQ(call<DescribeGroupsResponse>(5, request).groups.at(0).error, ErrorCode::kNone);
