@@ -1,6 +1,7 @@
 #include "walrus/broker/groups/consumer_group.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "walrus/broker/mutants.h"
@@ -39,6 +40,14 @@ bool has_owned_since(const Consumer& member, const PartitionId& part, std::uint3
                         [&](const auto& entry) { return entry.second.contains(part); });
 }
 
+// Returns true unless the heartbeat shows that the member has given up all that it is revoking.
+bool is_still_revoking(const Consumer& member, const ConsumerHeartbeat& beat) {
+    return beat.who.generation != ConsumerHeartbeat::kJoins &&
+           std::ranges::any_of(member.revoking, [&](const PartitionId& part) {
+               return !beat.owned || beat.owned->contains(part);
+           });
+}
+
 }  // namespace
 
 ConsumerAnswer ConsumerGroup::heartbeat(const ConsumerHeartbeat& beat, const TopicView& view,
@@ -48,11 +57,14 @@ ConsumerAnswer ConsumerGroup::heartbeat(const ConsumerHeartbeat& beat, const Top
     const bool joins = who.generation == ConsumerHeartbeat::kJoins;
     if (const ErrorCode error = joins ? admit(who) : identify(beat); error != ErrorCode::kNone)
         return {error};
-    times_[who.member_id].heard_ms = now_ms;
-    if (update_if_sent(session_ms_, beat.session_ms)) {
+    if (const std::uint64_t former_ms = session_ms_; update_if_sent(session_ms_, beat.session_ms)) {
+        // The other members keep their deadlines, because they still use the former interval.
+        for (auto& [id, times] : times_)
+            if (!members_.at(id).classic) times.heard_ms += former_ms - session_ms_;
         next_expiry_ms_ = now_ms;
         changes_.group = true;
     }
+    times_[who.member_id].heard_ms = now_ms;
     if (who.generation < 0) {
         leave(who);
         return {.member_id = who.member_id, .epoch = who.generation};
@@ -69,7 +81,9 @@ ConsumerAnswer ConsumerGroup::heartbeat(const ConsumerHeartbeat& beat, const Top
     } else {
         advance_assignment();
     }
-    const bool has_other_partitions = reconcile(beat, now_ms);
+    const bool has_other_partitions = is_still_revoking(member, beat)
+                                          ? has_other_topics && revoke_unsubscribed(who.member_id)
+                                          : reconcile(beat, now_ms);
     next_expiry_ms_ = std::min(next_expiry_ms_, deadline_ms(*entry) + 1);
 
     ConsumerAnswer answer{.member_id = who.member_id,
@@ -86,7 +100,7 @@ const std::string* ConsumerGroup::static_member(
     return found == static_members_.end() ? nullptr : &found->second;
 }
 
-// A joining member owns no partitions.  A static member that returns finds its target again.
+// A member that joins again, or replaces a static member, keeps the assignment and the target.
 ErrorCode ConsumerGroup::admit(const MemberIdentity& who) {
     const std::string* const holder = static_member(who.instance_id);
     if (holder != nullptr && *holder != who.member_id) {
@@ -107,7 +121,6 @@ ErrorCode ConsumerGroup::admit(const MemberIdentity& who) {
     member.is_away = false;
     member.classic.reset();
     times_[who.member_id].sync_due_ms.reset();
-    release_partitions(member);
     if (member.subscription != nullptr)
         assignment_.subscribe(who.member_id, member, member.subscription);
     empty_since_ms_ = 0;
@@ -126,8 +139,10 @@ ErrorCode ConsumerGroup::identify(const ConsumerHeartbeat& beat) const {
     const auto is_its_own = [&](const PartitionId& part) {
         return member.assigned.contains(part) || member.revoking.contains(part);
     };
-    const bool missed_one = epoch == member.previous_epoch && beat.owned &&
-                            std::ranges::all_of(*beat.owned, is_its_own);
+    // previous_epoch is the last epoch that the member was seen to use before the current one.
+    const bool is_recent =
+        member.previous_epoch != 0 && member.previous_epoch <= epoch && epoch < member.epoch;
+    const bool missed_one = is_recent && beat.owned && std::ranges::all_of(*beat.owned, is_its_own);
     return !member.is_away && (epoch == member.epoch || missed_one) ? ErrorCode::kNone
                                                                     : ErrorCode::kFencedMemberEpoch;
 }
@@ -136,10 +151,10 @@ void ConsumerGroup::leave(const MemberIdentity& who) {
     const auto member = members_.find(who.member_id);
     if (who.generation != ConsumerHeartbeat::kWillBeBack || !member->second.instance_id) {
         remove_member(member);
-        return rebalance();
+        return rebalance_after_removal();
     }
     member->second.is_away = true;
-    release_partitions(member->second);
+    held_.release(member->second.revoking);
     changes_.members.insert(who.member_id);
 }
 
@@ -205,28 +220,39 @@ bool ConsumerGroup::refresh_topics(const Consumer& member, bool is_needed, const
     return has_changed;
 }
 
+bool ConsumerGroup::revoke_unsubscribed(const std::string& id) {
+    Consumer& member = members_.at(id);
+    std::set<TopicUuid> subscribed;
+    for (const std::string& name : member.subscription->names)
+        subscribed.insert(topics().at(name).id);
+    const auto is_dropped = [&](const PartitionId& part) {
+        return !subscribed.contains(part.first);
+    };
+    std::ranges::copy_if(member.assigned, std::inserter(member.revoking, member.revoking.end()),
+                         is_dropped);
+    changes_.members.insert(id);
+    return std::erase_if(member.assigned, is_dropped) > 0;
+}
+
 bool ConsumerGroup::reconcile(const ConsumerHeartbeat& beat, std::uint64_t now_ms) {
     const std::string& id = beat.who.member_id;
     Consumer& member = members_.at(id);
     if (member.epoch == epoch_ && member.revoking.empty() && member.assigned == member.target)
         return false;
-    const auto is_owned = [&](const PartitionId& part) {
-        return !beat.owned || beat.owned->contains(part);
-    };
-    if (std::ranges::any_of(member.revoking, is_owned)) return false;
     if (member.epoch != epoch_ || !member.revoking.empty()) changes_.members.insert(id);
     held_.release(member.revoking);
     std::ranges::set_difference(member.assigned, member.target,
                                 std::inserter(member.revoking, member.revoking.end()));
     for (const PartitionId& part : member.revoking) member.assigned.erase(part);
     bool has_changed = !member.revoking.empty();
-    if (std::ranges::any_of(member.revoking, is_owned)) {
+    if (is_still_revoking(member, beat)) {
         times_.at(id).revoking_since_ms = now_ms;
     } else {
         // A member that never learned of these partitions will not report that it has revoked them.
         held_.release(member.revoking);
-        if (std::exchange(member.epoch, epoch_) != epoch_)
-            member.previous_epoch = static_cast<std::uint32_t>(beat.who.generation);
+        const auto sent = static_cast<std::uint32_t>(beat.who.generation);
+        if (member.epoch != epoch_) member.previous_epoch = sent == 0 ? member.epoch : sent;
+        member.epoch = epoch_;
         PartitionIds gained;
         for (const PartitionId& part : member.target) {
             if (!held_.hold(part) && !mutant_on(Mutant::kAssignsBeforeRevocation)) continue;
@@ -246,6 +272,12 @@ void ConsumerGroup::rebalance() {
     changes_.group = true;
 }
 
+void ConsumerGroup::rebalance_after_removal() {
+    const auto is_classic = [](const auto& entry) { return entry.second.classic.has_value(); };
+    if (members_.empty() || !std::ranges::all_of(members_, is_classic)) return rebalance();
+    restart_assignment();
+}
+
 void ConsumerGroup::advance_assignment() {
     if (!assignment_.advance()) return;
     ++epoch_;
@@ -261,13 +293,9 @@ void ConsumerGroup::restart_assignment() {
     assignment_.restart(uses_ranges_);
 }
 
-void ConsumerGroup::release_partitions(Consumer& member) {
-    held_.release(member.assigned);
-    held_.release(member.revoking);
-}
-
 void ConsumerGroup::remove_member(Consumers::iterator member) {
-    release_partitions(member->second);
+    held_.release(member->second.assigned);
+    held_.release(member->second.revoking);
     assignment_.remove(member->second);
     if (member->second.instance_id) static_members_.erase(*member->second.instance_id);
     times_.erase(member->first);
@@ -297,7 +325,7 @@ void ConsumerGroup::expire(std::uint64_t now_ms) {
         else
             next_expiry_ms_ = std::min(next_expiry_ms_, last_ms + 1);
     }
-    if (members_.size() != count) rebalance();
+    if (members_.size() != count) rebalance_after_removal();
 }
 
 void ConsumerGroup::set_empty_since_ms(std::uint64_t wall_ms) {
@@ -311,7 +339,8 @@ ErrorCode ConsumerGroup::check_commit(const MemberIdentity& who,
     const auto found = members_.find(who.member_id);
     if (found == members_.end()) return ErrorCode::kUnknownMemberId;
     const Consumer& member = found->second;
-    if (!member.is_away && std::cmp_equal(who.generation, member.epoch)) return ErrorCode::kNone;
+    if (member.is_away) return ErrorCode::kStaleMemberEpoch;
+    if (std::cmp_equal(who.generation, member.epoch)) return ErrorCode::kNone;
     const auto is_still_owned = [&](const OffsetCommit& offset) {
         const auto topic = topics().find(offset.topic);
         return topic != topics().end() &&
@@ -327,7 +356,8 @@ ErrorCode ConsumerGroup::check_commit(const MemberIdentity& who,
 GroupState ConsumerGroup::state() const {
     if (members_.empty()) return GroupState::kEmpty;
     const bool have_arrived = std::ranges::all_of(members_, [&](const auto& entry) {
-        return entry.second.epoch == epoch_ && entry.second.assigned == entry.second.target;
+        const Consumer& member = entry.second;
+        return !member.is_away && member.epoch == epoch_ && member.assigned == member.target;
     });
     return have_arrived ? GroupState::kStable : GroupState::kReconciling;
 }

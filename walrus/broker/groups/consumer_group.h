@@ -128,15 +128,20 @@ private:
     // Returns true if one of them has changed.
     bool refresh_topics(const Consumer& member, bool is_needed, const TopicView& view,
                         std::uint64_t now_ms);
-    // Moves the member towards its target.  Returns true if its assigned partitions have changed.
+    // Adds the topics that the member no longer subscribes to to its ongoing revocation.  Returns
+    // true if its assigned partitions have changed.
+    bool revoke_unsubscribed(const std::string& id);
+    // Moves a member that has nothing left to revoke towards its target.  Returns true if its
+    // assigned partitions have changed.
     bool reconcile(const ConsumerHeartbeat& beat, std::uint64_t now_ms);
     // Begins a new epoch, and does the first slice of its assignment.
     void rebalance();
+    // Rebalances unless only classic members are left.  The group then becomes classic, and its
+    // epoch becomes the generation, with which the members still commit their offsets.
+    void rebalance_after_removal();
     void restart_assignment();
     // Does the next slice of the assignment, and begins a new epoch if that changes a target.
     void advance_assignment();
-    // Frees the member's assigned and revoking partitions for other members.
-    void release_partitions(Consumer& member);
     void remove_member(Consumers::iterator member);
     // Returns the last moment at which the member is still in the group.
     std::uint64_t deadline_ms(const Consumers::value_type& member) const;

@@ -116,6 +116,59 @@ TEST_F(ConsumerGroupTest, AStaticMemberComesBackWithoutARebalance) {
     EXPECT_EQ(clients_["3"].epoch, before.epoch);
 }
 
+TEST_F(ConsumerGroupTest, RangesBeginWithTheStaticMembers) {
+    assignor_ = "range";
+    clients_ = {{"1", {}}, {"2", {.instance = "y"}}, {"3", {.instance = "x"}}};
+    settle();
+    EXPECT_EQ(clients_["3"].owned.begin()->second, 0);
+    EXPECT_EQ(clients_["2"].owned.begin()->second, 2);
+    EXPECT_EQ(clients_["1"].owned.begin()->second, 4);
+}
+
+TEST_F(ConsumerGroupTest, AStaticMemberKeepsItsPartitionsWhileItIsAway) {
+    clients_ = {{"1", {.instance = "i"}}};
+    settle();
+    leave("1", ConsumerHeartbeat::kWillBeBack);
+    EXPECT_EQ(group_.state(), GroupState::kReconciling);
+    group_ = ConsumerGroup::restore(group_.image(), now_ms_).value();
+    beat("2");
+    EXPECT_TRUE(clients_["2"].owned.empty());
+    clients_["3"].instance = "i";
+    beat("3");
+    beat("2");
+    EXPECT_EQ(clients_["2"].owned.size(), 3U);
+    EXPECT_EQ(clients_["3"].owned.size(), 3U);
+}
+
+TEST_F(ConsumerGroupTest, EveryEpochSinceTheLastOneThatTheMemberUsedIsAccepted) {
+    clients_ = {{"1", {}}, {"2", {.topics = {"b"}}}};
+    settle();
+    const std::int32_t used = clients_["1"].epoch;
+    for (const char* id : {"3", "4"}) {
+        clients_[id].topics = {"b"};
+        beat(id);
+        beat("1", false);
+    }
+    for (const std::int32_t ahead : {-1, 0, 1, 2, 3}) {
+        clients_["1"].epoch = used + ahead;
+        EXPECT_EQ(beat("1"),
+                  ahead < 0 || ahead > 2 ? ErrorCode::kFencedMemberEpoch : ErrorCode::kNone);
+    }
+}
+
+TEST_F(ConsumerGroupTest, ATopicThatIsDroppedDuringARevocationIsRevokedImmediately) {
+    beat("1");
+    beat("2");
+    beat("1", false);
+    clients_["1"].topics = {"b"};
+    beat("1");
+    EXPECT_TRUE(clients_["1"].owned.empty());
+    beat("2");
+    EXPECT_TRUE(clients_["2"].owned.empty()) << "the revocation is not acknowledged yet";
+    settle();
+    EXPECT_EQ(clients_["2"].owned.size(), 6U);
+}
+
 TEST_F(ConsumerGroupTest, WhoDoesNotLetGoOrIsSilentIsTakenOut) {
     beat("1");
     beat("2");
@@ -149,6 +202,17 @@ TEST_F(ConsumerGroupTest, NoPartitionHasTwoReadersThroughLostAnswersAndRestarts)
     std::size_t read = 0;
     for (const auto& [name, client] : clients_) read += client.owned.size();
     EXPECT_EQ(read, sizes_["a"] + sizes_["b"]);
+}
+
+TEST_F(ConsumerGroupTest, AShorterSessionAppliesToEachMemberFromItsNextHeartbeat) {
+    beat("1");
+    beat("2");
+    const TopicView view{[](const std::string&) { return TopicShape(); }, {}};
+    group_.heartbeat({.who = {"g", clients_["1"].epoch, "1"}, .session_ms = 3'000}, view, 5'000);
+    group_.expire(ConsumerGroup::kSessionMs);
+    EXPECT_TRUE(group_.members().contains("2"));
+    group_.expire(ConsumerGroup::kSessionMs + 1);
+    EXPECT_TRUE(group_.members().empty());
 }
 
 TEST_F(ConsumerGroupTest, AGroupsOwnSessionCounts) {

@@ -201,7 +201,7 @@ void GroupCoordinator::join(JoinRequest request, JoinCallback done, const TopicV
 void GroupCoordinator::sync(SyncRequest request, SyncCallback done) {
     if (const ErrorCode error = refusal(); error != ErrorCode::kNone) return done({.error = error});
     if (consumer_group(request.member.group) != nullptr)
-        return sync_mixed_group(request.member, std::move(done));
+        return sync_mixed_group(request, std::move(done));
     Group* group = find(request.member.group);
     if (group == nullptr) return done({.error = ErrorCode::kUnknownMemberId});
     for (const auto& [member, assignment] : request.assignments)

@@ -115,7 +115,7 @@ private:
     void downgrade_if_classic(const std::string& name);
     // These serve a classic member of a loaded ConsumerGroup.
     void join_mixed_group(const JoinRequest& request, const TopicView& view, JoinCallback done);
-    void sync_mixed_group(const MemberIdentity& who, SyncCallback done);
+    void sync_mixed_group(const SyncRequest& request, SyncCallback done);
     // False: a ConsumerGroup with members has the name.
     bool close_consumer_group(std::string_view name);
     ErrorCode check_commit(const MemberIdentity& who, const std::vector<OffsetCommit>& offsets);

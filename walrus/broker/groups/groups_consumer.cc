@@ -38,6 +38,8 @@ const ConsumerGroup* GroupCoordinator::consumer_group(std::string_view name) {
 ErrorCode GroupCoordinator::open_consumer_group(const MemberIdentity& who, const TopicView& view) {
     const bool joins = who.generation == ConsumerHeartbeat::kJoins;
     const ConsumerGroup* const group = consumer_group(who.group);
+    if (group == nullptr && who.generation < 0) return ErrorCode::kGroupIdNotFound;
+    // A running consumer joins again after this error, but fails after GROUP_ID_NOT_FOUND.
     if (!joins) return group == nullptr ? ErrorCode::kUnknownMemberId : ErrorCode::kNone;
     if (group != nullptr && !world_->idle.contains(who.group)) {
         const std::size_t size = group->members().size();

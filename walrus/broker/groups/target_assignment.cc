@@ -54,7 +54,7 @@ void TargetAssignment::subscribe(const std::string& id, Consumer& member,
     else
         unlink(slot);
     slot.cohort = &cohorts_.at(subscription);
-    slot.range_key = {member.instance_id, id};
+    slot.range_key = {!member.instance_id, member.instance_id.value_or(id)};
     slot.cohort->by_id.emplace(slot.range_key, &slot);
     slot.cohort->by_load.emplace(slot.load, &slot);
     const SharedSubscription former = member.subscription;

@@ -10,7 +10,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -68,7 +67,8 @@ public:
 
 private:
     struct Cohort;
-    using RangeKey = std::pair<std::optional<std::string>, std::string>;  // Instance and member id.
+    // As in Kafka, static members come first, by instance id.  The others follow by member id.
+    using RangeKey = std::pair<bool, std::string>;
     using Load = std::pair<std::size_t, std::uint64_t>;  // Number of targets, and order of joining.
     struct Slot {
         Consumer* member = nullptr;

@@ -36,9 +36,10 @@ const char* heartbeat_fault(const ConsumerGroupHeartbeatRequest& request, std::i
     return nullptr;
 }
 
-ConsumerGroupHeartbeatResponse response_to(const broker::ConsumerAnswer& answer, GroupTimes times) {
+ConsumerGroupHeartbeatResponse response_to(const broker::ConsumerAnswer& answer, GroupTimes times,
+                                           bool joins) {
     ConsumerGroupHeartbeatResponse response{.error = answer.error};
-    if (answer.error == ErrorCode::kGroupIdNotFound)
+    if (answer.error == ErrorCode::kGroupIdNotFound && joins)
         response.error_message =
             "cannot join with group.protocol=consumer: the group has members with "
             "group.protocol=classic that are not plain consumers, or the cluster version is below "
@@ -187,10 +188,11 @@ void handle(const Context& context, const Client& client, ConsumerGroupHeartbeat
     const broker::TopicView view = view_of(context, call.asker, client);
     const GroupTimes times = group_times(context.broker, beat.who.group);
     beat.session_ms = times.session_ms;
+    const bool joins = beat.who.generation == broker::ConsumerHeartbeat::kJoins;
     context.groups.heartbeat(
         std::move(beat), view,
-        [call = share(std::move(call)), times](const broker::ConsumerAnswer& answer) {
-            call->answer(response_to(answer, times));
+        [call = share(std::move(call)), times, joins](const broker::ConsumerAnswer& answer) {
+            call->answer(response_to(answer, times, joins));
         });
 }
 

@@ -14,6 +14,11 @@ bool is_standard_assignor(std::string_view name) {
            name == "cooperative-sticky";
 }
 
+bool supports_protocol(const Consumer& member, const std::string& name) {
+    return member.classic &&
+           std::ranges::count(member.classic->protocols, name, &GroupProtocol::name) > 0;
+}
+
 ClassicMembership membership_of(const auto& member) {
     ClassicMembership membership{member.session_timeout_ms, member.protocols};
     for (GroupProtocol& protocol : membership.protocols)
@@ -77,15 +82,12 @@ bool ClassicMembers::adopt(const GroupImage& classic, const TopicView& view) {
 std::optional<GroupImage> ClassicMembers::as_classic_group() const {
     const Consumers& members = group_.members_;
     if (members.empty()) return std::nullopt;
-    const std::uint32_t generation = members.begin()->second.epoch;
-    const bool are_all_alike = std::ranges::all_of(members, [&](const auto& entry) {
-        return entry.second.classic && entry.second.epoch == generation;
-    });
-    if (!are_all_alike) return std::nullopt;
+    const auto is_classic = [](const auto& entry) { return entry.second.classic.has_value(); };
+    if (!std::ranges::all_of(members, is_classic)) return std::nullopt;
     const GroupProtocol* const protocol =
         common_protocol(members.begin()->second.classic->protocols, "");
     if (protocol == nullptr) return std::nullopt;
-    GroupImage image{static_cast<std::int32_t>(generation), "consumer", protocol->name,
+    GroupImage image{static_cast<std::int32_t>(group_.epoch_), "consumer", protocol->name,
                      members.begin()->first};
     for (const auto& [id, member] : members)
         image.members.push_back({id, member.instance_id, member.client_id, member.client_host,
@@ -100,8 +102,7 @@ const GroupProtocol* ClassicMembers::common_protocol(const std::vector<GroupProt
     const auto found = std::ranges::find_if(offered, [&](const GroupProtocol& protocol) {
         return std::ranges::all_of(group_.members_, [&](const auto& entry) {
             return !entry.second.classic || entry.first == except ||
-                   std::ranges::count(entry.second.classic->protocols, protocol.name,
-                                      &GroupProtocol::name) > 0;
+                   supports_protocol(entry.second, protocol.name);
         });
     });
     return found == offered.end() ? nullptr : &*found;
@@ -148,6 +149,7 @@ JoinAnswer ClassicMembers::join(const JoinRequest& request, const std::string& n
 
 ErrorCode ClassicMembers::identify(const MemberIdentity& who) {
     const std::string* const holder = group_.static_member(who.instance_id);
+    if (who.instance_id && holder == nullptr) return ErrorCode::kUnknownMemberId;
     if (holder != nullptr && *holder != who.member_id) return ErrorCode::kFencedInstanceId;
     const auto found = group_.members_.find(who.member_id);
     if (found == group_.members_.end() || !found->second.classic)
@@ -157,29 +159,39 @@ ErrorCode ClassicMembers::identify(const MemberIdentity& who) {
     return ErrorCode::kNone;
 }
 
-SyncAnswer ClassicMembers::sync(const MemberIdentity& who) {
-    if (const ErrorCode error = identify(who); error != ErrorCode::kNone) return {error};
-    group_.times_.at(who.member_id).sync_due_ms.reset();
-    return {.assignment =
-                encode_assignment(group_.members_.at(who.member_id).assigned, group_.topics())};
+ErrorCode ClassicMembers::ask_to_rejoin(const std::string& id) {
+    std::optional<std::uint64_t>& sync_due_ms = group_.times_.at(id).sync_due_ms;
+    if (!sync_due_ms) sync_due_ms = now_ms_ + group_.members_.at(id).rebalance_timeout_ms;
+    group_.next_expiry_ms_ = std::min(group_.next_expiry_ms_, *sync_due_ms + 1);
+    return ErrorCode::kRebalanceInProgress;
+}
+
+SyncAnswer ClassicMembers::sync(const SyncRequest& request) {
+    if (const ErrorCode error = identify(request.member); error != ErrorCode::kNone) return {error};
+    const std::string& id = request.member.member_id;
+    const Consumer& member = group_.members_.at(id);
+    if (request.protocol_type.value_or("consumer") != "consumer" ||
+        (request.protocol && !supports_protocol(member, *request.protocol)))
+        return {ErrorCode::kInconsistentGroupProtocol};
+    // A revoking member keeps its old epoch, and needs this response to learn what to revoke.
+    if (member.epoch != group_.epoch_ && member.revoking.empty()) return {ask_to_rejoin(id)};
+    group_.times_.at(id).sync_due_ms.reset();
+    return {.assignment = encode_assignment(member.assigned, group_.topics())};
 }
 
 ErrorCode ClassicMembers::heartbeat(const MemberIdentity& who) {
     if (const ErrorCode error = identify(who); error != ErrorCode::kNone) return error;
     group_.advance_assignment();
     const Consumer& member = group_.members_.at(who.member_id);
-    std::optional<std::uint64_t>& sync_due_ms = group_.times_.at(who.member_id).sync_due_ms;
-    const auto is_free = [&](const PartitionId& partition) {
-        return !group_.held_.contains(partition);
+    const auto is_available = [&](const PartitionId& partition) {
+        return member.assigned.contains(partition) || !group_.held_.contains(partition);
     };
-    const bool must_rejoin = member.epoch != group_.epoch_ || !member.revoking.empty() ||
-                             !std::ranges::includes(member.target, member.assigned) ||
-                             std::ranges::any_of(member.target, is_free);
-    if (must_rejoin && !sync_due_ms) {
-        sync_due_ms = now_ms_ + member.rebalance_timeout_ms;
-        group_.next_expiry_ms_ = std::min(group_.next_expiry_ms_, *sync_due_ms + 1);
-    }
-    return sync_due_ms ? ErrorCode::kRebalanceInProgress : ErrorCode::kNone;
+    // Rejoining interrupts the member, so it waits until it can get all missing partitions.
+    const bool must_rejoin =
+        member.epoch != group_.epoch_ || !member.revoking.empty() ||
+        !std::ranges::includes(member.target, member.assigned) ||
+        (member.assigned != member.target && std::ranges::all_of(member.target, is_available));
+    return must_rejoin ? ask_to_rejoin(who.member_id) : ErrorCode::kNone;
 }
 
 }  // namespace walrus::broker

@@ -21,18 +21,20 @@ public:
     // Takes over a stable classic group, with its partitions.  The ConsumerGroup must be new.
     // Returns false if the members are not consumers, or depend on their own assignor.
     bool adopt(const GroupImage& classic, const TopicView& view);
-    // Returns the equivalent classic group, once only classic members are left and all have the
-    // same generation.  That group must rebalance, because some partitions may have no owner.
+    // Returns the equivalent classic group, once only classic members are left.  Its generation is
+    // the group epoch.  That group must rebalance, because some partitions may have no owner.
     std::optional<GroupImage> as_classic_group() const;
 
     // A member that has no id gets `new_id`.
     JoinAnswer join(const JoinRequest& request, const std::string& new_id, const TopicView& view);
-    SyncAnswer sync(const MemberIdentity& who);
+    SyncAnswer sync(const SyncRequest& request);
     ErrorCode heartbeat(const MemberIdentity& who);
 
 private:
     // Checks the member id, instance id and generation, and extends the member's session.
     ErrorCode identify(const MemberIdentity& who);
+    // Starts the member's rebalance timeout unless it is running, and returns kRebalanceInProgress.
+    ErrorCode ask_to_rejoin(const std::string& id);
     // Returns the first of `offered` that all classic members other than `except` support, or null.
     const GroupProtocol* common_protocol(const std::vector<GroupProtocol>& offered,
                                          const std::string& except) const;

@@ -48,12 +48,12 @@ void GroupCoordinator::join_mixed_group(const JoinRequest& request, const TopicV
     });
 }
 
-void GroupCoordinator::sync_mixed_group(const MemberIdentity& who, SyncCallback done) {
-    const std::shared_ptr<ConsumerGroupHost> host = consumer_groups_.at(who.group);
-    host->persist(
-        [answer = host->classic_members().sync(who), done = std::move(done)](const Status& status) {
-            done(status ? answer : SyncAnswer{commit_error(status)});
-        });
+void GroupCoordinator::sync_mixed_group(const SyncRequest& request, SyncCallback done) {
+    const std::shared_ptr<ConsumerGroupHost> host = consumer_groups_.at(request.member.group);
+    host->persist([answer = host->classic_members().sync(request),
+                   done = std::move(done)](const Status& status) {
+        done(status ? answer : SyncAnswer{commit_error(status)});
+    });
 }
 
 void GroupCoordinator::downgrade_if_classic(const std::string& name) {

@@ -29,8 +29,7 @@ protected:
         return {[](const std::string&) { return kShape; }, nullptr};
     }
 
-    // Joins and syncs.  As the leader of a classic group, the client takes all partitions.
-    ErrorCode rejoin(Client& client, const std::string& type = "consumer") {
+    ErrorCode join_only(Client& client, const std::string& type = "consumer") {
         if (client.kind == Kind::kEager) client.owned = {};
         std::string metadata;
         protocol::kafka::Writer(metadata, 0, false)(std::int16_t{1}, std::vector<std::string>{"t"},
@@ -48,13 +47,28 @@ protected:
         while (!joined) loop.advance_ms(10);
         if (joined->error != ErrorCode::kNone) return joined->error;
         client.who = {"g", joined->generation, joined->member_id};
+        return ErrorCode::kNone;
+    }
+
+    ErrorCode sync_error(SyncRequest request) {
+        Answered<SyncAnswer> synced;
+        groups->sync(std::move(request), synced.callback());
+        loop.run();
+        return synced->error;
+    }
+
+    // Joins and syncs.  As the leader of a classic group, the client takes all partitions.
+    ErrorCode rejoin(Client& client, const std::string& type = "consumer") {
+        if (const ErrorCode error = join_only(client, type); error != ErrorCode::kNone)
+            return error;
         PartitionIds all;
         for (std::int32_t i = 0; i < 12; ++i) all.emplace(kShape.id, i);
-        groups->sync({client.who, {{joined->member_id, encode_assignment(all, {{"t", kShape}})}}},
-                     [&](const SyncAnswer& answer) {
-                         EXPECT_EQ(answer.error, ErrorCode::kNone);
-                         client.owned = decode_assignment(answer.assignment, view())->partitions;
-                     });
+        groups->sync(
+            {client.who, {{client.who.member_id, encode_assignment(all, {{"t", kShape}})}}},
+            [&](const SyncAnswer& answer) {
+                EXPECT_EQ(answer.error, ErrorCode::kNone);
+                client.owned = decode_assignment(answer.assignment, view())->partitions;
+            });
         loop.run();
         return ErrorCode::kNone;
     }
@@ -135,6 +149,49 @@ TEST_F(ProtocolChangeTest, AClassicMemberThatDoesNotRejoinLosesItsPartitions) {
     EXPECT_EQ(groups->heartbeat(classic.who), ErrorCode::kUnknownMemberId);
     ASSERT_EQ(poll(modern), ErrorCode::kNone);
     EXPECT_EQ(modern.owned.size(), 12U);
+}
+
+TEST_F(ProtocolChangeTest, BetweenJoinAndSyncOnlyANewEpochAsksAClassicMemberToRejoin) {
+    Client first{Kind::kConsumer};
+    Client second{Kind::kConsumer};
+    Client classic;
+    ASSERT_EQ(poll(first), ErrorCode::kNone);
+    ASSERT_EQ(join_only(classic), ErrorCode::kNone);
+    EXPECT_EQ(groups->heartbeat(classic.who), ErrorCode::kNone);
+    ASSERT_EQ(poll(second), ErrorCode::kNone);
+    EXPECT_EQ(groups->heartbeat(classic.who), ErrorCode::kRebalanceInProgress);
+    EXPECT_EQ(sync_error({classic.who}), ErrorCode::kRebalanceInProgress);
+}
+
+TEST_F(ProtocolChangeTest, AMixedGroupChecksTheProtocolAndTheInstanceIdOfASync) {
+    Client modern{Kind::kConsumer};
+    Client classic;
+    for (Client* client : {&modern, &classic}) ASSERT_EQ(poll(*client), ErrorCode::kNone);
+    EXPECT_EQ(sync_error({.member = classic.who, .protocol_type = "connect"}),
+              ErrorCode::kInconsistentGroupProtocol);
+    EXPECT_EQ(sync_error({.member = classic.who, .protocol = "sticky"}),
+              ErrorCode::kInconsistentGroupProtocol);
+    classic.who.instance_id = "unknown";
+    EXPECT_EQ(sync_error({classic.who}), ErrorCode::kUnknownMemberId);
+}
+
+TEST_F(ProtocolChangeTest, TheGroupEpochBecomesTheGenerationOfTheClassicGroup) {
+    Client behind;
+    Client modern{Kind::kConsumer};
+    Client current;
+    for (Client* client : {&behind, &modern, &current}) ASSERT_EQ(poll(*client), ErrorCode::kNone);
+    ASSERT_EQ(groups->leave("g", modern.who.member_id), ErrorCode::kNone);
+    EXPECT_FALSE(groups->consumer_group("g"));
+    EXPECT_EQ(groups->heartbeat(behind.who), ErrorCode::kIllegalGeneration);
+    EXPECT_EQ(groups->heartbeat(current.who), ErrorCode::kRebalanceInProgress);
+    EXPECT_EQ(commit(current.who, 1), ErrorCode::kNone);
+}
+
+TEST_F(ProtocolChangeTest, AMissingGroupIsReportedOnlyToALeavingConsumer) {
+    Client leaving{Kind::kConsumer, {"g", ConsumerHeartbeat::kLeaves, "member"}};
+    Client running{Kind::kConsumer, {"g", 5, "member"}};
+    EXPECT_EQ(poll(leaving), ErrorCode::kGroupIdNotFound);
+    EXPECT_EQ(poll(running), ErrorCode::kUnknownMemberId);
 }
 
 TEST_F(ProtocolChangeTest, AGroupOfOtherClientsThanConsumersStaysClassic) {
