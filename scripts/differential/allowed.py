@@ -45,9 +45,10 @@ def has_error_of_its_version(d: Difference) -> bool:
 
 
 def assigns_same_partitions(d: Difference) -> bool:
+    """Returns true if only the owners differ, in a group with random member ids."""
     kafka, walrus = (sorted(partition for member in exchange.response["Targets"].values()
                             for partition in member["Target"]) for exchange in d.exchanges)
-    return kafka == walrus
+    return kafka == walrus and "[member " in str(d.exchange.response["Targets"])
 
 
 def has_marker(d: Difference) -> bool:
@@ -76,6 +77,9 @@ ALLOWED = [
     Allowed("Producers on a new replica", PRODUCERS,
             lambda d: d.kafka == ABSENT and after(d, "leader changed")
             and after(d, "records deleted"), ends_case=True),
+    Allowed("Leader epochs on a new replica", LISTED + "LeaderEpoch",
+            lambda d: d.kafka == -1 and asked(d, "Timestamp") in (-2, -4)
+            and after(d, "leader changed") and after(d, "compacted")),
     Allowed("Leader hints", r"(Fetch|Produce)\.(NodeEndpoints|.*\.CurrentLeader\..*)",
             lambda d: d.walrus in (ABSENT, -1)),
     Allowed("DescribeLogDirs", r"DescribeLogDirs\..*\.PartitionSize"),
@@ -102,6 +106,9 @@ ALLOWED = [
             and d.kafka == "INVALID_CONFIG"),
     Allowed("Deleting an unknown config", r"IncrementalAlterConfigs\.Responses\.ErrorCode",
             lambda d: d.kafka == "NONE" and "unknown topic config" in d.structs[1]["ErrorMessage"]),
+    Allowed("Adding partitions", r"CreatePartitions\.Results\.ErrorCode",
+            lambda d: is_pair(d, "INVALID_REPLICA_ASSIGNMENT", "NONE")
+            and after(d, "now: mixed replication factors")),
     Allowed("Validating a new topic", r"CreateTopics\.Topics\.TopicId",
             lambda d: asked(d, "validateOnly") and d.walrus == "no id"),
     Allowed("Several errors at once", CONFIG_ERROR,
@@ -131,8 +138,8 @@ ALLOWED = [
     Allowed("Generations and member epochs", r".*\.(GenerationId|(Member|Group|Assignment)Epoch)",
             lambda d: d.kafka > 0 and d.walrus > 0),
     Allowed("Generations and member epochs", r"(ConsumerGroupHeartbeat|JoinGroup)\.EpochRose",
-            lambda d: d.walrus and after(d, "restarted") and "Targets" in d.structs[1],
-            ends_case=True),
+            lambda d: d.walrus and after(d, "restarted while Reconciling")
+            and "Targets" in d.structs[1], ends_case=True),
     Allowed("ConsumerGroupHeartbeat", r"ConsumerGroupHeartbeat\.ErrorCode",
             lambda d: is_pair(d, "FENCED_MEMBER_EPOCH", "NONE")
             and "smaller member epoch" in d.structs[0]["ErrorMessage"]),
@@ -140,10 +147,24 @@ ALLOWED = [
             lambda d: d.walrus == "NONE" and asked(d, "MemberEpoch") == -1),
     Allowed("Unstable offsets", r"OffsetFetch\..*ErrorCode",
             lambda d: is_pair(d, "UNSTABLE_OFFSET_COMMIT", "NONE")
-            and after(d, "offset committed")),
+            and (after(d, "offset committed")
+                 or after(d, "offset sent by old") and after(d, "offset sent by new"))),
     Allowed("Assignors", r"\w+\.Targets\.Target", assigns_same_partitions, ends_case=True),
-    Allowed("Changing `group.protocol`", r".*\.IsConsumerGroup", lambda d: d.walrus,
-            ends_case=True),
+    Allowed("Changing `group.protocol`", r"JoinGroup\.Leader",
+            lambda d: after(d, "downgraded"), ends_case=True),
+    Allowed("Missing groups", r"ConsumerGroupHeartbeat\.ErrorCode",
+            lambda d: is_pair(d, "GROUP_ID_NOT_FOUND", "UNKNOWN_MEMBER_ID")
+            and asked(d, "MemberEpoch") > 0),
+    Allowed("Target assignment", r"(Heartbeat|SyncGroup)\.ErrorCode",
+            lambda d: is_pair(d, "NONE", "REBALANCE_IN_PROGRESS")
+            and "now: Assigning" in d.exchanges[0].facts, ends_case=False),
+    Allowed("Generations and member epochs", r"(Heartbeat|SyncGroup)\.ErrorCode",
+            lambda d: is_pair(d, "NONE", "REBALANCE_IN_PROGRESS")
+            and after(d, "restarted while Reconciling")
+            and after(d, "now: consumer group")),
+    Allowed("Target assignment", r"(ConsumerGroupDescribe|ListGroups).*\.(GroupState|TargetAs.*)",
+            lambda d: after(d, "restarted while Reconciling")
+            and after(d, "no heartbeat since the restart")),
     Allowed("Target assignment", r"(ConsumerGroupDescribe|ListGroups).*\.(GroupState|TargetAs.*)",
             lambda d: "'Assigning'" in str(d.exchanges[0].response)),
     Allowed("ConsumerGroupHeartbeat", r"ConsumerGroupHeartbeat\.Assignment",
@@ -151,11 +172,6 @@ ALLOWED = [
     Allowed("ConsumerGroupHeartbeat", r"ConsumerGroupHeartbeat\.ErrorCode",
             lambda d: is_pair(d, "UNRELEASED_INSTANCE_ID", "NONE")
             and f"owned by {asked(d, 'MemberId')} " in d.structs[0]["ErrorMessage"]),
-    Allowed("Static members", r"ConsumerGroupDescribe\.Groups\.(GroupState|Members\.Assignment.*)",
-            lambda d: "'MemberEpoch': -2" in str(d.exchange.response)),
-    Allowed("Static members", r"ConsumerGroupHeartbeat\.(CurrentAssignment.*|EpochRose)"
-            r"|SyncGroup\.Assignment\.AssignedPartitions.*",
-            lambda d: after(d, "static member left"), ends_case=True),
     Allowed("OffsetDelete", r"OffsetDelete\..*ErrorCode",
             lambda d: is_pair(d, "GROUP_SUBSCRIBED_TO_TOPIC", "NONE")
             and after(d, "now: rebalancing")),
@@ -169,17 +185,22 @@ ALLOWED = [
             lambda d: is_pair(d, "Empty", "Dead")),
     Allowed("Empty groups", r"ListGroups\.Groups",
             lambda d: d.walrus == ABSENT and d.kafka["ProtocolType"] == ""),
-    Allowed("Mixed groups", r"SyncGroup\.ErrorCode",
-            lambda d: is_pair(d, "REBALANCE_IN_PROGRESS", "NONE")
-            and after(d, "now: consumer group")),
     Allowed("Mixed groups", r"SyncGroup\.Assignment\.(Version|UserData)",
             lambda d: after(d, "now: consumer group")),
     Allowed("Committing an aborted transaction", r"EndTxn\.ErrorCode",
             lambda d: is_pair(d, "INVALID_TXN_STATE", "PRODUCER_FENCED") and asked(d, "Committed")),
+    Allowed("Deleted topics in a transaction", r"DescribeTransactions\.TransactionStates\.Topics",
+            lambda d: d.path.endswith("[extra]") and d.walrus == ABSENT
+            and after(d, "topic deleted")),
+    Allowed("Rejected requests", r"EndTxn\.LogEnds",
+            lambda d: d.kafka == d.walrus + 1 and after(d, "now: invalid batch"), ends_case=True),
+    Allowed("Repeated markers", r"(EndTxn|InitProducerId)\.LogEnds",
+            lambda d: d.walrus > d.kafka and after(d, "now: slow markers"), ends_case=True),
     Allowed("DescribeTransactions", r".*\.TransactionStartTimeMs",
             lambda d: d.walrus == -1 and d.structs[1]["TransactionState"] != "Ongoing"),
     Allowed("DescribeGroups", r"DescribeGroups\..*\.MemberAssignment",
-            lambda d: d.kafka == b"" and "Rebalance'" in str(d.exchange.response)),
+            lambda d: (d.kafka == b"" or after(d, "downgraded"))
+            and "Rebalance'" in str(d.exchange.response)),
     Allowed("DescribeGroups", r"DescribeGroups\..*", lambda d: after(d, "now: consumer group")),
     Allowed("DescribeProducers", PRODUCERS + r"\.LastTimestamp",
             lambda d: has_marker(d) or d.walrus == -1 and after(d, "records deleted", "compacted")),
@@ -216,6 +237,9 @@ ALLOWED = [
     Allowed("Several errors at once", r"TxnOffsetCommit\..*ErrorCode",
             lambda d: re.search("PRODUCER|TXN|TRANSACTION", d.kafka)
             and re.search("GENERATION|MEMBER|INSTANCE|GROUP|REBALANCE", d.walrus)),
+    Allowed("Several errors at once", PRODUCED + "ErrorCode",
+            lambda d: re.search("PRODUCER|TXN|TRANSACTION", d.kafka)
+            and d.walrus in ("INVALID_RECORD", "MESSAGE_TOO_LARGE")),
     Allowed("Fields beside an error", PRODUCED + "LogStartOffset",
             lambda d: d.structs[0]["ErrorCode"] != "NONE" and -1 in (d.kafka, d.walrus)),
     Allowed("Fields beside an error", FETCHED + "AbortedTransactions",

@@ -81,6 +81,7 @@ class Client:
         self.trace: list[Exchange] = []
         self.facts: set[str] = set()
         self.step, self.random = 0, random.Random(0)
+        self.step_start_s = 0.0
         self.barriers = 0
         self.base_time_ms = 0
         self.topic_ids: dict[str, str] = {}

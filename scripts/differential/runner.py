@@ -3,9 +3,10 @@
 import contextlib
 import itertools
 import random
+import time
 from concurrent.futures import ThreadPoolExecutor
 
-from differential.actions import classic_group, lifecycle
+from differential.actions import lifecycle
 from differential.cases import ACTIONS, RESTARTS
 from differential.client import TRANSACTION_KEY, Client, until
 from differential.clusters import Cluster
@@ -35,9 +36,9 @@ class Execution:
                 self.restart = None
                 lifecycle.reconnect(c)
             for c.step, (name, seed) in self.steps:
-                c.random = random.Random(seed)
+                c.random, c.step_start_s = random.Random(seed), time.monotonic()
                 if name in RESTARTS:
-                    classic_group.stabilize(c)
+                    lifecycle.prepare_restart(c)
                     self.restart = name
                     return
                 ACTIONS[name](c)

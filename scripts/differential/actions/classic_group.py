@@ -79,6 +79,8 @@ def join_group(c: Client) -> None:
     member = c.pick(*c.members[:2])
     if not member.id:
         member.instance_id = c.pick(None, None, "instance-" + member.label)
+        if "consumer joined" in c.facts and any(not other.instance_id for other in joined(c)):
+            member.instance_id = "instance-" + member.label  # See "Assignors" in differences.md.
     if member.id and member.instance_id and c.chance(0.5):
         member.id = ""  # It restarts with the same topics.  See "Static members" in differences.md.
     elif not member.topics or c.chance(0.3):
@@ -126,6 +128,7 @@ def sync_invalid(c: Client) -> None:
 
 
 def heartbeat(c: Client) -> None:
+    groups.note_protocol(c)
     groups.call(c, "Heartbeat", **groups.identity(c, c.pick(*joined(c) or c.members[:2])))
 
 

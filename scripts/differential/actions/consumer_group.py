@@ -18,6 +18,7 @@ def send(c: Client, member: Member, fields: Message) -> None:
     response = groups.call(c, "ConsumerGroupHeartbeat", None, **request)
     if errors_of(response):
         return
+    c.facts.add("consumer joined")
     groups.adopt_epoch(member, response, response["MemberEpoch"])
     member.id = response["MemberId"] if member.epoch > 0 else ""
     if response["Assignment"]:
@@ -27,12 +28,13 @@ def send(c: Client, member: Member, fields: Message) -> None:
         groups.add_targets(c, response)
     else:
         response["IsConsumerGroup"] = groups.is_consumer_group(c)
+        if not response["IsConsumerGroup"]:
+            c.facts.add("downgraded")
 
 
 def join_fields(c: Client, member: Member) -> Message:
     """Asks for the range assignor, because the uniform assignor has many correct results."""
-    # Kafka's range assignor puts static members first, and Walrus's goes by the member id alone.
-    new_id = f"{1 if member.instance_id else 2}{member.label}-{c.step}"
+    new_id = f"+{member.label}-{c.step}"  # It sorts before every id that a broker generates.
     return dict(MemberId=member.id or new_id, MemberEpoch=JOIN,
                 RebalanceTimeoutMs=groups.LONG_SESSION_MS, ServerAssignor="range",
                 SubscribedTopicNames=groups.subscription(c), TopicPartitions=[],
@@ -53,9 +55,11 @@ def consumer_heartbeat(c: Client) -> None:
             member.instance_id = c.pick(None, None, member.label)
         return send(c, member, join_fields(c, member))
     owned = {"TopicPartitions": member.assignment}
+    # See "ConsumerGroupHeartbeat" in differences.md.
+    rejoin = join_fields(c, member) if not member.instance_id or c.chance(0.1) else {}
     send(c, member, c.usually(
         c.pick({}, owned, owned, owned, {"SubscribedTopicNames": groups.subscription(c)}),
-        join_fields(c, member), {"MemberEpoch": groups.FAR_AHEAD}, {"MemberId": "unknown"},
+        rejoin, {"MemberEpoch": groups.FAR_AHEAD}, {"MemberId": "unknown"},
         dict(owned, MemberEpoch=member.previous_epoch) if member.previous_epoch > 0 else {}))
 
 
@@ -75,8 +79,6 @@ def consumer_leave(c: Client) -> None:
     member = c.pick(*c.members[2:])
     if member.id:
         is_temporary = member.instance_id and c.chance(0.6)
-        if is_temporary:
-            c.facts.add("static member left")
         send(c, member, {"MemberEpoch": LEAVE_TEMPORARILY if is_temporary else LEAVE})
 
 

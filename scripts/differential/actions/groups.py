@@ -23,8 +23,9 @@ def is_consumer_group(c: Client) -> bool:
 
 
 def note_protocol(c: Client) -> None:
-    if is_consumer_group(c):
-        c.facts.add("now: consumer group")
+    group = description(c, "ConsumerGroupDescribe")
+    if not errors_of(group):
+        c.facts |= {"now: consumer group", f"now: {group['GroupState']}"}
 
 
 def adopt_epoch(member: Member, response: Message, epoch: int) -> None:
@@ -36,6 +37,7 @@ def adopt_epoch(member: Member, response: Message, epoch: int) -> None:
 
 def add_targets(c: Client, response: Message) -> None:
     """Adds the group's target assignment to a response that depends on it."""
+    c.facts.discard("no heartbeat since the restart")
     response["Targets"] = [
         dict(MemberId=member["MemberId"], Target=[
             f"{topic['TopicName']} {index}"

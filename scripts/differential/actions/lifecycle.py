@@ -1,6 +1,7 @@
 """The first and last step of every case, and the steps that concern all parts of its state."""
 
-from differential.actions import consumer_group, groups, log, placement, topics, transactions
+from differential.actions import (classic_group, consumer_group, groups, log, placement, topics,
+                                  transactions)
 from differential.client import GROUP_KEY, TIMEOUT_MS, Client, values_of
 
 
@@ -31,10 +32,15 @@ def idle(c: Client) -> None:
     c.facts.add("expired")
 
 
+def prepare_restart(c: Client) -> None:
+    classic_group.stabilize(c)
+    c.facts.add(f"restarted while {groups.description(c, 'ConsumerGroupDescribe')['GroupState']}")
+
+
 def reconnect(c: Client) -> None:
     """Continues after the runner has restarted the cluster."""
     c.disconnect()
-    c.facts |= {"restarted", "leader changed"}
+    c.facts |= {"restarted", "leader changed", "no heartbeat since the restart"}
     placement.await_same_replicas(c)
     placement.settle(c)
     groups.description(c)

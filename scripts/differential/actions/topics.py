@@ -2,7 +2,7 @@
 
 import time
 
-from differential.actions import placement
+from differential.actions import placement, transactions
 from differential.client import GROUP_RESOURCE, TIMEOUT_MS, TOPIC_RESOURCE, Client, errors_of
 from differential.protocol import Message
 
@@ -47,6 +47,12 @@ def some_configs(c: Client, table: dict[str, list[str]]) -> list[Message]:
     return [dict(Name=name, Value=value) for name, value in zip(names, values)]
 
 
+def could_end_case(configs: list[Message]) -> bool:
+    """Returns true if only one cluster might apply the configs, as differences.md describes."""
+    return any(config["Name"].startswith(("segment.", "no.such."))
+               or config["Value"] == "3000000000" for config in configs)
+
+
 def new_topic(c: Client, name: str, partitions: int) -> Message:
     """Returns a topic with assigned replicas, so that both clusters choose the same leaders."""
     factor = c.pick(*c.ports)
@@ -64,7 +70,12 @@ def settle(c: Client) -> None:
 def create_topic(c: Client) -> None:
     topic = new_topic(c, "extra", c.pick(1, 2))
     topic["Configs"] = c.pick([], some_configs(c, TOPIC_CONFIGS))
-    if not errors_of(c.call("CreateTopics", 1, Topics=[topic], timeoutMs=TIMEOUT_MS)):
+    if "topic deleted" in c.facts:  # See "Deleted topics in a transaction" in differences.md.
+        transactions.end_all(c)
+    validates = could_end_case(topic["Configs"])
+    response = c.call("CreateTopics", 1, Topics=[topic], timeoutMs=TIMEOUT_MS,
+                      validateOnly=validates)
+    if not errors_of(response) and not validates:
         settle(c)
 
 
@@ -98,7 +109,9 @@ def create_partitions(c: Client) -> None:
     factors = [len(state["ReplicaNodes"]) for (name, _), state in sorted(c.partitions.items())
                if name == topic] or [1]
     brokers = c.usually(placement.replicas(c, factors[0]), [], [9], [1, 1])
-    validates = c.chance(0.3) or len(factors) >= 4
+    if is_mixed := len(set(factors)) > 1:
+        c.facts.add("now: mixed replication factors")
+    validates = c.chance(0.3) or len(factors) >= 4 or is_mixed
     topics = c.topic(topic, Count=len(factors) + c.usually(1, -1, 0, 2),
                      Assignments=[{"BrokerIds": brokers}])
     response = c.call("CreatePartitions", 1, Topics=topics * c.usually(1, 2), TimeoutMs=TIMEOUT_MS,
@@ -118,10 +131,7 @@ def alter_configs(c: Client) -> None:
     configs = [dict(config, ConfigOperation=c.pick(0, 0, 0, 0, 1, 2, 3))
                for config in some_configs(c, table)]
     api = c.pick("AlterConfigs", "IncrementalAlterConfigs", "IncrementalAlterConfigs")
-    # Applying one of these values could end the case.  See "Config ranges" in differences.md.
-    validates = c.chance(0.4) or any(
-        config["Name"].startswith("segment.") or config["Value"] == "3000000000"
-        for config in configs)
+    validates = c.chance(0.4) or could_end_case(configs)
     response = c.call(api, c.pick(*c.ports), Resources=[dict(resource, Configs=configs)],
                       ValidateOnly=validates)
     if not errors_of(response) and not validates:

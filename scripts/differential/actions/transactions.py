@@ -1,5 +1,7 @@
 """Idempotent producers, and transactions with and without KIP-890."""
 
+import time
+
 from differential import records
 from differential.actions import groups, log
 from differential.client import TRANSACTION_KEY, Client, Producer, errors_of, until, values_of
@@ -7,6 +9,7 @@ from differential.protocol import Message
 from differential.symbols import Partition
 
 LONG_TIMEOUT_MS, SHORT_TIMEOUT_MS = 900_000, 3000
+MARKER_TIMEOUT_S = 2
 FIRST_VERSIONS_OF_KIP_890 = {"Produce": 12, "EndTxn": 5, "TxnOffsetCommit": 5}
 
 
@@ -42,8 +45,10 @@ def adopt(c: Client, producer: Producer, response: Message) -> None:
         c.symbols.producers.setdefault(producer.id, f"producer {len(c.symbols.producers)}")
     if producer.transactional_id:
         until("transaction markers", lambda: not state_of(c, producer).startswith("Prepare"))
-        for partition in c.partitions if len(c.ports) > 1 else []:
-            c.list_offset(partition)  # See "High watermark" in differences.md.
+        # These requests also wait for the leaders.  See "High watermark" in differences.md.
+        response["LogEnds"] = sum(map(c.list_offset, c.partitions))
+        if time.monotonic() - c.step_start_s >= MARKER_TIMEOUT_S:
+            c.trace[-1] = c.trace[-1]._replace(facts=c.trace[-1].facts | {"now: slow markers"})
 
 
 def initialize(c: Client, producer: Producer, timeout_ms: int = LONG_TIMEOUT_MS,
@@ -98,12 +103,16 @@ def send(c: Client, producer: Producer, partition: Partition, batch: bytes) -> b
     if (errors or "now: duplicate" in c.facts) and producer.transactional_id:
         producer.rejected_in.add(partition)
     if errors & {"INVALID_RECORD", "MESSAGE_TOO_LARGE"} and producer.uses_kip_890:
+        c.facts.add("now: invalid batch")
         abort(c, producer)
     return not errors
 
 
 def write(c: Client, producer: Producer, may_be_wrong: bool = True) -> None:
     partition, batch_records = c.partition(), log.random_records(c)
+    if may_be_wrong and partition in producer.rejected_in and not producer.uses_kip_890:
+        if c.chance(0.9):  # See "Writes outside a transaction" in differences.md.
+            initialize(c, producer)
     epoch, sequence = producer.epoch, producer.sequences.get(partition, 0)
     if producer.transactional_id and not producer.uses_kip_890 and c.chance(0.9):
         add_partition(c, producer, partition, False)
@@ -145,7 +154,9 @@ def commit_in_transaction(c: Client) -> None:
         c.call("AddOffsetsToTxn", coordinator(producer), **identity(c, producer), GroupId=c.group)
     response = groups.call(c, "TxnOffsetCommit", version_for(c, producer, "TxnOffsetCommit"),
                            **identity(c, producer), **groups.commit_request(c))
-    if errors_of(response) and producer.uses_kip_890:
+    if not errors_of(response):
+        c.facts.add(f"offset sent by {'new' if producer.uses_kip_890 else 'old'}")
+    elif producer.uses_kip_890:
         abort(c, producer)
 
 
