@@ -632,6 +632,20 @@ TEST_F(ClusterBrokerTest, AForgottenGroupIsGone) {
     EXPECT_TRUE(world_[coordinator].offsets().groups().empty());
 }
 
+TEST_F(ClusterBrokerTest, AGroupCannotBeLoadedWhileItIsBeingDeleted) {
+    make();
+    auto& store = world_[world_.controller()].offsets();
+    store.keep_group("g", "with members", [](const Status&) {});
+    ASSERT_TRUE(world_.run_until([&] { return !store.kept_group("g").empty(); }));
+    store.keep_group("g", "without members", [](const Status&) {});
+    bool is_done = false;
+    store.forget_group("g", [&](const Status&) { is_done = true; });
+    EXPECT_TRUE(world_.run_until([&] {
+        EXPECT_EQ(store.kept_group("g"), "");
+        return is_done;
+    }));
+}
+
 TEST_F(ClusterBrokerTest, DeletingATopicDeletesItsCommittedOffsets) {
     make(1);
     ASSERT_TRUE(world_.commit(world_.controller(), "g", "t", 0));

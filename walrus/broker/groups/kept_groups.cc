@@ -198,6 +198,12 @@ void KeptGroups::finish(const std::string& group, const Status& status) {
 
 std::string KeptGroups::find(std::string_view group) const {
     if (core_.member == nullptr) return {};
+    // A group that was loaded during its deletion would stay in memory afterwards.
+    if (const auto found = writes_.find(std::string(group)); found != writes_.end()) {
+        const Writes& writes = found->second;
+        const Write& last = writes.next.done.empty() ? writes.current : writes.next;
+        if (!writes.is_fenced && last.replaces && last.bytes.empty()) return {};
+    }
     const std::string& text = core_.state().note(group_note(group)).text;
     const std::optional<ChunkRange> range = decode_range(text);
     if (!range) return text;
