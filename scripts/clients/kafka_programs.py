@@ -29,8 +29,9 @@ def tool(nodes: Nodes, words: str, flag: str = "--bootstrap-server") -> str:
 
 
 def committed(nodes: Nodes, topic: str) -> list[int]:
-    said = tool(nodes, f"consumer.ConsoleConsumer --topic {topic} --from-beginning "
-                "--isolation-level read_committed --timeout-ms 5000")
+    """Reads up to the end of the topic, however long a failover delays the first record."""
+    said = run(nodes, "kcat", "-CEeq", "-b", nodes.bootstrap, "-t", topic,
+               "-Xisolation.level=read_committed")
     return [int(line) for line in said.splitlines() if line.isdigit()]
 
 
