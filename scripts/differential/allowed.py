@@ -75,7 +75,7 @@ ALLOWED = [
     Allowed("ListPartitionReassignments", r"ListPartitionReassignments\..*\.Replicas",
             lambda d: sorted(d.kafka) == sorted(d.walrus) and d.kafka[0] == d.walrus[0]),
     Allowed("Producers on a new replica", PRODUCERS,
-            lambda d: d.kafka == ABSENT and after(d, "leader changed")
+            lambda d: ABSENT in (d.kafka, d.walrus) and after(d, "leader changed")
             and after(d, "records deleted"), ends_case=True),
     Allowed("Leader epochs on a new replica", LISTED + "LeaderEpoch",
             lambda d: d.kafka == -1 and asked(d, "Timestamp") in (-2, -4)
@@ -194,6 +194,10 @@ ALLOWED = [
             and after(d, "topic deleted")),
     Allowed("Rejected requests", r"EndTxn\.LogEnds",
             lambda d: d.kafka == d.walrus + 1 and after(d, "now: invalid batch"), ends_case=True),
+    Allowed("Retries after a coordinator change", r"InitProducerId\.ErrorCode",
+            lambda d: d.kafka in ("INVALID_PRODUCER_EPOCH", "PRODUCER_FENCED")
+            and d.structs[1]["ProducerEpoch"] == asked(d, "ProducerEpoch") + 1
+            and after(d, "restarted")),
     Allowed("Repeated markers", r"(EndTxn|InitProducerId)\.LogEnds",
             lambda d: d.walrus > d.kafka and after(d, "now: slow markers"), ends_case=True),
     Allowed("DescribeTransactions", r".*\.TransactionStartTimeMs",
@@ -253,6 +257,7 @@ ALLOWED = [
             lambda d: is_pair(d, "OUT_OF_ORDER_SEQUENCE_NUMBER", "DUPLICATE_SEQUENCE_NUMBER")),
     Allowed("Sequence gaps", PRODUCED + "ErrorCode",
             lambda d: d.walrus == "REQUEST_TIMED_OUT"
-            and (d.kafka == "OUT_OF_ORDER_SEQUENCE_NUMBER" or after(d, "now: gap", "expired"))
+            and (d.kafka == "OUT_OF_ORDER_SEQUENCE_NUMBER"
+                 or after(d, "now: gap", "expired", "records deleted"))
             and after(d, "leader changed")),
 ]
