@@ -5,6 +5,8 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import org.apache.kafka.clients.consumer.ConsumerInterceptor;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
@@ -33,10 +35,8 @@ final class HostedConsumer implements ConsumerRebalanceListener {
 
         @Override
         public void onCommit(Map<TopicPartition, OffsetAndMetadata> offsets) {
-            offsets.forEach((partition, committed) -> owner.events.type('O')
-                    .int32(owner.topicIndexes.get(partition.topic()))
-                    .int32(partition.partition())
-                    .int64(committed.offset()));
+            // The consumer's heartbeat thread calls this too, so it must not write to the frame.
+            owner.commits.add(Map.copyOf(offsets));
         }
 
         @Override
@@ -50,6 +50,8 @@ final class HostedConsumer implements ConsumerRebalanceListener {
     private final Map<String, Integer> topicIndexes = new HashMap<>();
     private final KafkaConsumer<ByteBuffer, ByteBuffer> consumer;
     private final Link.Frame events = new Link.Frame();
+    private final Queue<Map<TopicPartition, OffsetAndMetadata>> commits =
+            new ConcurrentLinkedQueue<>();
     private final boolean commitsManually;
     private boolean hasUncommitted;
     private boolean isCommitting;
@@ -78,8 +80,18 @@ final class HostedConsumer implements ConsumerRebalanceListener {
                 Duration timeout = Duration.ofMillis(request.getInt());
                 setPaused(request.getInt() != 0);
                 poll(timeout);
+                reportCommits();
                 link.send(events);
             }
+        }
+    }
+
+    private void reportCommits() {
+        while (!commits.isEmpty()) {
+            commits.remove().forEach((partition, committed) -> events.type('O')
+                    .int32(topicIndexes.get(partition.topic()))
+                    .int32(partition.partition())
+                    .int64(committed.offset()));
         }
     }
 
