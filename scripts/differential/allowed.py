@@ -80,6 +80,9 @@ ALLOWED = [
     Allowed("Leader epochs on a new replica", LISTED + "LeaderEpoch",
             lambda d: d.kafka == -1 and asked(d, "Timestamp") in (-2, -4)
             and after(d, "leader changed") and after(d, "compacted")),
+    Allowed("Leader epochs after compaction", LISTED + "LeaderEpoch",
+            lambda d: -1 not in (d.kafka, d.walrus) and d.walrus.first > d.kafka.last
+            and asked(d, "Timestamp") in (-2, -4) and after(d, "compacted")),
     Allowed("Leader hints", r"(Fetch|Produce)\.(NodeEndpoints|.*\.CurrentLeader\..*)",
             lambda d: d.walrus in (ABSENT, -1)),
     Allowed("DescribeLogDirs", r"DescribeLogDirs\..*\.PartitionSize"),
@@ -113,6 +116,9 @@ ALLOWED = [
             lambda d: asked(d, "validateOnly") and d.walrus == "no id"),
     Allowed("Several errors at once", CONFIG_ERROR,
             lambda d: is_pair(d, "INVALID_CONFIG", "UNKNOWN_TOPIC_OR_PARTITION")),
+    Allowed("Several errors at once", r"AlterPartitionReassignments\..*ErrorCode",
+            lambda d: is_pair(d, "INVALID_REPLICA_ASSIGNMENT", "INVALID_REPLICATION_FACTOR")
+            and asked(d, "AllowReplicationFactorChange") is False),
     Allowed("Compacted batches", FETCHED + "(Batches|AbortedTransactions).*",
             lambda d: after(d, "compacted") and not d.path.endswith("Crc")),
     Allowed("Records without a key", FETCHED + "Consumed",
@@ -143,6 +149,9 @@ ALLOWED = [
     Allowed("ConsumerGroupHeartbeat", r"ConsumerGroupHeartbeat\.ErrorCode",
             lambda d: is_pair(d, "FENCED_MEMBER_EPOCH", "NONE")
             and "smaller member epoch" in d.structs[0]["ErrorMessage"]),
+    Allowed("Generations and member epochs", r"(ConsumerGroupDescribe|ListGroups).*\.GroupState",
+            lambda d: is_pair(d, "Stable", "Reconciling")
+            and after(d, "restarted while Reconciling")),
     Allowed("OffsetFetch", r"OffsetFetch\.Groups\.ErrorCode",
             lambda d: d.walrus == "NONE" and asked(d, "MemberEpoch") == -1),
     Allowed("Unstable offsets", r"OffsetFetch\..*ErrorCode",
