@@ -2,8 +2,10 @@
 """Opens what cluster version 5 stores: a reassignment, a default rotation and a sparse segment.
 
 released_version5_test.py --make ARCHIVE creates such an archive with the current broker.
+With --make-recovered, the archive has a broker that was scrubbed and then recovered.
 """
 
+import json
 import os
 import struct
 import subprocess
@@ -19,6 +21,7 @@ from lib.waiting import until
 from lib.walrusd_process import Walrusd, extract_data
 
 ARCHIVES = sorted(Path(__file__).parents[1].glob("released/*/version5.txz"))
+RECOVERED = sorted(Path(__file__).parents[1].glob("released/*/recovered.txz"))
 PEER_PORTS = {1: 27971, 2: 27972, 3: 27973}  # The brokers look for each other at these ports.
 CONFIGS = {"walrus.replication.factor": "1", "walrus.accept.gaps": "true", "retention.ms": "-1"}
 DESCRIBE_CONFIGS, ALTER_REASSIGNMENTS, LIST_REASSIGNMENTS = 32, 45, 46
@@ -60,8 +63,26 @@ def make(archive: str) -> None:
             servers[2].end()
             reassign(client, broker_list(3))
             assert is_moving_from_2_to_3(client)
-        subprocess.run(["tar", "--owner=0", "--group=0", "--sparse", "-cJf", archive, "-C", scratch,
-                        "data/node_1", "data/node_2"], check=True)
+        pack(archive, scratch, "data/node_1", "data/node_2")
+
+
+def make_recovered(archive: str) -> None:
+    cli = [os.environ["WALRUS_CLI"], "--yes", "cluster"]
+    with tempfile.TemporaryDirectory() as scratch:
+        data = Path(scratch, "data")
+        with brokers(data, 3) as servers, Wire(servers[0].kafka) as client:
+            assert client.create_topic("t", 1, {"retention.ms": "-1"}) == (0, None)
+            reassign(client, broker_list(1, 2, 3))
+            until("broker 1 leads", lambda: client.produce("t", batch(b"kept"))[0] == 0)
+            subprocess.run([*cli, "scrub"], env=servers[0].cli_environment(), check=True)
+            servers[0].end()
+        subprocess.run([*cli, "recover", f"--data-dir={data}", "--node-id=1"], check=True)
+        pack(archive, scratch, "data/node_1")
+
+
+def pack(archive: str, parent: str, *directories: str) -> None:
+    subprocess.run(["tar", "--owner=0", "--group=0", "--sparse", "-cJf", archive, "-C", parent,
+                    *directories], check=True)
 
 
 class Released(unittest.TestCase):
@@ -82,6 +103,24 @@ class Released(unittest.TestCase):
             with brokers(scratch / "data", 2) as servers, Wire(servers[1].kafka) as client:
                 self.check(client)
 
+    def test_a_recovered_broker_serves_alone_and_remembers_its_scrub(self) -> None:
+        self.assertTrue(RECOVERED)
+        for archive in RECOVERED:
+            scratch = Path(self.enterContext(tempfile.TemporaryDirectory()))
+            extract_data(archive, scratch)
+            with brokers(scratch / "data", 1) as [server], Wire(server.kafka) as client:
+                status = json.loads(server.get("/v1/nodes/1/scrub"))
+                self.assertGreater(status["last_completed_ms"], 0)
+                self.check_recovered(client)
+
+    def check_recovered(self, client: Wire) -> None:
+        until("the record is read", lambda: b"kept" in client.fetch("t", 0)[1])
+        until("a write succeeds", lambda: client.produce("t", batch(b"new"))[0] == 0)
+
 
 if __name__ == "__main__":
-    make(sys.argv[2]) if sys.argv[1:2] == ["--make"] else unittest.main()
+    MAKERS = {"--make": make, "--make-recovered": make_recovered}
+    if len(sys.argv) == 3 and sys.argv[1] in MAKERS:
+        MAKERS[sys.argv[1]](sys.argv[2])
+    else:
+        unittest.main()
