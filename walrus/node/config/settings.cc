@@ -8,6 +8,7 @@
 #include "walrus/base/amount.h"
 #include "walrus/node/config/config.h"
 #include "walrus/node/config/group_settings.h"
+#include "walrus/node/config/maintenance_settings.h"
 #include "walrus/node/config/setting_kinds.h"
 #include "walrus/node/memory/memory_limit.h"
 
@@ -509,37 +510,6 @@ std::vector<Setting> cluster_settings() {
             "or completed no disk write for this many milliseconds. A broker whose process has "
             "ended is detected immediately. Use the same value on all brokers (Kafka: "
             "broker.session.timeout.ms)."),
-        number<&C::monitor_check_ms, 10, kDayMs>(
-            "monitor_check_ms",
-            "Interval at which the cluster checks for segments to roll, replicas to repair and "
-            "segments past their retention, in milliseconds."),
-        number<&C::repair_rate_bytes, 0, 1'048'576 * kMiB>(
-            "repair_rate_bytes",
-            "Maximum bytes per second that this broker sends, and that it receives, to recreate or "
-            "move replicas of sealed segments. 0 means no limit. Kafka's replication throttles "
-            "replace this rate for the replicas that they name."),
-        number<&C::repair_concurrency, 1, 256>(
-            "repair_concurrency",
-            "Number of segments that this broker copies from other brokers at a time. Segments "
-            "smaller than 256 KiB count in proportion to their size."),
-        number<&C::scrub_interval_ms, 0, 365 * kDayMs>(
-            "scrub_interval_ms",
-            "Time between the starts of two scrub passes, in milliseconds. A pass reads all of "
-            "this broker's replicas from the disk and repairs corrupt ones. 0 disables background "
-            "passes."),
-        number<&C::scrub_rate_bytes, 0, 1'048'576 * kMiB>(
-            "scrub_rate_bytes",
-            "Maximum bytes per second that the scrubber reads from all of this broker's disks. A "
-            "read counts as at least 32 KiB. 0 means no limit."),
-        on_off<&C::balance_replicas>("balance_replicas",
-                                     "Move replicas in the background, so that they are spread "
-                                     "over the racks and all brokers store about the same amount. "
-                                     "The controller's value applies. Turn it off on all brokers "
-                                     "if their disks differ much in size."),
-        on_off<&C::hold_cluster_version>(
-            "hold_cluster_version",
-            "Keep the cluster at its current cluster version while this broker runs, so that "
-            "brokers can be rolled back to the previous release."),
     };
 }
 
@@ -585,6 +555,7 @@ std::vector<Setting> make_settings() {
     add("Transactions", coordinator_settings());
     add("Storage", storage_settings());
     add("Cluster", cluster_settings());
+    add("Cluster", maintenance_settings());
     add("TLS between brokers", peer_tls_settings());
     add("Server log", logging_settings());
     return all;

@@ -1,0 +1,48 @@
+#include "walrus/node/config/maintenance_settings.h"
+
+#include "walrus/node/config/setting_kinds.h"
+
+namespace walrus::node {
+
+std::vector<Setting> maintenance_settings() {
+    using setting_kinds::number;
+    using setting_kinds::on_off;
+    constexpr std::uint64_t kOneDayMs = 86'400'000;
+    constexpr std::uint64_t kOneTebibyte = std::uint64_t{1} << 40;
+    return {
+        number<&Config::monitor_check_ms, 10, kOneDayMs>(
+            "monitor_check_ms",
+            "Interval at which the cluster checks for segments to roll, replicas to repair and "
+            "segments past their retention, in milliseconds."),
+        number<&Config::repair_rate_bytes, 0, kOneTebibyte>(
+            "repair_rate_bytes",
+            "Maximum bytes per second that this broker sends, and that it receives, to recreate or "
+            "move replicas of sealed segments. 0 means no limit. Kafka's replication throttles "
+            "replace this rate for the replicas that they name."),
+        number<&Config::repair_concurrency, 1, 256>(
+            "repair_concurrency",
+            "Number of segments that this broker copies from other brokers at a time. Segments "
+            "smaller than 256 KiB count in proportion to their size."),
+        number<&Config::scrub_interval_ms, 0, 365 * kOneDayMs>(
+            "scrub_interval_ms",
+            "Time between the starts of two scrub passes, in milliseconds. A pass reads all of "
+            "this broker's replicas from the disk and repairs corrupt ones. 0 disables background "
+            "passes."),
+        number<&Config::scrub_rate_bytes, 0, kOneTebibyte>(
+            "scrub_rate_bytes",
+            "Maximum bytes per second that the scrubber reads from all of this broker's disks. A "
+            "read counts as at least 32 KiB. 0 means no limit."),
+        on_off<&Config::balance_replicas>(
+            "balance_replicas",
+            "Move replicas in the background, so that they are spread "
+            "over the racks and all brokers store about the same amount. "
+            "The controller's value applies. Turn it off on all brokers "
+            "if their disks differ much in size."),
+        on_off<&Config::hold_cluster_version>(
+            "hold_cluster_version",
+            "Keep the cluster at its current cluster version while this broker runs, so that "
+            "brokers can be rolled back to the previous release."),
+    };
+}
+
+}  // namespace walrus::node
