@@ -288,9 +288,12 @@ Status NewTopics::wait_for_brokers(const std::vector<std::int32_t>& brokers,
 }
 
 Status NewTopics::set_mark(const std::string& topic, const TopicMark& mark) {
-    const Configs configs = copy_configs(mark);
-    WALRUS_RETURN_IF_ERROR(send_alter({{topic, Changes(configs.begin(), configs.end())}}, false));
+    WALRUS_RETURN_IF_ERROR(alter(topic, copy_configs(mark)));
     return wait_for_brokers(leaders_of(nodes_, topic), topic, true);
+}
+
+Status NewTopics::alter(const std::string& topic, const Configs& configs) {
+    return send_alter({{topic, Changes(configs.begin(), configs.end())}}, false);
 }
 
 Status NewTopics::remove(const std::string& topic) {

@@ -45,6 +45,8 @@ public:
 
     // Marks an existing topic and lets it accept copied batches.  Its retention does not change.
     Status set_mark(const std::string& topic, const TopicMark& mark);
+    // Sets configs of an existing topic.
+    Status alter(const std::string& topic, const Configs& configs);
     // Deletes a topic, so that it can be copied again.
     Status remove(const std::string& topic);
 

@@ -63,6 +63,14 @@ Result<std::int64_t> future_lead_ms(KafkaNodes& nodes, const Topic& topic,
     return -1;
 }
 
+// Returns true if a backup has offsets without records.  They may have been transaction markers,
+// whose timestamps keep a segment of Kafka.
+bool may_have_had_markers(const Topic& topic, const Place& place) {
+    const Partition& partition = topic.partitions.at(static_cast<std::size_t>(place.second));
+    return partition.records >= 0 &&
+           partition.records < partition.end_offset - partition.start_offset;
+}
+
 // Raises the limit for the partitions whose oldest record is dated before `expired_ms`.
 Status keep_expired_records(KafkaNodes& nodes, const Topic& topic, const TimedOffsets& oldest,
                             std::int64_t expired_ms, const RetentionReview& review,
@@ -73,7 +81,8 @@ Status keep_expired_records(KafkaNodes& nodes, const Topic& topic, const TimedOf
     age.is_exceeded_now = !affected.empty();
     const auto unexpired = offsets_by_time(nodes, affected, review.served_ms - age.limit);
     if (!unexpired) return unexpired.error();
-    const auto kept = offsets_by_time(nodes, affected, expired_ms);
+    const auto kept =
+        offsets_by_time(review.copy != nullptr ? *review.copy : nodes, affected, expired_ms);
     if (!kept) return kept.error();
     for (const auto& [place, record] : *kept)
         age.kept_from[place] =
@@ -86,7 +95,9 @@ Status keep_expired_records(KafkaNodes& nodes, const Topic& topic, const TimedOf
         // record is not found if it is a transaction marker or lies before the log start offset.
         const std::int64_t first_ms = oldest.at(place).timestamp_ms;
         std::int64_t span_ms = std::max<std::int64_t>(0, review.served_ms - first_ms);
-        if (segment_ms >= 0 && record.offset >= 0)
+        // A record that is still served this long after its expiry is in a longer segment.
+        const bool outlived_segment = span_ms > age.limit + 2 * segment_ms + kMaxMarginMs;
+        if (segment_ms >= 0 && record.offset >= 0 && !outlived_segment)
             span_ms = std::min(span_ms, std::max(segment_ms, record.timestamp_ms - first_ms));
         age.raised = std::max(age.raised, age.limit + span_ms + review.now_ms - review.served_ms);
     }
@@ -96,7 +107,7 @@ Status keep_expired_records(KafkaNodes& nodes, const Topic& topic, const TimedOf
 // Raises the limit if a record may share its segment with one that is over `margin_ms` newer.
 Status keep_unexpired_records(KafkaNodes& nodes, const Topic& topic, const TimedOffsets& oldest,
                               std::int64_t margin_ms, const RetentionReview& review,
-                              ExceededLimit& age) {
+                              const Observer& observer, ExceededLimit& age) {
     Timestamps times_ms;
     for (const auto& [place, record] : oldest)
         if (record.timestamp_ms >= 0 && record.timestamp_ms < review.served_ms - margin_ms)
@@ -104,12 +115,21 @@ Status keep_unexpired_records(KafkaNodes& nodes, const Topic& topic, const Timed
     const auto newer = offsets_by_time(nodes, times_ms);
     if (!newer) return newer.error();
     const std::int64_t segment_ms = limit_of(topic, "segment.ms", review);
+    bool has_newer = false;
     for (const auto& [place, record] : *newer) {
+        if (record.offset < 0 && !may_have_had_markers(topic, place)) continue;
+        has_newer = true;
         std::int64_t span_ms = review.served_ms - oldest.at(place).timestamp_ms;
         if (segment_ms >= 0) span_ms = std::min(span_ms, segment_ms);
-        if (record.offset >= 0 && span_ms > margin_ms)
-            age.raised = std::max(age.raised, age.limit + span_ms);
+        if (span_ms > margin_ms) age.raised = std::max(age.raised, age.limit + span_ms);
     }
+    // Kafka does not report its segments' boundaries.
+    if (has_newer && age.raised == age.limit)
+        observer.warn(fmt::format(
+            "topic {} keeps retention.ms={}, because its segments should span at most "
+            "segment.ms={}; if you lowered segment.ms recently, the source keeps older records "
+            "longer than Walrus will, so raise retention.ms",
+            topic.name, age.limit, segment_ms));
     const auto lead_ms = future_lead_ms(nodes, topic, oldest, review.now_ms);
     if (!lead_ms) return lead_ms.error();
     age.raised = *lead_ms < 0 ? -1 : age.raised + *lead_ms;
@@ -117,10 +137,11 @@ Status keep_unexpired_records(KafkaNodes& nodes, const Topic& topic, const Timed
 }
 
 Status check_age(KafkaNodes& nodes, const Topic& topic, const RetentionReview& review,
-                 std::vector<ExceededLimit>& all) {
+                 const Observer& observer, std::vector<ExceededLimit>& all) {
     const std::int64_t limit = limit_of(topic, "retention.ms", review);
     if (limit < 0 || limit >= review.served_ms) return {};
-    const auto oldest = offsets_by_time(nodes, places_of(topic), 0);
+    const auto oldest =
+        offsets_by_time(review.copy != nullptr ? *review.copy : nodes, places_of(topic), 0);
     if (!oldest) return oldest.error();
     const std::int64_t margin_ms = std::min(kMaxMarginMs, limit / 10);
     ExceededLimit age{.config = "retention.ms", .limit = limit, .raised = limit};
@@ -129,7 +150,7 @@ Status check_age(KafkaNodes& nodes, const Topic& topic, const RetentionReview& r
     // A backup of an earlier release has no inherited configs, so its source's limits are unknown.
     if (review.mode == RetentionMode::kExtend && !topic.inherited_configs.empty())
         WALRUS_RETURN_IF_ERROR(
-            keep_unexpired_records(nodes, topic, *oldest, margin_ms, review, age));
+            keep_unexpired_records(nodes, topic, *oldest, margin_ms, review, observer, age));
     if (age.raised == limit) return {};
     if (effective_config(topic, "retention.ms") == nullptr) age.raised = -1;
     all.push_back(std::move(age));
@@ -201,7 +222,7 @@ Result<ConfigsByTopic> review_retention(KafkaNodes& nodes, const std::vector<Top
         const std::string* const policy = effective_config(topic, "cleanup.policy");
         if (policy != nullptr && policy->find("delete") == std::string::npos) continue;
         std::vector<ExceededLimit> all;
-        WALRUS_RETURN_IF_ERROR(check_age(nodes, topic, review, all));
+        WALRUS_RETURN_IF_ERROR(check_age(nodes, topic, review, observer, all));
         WALRUS_RETURN_IF_ERROR(
             nodes.persist([&] { return check_size(nodes, topic, review, all); }));
         for (const ExceededLimit& each : all) {

@@ -24,6 +24,9 @@ struct RetentionReview {
     std::int64_t served_ms = 0;  // When the source was seen to serve the records.
     std::int64_t now_ms = 0;
     Configs defaults = {};  // The target's, for a backup that has no inherited configs.
+    // The complete copy, if the review inspects the source.  A partition of the source can begin
+    // with a transaction marker or an aborted record, whose timestamp the copy does not have.
+    KafkaNodes* copy = nullptr;
 };
 
 using ConfigsByTopic = std::map<std::string, Configs>;

@@ -7,6 +7,7 @@
 #include <span>
 
 #include "walrus/base/text.h"
+#include "walrus/client/backup/permissions.h"
 #include "walrus/client/internal_topics.h"
 #include "walrus/protocol/base64.h"
 #include "walrus/protocol/kafka/config_messages.h"
@@ -135,6 +136,7 @@ Result<Group> offsets_of(KafkaLink& coordinator, const std::string& name) {
     if (!answer) return answer.error();
     Group group{.name = name};
     if (answer->error == ErrorCode::kGroupIdNotFound) return group;  // Deleted since the listing.
+    if (answer->error == ErrorCode::kInvalidGroupId && name.empty()) return group;
     if (answer->error == ErrorCode::kGroupAuthorizationFailed)
         return kafka_error(
             answer->error, what,
@@ -168,7 +170,6 @@ Status add_groups_of(KafkaLink& broker, Survey& survey) {
             survey.share_groups.push_back(group.group_id);
             continue;
         }
-        if (group.group_id.empty()) continue;
         auto found = offsets_of(broker, group.group_id);
         if (!found) return std::move(found).error();
         // Kafka removes the offsets of a deleted topic or partition only after a while.
@@ -178,7 +179,11 @@ Status add_groups_of(KafkaLink& broker, Survey& survey) {
         });
         std::ranges::sort(found->offsets, {},
                           [](const GroupOffset& at) { return std::tie(at.topic, at.partition); });
-        if (!found->offsets.empty()) survey.groups.push_back(std::move(*found));
+        if (found->offsets.empty()) continue;
+        if (group.group_id.empty())
+            survey.has_unnamed_group = true;
+        else
+            survey.groups.push_back(std::move(*found));
     }
     return {};
 }
@@ -242,6 +247,15 @@ Result<std::vector<Configs>> topic_configs(KafkaNodes& nodes,
     for (TopicDescription& description : *descriptions)
         all.push_back(std::move(description.configs));
     return all;
+}
+
+Status check_groups_are_named(const Survey& survey, bool allows_incomplete,
+                              const Observer& observer) {
+    if (!survey.has_unnamed_group) return {};
+    return report_omission(
+        "the source has committed offsets for the empty group id, which Walrus does not support; "
+        "give those consumers a group.id, and commit their offsets under it",
+        allows_incomplete, observer);
 }
 
 bool is_walrus_topic(const Topic& topic) {

@@ -10,6 +10,7 @@
 
 #include "walrus/base/result.h"
 #include "walrus/client/backup/manifest.h"
+#include "walrus/client/backup/observer.h"
 #include "walrus/client/kafka_nodes.h"
 
 namespace walrus::client::backup {
@@ -28,12 +29,17 @@ struct Survey {
     std::vector<Group> groups;  // Sorted by name.  Groups without committed offsets are omitted.
     std::vector<std::string> share_groups;  // Their state cannot be read with OffsetFetch.
     std::map<std::string, GroupListing> listed_groups;
+    bool has_unnamed_group = false;  // The group with the empty id has offsets for these topics.
 };
 
 // Describes the topics of the last refresh() of `nodes`, except internal topics, and every consumer
 // group.  Never returns a partial result.  kNotLeader means that the caller should refresh the
 // metadata and retry.  If `selected` is not empty, other topics and their offsets are left out.
 Result<Survey> survey_cluster(KafkaNodes& nodes, const std::set<std::string>& selected = {});
+
+// Reports an omission (permissions.h) if the survey found offsets that Walrus cannot store.
+Status check_groups_are_named(const Survey& survey, bool allows_incomplete,
+                              const Observer& observer);
 
 // Returns true if the configs of `topic` show that its cluster is Walrus.
 bool is_walrus_topic(const Topic& topic);

@@ -208,6 +208,8 @@ Status survey(KafkaNodes& nodes, const TakeOptions& options, Manifest& manifest)
         WALRUS_RETURN_IF_ERROR(nodes.refresh());
         auto found = survey_cluster(nodes);
         if (!found) return std::move(found).error();
+        WALRUS_RETURN_IF_ERROR(
+            check_groups_are_named(*found, options.allows_incomplete, options.observer));
         manifest.topics = std::move(found->topics);
         manifest.groups = std::move(found->groups);
         share_groups = std::move(found->share_groups);

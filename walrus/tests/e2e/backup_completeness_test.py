@@ -72,6 +72,10 @@ class KafkaAsSource(unittest.TestCase):
         partition = read_manifest(self.directory)["topics"][0]["partitions"][0]
         self.assertEqual((partition["records"], partition["end_offset"]), (3, 6))
 
+    def test_the_offsets_of_the_empty_group_id_fail_the_backup(self) -> None:
+        self.kafka.groups[""] = 1
+        self.assert_fails("offsets for the empty group id")
+
     def test_a_broker_that_does_not_list_its_groups_fails_the_backup(self) -> None:
         for error in (GROUP_AUTHORIZATION_FAILED, COORDINATOR_LOAD_IN_PROGRESS):
             self.kafka.list_groups_errors[2] = error

@@ -29,6 +29,7 @@ from lib.waiting import PATIENCE_S, until
 ALTER_CLIENT_QUOTAS = 49
 HIGH = 5_000_000_000
 DAY_MS = 86_400_000
+PINNED = {"cleanup.policy": "delete", "retention.bytes": "-1", "retention.ms": str(7 * DAY_MS)}
 
 
 def now_ms():
@@ -163,6 +164,40 @@ class Migration(TwoClusters):
         self.assertIn("already exist", self.migrate(code=1))
         self.assertEqual(list_offset(self.new, "t", LATEST), (0, 0))
 
+    def test_an_empty_topic_that_would_keep_less_than_the_source_is_not_filled(self):
+        self.fill(batch(b"source"))
+        for config in ({"cleanup.policy": "compact"}, {"retention.ms": "60000"}):
+            self.new.create_topic("t", 1, {**PINNED, **config})
+            self.assertIn("already exist", self.migrate("--cut-over", code=1))
+            delete_topic(self.new, "t")
+
+    def test_an_existing_topic_keeps_the_expired_records_that_a_cut_over_adds(self):
+        self.fill(*(batch_at([now_ms() - age * DAY_MS]) for age in (9, 3)))
+        self.fill(batch(b"new"), topic="other")
+        self.new.create_topic("t", 1, PINNED)
+        self.migrate("--cut-over")
+        self.assert_same_records()
+        self.assertEqual(int(self.config("retention.ms")) // DAY_MS, 14)
+
+    def test_a_topic_that_is_recreated_after_its_cut_over_is_noticed_while_it_is_empty(self):
+        self.fill(batch(b"first"))
+        self.migrate("--cut-over")
+        delete_topic(self.old, "t")
+        self.fill()
+        for step in ("--verify", "--cut-over"):
+            self.assertIn("topic t was recreated or truncated", self.migrate(step, code=1))
+
+    def test_the_cut_over_restarts_the_expiry_of_unchanged_offsets(self):
+        self.start_target(*SMALL, "--retention-check-interval-ms=100")
+        self.fill(batch(b"first"))
+        commit(self.old, "idle", "t", 1)
+        self.copy_and_kill("t", 1)
+        commit(self.new, "idle", "t", 1, retention_ms=4000)
+        self.migrate("--cut-over")
+        commit(self.new, "later", "t", 1, retention_ms=4000)
+        until("the expiry", lambda: committed(self.new, "later", "t") == -1)
+        self.assertEqual(committed(self.new, "idle", "t"), 1)
+
     def test_impossible_start_offsets_are_rejected(self):
         for value in ("x", "-1", "1,2", str(1 << 60)):
             error, message = self.new.create_topic("t", 1, {"walrus.start.offsets": value})
@@ -277,6 +312,38 @@ class Migration(TwoClusters):
         self.fill(batch_at([now_ms()]))
         self.assert_cut_over_waits("regular intervals")
 
+    def test_the_cut_over_waits_for_a_producer_that_writes_to_its_partitions_in_turn(self):
+        self.old.create_topic("t", 3)
+        producer = Producer({"bootstrap.servers": self.source.kafka})
+        for partition, age in enumerate((20_000, 10_000, 0)):
+            producer.produce("t", "value", partition=partition, timestamp=now_ms() - age)
+        self.assertEqual(producer.flush(PATIENCE_S), 0)
+        self.assert_cut_over_waits("regular intervals")
+
+    def test_retention_covers_the_records_that_a_transaction_would_keep_in_kafka(self):
+        producer = Producer({"bootstrap.servers": self.source.kafka, "transactional.id": "p"})
+        producer.init_transactions(PATIENCE_S)
+        for topic, age, end in (("aborted-first", 0, producer.abort_transaction),
+                                ("aborted-first", 30, producer.commit_transaction),
+                                ("marker-last", 5, producer.commit_transaction)):
+            self.fill(topic=topic)
+            producer.begin_transaction()
+            producer.produce(topic, "value", timestamp=now_ms() - age * DAY_MS)
+            producer.flush(PATIENCE_S)
+            end(PATIENCE_S)
+        self.backup()
+        for copy, flag in ((self.migrate, "--cut-over"), (self.restore, "--retention=extend")):
+            copy(flag)
+            for topic, days in (("aborted-first", 37), ("marker-last", 12)):
+                limit = int(describe_configs(self.new, topic)["retention.ms"][0])
+                self.assertEqual(limit // DAY_MS, days, (topic, flag))
+                delete_topic(self.new, topic)
+
+    def test_a_retention_that_relies_on_short_segments_is_reported(self):
+        self.fill(*(batch_at([now_ms() - age * DAY_MS]) for age in (6, 3)),
+                  configs={"segment.ms": "3600000"})
+        self.assertIn("if you lowered segment.ms", str(self.migrate("--cut-over")))
+
     def test_records_beyond_their_retention_are_kept_unless_the_user_objects(self):
         self.fill(batch_at([now_ms() - 9 * DAY_MS], b"x" * 500), batch_at([now_ms() - 3 * DAY_MS]),
                   configs={"retention.bytes": "300", "walrus.segment.records": "1"})
@@ -378,6 +445,26 @@ class DifferentBrokers(TwoClusters):
         self.assertIn("tombstones expired", str(self.migrate("--cut-over")))
         self.assertNotIn("erased", str(records(self.target.kafka, "t")))
         self.assertLess(self.backup()["records"], list_offset(self.old, "t", LATEST)[1] - 100)
+
+    def test_compaction_in_the_target_does_not_hide_a_late_record_of_the_source(self):
+        def write(client, key):
+            self.assertEqual(client.produce("t", seal(keyed_record(0, key, key), 1, 5, 5))[0], 0)
+
+        def is_compacted():
+            write(self.new, b"copied")
+            return not any(line.startswith(("0 0 ", "0 1 "))
+                           for line in records(self.target.kafka, "t"))
+
+        self.start_source()
+        self.start_target(*SMALL, "--retention-check-interval-ms=100")
+        self.fill(configs={"cleanup.policy": "compact", "segment.ms": "100",
+                           "min.cleanable.dirty.ratio": "0"})
+        write(self.old, b"copied")
+        self.migrate("--cut-over")
+        until("compaction", is_compacted)
+        self.migrate("--verify")
+        write(self.old, b"late")
+        self.assertIn("only the source has the key at offset 1", self.migrate("--verify", code=1))
 
     def test_a_large_batch_is_split_and_the_advice_for_a_large_record_works(self):
         self.start_source()

@@ -4,12 +4,14 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "walrus/base/clock.h"
 #include "walrus/base/crc32c.h"
 #include "walrus/client/backup/migration/active_groups.h"
 #include "walrus/client/backup/permissions.h"
+#include "walrus/client/backup/restore.h"
 
 namespace walrus::client::backup {
 namespace {
@@ -28,6 +30,15 @@ bool has_same_ends(const Topic& left, const Topic& right) {
 bool shows_activity(const Survey& before, const Survey& after) {
     return before.groups != after.groups ||
            !std::ranges::equal(before.topics, after.topics, has_same_ends);
+}
+
+// Returns the names of the topics for which `predicate` holds.
+template <typename Predicate>
+std::set<std::string> names_where(const MirroredTopics& topics, Predicate predicate) {
+    std::set<std::string> names;
+    for (const auto& [name, topic] : topics)
+        if (std::invoke(predicate, topic)) names.insert(name);
+    return names;
 }
 
 Result<Survey> survey_with_offsets(KafkaNodes& nodes, const std::set<std::string>& selected) {
@@ -78,6 +89,7 @@ Result<Survey> Migration::survey_source() {
                 check_topic_permissions(source_, topic.name, ClusterRole::kSource));
     Result<Survey> survey = survey_with_offsets(source_, options_.topics);
     if (!survey) return survey;
+    WALRUS_RETURN_IF_ERROR(check_groups_are_named(*survey, options_.allows_incomplete, observer_));
     // A topic that existed earlier in this run may be about to be recreated.
     for (const std::string& name : options_.topics)
         if (find_topic(survey->topics, name) == nullptr)
@@ -107,6 +119,7 @@ Result<bool> Migration::synchronize() {
         has_new_topics_ |= topic.was_never_completed();
     if (!is_retention_checked_) WALRUS_RETURN_IF_ERROR(check_retention());
     is_retention_checked_ = true;
+    WALRUS_RETURN_IF_ERROR(protect_reopened_topics());
     WALRUS_RETURN_IF_ERROR(resume_records());
     auto groups =
         mirror_groups(target_, survey_, *copies, topics_.topics(),
@@ -128,17 +141,45 @@ Status Migration::check_retention() {
     WALRUS_RETURN_IF_ERROR(
         check_offsets_retention(target_, *minutes, options_.allows_incomplete, observer_));
     if (options_.step == MigrationStep::kCutOver) return {};  // finish() reports the rest.
-    const auto raised = raised_retention();
+    const auto raised = raised_retention(
+        names_where(topics_.topics(), &MirroredTopic::was_never_completed), nullptr);
     return raised ? Status() : raised.error();
 }
 
-Result<ConfigsByTopic> Migration::raised_retention() {
-    std::vector<Topic> unfinished;
-    for (const auto& [name, topic] : topics_.topics())
-        if (topic.was_never_completed()) unfinished.push_back(topic.source);
+Result<ConfigsByTopic> Migration::raised_retention(const std::set<std::string>& names,
+                                                   KafkaNodes* copy) {
+    std::vector<Topic> topics;
+    topics.reserve(names.size());
+    for (const std::string& name : names) topics.push_back(topics_.topics().at(name).source);
     const auto now_ms = static_cast<std::int64_t>(system_clock().wall_ms());
-    return review_retention(source_, unfinished, survey_.groups,
-                            {options_.retention, now_ms, now_ms}, observer_);
+    const RetentionReview review{
+        .mode = options_.retention, .served_ms = now_ms, .now_ms = now_ms, .copy = copy};
+    return review_retention(source_, topics, survey_.groups, review, observer_);
+}
+
+Status Migration::protect_reopened_topics() {
+    std::set<std::string> names = names_where(topics_.topics(), [&](const MirroredTopic& topic) {
+        return topic.is_reopened() && !protected_topics_.contains(topic.source.name);
+    });
+    if (names.empty()) return {};
+    const auto raised = raised_retention(names, nullptr);
+    if (!raised) return raised.error();
+    WALRUS_RETURN_IF_ERROR(topics_.extend_retention(*raised));
+    protected_topics_.merge(names);
+    return {};
+}
+
+Status Migration::refresh_offsets() {
+    for (Group group : survey_.groups) {
+        std::erase_if(group.offsets, [&](const GroupOffset& at) {
+            return at.offset < 0 || !topics_.topics().at(at.topic).was_never_completed();
+        });
+        if (group.offsets.empty()) continue;
+        const Status committed = target_.persist([&] { return commit_offsets(target_, group); });
+        // A busy group has members, which keep its offsets from expiring.
+        if (!committed && committed.error().code != Errc::kBusy) return committed;
+    }
+    return {};
 }
 
 Status Migration::resume_records() {
@@ -227,10 +268,10 @@ Result<std::string> Migration::cut_over_obstacle() {
 }
 
 Status Migration::check_nothing_was_removed() const {
-    if (has_new_topics_ || options_.retention == RetentionMode::kExact) return {};
-    std::vector<std::string_view> names;
-    for (const auto& [name, topic] : topics_.topics())
-        if (topic.lacks_oldest_records()) names.push_back(name);
+    if (options_.retention == RetentionMode::kExact) return {};
+    const auto names = names_where(topics_.topics(), [&](const MirroredTopic& topic) {
+        return (!has_new_topics_ || topic.is_reopened()) && topic.lacks_oldest_records();
+    });
     if (names.empty()) return {};
     return report_omission(
         fmt::format("only the source still has the oldest records of the topics {}; save them with "
@@ -240,8 +281,11 @@ Status Migration::check_nothing_was_removed() const {
 }
 
 Result<bool> Migration::finish() {
-    const auto raised = raised_retention();
+    const auto is_marked = [](const MirroredTopic& topic) { return topic.mark.has_value(); };
+    const auto raised = raised_retention(names_where(topics_.topics(), is_marked), &target_);
     if (!raised) return raised.error();
+    WALRUS_RETURN_IF_ERROR(topics_.extend_retention(*raised));
+    WALRUS_RETURN_IF_ERROR(refresh_offsets());
     WALRUS_RETURN_IF_ERROR(topics_.finish(*raised));
     const Result<Survey> after = survey_source();
     if (!after) return after.error();

@@ -46,8 +46,8 @@ public:
     }
     // Gives the topics their real configs.  Returns false if the source has changed meanwhile.
     Result<bool> finish();
-    // Reports an omission if this run only repeats or verifies a cut-over, and the target has since
-    // deleted records that the source still serves.  Those records could not be compared.
+    // Reports an omission if the target has deleted records that the source still serves.  Those
+    // records could not be compared.  A run with new topics skips the topics of earlier stages.
     Status check_nothing_was_removed() const;
 
 private:
@@ -55,8 +55,13 @@ private:
     Result<Survey> survey_source();
     // Reports what would otherwise surprise the user at the cut-over.
     Status check_retention();
-    // Returns the retention limits that the topics need in order to keep the source's records.
-    Result<ConfigsByTopic> raised_retention();
+    // Returns the retention limits that the topics `names` need in order to keep the source's
+    // records.  `copy` is the target if it has all those records, and otherwise null.
+    Result<ConfigsByTopic> raised_retention(const std::set<std::string>& names, KafkaNodes* copy);
+    // Extends the retention of reopened topics, which stays active while their records are copied.
+    Status protect_reopened_topics();
+    // Commits the offsets of the new topics again, because Walrus expires them by commit time.
+    Status refresh_offsets();
     // Trims the copies as the source has been trimmed, and continues at their ends.
     Status resume_records();
     Status copy_acls();
@@ -71,6 +76,7 @@ private:
     AclMirror acls_;
     Survey survey_;
     std::set<std::string> blocked_groups_;
+    std::set<std::string> protected_topics_;
     bool is_retention_checked_ = false;
     bool has_new_topics_ = false;  // Some topic had never been cut over when this run saw it.
     std::size_t acl_count_ = 0;

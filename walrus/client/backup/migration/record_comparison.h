@@ -20,13 +20,15 @@ struct RecordDifference {
     std::int64_t offset = 0;
     // Only the target has the record, and no later record in the source has its key.
     bool is_deleted_key = false;
+    // Only the source has the record, and no later record in the compacted target has its key.
+    bool is_missing_key = false;
 };
 
 struct TopicComparison {
     std::uint64_t equal_records = 0;
     std::optional<RecordDifference> difference = {};
-    // If the last batches arrived at intervals of up to ten seconds, this is the wall-clock time by
-    // which their producer would have written again.
+    // If the last batches of a partition or of the topic arrived at intervals of up to ten seconds,
+    // this is the wall-clock time by which their producer would have written again.
     std::int64_t next_record_due_ms = 0;
 };
 using TopicComparisons = std::map<std::string, TopicComparison>;
@@ -36,7 +38,7 @@ using ComparisonProgress = std::function<Status(std::uint64_t)>;
 
 // Checks that both clusters have the same committed records in these ranges, with the same offset,
 // timestamp, key, value and headers.  The target may also have records that compaction has removed
-// from the source, if a later record replaces them.
+// from the source, and a compacted target may lack records, if a later record replaces them.
 Result<TopicComparisons> compare_records(BatchFetcher& source, BatchFetcher& target,
                                          const std::map<Place, ComparedRange>& ranges,
                                          const ComparisonProgress& on_progress);

@@ -80,6 +80,17 @@ std::optional<RecordDifference> offset_difference(const MirroredTopic& topic) {
     return std::nullopt;
 }
 
+// Returns true if `value` of a pinned config can delete records that `other` keeps.
+bool keeps_less(const std::string* value, const std::string* other) {
+    if (value == nullptr || other == nullptr || *value == *other || *value == "-1") return false;
+    return leading_number(*other) == 0 || leading_number(*value) <= leading_number(*other);
+}
+
+bool is_unused(const Topic& topic) {
+    return std::ranges::all_of(
+        topic.partitions, [](const Partition& partition) { return partition.end_offset == 0; });
+}
+
 // Returns true if an unmarked topic, whose last records match the source's, was migrated earlier.
 // It then has the pinned configs, unless it has gone into production and they were reset.
 bool was_cut_over(const MirroredTopic& topic, const TopicComparison& comparison) {
@@ -89,6 +100,12 @@ bool was_cut_over(const MirroredTopic& topic, const TopicComparison& comparison)
     // A restore or another migration is filling the topic.
     if (is_set("walrus.accept.gaps") && is_set("follower.replication.throttled.replicas"))
         return false;
+    // Another tool may have created an empty topic.  Filling it is safe only if it keeps as much.
+    if (is_unused(topic.target) && topic.is_behind())
+        return std::ranges::all_of(kPinnedConfigs, [&](const char* config) {
+            return is_set(config) && !keeps_less(find_config(topic.target.configs, config),
+                                                 effective_config(topic.source, config));
+        });
     return std::ranges::all_of(kPinnedConfigs, is_set) ||
            (topic.is_ahead() && comparison.equal_records > 0);
 }
@@ -103,9 +120,7 @@ void warn_of_shorter_retention(const MirroredTopic& topic, const Observer& obser
     for (const char* name : kPinnedConfigs) {
         const std::string* const original = effective_config(topic.source, name);
         const std::string* const copy = effective_config(topic.target, name);
-        if (original == nullptr || copy == nullptr || *original == *copy || *copy == "-1") continue;
-        if (leading_number(*original) > 0 && leading_number(*copy) > leading_number(*original))
-            continue;
+        if (!keeps_less(copy, original)) continue;
         observer.warn(fmt::format(
             "topic {0} was cut over earlier and keeps {1}={2}, although the source has {1}={3}",
             topic.source.name, name, *copy, *original));
@@ -253,14 +268,33 @@ Status TopicMirror::check_copies(const Offsets& positions) {
     if (!results) return results.error();
     for (const auto& [name, result] : *results) {
         const MirroredTopic& topic = topics_.at(name);
-        if (!topic.mark && !checked_epochs_.contains({name, 0}) && !was_cut_over(topic, result))
+        if (topic.mark || checked_epochs_.contains({name, 0})) continue;
+        if (!was_cut_over(topic, result))
             return Error{
                 Errc::kAlreadyExists,
                 fmt::format("cannot copy topic {}: it already exists in Walrus, and this migration "
                             "did not create it; select the other topics with --topics",
                             name)};
+        WALRUS_RETURN_IF_ERROR(check_source_is_no_shorter(topic));
     }
     checked_epochs_ = std::move(epochs);
+    return {};
+}
+
+Status TopicMirror::check_source_is_no_shorter(const MirroredTopic& topic) {
+    const std::vector<Partition>& original = topic.source.partitions;
+    for (const Place& place : places_of(topic.target)) {
+        const auto index = static_cast<std::size_t>(place.second);
+        const Partition& copy = topic.target.partitions[index];
+        const std::int64_t offset =
+            std::max(copy.start_offset, index < original.size() ? original[index].end_offset : 0);
+        if (offset >= copy.end_offset) continue;
+        const auto origin = origin_of_batch(target_.nodes(), place, offset);
+        if (!origin && origin.error().code == Errc::kOutOfRange) continue;  // It has just expired.
+        if (!origin) return origin.error();
+        if (*origin == BatchOrigin::kCopy)
+            return replace(topic, "was recreated or truncated in the source");
+    }
     return {};
 }
 
@@ -296,6 +330,14 @@ Error TopicMirror::handle_difference(const MirroredTopic& topic,
     Error retry{Errc::kNotFound, fmt::format("topic {} has changed in the source", name)};
     if (const Status refreshed = source_.nodes().refresh(); !refreshed) return refreshed.error();
     if (!still_exists(source_.nodes(), topic.source)) return retry;
+    if (difference.is_missing_key)
+        return {
+            Errc::kAlreadyExists,
+            fmt::format("verification failed: only the source has the key at offset {} of {}; "
+                        "unless a client has deleted that key in Walrus, move the source's last "
+                        "records with a consumer and a producer, and select the other topics "
+                        "with --topics",
+                        difference.offset, to_string(difference.place))};
     if (!topic.was_never_completed())
         return {
             Errc::kAlreadyExists,
@@ -368,18 +410,19 @@ Result<bool> TopicMirror::reopen(const MirroredTopic& topic) {
                 "topic {} has grown in both clusters since its cut-over; move the source's new "
                 "records with a consumer and a producer, and select the other topics with --topics",
                 name)};
+    const std::string state = fmt::format(
+        "topic {} {}", name,
+        is_unused(topic.target) ? "already exists in Walrus, but only the source has records"
+                                : "has grown in the source since its cut-over");
     if (options_.step == MigrationStep::kCutOver) {
-        observer_.warn(fmt::format(
-            "topic {} has grown in the source since its cut-over, so the rest is copied now",
-            name));
+        observer_.warn(fmt::format("{}, so the rest is copied now", state));
         WALRUS_RETURN_IF_ERROR(
             creator_.set_mark(name, {.id_hash = id_hash_of(topic.source), .is_reopened = true}));
         return true;
     }
     std::string message = fmt::format(
-        "topic {} has grown in the source since its cut-over; stop its producers and run the "
-        "cut-over again",
-        name);
+        "{}; only a cut-over copies those records, so stop their producers and pass --cut-over",
+        state);
     if (options_.step == MigrationStep::kVerify)
         return Error{Errc::kCorruption, std::move(message)};
     observer_.warn(message);
@@ -406,6 +449,22 @@ Status TopicMirror::note_compaction(const std::string& name) {
     TopicMark& mark = *topics_.at(name).mark;
     return std::exchange(mark.needs_full_comparison, true) ? Status()
                                                            : creator_.set_mark(name, mark);
+}
+
+Status TopicMirror::extend_retention(const ConfigsByTopic& raised) {
+    for (const auto& [name, limits] : raised) {
+        const MirroredTopic& topic = topics_.at(name);
+        if (!topic.is_reopened()) continue;
+        Configs changes;
+        for (const auto& [config, limit] : limits) {
+            const std::string* const current = effective_config(topic.target, config);
+            if (keeps_less(current, &limit) &&
+                !keeps_less(current, effective_config(topic.source, config)))
+                changes.emplace_back(config, limit);
+        }
+        if (!changes.empty()) WALRUS_RETURN_IF_ERROR(creator_.alter(name, changes));
+    }
+    return {};
 }
 
 Status TopicMirror::finish(const ConfigsByTopic& overrides) {

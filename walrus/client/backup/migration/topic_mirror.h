@@ -21,6 +21,7 @@ struct MirroredTopic {
     std::optional<TopicMark> mark = {};
 
     bool was_never_completed() const { return mark && !mark->is_reopened; }
+    bool is_reopened() const { return mark && mark->is_reopened; }
     // Returns true if the target lacks partitions or offsets of the source.
     bool is_behind() const;
     // Returns true if the target has offsets that the source lacks.
@@ -52,6 +53,9 @@ public:
     // Compares the last `offsets` offsets that both clusters had at the last synchronize(), and all
     // offsets of each topic whose mark leaves doubt.  kNotFound: an outdated copy was removed.
     Result<TopicComparisons> verify(std::int64_t offsets);
+    // Applies the limits in `raised` to the reopened topics.  A limit stays as it is if it is
+    // higher already, or if the topic's users have set it below the source's.
+    Status extend_retention(const ConfigsByTopic& raised);
     // Gives the unfinished topics their real configs.
     Status finish(const ConfigsByTopic& overrides);
     // Warns about the unfinished topics that no longer exist in the source.
@@ -65,6 +69,8 @@ private:
     Result<bool> remove_outdated_copies();
     // Compares the partitions that may have changed without this process noticing.
     Status check_copies(const Offsets& positions);
+    // Fails if a completed topic has copied records beyond the end of the source's topic.
+    Status check_source_is_no_shorter(const MirroredTopic& topic);
     // Compares `ranges`, and acts on each difference.  The topics in `whole` are covered
     // completely.
     Result<TopicComparisons> compare(const Ranges& ranges, const std::set<std::string>& whole);

@@ -20,10 +20,10 @@ OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, DELETE_TOPICS, DELETE_GROUPS = 8,
 GROUPS = ("billing", "search")
 
 
-def commit(client: Wire, group: str, topic: str, offset: int) -> None:
+def commit(client: Wire, group: str, topic: str, offset: int, retention_ms: int = -1) -> None:
     """Commits an offset for partition 0 in a cluster of one broker."""
     ask(client, FIND_COORDINATOR, 0, text(group))  # Makes Kafka create its offsets topic.
-    body = (text(group) + struct.pack(">i", -1) + text("") + struct.pack(">q", -1) +
+    body = (text(group) + struct.pack(">i", -1) + text("") + struct.pack(">q", retention_ms) +
             partition_zero(topic, struct.pack(">q", offset) + text("")))
     until("the commit", lambda: ask(client, OFFSET_COMMIT, 2, body)[-2:] == b"\0\0")
 
