@@ -14,6 +14,7 @@
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/metadata/segment_list.h"
+#include "walrus/cluster/segments/health/cluster_health.h"
 
 namespace walrus::broker {
 
@@ -162,7 +163,8 @@ Result<cluster::NextSegment> ClusterBroker::place(const Change& change,
         cluster::place_segment(data, {.config = config,
                                       .spread = spread_++,
                                       .wall_ms = core_.loop.wall_ms(),
-                                      .loads = &loads_.at(core_.loop.now_ms() / kTickMs, data)}));
+                                      .loads = &loads_.at(core_.loop.now_ms() / kTickMs, data),
+                                      .conditions = core_.cluster_member->health().conditions()}));
     if (!next)
         return Error{Errc::kResourceExhausted,
                      fmt::format("cannot create topic '{}': fewer brokers are available than its "

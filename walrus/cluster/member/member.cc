@@ -101,9 +101,7 @@ std::uint64_t ClusterMember::controller_term() const {
 
 void ClusterMember::propose_in_term(std::uint64_t term, cluster::CommandBody body,
                                     ProposeCallback done) {
-    impl_->proposals_->add(std::move(body),
-                           impl_->loop_.now_ms() + impl_->options_.propose_timeout_ms,
-                           std::move(done), term);
+    impl_->proposals_->add(std::move(body), impl_->proposal_deadline_ms(), std::move(done), term);
     (*impl_->wake_)();
 }
 

@@ -159,10 +159,17 @@ void ClusterMember::Impl::make_scrubber() {
     scrubber_.emplace(Scrubber::Parts{options_, state_, loop_, jobs_, boot_, ask_shard});
 }
 
+std::uint64_t ClusterMember::Impl::proposal_deadline_ms() const {
+    constexpr std::uint64_t kWritesPerCommand = 4;
+    const std::uint64_t stall_ms =
+        std::uint64_t{segments_->node().health().longest_stall_ticks()} * options_.tick_ms;
+    return loop_.now_ms() + options_.propose_timeout_ms +
+           kWritesPerCommand * std::min(stall_ms, options_.propose_timeout_ms);
+}
+
 void ClusterMember::Impl::make_parts() {
     const auto propose = [this](cluster::CommandBody body, ProposeCallback done) {
-        proposals_->add(std::move(body), loop_.now_ms() + options_.propose_timeout_ms,
-                        std::move(done));
+        proposals_->add(std::move(body), proposal_deadline_ms(), std::move(done));
         (*wake_)();
     };
     calls_.emplace(options_.id, options_.random->next(), transport_, kCallsChannel);
@@ -290,6 +297,7 @@ void ClusterMember::Impl::tick_cores(std::uint64_t wall_ms) {
         sum.disk.stalled_ticks = std::max(sum.disk.stalled_ticks, raft_->raft().stalled_ticks());
     const std::string* const slowest = shards_ == nullptr ? nullptr : shards_->add_health(sum);
     segments_->set_broker_disk_status(sum.disk);
+    segments_->set_voters(raft_->raft().conf().voters);
     segments_->tick(wall_ms);
     raft_->raft().set_unhealthy(node.health().unfit_controllers());
     health_reporter_->tick(slowest != nullptr ? *slowest : options_.directory,

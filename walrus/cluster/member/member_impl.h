@@ -61,6 +61,9 @@ private:
     void stop_listening();
     void start_timer();
     void tick();
+    // Returns the time at which a new proposal fails.  It is later while the disks are slow,
+    // because every command would otherwise time out shortly before it is applied.
+    std::uint64_t proposal_deadline_ms() const;
     // Ticks Raft and the main shard, and passes the health of the disks and brokers between them.
     void tick_cores(std::uint64_t wall_ms);
     void turn();

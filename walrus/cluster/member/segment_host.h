@@ -79,7 +79,8 @@ public:
     void watch_disk(bool wants_probes);
     cluster::DiskStatus disk_status() const { return disk_status_; }
     void set_broker_disk_status(cluster::DiskStatus worst) { node_->set_disk_status(worst); }
-    void set_full_brokers(const std::vector<cluster::NodeId>& ids) { node_->set_full_brokers(ids); }
+    void set_voters(const std::vector<cluster::NodeId>& voters) { node_->set_voters(voters); }
+    void set_conditions(const cluster::BrokerConditions& all) { node_->set_conditions(all); }
     // kCorruption: no message of `from`; it was dropped.
     Status receive(net::PeerId from, const Payload& frame);
     // Takes a message of another shard of this broker.

@@ -39,11 +39,22 @@ const Node* after(const std::vector<const Node*>& live, NodeId before) {
     return next == live.end() ? live.front() : *next;
 }
 
+// Returns the candidates that are not on probation, or all of them if all are.
+std::vector<const Node*> without_probation(const std::vector<const Node*>& candidates,
+                                           const BrokerConditions& conditions) {
+    std::vector<const Node*> fit = candidates;
+    std::erase_if(fit, [&](const Node* node) {
+        return std::ranges::count(conditions.on_probation, node->id) > 0;
+    });
+    return fit.empty() ? candidates : fit;
+}
+
 const Node* next_leader(const std::vector<const Node*>& live, const PlacementRequest& request) {
-    if (request.previous == nullptr) return live[request.spread % live.size()];
+    const std::vector<const Node*> fit = without_probation(live, request.conditions);
+    if (request.previous == nullptr) return fit[request.spread % fit.size()];
     const NodeId before = request.previous->leader.node;
     const LeaderRotation rotation = leader_rotation(request.config);
-    if (rotation == LeaderRotation::kCluster) return after(live, before);
+    if (rotation == LeaderRotation::kCluster) return after(fit, before);
     std::vector<const Node*> replicas;
     for (const Node* node : live) {
         if (node->id == before && request.end == SegmentEnd::kLeaderLeaves) continue;
@@ -52,7 +63,7 @@ const Node* next_leader(const std::vector<const Node*>& live, const PlacementReq
             return node;
         if (request.previous->has_replica(node->id)) replicas.push_back(node);
     }
-    return after(replicas.empty() ? live : replicas, before);
+    return after(replicas.empty() ? fit : without_probation(replicas, request.conditions), before);
 }
 
 void add_loads(const Topic& topic, NodeLoads& loads) {
@@ -170,7 +181,7 @@ std::optional<NextSegment> place_segment(const ClusterData& data, const Placemen
             const bool had_it = request.previous != nullptr && request.previous->has_replica(id);
             const bool is_preferred = id == request.move.to || (had_it && id != request.move.from);
             const NodeLoad load = load_of(loads, id);
-            return std::tuple(node != leader, rank_of(pinned, id),
+            return std::tuple(node != leader, rank_of(pinned, id), request.conditions.is_sick(id),
                               replicas_in_rack_of(data, next.replicas, id), !is_preferred,
                               load.open_replicas, load.copies, id);
         });

@@ -4,6 +4,7 @@
 // propose the same thing.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -30,6 +31,15 @@ enum class SegmentEnd : std::uint8_t {
     kLeaderLeaves,  // Another broker should lead, even if the leader is the only replica.
 };
 
+// What the heartbeats tell about brokers that the metadata may still list as live.
+struct BrokerConditions {
+    std::vector<NodeId> full = {};  // Their disks have no space.
+    std::vector<NodeId> sick = {};  // They get a replica only if no other broker can take it.
+    std::vector<NodeId> on_probation = {};  // Their turns to lead are skipped, if possible.
+
+    bool is_sick(NodeId node) const { return std::ranges::count(sick, node) > 0; }
+};
+
 // The next leader follows the previous one in the order of ids, as far as leader_rotation() allows.
 // The other replicas go to as many racks as possible.  Within that rule, they are preferably those
 // of `previous` that are live (they have the producers' state and warm caches), and then the
@@ -50,6 +60,7 @@ struct PlacementRequest {
     // The controller wants this change to the replicas of `previous`.
     ReplicaMove move = {};
     SegmentEnd end = SegmentEnd::kFailover;
+    BrokerConditions conditions = {};
 };
 // Enough nodes are live for a new segment.
 bool can_place(const ClusterData& data, const TopicConfig& config);

@@ -16,6 +16,7 @@ constexpr std::size_t kSlowCoordinatorsPerTick = 256;
 // Multiples of propose_ticks.
 constexpr std::uint64_t kLongestRetryWait = 4;
 constexpr std::uint64_t kWindowTimeout = 8;
+constexpr std::uint32_t kMaxSealDoublings = 2;
 
 SegmentKey last_key(const Topic& topic) {
     return {topic.id, topic.last().number};
@@ -191,6 +192,7 @@ void Failovers::start_seal(const Topic& topic, Failover& failover, Output& out) 
     coordinator.set_serving(serving());
     coordinator.start(out);
     failover.sealing_since = ticks_;
+    ++failover.attempts;
     failover.has_lost_replica = false;
 }
 
@@ -199,10 +201,13 @@ void Failovers::continue_seal(const Topic& topic, Failover& failover, Output& ou
     SealCoordinator& coordinator = *failover.coordinator;
     // What was enough while other nodes were down is refused since those are back.
     coordinator.set_serving(serving());
+    // A replica with a slow disk can need longer than one attempt, so the attempts grow longer.
+    const std::uint64_t restart_ticks = std::uint64_t{options_.restart_ticks}
+                                        << std::min(failover.attempts - 1, kMaxSealDoublings);
     // Also when something was found: a holder may have gone.  A new epoch cannot help a seal whose
     // replicas are down, and would cost each of the others a synced write.
     const bool is_overdue =
-        (failover.has_lost_replica || ticks_ - failover.sealing_since >= options_.restart_ticks) &&
+        (failover.has_lost_replica || ticks_ - failover.sealing_since >= restart_ticks) &&
         (coordinator.fenced() || !is_blocked(topic));
     if (propose_unclean(topic, coordinator, out)) return;
     if (coordinator.superseded() || is_overdue) {
@@ -265,7 +270,8 @@ std::optional<NextSegment> Failovers::place_next(const Topic& topic) {
                                                       .leader = choose_leader(topic, loads),
                                                       .wall_ms = wall_ms_,
                                                       .loads = &loads,
-                                                      .keeps_absent = keeps_absent}));
+                                                      .keeps_absent = keeps_absent,
+                                                      .conditions = health_.conditions()}));
 }
 
 void Failovers::tick(std::uint64_t wall_ms, Output& out) {

@@ -61,6 +61,7 @@ private:
         std::uint64_t sealing_since = 0;  // These three are in ticks.
         std::uint64_t retry_at = 0;
         std::uint64_t retry_wait = 0;
+        std::uint32_t attempts = 0;     // The number of coordinators that have started.
         bool has_lost_replica = false;  // A replica went down after the coordinator had started.
     };
 

@@ -60,7 +60,7 @@ void SegmentNode::begin_proof() {
         const Segment* segment = state_.segment(key);
         const bool is_ill =
             segment != nullptr && segment->state == SegmentState::kSealed && is_member(*segment);
-        if (is_ill && !can_spare(*segment) && !must_rebuild_in_place(*segment)) {
+        if (is_ill && !can_spare(*segment) && !must_rebuild_in_place(key.topic, *segment)) {
             if (!asked) ask_for_another(key, *segment);
             asked = true;
             continue;
@@ -100,7 +100,7 @@ void SegmentNode::end_proof() {
 }
 
 void SegmentNode::give_up_copy(const SegmentKey& key, const Segment& segment) {
-    if (must_rebuild_in_place(segment)) {
+    if (must_rebuild_in_place(key.topic, segment)) {
         remove_copy(key);
         return copies_.request(key, out_);
     }
@@ -115,13 +115,19 @@ bool SegmentNode::can_spare(const Segment& segment) const {
     return static_cast<std::size_t>(others) >= segment.ack_quorum;
 }
 
-bool SegmentNode::must_rebuild_in_place(const Segment& segment) const {
+bool SegmentNode::must_rebuild_in_place(TopicId id, const Segment& segment) const {
     if (segment.state != SegmentState::kSealed || can_spare(segment)) return false;
+    const Topic* const topic = state_.topic(id);
+    // The controller would immediately remove a new replica that is outside a manual assignment.
+    const auto may_get_replica = [&](const Node& node) {
+        return topic == nullptr || topic->config.assigned.empty() ||
+               std::ranges::count(topic->config.assigned, node.id) > 0;
+    };
     return segment.replicas.size() > 1 &&
            std::ranges::all_of(state_.data().nodes, [&](const auto& entry) {
                const Node& node = entry.second;
-               return node.state == NodeState::kRemoved ||
-                      (node.serves() && segment.has_replica(node.id));
+               if (node.state == NodeState::kRemoved) return true;
+               return segment.has_replica(node.id) ? node.serves() : !may_get_replica(node);
            });
 }
 

@@ -46,7 +46,7 @@ void SegmentNode::handle(NodeId from, const ReadRequest& body) {
     const bool is_repair = segment != nullptr && segment->state == SegmentState::kSealed &&
                            from != options_.id && body.first < segment->length;
     // Two corrupt replicas must not verify each other from their caches, and then both be deleted.
-    if (is_repair && damaged_.contains(body.key) && must_rebuild_in_place(*segment))
+    if (is_repair && damaged_.contains(body.key) && must_rebuild_in_place(body.key.topic, *segment))
         return send(from, ReadReply{.key = body.key,
                                     .epoch = body.epoch,
                                     .status = ReadStatus::kFailed,

@@ -34,7 +34,7 @@ void SegmentNode::tick(std::uint64_t wall_ms) {
     tick_copies();
     if (options_.is_main_shard) {
         controller_.tick(wall_ms, out_);
-        full_brokers_ = health().full_brokers();
+        conditions_ = health().conditions();
         if (ticks_ % options_.heartbeat_ticks == 0) send_heartbeats();
     }
     settle();
@@ -137,6 +137,16 @@ NodeId SegmentNode::successor_for_restart(const Topic& topic) const {
     return best == nullptr ? kNobody : best->id;
 }
 
+bool SegmentNode::can_replace_sick(const Reign& reign, const Segment& segment, NodeId node) const {
+    if (!conditions_.is_sick(node) && !conditions_.is_sick(options_.id)) return false;
+    const Topic* const topic = state_.topic(reign.key.topic);
+    return topic != nullptr && !is_pinned(topic->config) &&
+           std::ranges::any_of(state_.data().nodes, [&](const auto& entry) {
+               return entry.second.state == NodeState::kLive && !segment.has_replica(entry.first) &&
+                      !conditions_.is_sick(entry.first);
+           });
+}
+
 bool SegmentNode::is_worth_rollover(const Reign& reign, const Segment& segment, NodeId node) const {
     const SegmentLeader& leader = *reign.leader;
     switch (leader.replica_trouble(node)) {
@@ -151,7 +161,7 @@ bool SegmentNode::is_worth_rollover(const Reign& reign, const Segment& segment, 
     // A leader cannot tell a sick broker from a full link or from a cluster of slow disks, so the
     // controller decides.  It marks no broker down for a full disk, or below cluster version 5.
     if (state_.cluster_version() >= kClusterVersion5 &&
-        std::ranges::count(full_brokers_, node) == 0)
+        std::ranges::count(conditions_.full, node) == 0 && !can_replace_sick(reign, segment, node))
         return false;
     const auto working = std::ranges::count_if(segment.replicas, [&](const ReplicaId& replica) {
         return leader.replica_trouble(replica.node) == ReplicaTrouble::kNone &&
@@ -193,6 +203,7 @@ void SegmentNode::roll_over_if_due(Reign& reign, const Topic& topic, bool lacks_
     // unless this broker's own replica is in trouble, another leader would be no better.
     const bool stays = reason == RolloverReason::kAge || reason == RolloverReason::kBytes ||
                        (reign.has_replica_trouble && !is_worth_rollover(reign, last, options_.id) &&
+                        !(has_trouble && conditions_.is_sick(options_.id)) &&
                         !mutant_on(Mutant::kSickCountsAsHealthy));
     if (stays && reign.successor == kNobody && !is_pinned(topic.config) &&
         can_place(state_.data(), topic.config))
@@ -285,7 +296,8 @@ std::optional<NextSegment> SegmentNode::place_next(const Reign& reign, const Top
                              .loads = &loads_.at(ticks_, state_.data()),
                              .keeps_absent = keeps_absent,
                              .move = reign.move,
-                             .end = end};
+                             .end = end,
+                             .conditions = conditions_};
     std::optional<NextSegment> next = place_segment(state_.data(), request);
     // A follower that lacks committed records may be hung, and would never learn that it leads.
     const ReplicaId* const chosen = next ? topic.last().replica(next->leader.node) : nullptr;

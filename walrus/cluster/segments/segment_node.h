@@ -89,8 +89,9 @@ public:
     void node_lost(NodeId node);
     // The driver calls this on the main shard before each tick, with the worst of all its disks.
     void set_disk_status(DiskStatus status) { controller_.health().set_disk_status(status); }
-    // The driver passes the main shard's ClusterHealth::full_brokers() to the other shards.
-    void set_full_brokers(std::vector<NodeId> brokers) { full_brokers_ = std::move(brokers); }
+    void set_voters(const std::vector<NodeId>& voters) { controller_.health().set_voters(voters); }
+    // The driver passes the main shard's ClusterHealth::conditions() to the other shards.
+    void set_conditions(const BrokerConditions& conditions) { conditions_ = conditions; }
 
     void step(Message message);
     // One unit of time passed.
@@ -247,6 +248,9 @@ private:
     void admit_waiting();
     void send_heartbeats();
     // Returns true if the condition of this replica is a reason to end the segment.
+    // Returns true if the replica's broker or this leader is sick but still live, and a healthy
+    // broker could take its place.  The controller keeps a sick broker that some partition needs.
+    bool can_replace_sick(const Reign& reign, const Segment& segment, NodeId node) const;
     bool is_worth_rollover(const Reign& reign, const Segment& segment, NodeId node) const;
     // Returns true if the replica's broker is live and has all committed records.
     bool is_fit_to_lead(const Reign& reign, const ReplicaId& replica) const;
@@ -283,9 +287,9 @@ private:
     const ReplicaId* another_holder(const Segment& segment);
     void give_up_copy(const SegmentKey& key, const Segment& segment);
     bool can_spare(const Segment& segment) const;
-    // Returns true if the ack quorum needs every replica and every broker has one.  The metadata
-    // then cannot drop a corrupt replica, so its broker deletes it and copies it again.
-    bool must_rebuild_in_place(const Segment& segment) const;
+    // Returns true if the ack quorum needs every replica and no other broker may have one.  The
+    // metadata then cannot drop a corrupt replica, so its broker deletes it and copies it again.
+    bool must_rebuild_in_place(TopicId id, const Segment& segment) const;
     void ask_for_another(const SegmentKey& key, const Segment& segment);
 
     SegmentNodeOptions options_;
@@ -318,7 +322,7 @@ private:
     KnownLoads loads_;
     PartitionWindow rollovers_;
     AbsentFollowers absent_;
-    std::vector<NodeId> full_brokers_;
+    BrokerConditions conditions_;
     std::uint64_t replica_rollovers_ = 0;
     Controller controller_;
     Output out_;

@@ -389,6 +389,23 @@ TEST(SegmentNode, ACorruptReplicaThatTheQuorumNeedsIsRebuiltOnlyFromASoundOne) {
     for (const NodeId id : {1U, 2U}) EXPECT_EQ(nodes.node(id).damaged_copies(), 1U);
 }
 
+TEST(SegmentNode, ACorruptReplicaOfAManualAssignmentIsRebuiltInPlace) {
+    TestNodes nodes(3);
+    const TopicConfig config{
+        .replication_factor = 2, .limits = {.max_records = 2}, .assigned = {1, 2}};
+    const auto first = place_segment(nodes.state().data(), {.config = config});
+    const TopicId topic = nodes.apply(CreateTopic{"t", config, first.value()}).topic;
+    nodes.append(topic, "a");
+    nodes.append(topic, "b");
+    nodes.run(2);
+    const SegmentKey key{topic, 1};
+    nodes.node(2).found_damaged(key);
+    nodes.run(500);
+    EXPECT_EQ(nodes.node(2).damaged_copies(), 0U);
+    EXPECT_TRUE(nodes.node(2).holds_complete(key));
+    EXPECT_FALSE(nodes.node(3).stored_end(key));
+}
+
 TEST(SegmentNode, AnOpenSegmentWithADamagedCopyIsSucceeded) {
     TestNodes nodes(3);
     const TopicId topic = nodes.create_topic(1);

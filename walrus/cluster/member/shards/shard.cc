@@ -68,7 +68,7 @@ Status Shard::close() {
 void Shard::tick(std::uint64_t wall_ms, cluster::RepairShares shares) {
     if (!is_running_) return;
     segments_->share_repair_rates(shares);
-    segments_->set_full_brokers(facts_.full_brokers);
+    segments_->set_conditions(facts_.conditions);
     segments_->watch_disk(facts_.wants_disk_probes);
     segments_->tick(wall_ms);
     work();

@@ -11,6 +11,7 @@
 #include "walrus/cluster/member/wake.h"
 #include "walrus/cluster/member/wal_driver.h"
 #include "walrus/cluster/metadata/partial_state.h"
+#include "walrus/cluster/metadata/placement.h"
 
 namespace walrus::member {
 
@@ -21,7 +22,7 @@ struct ClusterFacts {
     std::vector<cluster::NodeId> unreachable = {};
     std::vector<cluster::NodeId> known_at_start = {};
     std::vector<std::pair<cluster::NodeId, cluster::NodeId>> lagging = {};  // Leader and follower.
-    std::vector<cluster::NodeId> full_brokers = {};
+    cluster::BrokerConditions conditions = {};
     bool wants_disk_probes = false;
     bool is_metadata_log_full = false;
     bool is_tracing = false;

@@ -216,7 +216,7 @@ ClusterFacts ShardSet::facts() const {
     ClusterFacts facts{.controller = host.controller(),
                        .voters = host.voters(),
                        .lagging = parts_.segments.node().absent_followers().reports(),
-                       .full_brokers = health.full_brokers(),
+                       .conditions = health.conditions(),
                        .wants_disk_probes = health.wants_disk_probes(),
                        .is_metadata_log_full = parts_.raft.out_of_space(),
                        .is_tracing = host.trace().is_on()};

@@ -26,6 +26,7 @@ constexpr std::uint64_t kRelapseMemoryTicks = 24'000;
 constexpr std::uint64_t kFenceTicks = 10;
 // A disk that completes nothing for so long counts as hung, not as slow.
 constexpr std::uint64_t kHungTicks = 160;
+constexpr std::uint32_t kMaxHangDoublings = 3;
 
 // Estimates how many brokers must be left out so that no blocked link remains.  Each step keeps the
 // broker with the fewest blocked links, and leaves out the other ends of those links.
@@ -96,7 +97,7 @@ void ClusterHealth::tick(bool is_controller) {
     for (const auto& [id, node] : state_.data().nodes) {
         if (node.state != NodeState::kRemoved) {
             brokers_.try_emplace(id, Broker{.heard_at = ticks_});
-            ++members_;
+            if (voters_.empty() || std::ranges::count(voters_, id) > 0 || !is_dead(id)) ++members_;
         } else if (id != self_) {
             brokers_.erase(id);
         }
@@ -156,11 +157,15 @@ std::uint64_t ClusterHealth::shortest_silence(NodeId node) const {
     return shortest;
 }
 
+bool ClusterHealth::is_dead(NodeId node) const {
+    return is_lost(node) || shortest_silence(node) >= timeout_;
+}
+
 // A disk that needs longer than `timeout_` shows peaks from `timeout_` up to its real latency.  The
 // factor of four therefore counts only against disks that are clearly faster than that.
 bool ClusterHealth::is_outlier(std::uint64_t stalled_ticks) const {
     const std::uint64_t fast_ticks =
-        std::max(std::min(stalled_ticks / 4, timeout_ / 2), stalled_ticks / 40);
+        std::max(std::min(stalled_ticks / 4, 2 * timeout_ / 3), stalled_ticks / 40);
     const auto fast = std::ranges::count_if(brokers_, [&](const auto& entry) {
         return is_fresh(entry.second) && std::ranges::max(entry.second.peak_stalls) <= fast_ticks;
     });
@@ -180,7 +185,11 @@ void ClusterHealth::check_progress(NodeId id, Broker& broker) {
             broker.sickness && broker.sickness->symptom == Symptom::kStalledDisk;
         // A needed broker with a slow disk would otherwise be marked down during every write.
         broker.has_written = broker.is_needed && (broker.has_written || stalled < timeout_);
-        const std::uint64_t limit = broker.has_written ? std::max(timeout_, kHungTicks) : timeout_;
+        const std::uint64_t hung_ticks = std::max(timeout_, kHungTicks << broker.hangs);
+        const std::uint64_t limit = broker.has_written ? hung_ticks : timeout_;
+        // Being marked down interrupts the seals that need this broker, so the limit backs off.
+        if (broker.has_written && is_excluded(id) && std::max(stalled, stuck) < timeout_)
+            broker.hangs = std::min(broker.hangs + 1, kMaxHangDoublings);
         if (stalled >= (was_stalled ? timeout_ / 6 : timeout_) && is_outlier(stalled))
             diagnose(id, {Symptom::kStalledDisk}, stalled >= limit);
         else if (stuck >= timeout_ && is_outlier(stuck))
@@ -190,6 +199,7 @@ void ClusterHealth::check_progress(NodeId id, Broker& broker) {
     if (ticks_ - broker.symptom_at < kProbationTicks << broker.relapses) return;
     broker.sickness.reset();
     broker.is_needed = false;
+    broker.hangs = 0;
 }
 
 void ClusterHealth::check_links() {
@@ -250,8 +260,7 @@ void ClusterHealth::choose_excluded() {
     excluded_.clear();
     std::size_t running = 0;
     for (const auto& [id, broker] : brokers_) {
-        if (broker.is_lost || state_.node(id) == nullptr || shortest_silence(id) >= timeout_)
-            continue;
+        if (state_.node(id) == nullptr || is_dead(id)) continue;
         ++running;
         if (broker.sickness && (!broker.is_needed || broker.unusable_at == ticks_))
             excluded_.push_back(id);
@@ -331,11 +340,22 @@ bool ClusterHealth::has_applied(NodeId node, Index index) const {
     return applied == 0 || applied >= index;  // A NodeHeartbeat has no index.
 }
 
-std::vector<NodeId> ClusterHealth::full_brokers() const {
-    std::vector<NodeId> full;
+BrokerConditions ClusterHealth::conditions() const {
+    BrokerConditions conditions;
+    for (const auto& [id, broker] : brokers_) {
+        if (broker.report.disk.is_full) conditions.full.push_back(id);
+        if (broker.sickness) conditions.sick.push_back(id);
+        if (!may_lead(id)) conditions.on_probation.push_back(id);
+    }
+    return conditions;
+}
+
+std::uint32_t ClusterHealth::longest_stall_ticks() const {
+    std::uint32_t longest = 0;
     for (const auto& [id, broker] : brokers_)
-        if (broker.report.disk.is_full) full.push_back(id);
-    return full;
+        if (is_fresh(broker) && !is_excluded(id))
+            longest = std::max(longest, std::ranges::max(broker.peak_stalls));
+    return longest;
 }
 
 HealthHeartbeat ClusterHealth::heartbeat() const {

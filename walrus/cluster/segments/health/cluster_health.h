@@ -14,6 +14,7 @@
 
 #include "walrus/base/stall_timer.h"
 #include "walrus/cluster/metadata/cluster_state.h"
+#include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/segments/message.h"
 
 namespace walrus::cluster {
@@ -39,6 +40,8 @@ public:
 
     // --- inputs ---
     void set_disk_status(DiskStatus status) { disk_ = status; }
+    // Until this is called, every broker counts as a Raft voter.
+    void set_voters(const std::vector<NodeId>& voters) { voters_ = voters; }
     void on(NodeId from, const NodeHeartbeat& heartbeat);
     void on(NodeId from, HealthHeartbeat heartbeat);
     // Records that the broker's process has ended.  Its next heartbeat revokes that.
@@ -72,7 +75,9 @@ public:
     bool may_lead(NodeId node) const;
     // Returns false if the broker reports that it has not applied the metadata up to `index`.
     bool has_applied(NodeId node, Index index) const;
-    std::vector<NodeId> full_brokers() const;
+    BrokerConditions conditions() const;
+    // Returns the longest recent disk stall among the brokers that the cluster relies on.
+    std::uint32_t longest_stall_ticks() const;
 
     // --- this broker ---
     // Returns the heartbeat for this tick, without the boot id.
@@ -101,6 +106,8 @@ private:
         std::uint64_t unusable_at = 0;
         bool is_needed = false;
         bool has_written = false;  // Its disk has completed a write since it became needed.
+        // How often its disk has counted as hung since then.  Each time doubles the next limit.
+        std::uint32_t hangs = 0;
         std::optional<std::uint64_t> withheld_at = {};
         std::uint32_t relapses = 0;
     };
@@ -110,6 +117,8 @@ private:
     bool is_fresh(const Broker& broker) const;
     // Returns the ticks since any broker has heard `node`.
     std::uint64_t shortest_silence(NodeId node) const;
+    // Returns true if no broker has heard this one for a whole timeout, or its process has ended.
+    bool is_dead(NodeId node) const;
     // Returns true if a majority's disks respond much faster than `stalled_ticks`.
     bool is_outlier(std::uint64_t stalled_ticks) const;
     // Updates this broker's report, and how long the cluster has had it marked down.
@@ -128,7 +137,8 @@ private:
     std::uint64_t timeout_;  // A symptom must last so long.
     std::uint64_t ticks_ = 0;
     std::map<NodeId, Broker> brokers_;  // Includes this broker.
-    std::size_t members_ = 0;
+    std::vector<NodeId> voters_;
+    std::size_t members_ = 0;  // The voters and the running learners.  Majorities are of these.
     std::vector<NodeId> excluded_;
     DiskStatus disk_;
     StallTimer metadata_stall_;

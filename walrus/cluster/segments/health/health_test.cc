@@ -180,6 +180,84 @@ TEST_P(SickBroker, TheOnlyReplicaOfAPartitionStaysItsLeaderBehindABlockedLink) {
     EXPECT_TRUE(write_all());
 }
 
+TEST_P(SickBroker, OtherPartitionsLeaveASickBrokerThatOnePartitionNeeds) {
+    create(3, {.replication_factor = 1, .ack_quorum = 1, .min_ack = 1});
+    for (const auto& [leader, follower] : {std::pair<NodeId, NodeId>{2, 3}, {3, 2}}) {
+        const TopicConfig config{.replication_factor = 2, .ack_quorum = 2, .min_ack = 2};
+        const auto next = place_segment(
+            nodes_.state().data(), {.config = config, .leader = leader, .move = {.to = follower}});
+        partitions_.push_back(
+            nodes_.apply(CreateTopic{"pair" + std::to_string(leader), config, next.value()}).topic);
+    }
+    run(20);
+    blocked_ = {{2, 3}};
+    run(200);
+    EXPECT_TRUE(down().empty());
+    EXPECT_TRUE(write_all());
+    const SegmentNumber segments = most_segments();
+    run(200);
+    EXPECT_EQ(most_segments(), segments);
+}
+
+TEST_P(SickBroker, RotationSkipsABrokerOnProbation) {
+    const TopicId id = create(1, {.limits = {.max_records = 2}});
+    nodes_.disk(3).write_ticks = TestDisk::kHung;
+    run(50);
+    nodes_.disk(3).write_ticks = 0;
+    run(150);
+    ASSERT_TRUE(down().empty());
+    const SegmentNumber before = nodes_.last(id).number;
+    for (int i = 0; i < 25; ++i) {
+        run(10);
+        ASSERT_NE(nodes_.last(id).leader.node, 3U);
+    }
+    EXPECT_GT(nodes_.last(id).number, before + GetParam());
+}
+
+TEST_P(SickBroker, AModeratelySlowDiskDoesNotHideAHungOne) {
+    for (NodeId id = 2; id <= GetParam(); ++id) nodes_.disk(id).write_ticks = 18;
+    run(60);
+    nodes_.disk(3).write_ticks = TestDisk::kHung;
+    run(100);
+    EXPECT_EQ(down(), std::set<NodeId>{3});
+}
+
+TEST(DeadLearner, DoesNotKeepAHungVoterInItsRoles) {
+    TestNodes nodes(4, {.controller = {.suspect_ticks = 30}});
+    nodes.set_cluster_version(kClusterVersion5);
+    for (NodeId id = 1; id <= 4; ++id) nodes.node(id).set_voters({1, 2, 3});
+    const TopicId topic = nodes.create_topic(3);
+    nodes.stop(4);
+    nodes.run(60);
+    nodes.disk(3).write_ticks = TestDisk::kHung;
+    nodes.append(topic, "x");
+    nodes.run(60);
+    EXPECT_FALSE(nodes.state().node(3)->serves());
+}
+
+TEST(NeededBroker, IsExcludedLessOftenIfItsLongStallsKeepEnding) {
+    TestNodes nodes(3);
+    nodes.set_cluster_version(kClusterVersion5);
+    ClusterHealth health(1, nodes.state(), 30);
+    const HealthHeartbeat healthy{.boot = 1, .applied_index = nodes.state().applied_index()};
+    const auto is_excluded_during_stall = [&] {
+        bool is_excluded = false;
+        for (std::uint32_t stalled = 0; stalled < 400; ++stalled) {
+            HealthHeartbeat slow = healthy;
+            slow.disk.stalled_ticks = stalled;
+            health.on(2, healthy);
+            health.on(3, slow);
+            health.tick(true);
+            health.mark_needed(3);
+            is_excluded = health.is_excluded(3);
+        }
+        return is_excluded;
+    };
+    EXPECT_TRUE(is_excluded_during_stall());
+    EXPECT_TRUE(is_excluded_during_stall());
+    EXPECT_FALSE(is_excluded_during_stall());
+}
+
 TEST_P(SickBroker, HungDisksOfAMajorityAreReportedButCostNoRole) {
     for (NodeId id = 2; id <= GetParam(); ++id) nodes_.disk(id).write_ticks = TestDisk::kHung;
     run(200);
