@@ -138,6 +138,10 @@ void print_recovery_report(const Context& context, const recovery::Report& repor
     print_line(
         "Records, topics, committed offsets and ACL changes that reached no survivor are lost "
         "too.");
+    if (!report.losses.empty())
+        print_line(
+            "A committed transaction whose marker was in a lost range can disappear for "
+            "read_committed consumers, including its records outside these ranges.");
     print_line(
         "If another broker's disk has survived, include it now (see --help). It cannot be added "
         "later.");
