@@ -72,7 +72,9 @@ private:
 };
 
 void add_google_result(const json& run, const std::string& name, Figures& figures) {
-    if (run.value("error_occurred", false) || run.value("skipped", false)) {
+    // A user's counter can have one of these names too.
+    const auto is_true = [&](const char* key) { return run.value(key, json()) == true; };
+    if (is_true("error_occurred") || is_true("skipped")) {
         const std::string message = run.value("error_message", run.value("skip_message", ""));
         figures.push_back({.name = name, .error = message.empty() ? "it was skipped" : message});
         return;
@@ -198,7 +200,13 @@ private:
                            (words.size() > 3 && parse_number<double>(words[2]) &&
                             parse_number<double>(words[1]));
         }
-        const auto nanoseconds = value_in(words, "ns/op");
+        // Go prints the time directly after the iteration count.  Other text is the benchmark's
+        // own.
+        const auto unit = std::ranges::find(words, "ns/op");
+        const bool follows_count =
+            unit != words.end() && unit - words.begin() >= 2 &&
+            std::isdigit(static_cast<unsigned char>((unit - 2)->back())) != 0;
+        const auto nanoseconds = follows_count ? value_in(words, "ns/op") : std::nullopt;
         const bool starts_with_count = parse_number<std::uint64_t>(words[0]).has_value();
         const bool is_result =
             starts_with_count || !started.empty() || line.find('\t') != line.npos;
@@ -211,9 +219,9 @@ private:
         const std::string name = qualified(std::exchange(name_, ""));
         has_started_ = false;
         figures_.push_back(time_figure(name, *nanoseconds * 1e-9));
-        for (const auto& [unit, metric] :
+        for (const auto& [suffix, metric] :
              {std::pair{"B/op", "allocated bytes"}, {"allocs/op", "allocations"}}) {
-            if (const auto amount = value_in(words, unit))
+            if (const auto amount = value_in(words, suffix))
                 figures_.push_back(allocation_figure(name, metric, *amount));
         }
         return {};
@@ -290,9 +298,10 @@ Status check_all_programs_reported(OutputFormat format, std::string_view printed
         return found;
     };
     const bool is_jmh = format == OutputFormat::kJmh;
-    const std::size_t programs =
-        is_jmh ? count(printed, "# Run complete.")
-               : count(printed, kGoogleResultsKey) + count(printed, " CPU   Iterations");
+    const std::size_t programs = is_jmh ? count(printed, "# Run complete.")
+                                        : count(printed, kGoogleResultsKey) +
+                                              count(printed, " CPU   Iterations") +
+                                              count(printed, "name,iterations,real_time");
     const std::size_t reports =
         is_jmh ? 1 + count(results, "\n[") : count(results, kGoogleResultsKey);
     if (format == OutputFormat::kGo || programs <= reports) return {};

@@ -81,6 +81,16 @@ TEST(BenchmarkOutput, AResultThatCannotBeReadIsNeverDropped) {
     }
     EXPECT_FALSE(check_all_programs_reported(OutputFormat::kGoogleBenchmark, first + first, first));
     EXPECT_TRUE(check_all_programs_reported(OutputFormat::kGoogleBenchmark, first, first));
+    EXPECT_FALSE(check_all_programs_reported(OutputFormat::kGoogleBenchmark,
+                                             first + "name,iterations,real_time,cpu_time", first));
+}
+
+TEST(BenchmarkOutput, ABenchmarksOwnWordsAreNoResults) {
+    EXPECT_EQ(parsed_lines(OutputFormat::kGo, "BenchmarkA-2 \tsetup: 77 ns/op\n 10\t 5 ns/op\n"),
+              FigureLines{"BenchmarkA-2: 5.0000 ns"});
+    const std::string text =
+        R"({"benchmarks": [{"name": "a", "cpu_time": 1, "time_unit": "us", "skipped": 3.0}]})";
+    EXPECT_EQ(parsed_lines(OutputFormat::kGoogleBenchmark, text), FigureLines{"a: 1.0000 us"});
 }
 
 TEST(BenchmarkOutput, GoResultsKeepTheirNamesAmongPrintedText) {
