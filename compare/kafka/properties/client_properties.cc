@@ -54,6 +54,14 @@ bool is_misspelled_property(const std::string& name) {
 bool may_ignore_unknown(const std::string& name, const Settings& properties) {
     if (name.starts_with("sasl.oauthbearer."))
         return property_value(properties, "sasl.mechanism") != "OAUTHBEARER";
+    // These are for a broker, or for the embedded clients of Kafka Connect and Kafka Streams.  A
+    // file that secures only those clients must not lead to a connection in plaintext.
+    if (name == "ssl.client.auth") return true;
+    for (const char* prefix : {"producer.", "consumer.", "admin.", "listener.name."}) {
+        if (name.starts_with(prefix))
+            return properties.contains("security.protocol") ||
+                   name.find("security.protocol") == name.npos;
+    }
     const std::string lower = lower_case_property(name);
     for (const char* part : {"ssl.", "tls.", "sasl.", "security.", "keystore", "truststore"}) {
         if (lower.find(part) != lower.npos) return false;

@@ -114,6 +114,14 @@ TEST(ClientProperties, ASecuritySettingThatCannotTakeEffectIsRejected) {
     }
 }
 
+TEST(ClientProperties, PropertiesForBrokersAndEmbeddedClientsAreIgnored) {
+    const auto read = properties_from(
+        "security.protocol=SSL\nssl.client.auth=required\nconsumer.security.protocol=SSL");
+    ASSERT_TRUE(read) << read.error().message;
+    EXPECT_THAT(read->ignored,
+                testing::UnorderedElementsAre("ssl.client.auth", "consumer.security.protocol"));
+}
+
 class ConfigProviders : public ::testing::Test {
 protected:
     void SetUp() override {
