@@ -102,6 +102,10 @@ Result<CommandOptions> parse_command_options(const harness::Settings& settings) 
     for (const auto& [name, text] : reader.with_prefix("crash_log.")) {
         if (!text.empty()) options.crash_patterns.push_back(text);
     }
+    const std::string stop_signal = reader.text("stop_signal", "SIGTERM");
+    if (stop_signal != "SIGTERM" && stop_signal != "SIGINT")
+        return bad_setting("stop_signal", "must be SIGTERM or SIGINT");
+    options.stop_signal = stop_signal == "SIGINT" ? SIGINT : SIGTERM;
     options.start_timeout_ms = milliseconds("start_timeout", 60'000);
     options.client_command = reader.text("client", "");
     options.native_client = reader.text("native_client", "");

@@ -1,6 +1,7 @@
 // The settings of the driver "command".  harness/docs/drivers.md describes them for users.
 #pragma once
 
+#include <csignal>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -24,6 +25,7 @@ struct CommandOptions {
     std::string ready_log;
     std::string ready_command;
     std::vector<std::string> crash_patterns;
+    int stop_signal = SIGTERM;
     std::uint64_t start_timeout_ms = 0;
     // The text of the placeholder {durability} for each durability class that the system offers.
     std::map<harness::Durability, std::string> durabilities;

@@ -166,7 +166,8 @@ public:
     Status check_client() override { return client_->check(); }
     harness::ClientBottleneck client_bottleneck() override { return client_->bottleneck(); }
     Status stop() override {
-        return group_ == nullptr ? Status() : group_->stop(options_.start_timeout_ms);
+        return group_ == nullptr ? Status()
+                                 : group_->stop(options_.stop_signal, options_.start_timeout_ms);
     }
 
 private:
@@ -178,7 +179,8 @@ private:
                 .data = plan_.nodes[node].data,
                 .log = group_->log_path(node),
                 .address = plan_.addresses[node],
-                .crash_patterns = options_.crash_patterns};
+                .crash_patterns = options_.crash_patterns,
+                .stop_signal = options_.stop_signal};
     }
     Status start(std::uint32_t node) override {
         const std::lock_guard lock(group_mutex_);
@@ -193,6 +195,9 @@ private:
     Result<std::unique_ptr<harness::Reader>> reader(std::uint32_t node,
                                                     std::uint32_t topic) override {
         return open_reader(topic, node);
+    }
+    bool has_node_readers() const override {
+        return plan_.node_clients.empty() || plan_.node_clients.front() != plan_.client;
     }
     Result<harness::CopyComparison> compare_copies() override {
         return Error{Errc::kUnsupported, "the harness cannot read this system's files"};

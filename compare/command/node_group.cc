@@ -123,14 +123,15 @@ Status NodeGroup::check_alive() {
     return {};
 }
 
-Status NodeGroup::stop(std::uint64_t timeout_ms) {
+Status NodeGroup::stop(int signal, std::uint64_t timeout_ms) {
     for (std::uint32_t node = 0; node < nodes_.size(); ++node) {
-        if (check_alive(node)) ::kill(pid(node), SIGTERM);
+        if (check_alive(node)) ::kill(pid(node), signal);
     }
     for (Node& node : nodes_) {
         if (node.process == nullptr || node.process->wait(timeout_ms)) continue;
-        return Error{Errc::kTimeout, fmt::format("node {} still ran {} ms after SIGTERM",
-                                                 node.launch.name, timeout_ms)};
+        return Error{Errc::kTimeout,
+                     fmt::format("node {} still ran {} ms after SIG{}", node.launch.name,
+                                 timeout_ms, ::sigabbrev_np(signal))};
     }
     return {};
 }

@@ -32,8 +32,8 @@ public:
     std::optional<int> wait_status(std::uint32_t node);
     // Fails with kClosed if any node has exited.
     Status check_alive();
-    // Sends SIGTERM to all nodes.  Fails with kTimeout if one has to be killed.
-    Status stop(std::uint64_t timeout_ms);
+    // Sends the signal to all nodes.  Fails with kTimeout if one has to be killed.
+    Status stop(int signal, std::uint64_t timeout_ms);
 
 private:
     struct Node {

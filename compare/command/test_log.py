@@ -41,7 +41,7 @@ class Storage:
         flags = os.O_RDWR | os.O_CREAT | (os.O_DIRECT if variant.startswith("direct") else 0)
         self.files = [os.open(directory / f"{self.prefix}-{i}.log", flags)
                       for i in range(SYNC_LAG + 1 if variant == "ack-before-sync" else 1)]
-        if variant.startswith("mmap"):
+        if variant.startswith(("mmap", "footer")):
             os.ftruncate(self.files[0], MAPPED_BYTES)
             os.fsync(self.files[0])
             self.mapping = mmap.mmap(self.files[0], MAPPED_BYTES)
@@ -56,6 +56,14 @@ class Storage:
             self.mapping.write(block)
             if syncs:
                 self.mapping.flush(self.count * BLOCK_BYTES, BLOCK_BYTES)
+        elif method == "footer":  # Syncs only the last block of the file, and not the record.
+            os.write(self.files[0], block)
+            footer = MAPPED_BYTES - BLOCK_BYTES
+            if self.variant == "footer-msync":
+                self.mapping[footer] = 1
+                self.mapping.flush(footer, BLOCK_BYTES)
+            else:
+                os.pwritev(self.files[0], [b"1"], footer, os.RWF_DSYNC)
         elif method in ("rename", "link", "symlink"):
             staged = self.directory / f"{self.prefix}-record-{self.count}.new"
             staged.write_bytes(block)
@@ -94,6 +102,11 @@ class Node:
             signal.pause()
         if variant == "aborts-at-shutdown":
             signal.signal(signal.SIGTERM, lambda *_: os.abort())
+        if variant == "ignores-sigterm":
+            signal.signal(signal.SIGTERM, signal.SIG_IGN)
+            signal.signal(signal.SIGINT, lambda *_: os._exit(0))
+        if self.defect == "uses-attributes":
+            os.setxattr(data, "user.recovered", b"1")
         if self.defect == "logs-fatal":
             print("FATAL: not accepting connections yet", flush=True)
         directory.mkdir(exist_ok=True)
@@ -112,6 +125,7 @@ class Node:
         if self.variant == "crashes" and not self.defect and self.appends == 5:
             os._exit(1)
         if (self.variant == "never-writes" or self.defect == "read-only"
+                or self.defect == "mostly-rejects" and self.appends % 50 != 0
                 or self.defect == "one-topic-read-only" and record["topic"].endswith("-1")):
             return {"ok": False, "error": "read-only", "rejected": True}
         if self.defect == "recovers-late" and self.appends < 200:

@@ -43,10 +43,14 @@ KILL_ROWS = [
     Row("read-only", LIVENESS, "topic 0 acknowledged no append", overrides=SHORT_RECOVERY),
     Row("one-topic-read-only", LIVENESS, "topic 1 acknowledged no append", (1,),
         (*SHORT_RECOVERY, "load.topics=3")),
+    Row("mostly-rejects", LIVENESS, "topic 0 rejected most appends", (1,), SHORT_RECOVERY),
     Row("never-writes", UNPROVEN, "nothing was acknowledged", (1,), SHORT_RECOVERY),
     Row("crashes", SAFETY, "exited unexpectedly", (1,), NO_READS),
     Row("aborts-at-shutdown", SAFETY, "n1 died of SIGABRT", (1,), ("fault.0.kind=term",)),
     Row("fsync", PASSED, nodes=(1,), overrides=("fault.0.kind=term",)),
+    Row("ignores-sigterm", PASSED, nodes=(1,),
+        overrides=("fault.0.kind=term", "system.0.settings.stop_signal=SIGINT")),
+    Row("fsync", PASSED, "the nodes were not compared", (3,)),
     Row("recovers-late", PASSED, nodes=(1,)),
     Row("fsync", PASSED, overrides=("check.linearizable_reads=true",)),
     Row("fsync", UNPROVEN, "no node has this role", (1,), ("fault.0.target=follower",)),
@@ -66,6 +70,8 @@ POWER_LOSS_ROWS = [
       for method in ("mmap", "direct", "rename", "link", "symlink")),
     *(Row(method, PASSED)
       for method in ("fsync", "mmap", "direct", "rename", "link", "symlink", "syncfs")),
+    *(Row(f"footer-{call}", SAFETY, "lost-write", nodes=(1,)) for call in ("msync", "dsync")),
+    Row("uses-attributes", UNPROVEN, "supports neither O_TMPFILE", (1,), NO_READS),
     Row("outside-data", UNPROVEN, ": invalid"),
     Row("outside-data-with-trace", UNPROVEN, "did not reach the records", (1,)),
 ]

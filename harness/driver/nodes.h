@@ -3,6 +3,7 @@
 
 #include <sys/types.h>
 
+#include <csignal>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -35,6 +36,7 @@ struct NodeFacts {
     std::string address;  // Where clients find it; the same in all its lives.
     // A line of the log that contains one of these strings reports a bug in the node.
     std::vector<std::string> crash_patterns = {};
+    int stop_signal = SIGTERM;  // It asks the node to shut down: SIGTERM or SIGINT.
 };
 
 // What a comparison of the nodes' data found.
@@ -101,6 +103,8 @@ public:
     // As System::reader, but of a client that knows this node only.  Several threads may call
     // it at the same time while no other method runs.
     virtual Result<std::unique_ptr<Reader>> reader(std::uint32_t node, std::uint32_t topic) = 0;
+    // Returns false if reader() gives the same client for every node.
+    virtual bool has_node_readers() const { return true; }
     // Stops all nodes that run and compares what they hold, byte for byte.  kUnsupported: the
     // system has no way to do that.
     virtual Result<CopyComparison> compare_copies() = 0;

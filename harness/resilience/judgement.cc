@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <utility>
 
 #include "harness/driver/settings.h"
@@ -123,6 +124,14 @@ bool refused(const History& history) {
     });
 }
 
+// Returns true if most nodes came back from their faults.
+bool has_running_majority(const History& history) {
+    std::set<std::string_view> refusing;
+    for (const FaultRecord& fault : history.faults)
+        if (fault.healing_ns != 0 && fault.healed_ns == 0) refusing.insert(fault.node);
+    return 2 * refusing.size() < history.header.nodes;
+}
+
 // Returns true if the next fault began before a consumer group had to recover from this one.  Each
 // new coordinator restarts the session timeout of a member that could not leave, so a series of
 // faults can legitimately block a group.  The last fault of the series is then the one to judge.
@@ -146,14 +155,17 @@ void judge_liveness(const History& history, const ResilienceCheck& check,
                     const ProofJudgement& judgement, Reasons& reasons) {
     const ProofOutcome if_never = outcome_of_absence(history, check);
     for (const std::uint32_t topic : judgement.verdict.unread_topics) {
-        if (check.may_refuse && refused(history)) break;
+        const bool is_excused = check.may_refuse && refused(history);
+        if (is_excused && !has_running_majority(history)) break;
         std::string why;
         for (const PollOp& poll : history.polls) {
             if (poll.final_read && poll.topic == topic) why = poll.error;
         }
-        reasons.add(if_never, fmt::format("{} could not be read to its end{}{}",
-                                          partition_name(history.header, topic),
-                                          why.empty() ? "" : ": ", why));
+        // The node that refused may have had the only replica, so the system is not blamed.
+        reasons.add(
+            is_excused ? ProofOutcome::kInvalid : if_never,
+            fmt::format("{} could not be read to its end{}{}",
+                        partition_name(history.header, topic), why.empty() ? "" : ": ", why));
     }
     // Others could; but every node that is back must lead a client to all there is.
     for (const PollOp& poll : history.polls) {
@@ -477,6 +489,11 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
     }
     text += missing_offsets_text(history, verdict) + refusal_text(history, judgement);
     if (verdict.found().empty()) text += "  anomalies: none\n";
+    if (history.header.lacks_node_reads) {
+        text +=
+            "  the nodes were not compared; use {addresses} in the client command, so that the "
+            "harness can read through each node\n";
+    }
     if (verdict.read_stale > 0 && verdict[AnomalyKind::kStaleRead].count == 0) {
         text += fmt::format(
             "  stale reads: consumers were told that the log ended before {} acknowledged records; "

@@ -129,6 +129,22 @@ TEST(Judgement, ANodeMayRefuseToStartWhereTheScenarioSaysSo) {
     written.history().polls.back().reached_end = false;
     EXPECT_EQ(judge(written.done(), {}).outcome, ProofOutcome::kInvalid);
     EXPECT_EQ(judge(written.history(), {.may_refuse = true}).outcome, ProofOutcome::kPassed);
+    written.history().header.nodes = 3;  // The other two should have served the read.
+    EXPECT_EQ(judge(written.history(), {.may_refuse = true}).outcome, ProofOutcome::kInvalid);
+}
+
+TEST(Judgement, AFollowerThatCatchesUpIsAViolationOnlyIfReadsMustBeCurrent) {
+    HandWritten written = killed();
+    const PollOp whole = written.history().polls.back();
+    written.final_read({{0, 0, 0, 1}});
+    History& history = written.done();
+    history.polls.back().node = "n2";
+    history.polls.push_back(whole);
+    history.polls.back().node = "n2";
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kSafety);
+    history.header.has_lagging_reads = true;
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kPassed);
+    EXPECT_EQ(judge(history, {.linearizable_reads = true}).outcome, ProofOutcome::kSafety);
 }
 
 TEST(Judgement, EveryNodeThatIsBackMustLeadToAllThereIs) {

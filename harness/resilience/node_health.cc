@@ -38,7 +38,16 @@ void NodeHealth::check_shutdown(std::uint32_t node) {
 void NodeHealth::restart_failed(std::uint32_t node, const Error& error) {
     if (may_refuse_) return;
     const std::string name = nodes_->facts(node).name;
-    if (has_exited(node)) {
+    // Go spells the text of EOPNOTSUPP in lower case.
+    const bool met_missing_call =
+        has_faulty_disk_ && error.message.find("peration not supported") != std::string::npos;
+    if (has_exited(node) && met_missing_call) {
+        history_.note(fmt::format(
+            "{} probably exited because the faulty disk supports neither O_TMPFILE nor extended "
+            "attributes; turn off their use in the system: {}",
+            name, error.message));
+        has_failure_ = true;
+    } else if (has_exited(node)) {
         history_.crash(fmt::format("{} exited during recovery: {}", name, error.message));
         has_failure_ = true;
     } else if (error.code == Errc::kTimeout) {

@@ -14,8 +14,11 @@ namespace walrus::harness {
 class NodeHealth {
 public:
     // `nodes` is null if the harness did not start the system.
-    NodeHealth(Nodes* nodes, HistoryWriter& history, bool may_refuse)
-        : nodes_(nodes), history_(history), may_refuse_(may_refuse) {}
+    NodeHealth(Nodes* nodes, HistoryWriter& history, bool may_refuse, bool has_faulty_disk)
+        : nodes_(nodes),
+          history_(history),
+          may_refuse_(may_refuse),
+          has_faulty_disk_(has_faulty_disk) {}
 
     // Records a crash for each node that has exited and is not yet known to be down.  No fault that
     // can stop a node may be active.
@@ -44,6 +47,7 @@ private:
     Nodes* const nodes_;
     HistoryWriter& history_;
     const bool may_refuse_;
+    const bool has_faulty_disk_;
     bool has_failure_ = false;
     std::set<std::string> down_;
     std::set<std::uint32_t> damaged_;

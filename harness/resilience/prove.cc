@@ -155,6 +155,7 @@ private:
 
     Status open_history() {
         const ResilienceLoad& load = scenario_.load;
+        const Nodes* const nodes = system_.nodes();
         header_ = {.run_id = request_.run_id,
                    .scenario = scenario_.name,
                    .system = request_.system,
@@ -170,11 +171,16 @@ private:
                    .groups = load.groups,
                    .members = load.groups > 0 ? load.consumers : 0,
                    .retention_ns = load.retention_ns,
-                   .churn_writers = load.churn.writers()};
+                   .churn_writers = load.churn.writers(),
+                   .nodes = nodes == nullptr ? 0 : nodes->count(),
+                   .has_lagging_reads = request_.has_synchronous_reads,
+                   .lacks_node_reads =
+                       nodes != nullptr && nodes->count() > 1 && !nodes->has_node_readers()};
         auto history = HistoryWriter::create(request_.history, header_);
         if (!history) return std::move(history).error();
         history_ = std::move(*history);
-        health_.emplace(system_.nodes(), *history_, scenario_.check.may_refuse);
+        health_.emplace(system_.nodes(), *history_, scenario_.check.may_refuse,
+                        request_.disk != nullptr);
         return {};
     }
 
@@ -372,8 +378,8 @@ private:
     std::vector<Source> sources() {
         Nodes* nodes = system_.nodes();
         std::vector<Source> all;
-        for (std::uint32_t i = 0; nodes != nullptr && nodes->count() > 1 && i < nodes->count();
-             ++i) {
+        const bool reads_each = header_.nodes > 1 && !header_.lacks_node_reads;
+        for (std::uint32_t i = 0; reads_each && i < header_.nodes; ++i) {
             const std::string name = nodes->facts(i).name;
             if (!health_->down().contains(name) && !health_->is_lost(i))
                 all.push_back({.name = name, .node = i});

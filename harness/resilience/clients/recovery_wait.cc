@@ -24,16 +24,19 @@ RecoveryWait::RecoveryWait(const WriteProgress& progress, const HistoryHeader& h
 bool RecoveryWait::poll() {
     std::erase_if(waiting_, [&](std::uint32_t partition) {
         const PartitionProgress state = progress_.of(partition);
+        if (state.recent_rejections > 0 && state.failed_ns >= times_.begin_ns) return false;
         return state.accepted_ns >= (state.is_waiting() ? times_.begin_ns : times_.healed_ns);
     });
     return waiting_.empty() && progress_.last_accepted_ns() >= times_.begin_ns;
 }
 
 std::optional<WriteOutage> RecoveryWait::outage() const {
-    const auto describe = [&](const std::string& subject, const std::string& cause) {
-        return fmt::format(
-            "{} acknowledged no append for {} (recovery_timeout) although no fault was active: {}",
-            subject, format_duration(times_.timeout_ns), cause);
+    const auto describe = [&](const std::string& subject, const std::string& cause,
+                              bool has_accepted = false) {
+        return fmt::format("{} {} for {} (recovery_timeout) although no fault was active: {}",
+                           subject,
+                           has_accepted ? "rejected most appends" : "acknowledged no append",
+                           format_duration(times_.timeout_ns), cause);
     };
     for (const std::uint32_t partition : waiting_) {
         const PartitionProgress state = progress_.of(partition);
@@ -42,7 +45,8 @@ std::optional<WriteOutage> RecoveryWait::outage() const {
         const std::string others =
             waiting_.size() > 1 ? fmt::format(" and {} more", waiting_.size() - 1) : "";
         return WriteOutage{.what = describe(partition_name(header_, partition) + others,
-                                            still_fails ? state.error : "there was no response"),
+                                            still_fails ? state.error : "there was no response",
+                                            state.accepted_ns >= times_.begin_ns),
                            .is_rejecting = still_fails && state.was_rejected};
     }
     if (progress_.last_accepted_ns() >= times_.begin_ns) return std::nullopt;

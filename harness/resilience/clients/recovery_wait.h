@@ -10,7 +10,8 @@
 namespace walrus::harness {
 
 // The system has recovered when it has accepted an append after `begin_ns`, and so has each
-// partition that was waiting then.  The load must keep running meanwhile.
+// partition that was waiting then.  A partition that rejects most appends has not recovered.  The
+// load must keep running meanwhile.
 class RecoveryWait {
 public:
     struct Times {

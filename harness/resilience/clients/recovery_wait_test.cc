@@ -40,6 +40,16 @@ TEST_F(RecoveryWaitTest, OnePartitionThatKeepsFailingIsAnOutage) {
     EXPECT_TRUE(wait.outage().value().is_rejecting);
 }
 
+TEST_F(RecoveryWaitTest, OneAcknowledgementAmongRejectionsIsNoRecovery) {
+    RecoveryWait wait = begin();
+    for (std::uint64_t at = 90; at < 100; ++at) append(1, at, Outcome::kFailed);
+    append(1, 100, Outcome::kAcknowledged);
+    EXPECT_FALSE(wait.poll());
+    EXPECT_NE(wait.outage().value().what.find("rejected most appends"), std::string::npos);
+    for (std::uint64_t at = 101; at < 104; ++at) append(1, at, Outcome::kAcknowledged);
+    EXPECT_TRUE(wait.poll());
+}
+
 TEST_F(RecoveryWaitTest, APartitionThatGotNoFurtherAppendIsNotBlamed) {
     EXPECT_FALSE(begin().outage());
 }

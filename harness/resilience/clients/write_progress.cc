@@ -7,6 +7,7 @@ namespace {
 
 // A definite failure that took longer may be a client's timeout for a record that it never sent.
 constexpr std::uint64_t kPromptRejectionNs = 5'000'000'000;
+constexpr std::uint32_t kMaxRecentRejections = 8;
 
 }  // namespace
 
@@ -20,6 +21,7 @@ void WriteProgress::finished(const AppendOp& append, bool was_accepted) {
     PartitionProgress& partition = partitions_[append.topic];
     --partition.in_flight;
     if (was_accepted) {
+        partition.recent_rejections /= 2;
         partition.accepted_ns = std::max(partition.accepted_ns, append.done_ns);
         last_accepted_ns_ = std::max(last_accepted_ns_, append.done_ns);
     } else if (append.done_ns > partition.failed_ns) {
@@ -28,6 +30,8 @@ void WriteProgress::finished(const AppendOp& append, bool was_accepted) {
         // A transaction is also aborted after a timeout.
         partition.was_rejected = append.outcome == Outcome::kFailed && append.ending_ns == 0 &&
                                  append.done_ns - append.sent_ns < kPromptRejectionNs;
+        if (partition.was_rejected && partition.recent_rejections < kMaxRecentRejections)
+            ++partition.recent_rejections;
     }
 }
 

@@ -17,6 +17,9 @@ struct PartitionProgress {
     std::uint64_t in_flight = 0;
     std::string error = {};     // The error of the latest failure.
     bool was_rejected = false;  // The latest failure was definite, unlike a timeout.
+    // Each rejection adds one, up to a limit, and each accepted append halves the number.  It stays
+    // above zero while the partition rejects most appends.
+    std::uint32_t recent_rejections = 0;
 
     // Returns true if an append is in flight, or if the latest outcome was a failure.
     bool is_waiting() const { return in_flight > 0 || failed_ns > accepted_ns; }

@@ -40,7 +40,10 @@ public:
     using Base::Base;
 
     ProcessSignal* prepare() final {
-        if (!signal_) signal_.emplace(this->facts().pid, Signal);
+        if (!signal_) {
+            const NodeFacts node = this->facts();
+            signal_.emplace(node.pid, Signal == SIGTERM ? node.stop_signal : Signal);
+        }
         return &*signal_;
     }
     Result<std::string> inject() override { return prepare()->await_effect(); }

@@ -72,6 +72,10 @@ std::string describe_end(pid_t pid) {
     return fmt::format("pid {} was ended by signal {}", pid, info.si_status);
 }
 
+bool is_graceful(int signal) {
+    return signal == SIGTERM || signal == SIGINT;
+}
+
 }  // namespace
 
 char process_state(pid_t pid) {
@@ -81,7 +85,7 @@ char process_state(pid_t pid) {
 ProcessSignal::ProcessSignal(pid_t pid, int signal)
     : pid_(pid),
       signal_(signal),
-      processes_(signal == SIGTERM ? std::vector{pid} : process_tree(pid)) {
+      processes_(is_graceful(signal) ? std::vector{pid} : process_tree(pid)) {
     if (!has_ended(pid)) return;
     sent_.emplace(Error{Errc::kNotFound, "the process had already exited: " + describe_end(pid)});
 }
@@ -105,13 +109,13 @@ Result<std::string> ProcessSignal::await_effect() {
         }
         return Error{Errc::kTimeout, fmt::format("pid {} did not stop after SIGSTOP", pid_)};
     }
-    const std::uint64_t timeout_ms = signal_ == SIGTERM ? kTermMs : kWitnessMs;
+    const std::uint64_t timeout_ms = is_graceful(signal_) ? kTermMs : kWitnessMs;
     const auto has_exited = [](pid_t each) { return all_threads_in(each, "ZX"); };
     if (await(timeout_ms, [&] { return std::ranges::all_of(processes_, has_exited); })) {
         return describe_end(pid_);
     }
-    return Error{Errc::kTimeout, fmt::format("pid {} still ran {} ms after {}", pid_, timeout_ms,
-                                             signal_ == SIGTERM ? "SIGTERM" : "SIGKILL")};
+    return Error{Errc::kTimeout, fmt::format("pid {} still ran {} ms after SIG{}", pid_, timeout_ms,
+                                             ::sigabbrev_np(signal_))};
 }
 
 Result<std::string> kill_process(pid_t pid) {

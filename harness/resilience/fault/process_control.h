@@ -15,8 +15,8 @@
 
 namespace walrus::harness {
 
-// Sends SIGKILL, SIGSTOP or SIGTERM to a node in separate steps, so that several nodes can be
-// signalled with no other work in between.  SIGKILL and SIGSTOP also go to all descendants.
+// Sends SIGKILL, SIGSTOP, SIGTERM or SIGINT to a node in separate steps, so that several nodes can
+// be signalled with no other work in between.  SIGKILL and SIGSTOP also go to all descendants.
 class ProcessSignal {
 public:
     // Finds the processes, and sends nothing yet.

@@ -12,7 +12,7 @@ walrus_room(harness_faultfs
 pkg_check_modules(fuse3 QUIET IMPORTED_TARGET fuse3)
 if(fuse3_FOUND)
   add_executable(walrus-faultfs directory_log.cc fault_fs.cc fault_fs_calls.cc faultfs_main.cc
-                 inode_table.cc volume_server.cc)
+                 inode_table.cc sync_scope.cc volume_server.cc)
   walrus_target(walrus-faultfs)
   target_compile_definitions(walrus-faultfs PRIVATE FUSE_USE_VERSION=312)
   target_link_libraries(walrus-faultfs PRIVATE walrus::harness_faultfs PkgConfig::fuse3 fmt::fmt)

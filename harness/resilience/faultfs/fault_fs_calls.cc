@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "harness/resilience/faultfs/fault_fs.h"
+#include "harness/resilience/faultfs/sync_scope.h"
 
 namespace walrus::harness {
 namespace {
@@ -220,10 +221,17 @@ public:
         }
         return reply(fuse_reply_write, written);
     }
-    // Serves fsync(), fdatasync() and msync().
+    // Serves fsync(), fdatasync(), msync() and the end of a write with O_DSYNC.
     int fsync(int, fuse_file_info* info) {
-        if (const int error = attempt_sync(descriptor_of(info))) return error;
-        fs_.undo_.synced(descriptor_of(info));
+        const int file = descriptor_of(info);
+        if (const int error = attempt_sync(file)) return error;
+        // Real file systems make a new size durable with any range, and programs rely on that.
+        const auto ranges = fs_.undo_.has_only_unsynced_content(file)
+                                ? ranges_being_synced(fuse_req_ctx(request_)->pid, inode_.id.second)
+                                : std::nullopt;
+        if (!ranges) fs_.undo_.synced(file);
+        for (const SyncedRange& range : ranges.value_or(std::vector<SyncedRange>()))
+            fs_.undo_.range_synced(file, range.offset, range.size);
         return 0;
     }
 

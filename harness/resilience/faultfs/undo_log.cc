@@ -121,6 +121,19 @@ UndoLog::FileState* UndoLog::known_state(int fd) {
     return found == files_.end() ? nullptr : &found->second;
 }
 
+void UndoLog::range_synced(int fd, std::uint64_t offset, std::uint64_t size) {
+    FileState* const state = known_state(fd);
+    if (state == nullptr) return;
+    Blocks& blocks = state->blocks;
+    blocks.erase(blocks.lower_bound(offset / kUndoBlock),
+                 blocks.lower_bound((offset + size + kUndoBlock - 1) / kUndoBlock));
+}
+
+bool UndoLog::has_only_unsynced_content(int fd) {
+    const FileState* const state = known_state(fd);
+    return state != nullptr && !state->blocks.empty() && size_of(fd) == state->durable_size;
+}
+
 void UndoLog::written_durably(int fd, std::uint64_t offset, std::uint64_t size) {
     FileState* state = known_state(fd);
     if (state == nullptr || size == 0) return;

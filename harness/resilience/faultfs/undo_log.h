@@ -50,6 +50,10 @@ public:
     Status before_resize(int fd, const std::string& path, std::uint64_t size);
     // Its content is durable.
     void synced(int fd);
+    // Makes the blocks of a range durable, except those whose sync has failed.
+    void range_synced(int fd, std::uint64_t offset, std::uint64_t size);
+    // Returns true if a power cut would change the file's content but not its size.
+    bool has_only_unsynced_content(int fd);
     // After a write that asked for durability itself (O_DSYNC, RWF_DSYNC): that much is durable.
     void written_durably(int fd, std::uint64_t offset, std::uint64_t size);
     // A sync failed: what it was to make durable is lost, and no later sync brings it back, unless

@@ -196,6 +196,11 @@ struct HistoryHeader {
     // A history is judged by the rules under which it was recorded, so that its bundle stays
     // verifiable.  README.md lists the differences.
     std::uint32_t rules = 2;
+    std::uint32_t nodes = 0;  // 0 if the harness did not start them, or in an earlier release.
+    // The system's protocol does not promise that every node serves all acknowledged records.
+    bool has_lagging_reads = false;
+    // The system has several nodes, but its client cannot be directed to one of them.
+    bool lacks_node_reads = false;
 
     // Returns the number of consumers and groups that must each receive every record.
     std::uint32_t readers() const { return consumers + groups; }

@@ -378,13 +378,17 @@ private:
     }
 
     void compare_nodes(std::uint32_t topic) {
-        const PollOp* first = nullptr;
+        std::vector<const PollOp*> reads;
         for (const PollOp& poll : history_.polls) {
             if (!poll.final_read || !poll.reached_end || poll.topic != topic) continue;
-            if (first == nullptr) {
-                first = &poll;
-                continue;
-            }
+            // A follower that was still catching up has been read again.
+            if (history_.header.has_lagging_reads)
+                std::erase_if(reads, [&](const PollOp* read) { return read->node == poll.node; });
+            reads.push_back(&poll);
+        }
+        for (const PollOp* read : reads) {
+            const PollOp& poll = *read;
+            const PollOp* const first = reads.front();
             if (poll.node == first->node) continue;
             const std::uint64_t at_ns = std::max(first->end_ns, poll.end_ns);
             const auto expected = retained_contents(*first, at_ns);
@@ -402,6 +406,7 @@ private:
 
     // Final reads of one node, one after the other: what the last one has, the others had to have.
     void find_stale_reads(std::uint32_t topic) {
+        if (history_.header.has_lagging_reads && !linearizable_reads_) return;
         std::map<std::string, std::vector<const PollOp*>> by_node;
         for (const PollOp& poll : history_.polls) {
             if (poll.final_read && poll.reached_end && poll.topic == topic)

@@ -106,7 +106,10 @@ private:
                            .members = line.value("members", 0U),
                            .retention_ns = line.value("retention_ns", std::uint64_t{0}),
                            .churn_writers = line.value("churn_writers", 0U),
-                           .rules = line.value("rules", 1U)};
+                           .rules = line.value("rules", 1U),
+                           .nodes = line.value("nodes", 0U),
+                           .has_lagging_reads = line.value("lagging_reads", false),
+                           .lacks_node_reads = line.value("lacks_node_reads", false)};
         const HistoryHeader& header = history_.header;
         if (header.partitions == 0 || header.topics % header.partitions != 0) {
             return "has a number of partitions that does not fit its topics";

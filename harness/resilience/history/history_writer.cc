@@ -39,12 +39,14 @@ Result<std::unique_ptr<HistoryWriter>> HistoryWriter::create(const std::string& 
         fmt::format(R"({{"op":"begin","schema":"{}","run":{},"scenario":{},"system":{},)"
                     R"("version":{},"topics":{},"writers":{},"consumers":{},"network":{},)"
                     R"("at":{},"wall_ms":{},"partitions":{},"keys":{},"groups":{},)"
-                    R"("members":{},"retention_ns":{},"churn_writers":{},"rules":{}}})",
+                    R"("members":{},"retention_ns":{},"churn_writers":{},"rules":{},)"
+                    R"("nodes":{},"lagging_reads":{},"lacks_node_reads":{}}})",
                     kHistorySchema, header.run_id, json_text(header.scenario),
                     json_text(header.system), json_text(header.version), header.topics,
                     header.writers, header.consumers, json_text(header.network), header.begin_ns,
                     header.wall_ms, header.partitions, header.keys, header.groups, header.members,
-                    header.retention_ns, header.churn_writers, header.rules),
+                    header.retention_ns, header.churn_writers, header.rules, header.nodes,
+                    header.has_lagging_reads, header.lacks_node_reads),
         true);
     WALRUS_RETURN_IF_ERROR(writer->status());
     return writer;
