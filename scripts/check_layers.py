@@ -94,7 +94,7 @@ LIBRARIES = {
         *("walrus/node/*", "walrus/client/*", "walrus/wal/tool/*"),
     ),
     "openssl/": (
-        "walrus/client/connection_settings.cc",
+        *("walrus/client/connection_settings.cc", "walrus/client/system_certificates*"),
         *("harness/report/*", "walrus/net/*", "walrus/protocol/*", "compare/kafka/properties/*"),
         "walrus/node/kafka/sasl_test.cc",
     ),

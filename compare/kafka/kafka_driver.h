@@ -14,6 +14,7 @@ namespace walrus::compare {
 
 // What this build has, with Java as found in `path` (directories separated by colons).
 // `cache` is the user's cache directory, where `walrus-harness fetch kafka` puts the jars.
+// It also locates the host's CA certificates for the clients, so call it before starting threads.
 KafkaParts find_kafka_parts(const std::string& path, const std::string& cache = "");
 
 std::unique_ptr<harness::Driver> make_kafka_driver(const KafkaParts& parts);

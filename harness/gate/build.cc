@@ -20,7 +20,7 @@ constexpr std::size_t kShortId = 12;
 constexpr const char* kServer = "walrusd";
 constexpr const char* kEngineLoad = "walrus-engine-load";
 
-// As the preset `gate` has them: what others built with it comes from ccache.
+// As the preset `harness` has them: what others built with it comes from ccache.
 constexpr const char* kFlags =
     "-G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_FLAGS_RELWITHDEBINFO='-O2 -g1' "
     "-DWALRUS_UNITY=ON -DWALRUS_BUILD_TESTS=OFF -DWALRUS_BUILD_BENCH=OFF "

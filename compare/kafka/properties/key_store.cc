@@ -1,11 +1,13 @@
 #include "compare/kafka/properties/key_store.h"
 
+#include <dlfcn.h>
 #include <openssl/pkcs12.h>
 #include <openssl/provider.h>
 #include <openssl/sha.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <vector>
 
 #include "compare/kafka/properties/openssl_objects.h"
@@ -26,6 +28,18 @@ struct StoreEntries {
     std::vector<X509Pointer> trusted;
 };
 
+// Makes `context` load providers from the directory ossl-modules beside libcrypto, if that exists.
+// The release archive has them there, and its OpenSSL cannot know where the archive is unpacked.
+void use_modules_beside_libcrypto(OSSL_LIB_CTX* context) {
+    Dl_info library{};
+    // The version string is in the library, whereas a function's address can be in the program.
+    if (::dladdr(OpenSSL_version(OPENSSL_VERSION), &library) == 0) return;
+    const auto modules = std::filesystem::path(library.dli_fname).parent_path() / "ossl-modules";
+    std::error_code ignored;
+    if (std::filesystem::is_directory(modules, ignored))
+        OSSL_PROVIDER_set_default_search_path(context, modules.c_str());
+}
+
 // Enables ciphers such as RC2, which older versions of keytool and OpenSSL use for PKCS #12.  It
 // affects only this thread and this scope, so TLS connections never get those ciphers.
 class LegacyCipherScope {
@@ -44,6 +58,7 @@ private:
             // The system's configuration must go into the global context, not into this one.
             OPENSSL_init_crypto(OPENSSL_INIT_LOAD_CONFIG, nullptr);
             OSSL_LIB_CTX* created = OSSL_LIB_CTX_new();
+            use_modules_beside_libcrypto(created);
             for (const char* name : {"default", "legacy"}) OSSL_PROVIDER_load(created, name);
             return created;
         }();
