@@ -55,6 +55,9 @@ ROWS = {
     "encoded records": (gray('"corrupt"', nodes=3), UNPROVEN, "no file holds"),
     "lost node": (gray('"destroy"', nodes=3).replace('client}}"', 'client}} 1"'),
                   PASSED, "destroy of n1"),
+    "lost node with a slow disk": (
+        gray('"slow-disk", lasts = true', '"destroy"', nodes=3, variant="needs-its-data")
+        .replace('client}}"', 'client}} 1"'), PASSED, "destroy of n1"),
 }
 BENCHMARK = f"""name = "conditions"
     conditions = ["three-zones", "cloud-volume"]

@@ -100,6 +100,10 @@ class Node:
             sys.exit("cannot replay the log")
         if self.defect == "hangs-in-recovery" and name == "n1":
             signal.pause()
+        if variant == "needs-its-data":  # Like a broker, it cannot rejoin with an empty disk.
+            if Path("has-started").exists() and not self.defect:
+                sys.exit("the node id is taken")
+            Path("has-started").touch()
         if variant == "aborts-at-shutdown":
             signal.signal(signal.SIGTERM, lambda *_: os.abort())
         if variant == "ignores-sigterm":

@@ -141,19 +141,21 @@ std::unique_ptr<Fault> FaultRunner::make(const FaultPlan& plan, const Target& ta
         return make_load_burst(plan.load_factor, parts_.pace, parts_.clock, parts_.history);
     }
     if (plan.kind != FaultKind::kCommand) {
-        return make_fault(plan,
-                          {.nodes = *parts_.system.nodes(),
-                           .random = random_,
-                           .network = request.network,
-                           .disk = request.disk,
-                           .record = parts_.some_record(),
-                           .start_timeout_ms = start_timeout_ms(),
-                           .clocks = request.clocks,
-                           .disks = request.disks,
-                           .shaper = shaper_ ? &*shaper_ : nullptr,
-                           .dns = request.dns,
-                           .destroys_quorum = request.destroys_quorum},
-                          *target.node);
+        return make_fault(
+            plan,
+            {.nodes = *parts_.system.nodes(),
+             .random = random_,
+             .network = request.network,
+             .disk = request.disk,
+             .record = parts_.some_record(),
+             .start_timeout_ms = start_timeout_ms(),
+             .clocks = request.clocks,
+             .disks = request.disks,
+             .shaper = shaper_ ? &*shaper_ : nullptr,
+             .dns = request.dns,
+             .destroys_quorum = request.destroys_quorum,
+             .is_destroyed = [this](std::uint32_t node) { return destroyed_.contains(node); }},
+            *target.node);
     }
     Settings placeholders = {{"node", target.name}};
     std::error_code error;
@@ -191,6 +193,7 @@ void FaultRunner::start_together(const FaultPlan& plan, std::vector<ActiveFault>
         const auto injected = each.fault->inject();
         if (!injected) each.injection_error = injected.error().message;
         record(plan, each, "witnessed", injected);
+        if (plan.kind == FaultKind::kDestroy) destroyed_.insert(*each.target.node);
         if (plan.kind == FaultKind::kDestroy || (injected && plan.kind == FaultKind::kCorrupt))
             parts_.health.mark_damaged(*each.target.node);
         if (injected && plan.kind == FaultKind::kTerm)

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -89,6 +90,7 @@ private:
     const Parts parts_;
     SeededRandom random_;
     std::optional<LinkShaper> shaper_;
+    std::set<std::uint32_t> destroyed_;
     bool has_checked_disk_ = false;
     bool has_stalled_ = false;
     std::uint32_t next_id_ = 0;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -38,6 +39,8 @@ struct FaultTools {
     LinkShaper* shaper = nullptr;  // Null without a network.
     DnsServer* dns = nullptr;      // Null unless the scenario has slow DNS.
     bool destroys_quorum = false;  // The scenario destroys too many nodes for a recovery.
+    // Returns true if a fault has destroyed the node.  Healing an earlier fault must not start it.
+    std::function<bool(std::uint32_t)> is_destroyed = [](std::uint32_t) { return false; };
 };
 
 // Fails with kUnsupported, and says what is missing, if this host cannot inject the fault.

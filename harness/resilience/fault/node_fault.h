@@ -18,10 +18,12 @@ public:
     NodeFault(const FaultTools& tools, std::uint32_t node) : tools_(tools), node_(node) {}
 
     Result<std::string> heal() override {
+        if (tools_.is_destroyed(node_)) return std::string("the node was destroyed and stays down");
         WALRUS_RETURN_IF_ERROR(tools_.nodes.start(node_));
         return fmt::format("started as pid {}", facts().pid);
     }
     Result<std::string> await_healed() override {
+        if (tools_.is_destroyed(node_)) return std::string();
         WALRUS_RETURN_IF_ERROR(tools_.nodes.wait_ready(node_, tools_.start_timeout_ms));
         return fmt::format("pid {} answers at {}", facts().pid, facts().address);
     }
