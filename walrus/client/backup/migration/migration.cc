@@ -175,7 +175,7 @@ Status Migration::refresh_offsets() {
             return at.offset < 0 || !topics_.topics().at(at.topic).was_never_completed();
         });
         if (group.offsets.empty()) continue;
-        const Status committed = target_.persist([&] { return commit_offsets(target_, group); });
+        Status committed = target_.persist([&] { return commit_offsets(target_, group); });
         // A busy group has members, which keep its offsets from expiring.
         if (!committed && committed.error().code != Errc::kBusy) return committed;
     }
