@@ -76,6 +76,20 @@ private:
     std::uint64_t count_ = 0;
 };
 
+// Older versions of RocksDB return a raw pointer, and newer ones only a std::unique_ptr.
+template <class Database>
+rocksdb::Status open_database(const rocksdb::Options& options, const std::string& directory,
+                              std::unique_ptr<Database>& db) {
+    if constexpr (requires { Database::Open(options, directory, &db); }) {
+        return Database::Open(options, directory, &db);
+    } else {
+        Database* raw = nullptr;
+        rocksdb::Status status = Database::Open(options, directory, &raw);
+        db.reset(raw);
+        return status;
+    }
+}
+
 class RocksSystem final : public harness::System {
 public:
     RocksSystem(std::unique_ptr<rocksdb::DB> db, ProfileSettings settings, std::string reuse,
@@ -169,11 +183,10 @@ public:
         const auto settings = parse_profile(request.settings);
         if (!settings) return settings.error();
         const bool is_new = !std::filesystem::exists(request.directory + "/CURRENT");
-        rocksdb::DB* raw = nullptr;
+        std::unique_ptr<rocksdb::DB> db;
         const rocksdb::Status status =
-            rocksdb::DB::Open(make_options(*settings, is_new), request.directory, &raw);
+            open_database(make_options(*settings, is_new), request.directory, db);
         if (!status.ok()) return to_error("open " + request.directory, status);
-        std::unique_ptr<rocksdb::DB> db(raw);
         std::string reuse;
         if (is_new && settings->recycled_log_bytes > 0) {
             auto words = recycle_log(*db, request.directory, *settings);

@@ -38,15 +38,25 @@ Error http_error(httplib::Error code, const std::string& url) {
     }
 }
 
+// Newer versions of cpp-httplib have replaced ssl_context() with tls_context().
+template <class Client>
+ssl_ctx_st* openssl_context_of(Client& client) {
+    if constexpr (requires { client.tls_context(); })
+        return static_cast<ssl_ctx_st*>(client.tls_context());
+    else
+        return client.ssl_context();
+}
+
 Status configure_https(httplib::Client& client, const net::TlsFiles& files,
                        const std::vector<std::string>& properties) {
     KafkaOptions options{.tls = files};
     WALRUS_RETURN_IF_ERROR(add_properties(options, properties));
     // This error names the file that is wrong.
     if (const auto usable = connection_settings(options); !usable) return usable.error();
-    if (client.ssl_context() == nullptr)
+    ssl_ctx_st* const context = openssl_context_of(client);
+    if (context == nullptr)
         return Error{Errc::kInvalidArgument, "cannot use HTTPS with this address; check --admin"};
-    const Result<bool> verifies = apply_tls_properties(client.ssl_context(), options);
+    const Result<bool> verifies = apply_tls_properties(context, options);
     if (!verifies) return verifies.error();
     client.enable_server_certificate_verification(*verifies);
     // Without a path, httplib also trusts the system's CAs.
