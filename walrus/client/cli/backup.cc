@@ -327,7 +327,10 @@ void add_backup(CLI::App& app, Context& context) {
             fmt::format("\nExamples:\n  walrus-cli backup {0} /backups/walrus\n"
                         "  walrus-cli -o json backup {0} /backups/walrus",
                         name));
+        // With fallthrough, newer versions of CLI11 reject a name that the parent has too.
+        verb->fallthrough(false);
         verb->add_option("directory", arguments->directory, "Backup directory")->required();
+        verb->fallthrough();
         on_chosen(verb, context, arguments, run);
     };
     add("list", "List the backups in a directory", list_backups);
