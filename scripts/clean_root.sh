@@ -13,6 +13,8 @@
 #     embed           a CMake project that fetches the engine from a git URL (needs a clone)
 #     recipe          the setup and build commands of the CI gate's recipe
 #     packages        builds and installs the Debian packages
+#     archive         runs the archive of build/packages: three brokers, a benchmark and a power
+#                     cut.  Use a new --root, which has none of the project's libraries.
 #     check, compare  scripts/check.sh and scripts/compare.sh
 # Examples:
 #   sudo scripts/clean_root.sh quickstart embed check
@@ -36,7 +38,7 @@ while [[ $# -gt 0 ]]; do
         --root) root=${2:?"--root needs a directory"} && shift ;;
         --tarball) origin=tarball ;;
         --unoptimized) compiler_flags="-O0 -g0" ;;
-        quickstart | embed | recipe | packages | check | compare) steps+=("$1") ;;
+        quickstart | embed | recipe | packages | archive | check | compare) steps+=("$1") ;;
         --) shift && break ;;
         --help)
             sed -n '2,/^set /{/^set /d;s/^# \?//;p}' "${BASH_SOURCE[0]}"
@@ -136,6 +138,11 @@ commands_of() {
             commands_under walrus/docs/operations/install.md '## Build the packages'
             echo 'sudo apt-get install -y --no-install-recommends ./build/packages/*.deb'
             echo 'cd / && walrus-harness list' && round_trip
+            ;;
+        archive)
+            cp "$repository"/build/packages/walrus-*-linux-*.tar.gz "$root/tmp/walrus.tar.gz" ||
+                die "there is no archive; run scripts/package.sh --only archive"
+            echo scripts/deploy/test_archive.sh /tmp/walrus.tar.gz
             ;;
         *) echo "scripts/$1.sh" ;;
     esac

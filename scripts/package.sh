@@ -1,12 +1,16 @@
 #!/usr/bin/env bash
 # Builds Debian packages of the broker, the harness and the library, and an archive that includes
 # its libraries.  In a clone, it builds the last commit.  In a source tarball, it builds the files.
-#   package.sh [--only broker] [--out DIR] [--jobs N]
+#   package.sh [--only broker|debian|archive] [--out DIR] [--jobs N]
 #     --only broker   only the package walrusd, for which setup.sh --minimal is enough
+#     --only debian   only the three Debian packages
+#     --only archive  only the archive, which needs micromamba but neither Debian nor root
 #     --out DIR       where the files replace earlier ones (default: build/packages)
 #     --jobs N        number of parallel compilations (default: one per core)
-# Run scripts/setup.sh --with-packaging first.  DEBFULLNAME and DEBEMAIL name the maintainer.  If
-# lintian is installed, it checks the packages.
+# The archive is built in the environment scripts/environment.yml, and runs with glibc 2.34 or
+# newer.  Without micromamba, it gets this system's libraries, and so needs this system's glibc.
+# For the Debian packages, run scripts/setup.sh --with-packaging first.  DEBFULLNAME and DEBEMAIL
+# name their maintainer.  If lintian is installed, it checks them.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -29,16 +33,33 @@ while [ $# -gt 0 ]; do
         *) usage >&2 && exit 2 ;;
     esac
 done
-[[ $only =~ ^(broker)?$ ]] || { usage >&2 && exit 2; }
+[[ $only =~ ^(broker|debian|archive)?$ ]] || { usage >&2 && exit 2; }
+
+environment=$root/build/conda
+if [ "$only" = archive ] && [ "${CONDA_PREFIX:-}" != "$environment" ]; then
+    command -v micromamba >/dev/null || {
+        echo "package.sh: --only archive needs micromamba; see 'Other distributions' in" \
+            "walrus/docs/operations/install.md" >&2
+        exit 1
+    }
+    if ! cmp -s scripts/environment.yml "$environment/environment.yml"; then
+        micromamba create --yes --quiet --prefix "$environment" --file scripts/environment.yml
+        cp scripts/environment.yml "$environment/"
+    fi
+    exec micromamba run --prefix "$environment" scripts/package.sh --only archive --out "$out" \
+        --jobs "$jobs"
+fi
 
 need() { # PROGRAM PACKAGE
     command -v "$1" >/dev/null || missing+=("$2")
 }
 missing=()
-need dh debhelper
 need help2man help2man
 need patchelf patchelf
-need po2debconf po-debconf
+if [ "$only" != archive ]; then
+    need dh debhelper
+    need po2debconf po-debconf
+fi
 [ ${#missing[@]} -eq 0 ] || {
     echo "package.sh: missing: ${missing[*]}; run scripts/setup.sh --with-packaging" >&2
     exit 1
@@ -71,8 +92,13 @@ choose_source() {
 }
 
 build() {
-    local tree=$source/build/packaging
-    cmake -S "$source" -B "$tree" --preset "$preset" -DCMAKE_INSTALL_PREFIX=/usr \
+    local tree=$source/build/packaging options=()
+    if [ "$only" = archive ]; then
+        # The staged programs must find the environment's libraries until the archive has them.
+        tree+=-archive
+        options=(-DCMAKE_INSTALL_LIBDIR=lib "-DCMAKE_INSTALL_RPATH=$environment/lib")
+    fi
+    cmake -S "$source" -B "$tree" --preset "$preset" -DCMAKE_INSTALL_PREFIX=/usr "${options[@]}" \
         -DWALRUS_COMPARE_UPSTREAM=OFF -DCMAKE_EXE_LINKER_FLAGS=-Wl,-z,relro,-z,now >/dev/null
     cmake --build "$tree" -j "$jobs"
     rm -rf "$stage"
@@ -132,33 +158,27 @@ END
     [ "$only" != broker ] || export DH_OPTIONS="-Nwalrus-harness -Nlibwalrus-dev"
     (cd "$tree" && debconf-updatepo &&
         WALRUS_STAGE=$stage dpkg-buildpackage --build=binary --no-sign --no-check-builddeps)
+    # Only the newest files stay, so that `apt install ./walrusd_*.deb` is unambiguous.
+    rm -f "$out"/{walrusd,walrus-harness,libwalrus-dev}*_*.deb
     mv "$work/debian"/*.deb "$out/"
+    if command -v lintian >/dev/null; then
+        lintian --allow-root --fail-on error "$out"/*.deb
+    fi
 }
 
 # --- others ---
 
-# The libraries that not every Linux has in these versions come along, each with its licence.
-archive() {
-    local name=walrus-$version-linux-$(uname -m) file library
+archive() { # OPTION_OF_BUNDLE_LIBRARIES...
+    local name
+    name=walrus-$version-linux-$(uname -m)
     local tree=$work/archive/$name
     rm -rf "$work/archive"
-    mkdir -p "$tree/lib/walrus" "$tree/share/doc/walrus"
+    mkdir -p "$tree"
     cp -a "$stage/usr/." "$tree/"
     cp -r scripts/deploy/debian "$tree/share/walrus/service"
     cp LICENSE "$tree/share/doc/walrus/"
-    local programs=("$tree"/bin/* "$tree"/libexec/walrus/*)
-    strip "${programs[@]}"
-    ldd "${programs[@]}" | awk '$2 == "=>" { print $3 }' | sort -u |
-        grep -vE '/(libc|libm|libdl|libpthread|librt|libresolv)\.so' | while read -r library; do
-        cp -L "$library" "$tree/lib/walrus/"
-        file=/usr/share/doc/$(dpkg -S "*/$(basename "$(realpath "$library")")" |
-            sed '1s/:.*//;q')/copyright
-        [ ! -e "$file" ] || cat "$file" >>"$tree/share/doc/walrus/LIBRARIES"
-    done
-    for file in "${programs[@]}"; do
-        patchelf --set-rpath "\$ORIGIN/../lib/walrus:\$ORIGIN/../../lib/walrus" "$file"
-    done
-    for file in "$tree"/lib/walrus/*; do patchelf --set-rpath "\$ORIGIN" "$file"; done
+    scripts/bundle_libraries.py "$@" "$tree"
+    rm -f "$out"/walrus-*-linux-*.tar.gz
     tar -C "$work/archive" --owner=0 --group=0 -czf "$out/$name.tar.gz" "$name"
 }
 
@@ -166,11 +186,15 @@ choose_source
 build
 document
 mkdir -p "$out"
-# One of a kind: who installs `walrusd_*.deb` means the newest.
-rm -f "$out"/{walrusd,walrus-harness,libwalrus-dev}*_*.deb "$out"/walrus-*-linux-*.tar.gz
-debian_packages
-[ "$only" = broker ] || archive
-if command -v lintian >/dev/null; then
-    lintian --allow-root --fail-on error "$out"/*.deb
+if [ "$only" = archive ]; then
+    archive --environment "$environment" --max-glibc 2.34
+else
+    debian_packages
+    if [ -z "$only" ]; then
+        if command -v micromamba >/dev/null; then
+            exec scripts/package.sh --only archive --out "$out" --jobs "$jobs"
+        fi
+        archive
+    fi
 fi
 ls -l "$out"

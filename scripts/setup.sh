@@ -113,6 +113,7 @@ if $with_checks; then
         libgmock-dev         # matchers
         libbenchmark-dev     # *_bench.cc
         libmimalloc-dev      # allocator of the simulator's tests
+        patchelf             # scripts/bundle_libraries_test.py
         python3-jsonschema   # harness/report/schema_test.py
         python3-yaml         # harness/gate/gate_test.py, and jq
         jq

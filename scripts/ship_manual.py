@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Copies the manual for a package: README.md, all of walrus/docs and the files they link to.
+"""Copies the manual for a package: README.md, walrus/docs, harness/docs and what they link to.
 
     ship_manual.py REPOSITORY DESTINATION
 
@@ -29,7 +29,8 @@ def link_targets(page: Path) -> list[Path]:
 
 def manual_files(root: Path) -> set[Path]:
     """Returns the files of the manual.  Raises FileNotFoundError for a broken link."""
-    pending = [root / "README.md", root / "LICENSE", *(root / "walrus" / "docs").rglob("*")]
+    pending = [root / "README.md", root / "LICENSE", *root.glob("walrus/docs/**/*"),
+               *root.glob("harness/docs/**/*")]
     seen: set[Path] = set()
     while pending:
         path = pending.pop()

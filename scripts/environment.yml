@@ -1,0 +1,48 @@
+# A conda-forge environment that builds Walrus and the harness on any Linux distribution, without
+# root.  See "Other distributions" in walrus/docs/operations/install.md.
+name: walrus
+channels:
+  - conda-forge
+  - nodefaults
+dependencies:
+  # The programs run on any system with this version of glibc or a newer one.
+  - sysroot_linux-64=2.34
+  - gcc
+  - gxx
+  - cmake
+  - ninja
+  - pkg-config
+  - ccache
+  - python
+  - binutils
+  - git
+  - help2man
+  - patchelf
+  # The broker and its tools.
+  - asio
+  - cli11
+  - cpp-httplib
+  - fmt
+  - isa-l
+  - libedit
+  - librdkafka
+  - liburing
+  - lz4-c
+  - nlohmann_json
+  - openssl
+  - re2
+  - snappy
+  - tomlplusplus
+  - xxhash
+  - zlib
+  - zstd
+  # The harness.
+  - libfuse3
+  - libhiredis
+  - rocksdb
+  - yaml-cpp
+  # The tests and microbenchmarks.
+  - benchmark
+  - gmock
+  - gtest
+  - mimalloc
