@@ -5,7 +5,7 @@
 set -euo pipefail
 archive=$(realpath "${1:?usage: test_archive.sh ARCHIVE}")
 directory=$(mktemp -d)
-trap 'jobs -p | xargs -r kill; wait; rm -rf "$directory"' EXIT
+trap 'kill $(jobs -p) || true; wait; sudo rm -rf "$directory"' EXIT
 cd "$directory"
 mkdir walrus
 tar -xf "$archive" -C walrus --strip-components=1
@@ -25,4 +25,6 @@ done
 echo hello | walrus-cli --kafka 127.0.0.1:29011 produce greetings
 walrus-cli --kafka 127.0.0.1:29013 consume greetings -e | grep -x hello
 walrus-harness bench 127.0.0.1:29011 --rate 1000 --duration 5s
-walrus-harness run --set check.patience=4 scenarios/recovery/cluster-power-loss-all.toml
+# A chroot has no user namespaces, so the faulty disk needs root.
+sudo walrus/bin/walrus-harness run --set check.patience=4 \
+    scenarios/recovery/cluster-power-loss-all.toml
