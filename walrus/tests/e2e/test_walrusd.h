@@ -3,8 +3,10 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <netinet/in.h>
 #include <signal.h>
 #include <spawn.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -19,6 +21,32 @@
 extern char** environ;
 
 namespace walrus::node {
+
+// A port that the kernel gives to no other socket while the server is down.  A bound socket that
+// does not listen holds it, and walrusd can still listen there because it sets SO_REUSEADDR.
+class ReservedPort {
+public:
+    ReservedPort() : socket_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+        address_.sin_family = AF_INET;
+        address_.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+        auto* address = reinterpret_cast<sockaddr*>(&address_);
+        socklen_t size = sizeof address_;
+        const int on = 1;
+        const bool is_reserved =
+            ::bind(socket_, address, size) == 0 && ::getsockname(socket_, address, &size) == 0 &&
+            ::setsockopt(socket_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0;
+        WALRUS_ASSERT(is_reserved);
+    }
+    ~ReservedPort() { ::close(socket_); }
+    ReservedPort(const ReservedPort&) = delete;
+    ReservedPort& operator=(const ReservedPort&) = delete;
+
+    std::string number() const { return std::to_string(ntohs(address_.sin_port)); }
+
+private:
+    const int socket_;
+    sockaddr_in address_{};
+};
 
 // Makes its data directory anew, and removes it at the end.
 class TestWalrusd {
@@ -51,7 +79,7 @@ public:
                                           "--client-port",
                                           "0",
                                           "--kafka-port",
-                                          port_of(kafka_, "0"),
+                                          kafka_port_.number(),
                                           "--admin-port",
                                           "0"};
         std::vector<char*> arguments;
@@ -79,10 +107,6 @@ public:
     const std::string& kafka() const { return kafka_; }  // "127.0.0.1:port"
 
 private:
-    static std::string port_of(const std::string& address, const std::string& otherwise) {
-        const std::size_t colon = address.rfind(':');
-        return colon == std::string::npos ? otherwise : address.substr(colon + 1);
-    }
     void expect_no_sanitizer_report() const {
         std::string log;
         std::getline(std::ifstream(directory_ + "/log"), log, '\0');
@@ -103,6 +127,7 @@ private:
     }
 
     const std::string directory_;
+    const ReservedPort kafka_port_;
     std::string kafka_;
     pid_t pid_ = 0;
 };

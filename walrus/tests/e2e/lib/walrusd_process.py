@@ -11,6 +11,7 @@ import unittest
 import urllib.request
 from pathlib import Path
 
+from lib.ports import free_port
 from lib.text_client import TextClient
 from lib.waiting import PATIENCE_S as PATIENCE_S
 from lib.waiting import until
@@ -87,7 +88,8 @@ class Walrusd:
 
     def start(self, wait: bool = True) -> None:
         """Starts the server on its existing data.  A restart keeps the Kafka port."""
-        port = self.kafka.rpartition(":")[2] or "0"
+        # The port is reserved, so that no other socket takes it while the server is down.
+        port = self.kafka.rpartition(":")[2] or str(free_port())
         command = [self.program, "--data-dir", str(self.data_dir)]
         command += ["--client-port", "0", "--kafka-port", port, "--admin-port", "0", *self.flags]
         with open(self.log_file, "ab") as log:
