@@ -4,6 +4,7 @@
   kafka_workload_test.py HARNESS WALRUSD WALRUS_CLI [Class.method]
 """
 
+import contextlib
 import json
 import os
 import re
@@ -43,6 +44,13 @@ producerConfig: |
 consumerConfig: |
   enable.auto.commit=false
 """
+
+
+def signal_children(parent, number):
+    for status in Path("/proc").glob("[0-9]*/status"):
+        with contextlib.suppress(OSError):  # The process has exited.
+            if f"\nPPid:\t{parent}\n" in status.read_text(errors="replace"):
+                os.kill(int(status.parent.name), number)
 
 
 class HarnessCase(unittest.TestCase):
@@ -227,16 +235,37 @@ class OnACluster(external.ClusterCase, HarnessCase):
         self.assertIn("the token is wrong",
                       self.bench(*options, self.write("other", "x" * 32), code=1))
 
-    def test_a_worker_stops_the_load_of_a_benchmark_that_was_interrupted(self):
+    def start_load_on_a_worker(self):
+        """Returns the benchmark's process and the worker's log, once the load has begun."""
         worker, log = self.start_worker()
         run = subprocess.Popen([HARNESS, "bench", self.address, "--rate", "100",
                                 "--workers", worker, "--token-file", self.work / "token", "--out",
-                                self.work / "bundle"], stdout=subprocess.DEVNULL)
+                                self.work / "bundle"], stdout=subprocess.PIPE,
+                               stderr=subprocess.STDOUT, text=True)
+        self.addCleanup(run.stdout.close)
         self.addCleanup(run.kill)
         wait_until("no group", lambda: "bench-" in self.groups())
+        return run, log
+
+    def test_a_worker_stops_the_load_of_a_benchmark_that_was_interrupted(self):
+        run, log = self.start_load_on_a_worker()
         run.send_signal(signal.SIGINT)
         self.assertEqual(run.wait(TIMEOUT_S), 130)
-        wait_until("the load continues", lambda: "stopped the load" in log.read_text())
+        # A benchmark that is still waiting for its consumers exits without telling the worker.
+        wait_until("the load continues",
+                   lambda: re.search("the benchmark has ended|stopped the load", log.read_text()))
+        self.assertEqual(self.topics(), USER_TOPICS)
+
+    def test_a_worker_stops_the_load_of_a_benchmark_that_is_silent(self):
+        run, log = self.start_load_on_a_worker()
+        # A child process of the harness sends the heartbeats.
+        signal_children(run.pid, signal.SIGSTOP)
+        try:
+            wait_until("the load continues", lambda: "stopped the load" in log.read_text())
+        finally:
+            signal_children(run.pid, signal.SIGCONT)
+        self.assertIn("the session has ended", run.communicate(timeout=TIMEOUT_S)[0])
+        self.assertNotEqual(run.returncode, 0)
         self.assertEqual(self.topics(), USER_TOPICS)
 
 
