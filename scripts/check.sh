@@ -1,12 +1,15 @@
 #!/usr/bin/env bash
-# Checks what must hold, on a bare Debian system: rules, the release build, all tests, the
-# specification, and every fault once on real servers.
+# Installs what is missing, and checks the rules, the release build, the tests and the
+# specification.  .ci/run adds the slow checks.
 #   check.sh [--quick | --full | --only STEP,...] [--no-setup] [--help]
 #     --quick     the rules and the dev preset (ASan, UBSan) only
 #     --full      every step below except sanitized, which dev includes; run it before a release
 #     --only      only the named steps
 #     --no-setup  install nothing; what is missing makes its step fail
-# The default steps are layers, tidy, lint, self-tests, format, gate, spec and faults.  The others:
+# The default steps are layers, tidy, lint, self-tests, format, gate and spec.  The others:
+#     slow        the tests that gate leaves out: the harness on real systems, released data,
+#                 exhaustive searches, benchmarks, and four minutes of simulation
+#     faults      every fault once on real brokers
 #     upgrade     a rolling upgrade from the previous release and a rollback (needs the git history)
 #     sanitized   the end-to-end tests against a walrusd that is built with ASan and UBSan
 #     java        the Java load generator (downloads Kafka's jars, even with --no-setup)
@@ -23,8 +26,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 previous_release=6107429
 
 rules=(layers tidy lint self-tests format)
-steps=("${rules[@]}" gate spec faults)
-all_steps=("${steps[@]}" upgrade java clang-tidy dev headers tsan fuzz)
+steps=("${rules[@]}" gate spec)
+all_steps=("${steps[@]}" slow faults upgrade java clang-tidy dev headers tsan fuzz)
 spec_options=()
 setup=true
 while [[ $# -gt 0 ]]; do
@@ -145,7 +148,8 @@ junit_number() { sed -n "0,/$1=\"/s/.*$1=\"\([0-9]*\)\".*/\1/p" "$2"; }
 if [[ -z ${WALRUS_SEED:-} ]] && commit=$(git rev-parse HEAD 2>/dev/null); then
     export WALRUS_SEED=$((16#${commit:0:12}))
 fi
-export WALRUS_SIM_SECONDS=${WALRUS_SIM_SECONDS:-240}
+long_simulation_s=${WALRUS_SIM_SECONDS:-240}
+export WALRUS_SIM_SECONDS=${WALRUS_SIM_SECONDS:-30}
 
 # Sanitizers find no room for their shadow memory where the kernel randomises addresses widely.
 as_is=()
@@ -166,6 +170,7 @@ self_tests() { python3 -B -m unittest discover -s scripts -p '*_test.py'; }
 # soon a server is back depends on a machine that does all this at once.
 faults() {
     rm -rf build/faults
+    build_gate || return
     local code=0
     build/gate/harness/walrus-harness run --quiet --jobs 2 --set check.patience=4 \
         --out build/faults scenarios/suites/quick.toml >build/faults.txt || code=$?
@@ -180,6 +185,22 @@ ctest_into() {
     mkdir -p "build/$1"
     rm -f "build/$1/junit.xml"
     "${as_is[@]}" ctest --preset "$2" --output-junit "$PWD/build/$1/junit.xml" "${@:3}"
+}
+
+# The step gate runs every test that does not match, and the step slow runs every test that does.
+slow_tests='^(compare\.|harness\.|bench\.|Search/|Servers/|e2e\.released_test$)'
+
+build_gate() { cmake --preset gate && cmake --build --preset gate; }
+
+gate() {
+    rm -f build/gate/junit.xml
+    build_gate && ctest_into gate gate -E "$slow_tests"
+}
+
+slow() {
+    rm -f build/slow/junit.xml
+    build_gate && WALRUS_SIM_SECONDS=$long_simulation_s \
+        ctest_into slow gate -R "$slow_tests|^SimSegments\.WholeNodes"
 }
 
 upgrade() {
@@ -211,7 +232,7 @@ run_step() {
         spec) scripts/spec.sh "${spec_options[@]}" ;;
         java) java_client ;;
         clang-tidy) clang_tidy ;;
-        faults | upgrade | sanitized) "$1" ;;
+        gate | slow | faults | upgrade | sanitized) "$1" ;;
         *) preset "$1" ;;
     esac
 }
