@@ -25,3 +25,42 @@ perf:
     paths: [perf]
     reports:
       junit: perf/junit.xml
+
+# Runs the README's test command.  On a runner that is not privileged, the tests that need io_uring,
+# FUSE or namespaces are skipped.
+tests:
+  image: debian:$DEBIAN
+  parallel:
+    matrix:
+      - DEBIAN: ["12", "13"]
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "merge_request_event"
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+  variables:
+    CCACHE_DIR: $CI_PROJECT_DIR/build/ccache
+  timeout: 90m
+  script:
+    - scripts/check.sh
+  cache:
+    key: ccache-$DEBIAN
+    paths: [build/ccache]
+  artifacts:
+    when: always
+    paths: [build/check]
+    reports:
+      junit: build/gate/junit.xml
+
+# Builds the Debian packages for a tag.
+packages:
+  image: debian:$DEBIAN
+  parallel:
+    matrix:
+      - DEBIAN: ["12", "13"]
+  rules:
+    - if: $CI_COMMIT_TAG
+  timeout: 60m
+  script:
+    - scripts/setup.sh --without-checks --without-rust --with-packaging
+    - scripts/package.sh --only debian
+  artifacts:
+    paths: [build/packages]

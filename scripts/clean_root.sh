@@ -15,6 +15,8 @@
 #     packages        builds and installs the Debian packages
 #     archive         runs the archive of build/packages: three brokers, a benchmark and a power
 #                     cut.  Use a new --root, which has none of the project's libraries.
+#     aarch64         cross-compiles, and runs the engine's tests and a broker under QEMU.  Use a
+#                     new --root, because the libraries of the two architectures conflict.
 #     check, compare  scripts/check.sh and scripts/compare.sh
 # Examples:
 #   sudo scripts/clean_root.sh quickstart embed check
@@ -38,7 +40,9 @@ while [[ $# -gt 0 ]]; do
         --root) root=${2:?"--root needs a directory"} && shift ;;
         --tarball) origin=tarball ;;
         --unoptimized) compiler_flags="-O0 -g0" ;;
-        quickstart | embed | recipe | packages | archive | check | compare) steps+=("$1") ;;
+        quickstart | embed | recipe | packages | archive | aarch64 | check | compare)
+            steps+=("$1")
+            ;;
         --) shift && break ;;
         --help)
             sed -n '2,/^set /{/^set /d;s/^# \?//;p}' "${BASH_SOURCE[0]}"
@@ -133,7 +137,10 @@ commands_of() {
                 cmake --build build/embed
                 build/embed/consumer \"\$(mktemp -d)\""
             ;;
-        recipe) grep -oP '^    - \K(scripts/setup|cmake ).*' "$root$source/.gitlab-ci.yml" ;;
+        recipe)
+            sed -n '/^  before_script:/,/^  script:/p' "$root$source/.gitlab-ci.yml" |
+                grep -oP '^    - \K(scripts/setup|cmake ).*'
+            ;;
         packages)
             commands_under walrus/docs/operations/install.md '## Build the packages'
             echo 'sudo apt-get install -y --no-install-recommends ./build/packages/*.deb'
@@ -144,6 +151,7 @@ commands_of() {
                 die "there is no archive; run scripts/package.sh --only archive"
             echo scripts/deploy/test_archive.sh /tmp/walrus.tar.gz
             ;;
+        aarch64) echo scripts/deploy/test_aarch64.sh "${compiler_flags:+--unoptimized}" ;;
         *) echo "scripts/$1.sh" ;;
     esac
 }

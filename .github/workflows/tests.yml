@@ -1,0 +1,44 @@
+# Runs the README's test command on both supported Debian releases.  scripts/clean_root.sh runs the
+# same commands without GitHub.
+name: tests
+on:
+  pull_request:
+  push:
+    branches: [main]
+permissions:
+  contents: read
+concurrency:
+  group: tests-${{ github.ref }}
+  cancel-in-progress: true
+jobs:
+  check:
+    strategy:
+      fail-fast: false
+      matrix:
+        debian: [12, 13]
+    runs-on: ubuntu-latest
+    container:
+      image: debian:${{ matrix.debian }}
+      # Without these privileges, the tests that need io_uring, FUSE or namespaces are skipped.
+      options: --privileged --init
+    timeout-minutes: 90
+    env:
+      CCACHE_DIR: /var/cache/ccache
+    steps:
+      - name: Install git for the checkout
+        run: apt-get update && apt-get install -y git
+      - uses: actions/checkout@v4
+      - uses: actions/cache@v4
+        with:
+          path: /var/cache/ccache
+          key: ccache-${{ matrix.debian }}-${{ github.sha }}
+          restore-keys: ccache-${{ matrix.debian }}-
+      - name: Build and test
+        run: |
+          git config --global --add safe.directory "$PWD"
+          scripts/check.sh
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: logs-debian-${{ matrix.debian }}
+          path: build/check
