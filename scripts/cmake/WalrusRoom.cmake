@@ -22,6 +22,12 @@ add_library(walrus_warnings INTERFACE)
 target_compile_options(walrus_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
                                                  $<$<BOOL:${WALRUS_WERROR}>:-Werror>)
 
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
+  # These versions wrongly report the storage of empty optionals and of variants as uninitialised.
+  # The build with GCC 12 keeps the warning.
+  target_compile_options(walrus_warnings INTERFACE -Wno-maybe-uninitialized)
+endif()
+
 add_library(walrus_sanitize INTERFACE)
 if(WALRUS_SANITIZE)
   target_compile_options(walrus_sanitize INTERFACE -fsanitize=${WALRUS_SANITIZE}
