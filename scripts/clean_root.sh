@@ -88,6 +88,10 @@ create_system() {
 
 configure_system() {
     cp /etc/hosts /etc/resolv.conf "$root/etc/"
+    # Behind a TLS proxy, Maven and Cargo need the certificate authorities that the host has added.
+    if [[ -d /usr/local/share/ca-certificates ]]; then
+        cp -r /usr/local/share/ca-certificates "$root/usr/local/share/"
+    fi
     grep -q ^builder: "$root/etc/passwd" || enter useradd --create-home builder
     echo 'builder ALL=(ALL) NOPASSWD: ALL' >"$root/etc/sudoers.d/builder"
     # The system shares the host's network, so packages must not start their services.
