@@ -45,6 +45,10 @@ public:
         changed_.wait(lock, [&] { return count_ >= count; });
         return errors_;
     }
+    std::size_t acknowledged() {
+        const std::lock_guard lock(mutex_);
+        return count_ - errors_.size();
+    }
 
 private:
     std::mutex mutex_;
@@ -198,6 +202,24 @@ TEST_F(MockClusterTest, ARecordThatWasNotStoredInTimeHasAnUnknownOutcome) {
     const Status status = writer->append(0, bytes_of({"where is it?"}));
     ASSERT_FALSE(status);
     EXPECT_EQ(status.error().code, Errc::kTimeout) << status.error().message;
+}
+
+TEST_F(MockClusterTest, AProducerWithAFatalErrorDoesNotWaitForItsOtherRequests) {
+    constexpr std::int16_t kProduce = 0;
+    const auto writer = producer({{"enable.idempotence", "true"}, {"log_level", "0"}});
+    append(*writer, {"stored"}, 0);
+    append(*writer, {"stored"}, 1);
+    // Each topic has a request of its own.  The first fails while the second is still in flight.
+    rd_kafka_mock_broker_push_request_error_rtts(cluster_.get(), 1, kProduce, 2,
+                                                 RD_KAFKA_RESP_ERR_OUT_OF_ORDER_SEQUENCE_NUMBER,
+                                                 500, RD_KAFKA_RESP_ERR_NO_ERROR, 20'000);
+    Completions completions;
+    ASSERT_TRUE(writer->append_async(0, bytes_of({"first"}), completions));
+    ASSERT_TRUE(writer->append_async(1, bytes_of({"second"}), completions));
+    ASSERT_FALSE(completions.wait_for(1).empty());
+    static_cast<void>(writer->drain().has_value());
+    EXPECT_EQ(completions.acknowledged(), 0U);
+    EXPECT_EQ(writer->append(0, bytes_of({"third"})).error().code, Errc::kPoisoned);
 }
 
 TEST_F(MockClusterTest, ATooLargeRecordIsRefusedAndTheOthersOfItsAppendAreNotLost) {

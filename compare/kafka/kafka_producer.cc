@@ -12,6 +12,7 @@ namespace {
 constexpr int kPollMs = 100;
 // Longer than message.timeout.ms: every record has an outcome by then.
 constexpr int kDrainMs = 60'000;
+constexpr int kFailedDrainMs = 100;
 constexpr int kAbandonMs = 1'000;
 constexpr int kTransactionMs = 20'000;
 // Below queue.buffering.max.messages (kafka_options.cc).
@@ -103,7 +104,12 @@ public:
     }
 
     Status drain() override {
-        const rd_kafka_resp_err_t code = rd_kafka_flush(handle_.get(), kDrainMs);
+        // After a fatal error, librdkafka may never report the records that were in flight.  A long
+        // wait for them would count as an outage of the brokers.
+        const bool has_failed =
+            rd_kafka_fatal_error(handle_.get(), nullptr, 0) != RD_KAFKA_RESP_ERR_NO_ERROR;
+        const rd_kafka_resp_err_t code =
+            rd_kafka_flush(handle_.get(), has_failed ? kFailedDrainMs : kDrainMs);
         if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
         abandoned_ = true;
         return rd_error(code, "wait for outstanding records");
