@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Cross-compiles the broker for aarch64 on Debian.  Under QEMU, it then runs the engine's unit tests,
-# and produces and consumes a record across a restart.  QEMU has neither io_uring nor ARM's memory
-# ordering, so this script checks neither.  It installs arm64 libraries that can replace the native
-# ones, so run it through `scripts/clean_root.sh aarch64` or in a container.
+# Cross-compiles the broker for aarch64 on Debian.  Under QEMU, it then runs the engine's unit
+# tests, and produces and consumes a record across a restart.  QEMU has neither io_uring nor ARM's
+# memory ordering, so this script checks neither.  It installs arm64 libraries that can replace the
+# native ones, so run it through `scripts/clean_root.sh aarch64` or in a container.
 #   test_aarch64.sh [--unoptimized]
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
