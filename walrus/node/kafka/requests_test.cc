@@ -426,7 +426,7 @@ TEST(Requests, ConfigsOfTopicsAndOfTheBrokerAreTold) {
 
 TEST_F(RequestsTest, WhoAsksForNoNamesGetsAllConfigs) {
     DescribeConfigsRequest request;
-    request.resources = {{.type = 2, .name = "t", .config_names = {{}}}};
+    request.resources = {{.type = 2, .name = "t", .config_names = std::vector<std::string>()}};
     EXPECT_EQ(call<DescribeConfigsResponse>(1, request).resources[0].configs.size(), 1u);
 }
 
