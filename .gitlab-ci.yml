@@ -26,8 +26,8 @@ perf:
     reports:
       junit: perf/junit.xml
 
-# Runs the README's test command.  On a runner that is not privileged, the tests that need io_uring,
-# FUSE or namespaces are skipped.
+# Runs the README's test command.  The runner must be privileged, because the tests need io_uring,
+# which Docker's default seccomp profile blocks.
 tests:
   image: debian:$DEBIAN
   parallel:

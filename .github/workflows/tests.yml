@@ -19,7 +19,7 @@ jobs:
     runs-on: ubuntu-latest
     container:
       image: debian:${{ matrix.debian }}
-      # Without these privileges, the tests that need io_uring, FUSE or namespaces are skipped.
+      # The tests need io_uring, which Docker's default seccomp profile blocks.
       options: --privileged --init
     timeout-minutes: 90
     env:

@@ -36,9 +36,9 @@ cmake --preset broker -B "$build" --toolchain "$PWD/scripts/cmake/aarch64.cmake"
     -DWALRUS_BUILD_TESTS=ON "${options[@]}"
 cmake --build "$build" --target walrusd walrus-cli "${tests[@]}"
 for module in base env wal; do
-    # The excluded tests need seccomp, which QEMU does not emulate.
+    # The excluded tests need seccomp or io_uring, which QEMU does not emulate.
     env -C "$build/walrus/$module" qemu-aarch64 "./walrus_${module}_test" --gtest_brief=1 \
-        --gtest_filter='-RefusedCalls.*'
+        --gtest_filter='-RefusedCalls.*:*/uring'
 done
 
 data=$(mktemp -d)
