@@ -162,7 +162,17 @@ preset() {
 
 sources() { find walrus harness compare \( -name '*.cc' -o -name '*.h' \) -print0; }
 # To mend what it finds: clang-format -i FILE...
-check_format() { sources | xargs -0 clang-format --dry-run -Werror --ferror-limit=1; }
+check_format() {
+    local formatter
+    formatter=$(command -v clang-format-14 clang-format | head -n 1)
+    # Other versions lay out a few constructs differently, whatever .clang-format says.
+    if [[ -n $formatter && $("$formatter" --version) != *" 14."* ]]; then
+        echo "skipped: the sources follow clang-format 14, which is not installed"
+        step_skipped=1
+        return
+    fi
+    sources | xargs -0 "${formatter:-clang-format}" --dry-run -Werror --ferror-limit=1
+}
 clang_tidy() { cmake --preset editor && scripts/clang_tidy.py build/editor; }
 self_tests() { python3 -B -m unittest discover -s scripts -p '*_test.py'; }
 

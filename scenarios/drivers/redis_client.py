@@ -24,7 +24,9 @@ def endpoints(addresses: str) -> list[tuple[str, int]]:
 
 NODES = endpoints(sys.argv[1])
 SERVERS = endpoints(sys.argv[3]) if "--sentinel" in sys.argv else NODES
-SENTINEL = redis.Sentinel(NODES, **TIMEOUTS) if "--sentinel" in sys.argv else None
+SENTINEL: Any = None
+if "--sentinel" in sys.argv:
+    SENTINEL = redis.Sentinel(NODES, **TIMEOUTS)  # type: ignore[no-untyped-call]
 PRIMARY = SENTINEL.master_for("primary") if SENTINEL else redis.Redis(*NODES[0], **TIMEOUTS)
 
 
