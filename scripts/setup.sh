@@ -117,6 +117,7 @@ if $with_checks; then
         python3-jsonschema   # harness/report/schema_test.py
         python3-yaml         # harness/gate/gate_test.py, and jq
         jq
+        xz-utils             # the archives of walrus/tests/released
         openssl              # certificates for walrus/tests/e2e/cluster_tls_test.py
         # Clients that the server's tests use.
         curl                 # the commands of the manual use it

@@ -112,7 +112,14 @@ class ClientTls:
 
     def test_who_has_the_wrong_authority_is_not_served(self) -> None:
         self.assert_refused(trusts=self.theirs)
-        self.assert_refused(trusts=self.ours, shows=self.theirs.issue("mallory"))
+        # Newer versions of librdkafka withhold a certificate whose CA the broker does not list.
+        context = ssl.create_default_context(cafile=str(self.ours.file))
+        context.load_cert_chain(*self.theirs.issue("mallory"))
+        address = ("127.0.0.1", self.servers[0].port("kafka"))
+        with socket.create_connection(address, PATIENCE_S) as plain, \
+                self.assertRaisesRegex(ssl.SSLError, "unknown ca"), \
+                context.wrap_socket(plain, server_hostname=address[0]) as secure:
+            secure.recv(1)
         self.until("the reason in the log", lambda: any(
             "'/CN=mallory' was rejected" in server.log() for server in self.servers))
 

@@ -81,7 +81,7 @@ class Serving(TlsTest):
         address = f"127.0.0.1:{self.peer_ports[number]}"
         said = subprocess.run(["openssl", "s_client", "-connect", address], input="",
                               capture_output=True, text=True, timeout=PATIENCE_S)
-        return re.search(r"subject=CN = (\S+)", said.stdout)[1]
+        return re.search(r"subject=CN ?= ?(\S+)", said.stdout)[1]
 
 
 class Refusing(TlsTest):
@@ -109,7 +109,7 @@ class Refusing(TlsTest):
 
     def test_an_expired_certificate_is_refused(self) -> None:
         one = self.secured(1)
-        text = self.cannot_join(78, *self.ours.peer_flags("old", days=-1))
+        text = self.cannot_join(78, *self.ours.peer_flags("old", days=0))
         self.assertIn("has expired; other brokers will reject it", text)
         self.assertIn("rejected this broker's certificate: certificate expired", text)
         one.wait_for_log("rejected 127.0.0.1:", "'/CN=old' was rejected", "has expired")

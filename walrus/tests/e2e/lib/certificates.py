@@ -14,6 +14,7 @@ class Authority:
         self.directory = directory
         self.file = directory / "ca.pem"
         self.openssl("req", "-x509", *KEY, "-subj", f"/CN={directory.name}", "-days", "2",
+                     "-addext", "keyUsage=critical,keyCertSign,cRLSign",  # Python 3.13 requires it.
                      "-keyout", "ca.key", "-out", "ca.pem")
 
     def openssl(self, *arguments: str) -> None:
