@@ -7,6 +7,7 @@ topic configs, and not on the machine, the commit or timing.
 
 import argparse
 import difflib
+import re
 import sys
 from pathlib import Path
 
@@ -28,9 +29,16 @@ def generated_files() -> dict[Path, str]:
         }
 
 
+def without_layout(help_text: str) -> str:
+    """Removes what differs between versions of CLI11: `TEXT=a` or `TEXT [a]`, and the wrapping."""
+    return re.sub(r"[\s=\[\]]", "", help_text)
+
+
 def is_current(path: Path, text: str) -> bool:
     """Prints the difference if the file does not have this text."""
     old = path.read_text() if path.exists() else ""
+    if path.name == "cli.md" and without_layout(old) == without_layout(text):
+        return True
     name = str(path.relative_to(ROOT))
     lines = (old.splitlines(keepends=True), text.splitlines(keepends=True))
     sys.stdout.writelines(difflib.unified_diff(*lines, name, f"{name} (generated)"))
