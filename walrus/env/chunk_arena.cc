@@ -12,7 +12,7 @@ namespace {
 // New memory costs about 0.1 s of CPU per GB, but 1.5 s in a virtual machine whose host has to
 // supply it first.  So page faults get only one part in this many of a thread's time.
 constexpr std::uint64_t kGrowthTimeDivisor = 10;
-// Read-ahead needs this much memory, whatever the page faults cost.
+// The arena reaches this size whatever the page faults cost.
 constexpr std::uint64_t kUnthrottledBytes = 128 << 20;
 constexpr std::uint64_t kKeepFreeSlotNs = 60'000'000'000;
 
@@ -44,10 +44,11 @@ std::byte* ChunkArena::reuse() {
     return slot;
 }
 
-std::byte* ChunkArena::grow() {
+std::byte* ChunkArena::grow(bool is_urgent) {
     std::unique_lock lock(mutex_);
     const std::uint64_t began_ns = clock_.monotonic_ns();
-    const bool is_throttled = resident_bytes_ >= kUnthrottledBytes && began_ns < next_growth_ns_;
+    const bool is_throttled =
+        !is_urgent && resident_bytes_ >= kUnthrottledBytes && began_ns < next_growth_ns_;
     if (is_throttled || resident_bytes_ >= limit_bytes_) return nullptr;
     std::byte* slot = next_unused_;
     if (trimmed_.empty()) {

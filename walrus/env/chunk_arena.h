@@ -25,9 +25,9 @@ public:
 
     // Returns a free resident slot, or null.
     std::byte* reuse();
-    // Makes one more slot resident and returns it.  Returns null at the limit, and when growing
-    // has recently used its share of the time.
-    std::byte* grow();
+    // Makes one more slot resident and returns it.  Returns null at the limit.  Unless the slot
+    // `is_urgent`, it also returns null when growing has recently used its share of the time.
+    std::byte* grow(bool is_urgent);
     void release(std::byte* slot);
 
     void set_limit_bytes(std::uint64_t bytes);

@@ -10,7 +10,7 @@ walrus_room(wal
           catalog/shard_catalog.cc catalog/topic_catalog.cc catalog/volume_finder.cc journal_file.cc
           rewrite/volume_uses.cc read/cache_loader.cc read/read_cache.cc write/commit_groups.cc
           write/committer.cc write/file_supply.cc write/write_pipeline.cc read/reader_pool.cc
-          read/shard_index.cc rewrite/rewriter.cc read/shard_scrub.cc
+          read/shard_index.cc rewrite/rewriter.cc read/shard_scrub.cc read/chunk_demand.cc
   DEPS    walrus::base walrus::env
   TESTS   file_zeros_test.cc format_test.cc frame_test.cc write/group_gate_test.cc log_files_test.cc
           read/log_index_test.cc read/log_reader_test.cc read/mixed_read_test.cc options_test.cc

@@ -57,20 +57,23 @@ private:
         Chunk chunk;
         Origin origin = kWritten;
         std::list<Key>::iterator place;
-        std::uint64_t protected_until_ns = 0;  // Set while a chunk that was read ahead is unused.
+        // A chunk from the disk is not evicted while readers keep coming for its unread bytes.
+        std::uint64_t unread_bytes = 0;
+        std::uint64_t protected_until_ns = 0;
     };
     using Entries = std::map<Key, Entry>;
 
-    // Returns the chunk and marks it as recently used, or returns null.
-    Chunk find(const Key& key);
+    // Returns the chunk and notes a read of `length` bytes, or returns null.
+    Chunk find(const Key& key, std::uint64_t length);
     bool contains(const Key& key) const;
     // Returns memory for a chunk, evicting another if necessary.  Returns null if all is in use.
-    Chunk allocate();
-    void insert(const Key& key, Chunk chunk, Origin origin);
+    Chunk allocate(Origin origin);
+    // Readers are expected to use `unread_bytes` of the chunk soon.
+    void insert(const Key& key, Chunk chunk, Origin origin, std::uint64_t unread_bytes = 0);
     // Evicts the chunks of `log` that begin in [begin, end).
     void erase(std::uint64_t log, Lsn begin, Lsn end);
     // Evicts one chunk that is not protected at `now_ns`.  Returns false if there is none.
-    bool evict_one(std::uint64_t now_ns);
+    bool evict_one(std::uint64_t now_ns, bool only_written = false);
     // Removes an entry under the lock, and returns the next one.
     Entries::iterator remove(Entries::iterator entry);
 

@@ -11,12 +11,8 @@ namespace walrus::wal {
 namespace {
 
 constexpr std::uint64_t kCacheChunkBytes = env::ChunkArena::kSlotBytes;
-// A request costs a disk about as much as transferring this many bytes.
-constexpr std::uint64_t kRequestCostBytes = 32 << 10;
-constexpr std::uint64_t kHotCostBytes = kCacheChunkBytes / 4;
 constexpr std::uint64_t kReadAheadChunks = 16;
 constexpr std::size_t kQueuedChunks = 64;
-constexpr std::size_t kRememberedChunks = 4096;
 constexpr std::uint64_t kDemandLastsNs = 3'600'000'000'000;
 
 }  // namespace
@@ -51,67 +47,60 @@ Lsn CacheLoader::chunk_end(Lsn begin) const {
     return std::min(begin + kCacheChunkBytes, files_.base(files_.number_of(begin) + 1));
 }
 
-FetchedBytes CacheLoader::look_up(Lsn lsn) {
-    const Lsn begin = chunk_begin(lsn);
-    ReadCache::Chunk chunk = cache_.find({log_, begin});
-    if (chunk == nullptr || lsn - begin >= chunk->size()) return {};
-    const Bytes bytes = chunk->subspan(lsn - begin);
+FetchedBytes CacheLoader::find(const TopicRead& read) {
+    const Lsn begin = chunk_begin(read.lsn);
+    const std::uint64_t length = std::min(read.length, chunk_end(begin) - read.lsn);
+    ReadCache::Chunk chunk = cache_.find({log_, begin}, length);
+    if (chunk == nullptr || read.lsn - begin >= chunk->size()) return {};
+    const Bytes bytes = chunk->subspan(read.lsn - begin);
+    const MutexLock lock(mutex_);
+    has_new_demand_ = true;
+    if (demand_.note_hit(begin, read.topic_id, length, cache_.clock_.monotonic_ns()))
+        read_ahead(chunk_end(begin));
     return {bytes, std::move(chunk), true};
 }
 
-FetchedBytes CacheLoader::find(Lsn lsn, std::uint64_t length) {
-    FetchedBytes found = look_up(lsn);
-    if (found.is_cached) add_demand(lsn, length, true);
-    return found;
+FetchedBytes CacheLoader::load_if_hot(const TopicRead& read) {
+    if (!note_miss(read)) return {};
+    load(chunk_begin(read.lsn));
+    return find(read);
 }
 
-FetchedBytes CacheLoader::load_if_hot(Lsn lsn, std::uint64_t length) {
-    if (!add_demand(lsn, length, false)) return {};
-    load(chunk_begin(lsn));
-    return find(lsn, 0);
+bool CacheLoader::will_serve(const TopicRead& read) {
+    const Lsn begin = chunk_begin(read.lsn);
+    if (cache_.contains({log_, begin})) return true;
+    if (!note_miss(read)) return false;
+    const MutexLock lock(mutex_);
+    if (can_queue(begin)) {
+        queued_.push_back(begin);
+        has_work_.notify_one();
+    }
+    return true;
 }
 
-bool CacheLoader::will_serve(Lsn lsn, std::uint64_t length) {
-    return cache_.contains({log_, chunk_begin(lsn)}) || add_demand(lsn, length, false);
-}
-
-bool CacheLoader::add_demand(Lsn lsn, std::uint64_t length, bool is_cached) {
-    const Lsn begin = chunk_begin(lsn);
+bool CacheLoader::note_miss(const TopicRead& read) {
+    const Lsn begin = chunk_begin(read.lsn);
     const MutexLock lock(mutex_);
     if (begin >= complete_end_ && !files_.is_sorted(files_.number_of(begin))) return false;
     has_new_demand_ = true;
-    if (demand_order_.size() > kRememberedChunks) {
-        demands_.erase(demand_order_.front());
-        demand_order_.pop_front();
-    }
-    const auto [entry, is_new] = demands_.try_emplace(begin);
-    if (is_new) demand_order_.push_back(begin);
-    Demand& demand = entry->second;
-    // An evicted chunk must become hot again, or each small read of it would load it whole.
-    if (std::exchange(demand.was_served, is_cached) && !is_cached) demand.cost_bytes = 0;
-    if (demand.cost_bytes >= kHotCostBytes) return true;
-    demand.cost_bytes += kRequestCostBytes + length;
-    if (demand.cost_bytes >= kHotCostBytes) queue_reads(begin);
-    return demand.cost_bytes >= kHotCostBytes || loading_.contains(begin) ||
-           std::ranges::find(queued_, begin) != queued_.end();
+    return loading_.contains(begin) || std::ranges::find(queued_, begin) != queued_.end() ||
+           demand_.note_miss(begin, read.topic_id,
+                             std::min(read.length, chunk_end(begin) - read.lsn),
+                             cache_.clock_.monotonic_ns());
 }
 
-void CacheLoader::queue_reads(Lsn begin) {
-    if (!thread_.joinable()) return;
+bool CacheLoader::can_queue(Lsn begin) const {
+    return thread_.joinable() && queued_.size() < kQueuedChunks && !loading_.contains(begin) &&
+           std::ranges::find(queued_, begin) == queued_.end() && !cache_.contains({log_, begin});
+}
+
+void CacheLoader::read_ahead(Lsn begin) {
     const std::uint64_t limit =
         std::min(kReadAheadChunks, cache_.arena_->limit_bytes() / kCacheChunkBytes / 4);
-    std::uint64_t ahead = 0;
-    for (Lsn earlier = begin; ahead + 2 <= limit && earlier > Lsn{}; ahead += 2) {
-        earlier = chunk_begin(Lsn{earlier.value - 1});
-        const auto demand = demands_.find(earlier);
-        if (demand == demands_.end() || demand->second.cost_bytes < kHotCostBytes) break;
-    }
     // The loader's thread will copy the newest chunks from the ring.
     const Lsn end = files_.is_sorted(files_.number_of(begin)) ? Lsn{UINT64_MAX} : next_copy_;
-    for (std::uint64_t i = 0; i <= ahead && begin < end; ++i, begin = chunk_end(begin)) {
-        if (queued_.size() >= kQueuedChunks || cache_.contains({log_, begin}) ||
-            std::ranges::find(queued_, begin) != queued_.end())
-            continue;
+    for (std::uint64_t i = 0; i < limit && begin < end; ++i, begin = chunk_end(begin)) {
+        if (!can_queue(begin) || !demand_.predict(begin, cache_.clock_.monotonic_ns())) continue;
         queued_.push_back(begin);
         has_work_.notify_one();
     }
@@ -126,10 +115,10 @@ void CacheLoader::load(Lsn begin) {
     lock.unlock();
     ReadCache::Chunk chunk = read_chunk(begin);
     lock.lock();
-    if (chunk != nullptr) cache_.insert({log_, begin}, std::move(chunk), ReadCache::kRead);
-    // The next pass over this part of the log must trigger its read-ahead again.
-    if (const auto old = demands_.find(begin); old != demands_.end() && old->second.was_served)
-        old->second = {};
+    if (chunk != nullptr)
+        cache_.insert({log_, begin}, std::move(chunk), ReadCache::kRead, demand_.note_load(begin));
+    else
+        demand_.note_failed_load(begin);
     loading_.erase(begin);
     loaded_.notify_all();
 }
@@ -139,7 +128,7 @@ ReadCache::Chunk CacheLoader::read_chunk(Lsn begin) {
     const std::uint64_t position = begin - files_.base(number);
     const Result<std::shared_ptr<LogFile>> file = files_.open_file(number);
     if (!file || position >= (*file)->size) return nullptr;
-    ReadCache::Chunk chunk = cache_.allocate();
+    ReadCache::Chunk chunk = cache_.allocate(ReadCache::kRead);
     if (chunk == nullptr) return nullptr;
     *chunk = chunk->first(std::min(kCacheChunkBytes, (*file)->size - position));
     const Result<std::size_t> read = (*file)->file->read_at(*chunk, position);
@@ -168,7 +157,7 @@ void CacheLoader::copy_from_ring(Lsn begin) {
     MutexLock lock(writer_.mutex());
     if (!writer_.staging().holds(begin)) return;
     lock.unlock();
-    ReadCache::Chunk chunk = cache_.allocate();
+    ReadCache::Chunk chunk = cache_.allocate(ReadCache::kWritten);
     if (chunk == nullptr) return;
     *chunk = chunk->first(chunk_end(begin) - begin);
     lock.lock();
@@ -183,7 +172,7 @@ void CacheLoader::copy_from_ring(Lsn begin) {
 
 void CacheLoader::add_rewritten(Lsn lsn, Bytes bytes, bool is_last) {
     const Lsn begin = chunk_begin(lsn);
-    if (lsn == begin) rewritten_ = bytes.empty() ? nullptr : cache_.allocate();
+    if (lsn == begin) rewritten_ = bytes.empty() ? nullptr : cache_.allocate(ReadCache::kWritten);
     if (rewritten_ == nullptr) return;
     const std::uint64_t size_bytes = lsn - begin + bytes.size();
     WALRUS_ASSERT(size_bytes <= kCacheChunkBytes);

@@ -4,21 +4,20 @@
 // - When it has been written, the loader's thread copies it from the staging ring.  Until a reader
 //   needs more than the ring holds, these copies are speculative and get little time.
 // - When a cached file is rewritten, the new file replaces it in the cache.
-// - When small reads of a chunk have together cost a good part of one large read, the chunk is
-//   "hot" and is read whole.  After several hot chunks in a row, the following ones are read ahead.
+// - When readers need much of a chunk, it is read whole (chunk_demand.h).
 // So readers of many interleaved topics share large sequential reads, and a reader of one topic
 // among many still reads only its own frames.
 #pragma once
 
 #include <cstdint>
 #include <deque>
-#include <map>
 #include <memory>
 #include <set>
 #include <thread>
 
 #include "walrus/base/mutex.h"
 #include "walrus/wal/log_files.h"
+#include "walrus/wal/read/chunk_demand.h"
 #include "walrus/wal/read/speculation_budget.h"
 #include "walrus/wal/read_cache.h"
 #include "walrus/wal/write/log_writer.h"
@@ -32,6 +31,13 @@ struct FetchedBytes {
     bool is_cached = false;  // The owner's memory belongs to the read cache.
 };
 
+// A reader is about to use `length` bytes from `lsn` on.
+struct TopicRead {
+    std::uint32_t topic_id = 0;
+    Lsn lsn;
+    std::uint64_t length = 0;
+};
+
 // Thread-safe.  `cache`, `files` and `writer` must outlive it.  It reports no errors: if a chunk
 // cannot be loaded, the reader reads the file itself and meets the error there.
 class CacheLoader {
@@ -42,14 +48,14 @@ public:
     CacheLoader(const CacheLoader&) = delete;
     CacheLoader& operator=(const CacheLoader&) = delete;
 
-    // Returns the bytes from `lsn` to the end of their chunk, or no bytes if it is not cached.  The
-    // caller will use about `length` of them.  It never waits for the disk.
-    FetchedBytes find(Lsn lsn, std::uint64_t length);
-    // Like find(), but first loads the chunk if this read makes it hot.
-    FetchedBytes load_if_hot(Lsn lsn, std::uint64_t length);
+    // Returns the bytes from the read's position to the end of their chunk, or no bytes if the
+    // chunk is not cached.  It never waits for the disk.
+    FetchedBytes find(const TopicRead& read);
+    // Like find(), but first loads the chunk if it is worth loading.
+    FetchedBytes load_if_hot(const TopicRead& read);
     // Announces a read.  Returns true if the cache will serve it, so that the caller need not read
     // ahead by itself.
-    bool will_serve(Lsn lsn, std::uint64_t length);
+    bool will_serve(const TopicRead& read);
     void count_disk_read(std::uint64_t bytes) { cache_.disk_read_bytes_ += bytes; }
 
     // Notes that the files hold everything before `end`.  The caller holds the writer's lock.
@@ -62,19 +68,14 @@ public:
     void evict_file(std::uint64_t number);
 
 private:
-    struct Demand {
-        std::uint64_t cost_bytes = 0;
-        bool was_served = false;  // A reader has found the chunk in the cache.
-    };
-
     Lsn chunk_begin(Lsn lsn) const;
     Lsn chunk_end(Lsn begin) const;
-    // Returns the cached bytes at `lsn`, without counting a read.
-    FetchedBytes look_up(Lsn lsn);
-    // Counts a read, and returns true if its chunk is hot.
-    bool add_demand(Lsn lsn, std::uint64_t length, bool is_cached);
-    // Queues a chunk that has just become hot, and its read-ahead.  Called under the lock.
-    void queue_reads(Lsn begin);
+    // Counts a read that the cache could not serve, and returns true if its chunk should be loaded.
+    bool note_miss(const TopicRead& read);
+    // Queues the chunks from `begin` on that are worth reading ahead.  Called under the lock.
+    void read_ahead(Lsn begin);
+    // Returns false if the chunk is cached or on its way, or if the queue is full.  Needs the lock.
+    bool can_queue(Lsn begin) const;
     // Reads a chunk into the cache, or waits for the thread that is reading it.
     void load(Lsn begin);
     // Returns a new chunk with the contents of the file, or null.
@@ -100,8 +101,7 @@ private:
     bool has_new_demand_ = false;  // A reader has come since the last written chunk.
     std::uint64_t in_demand_until_ns_ = 0;
     SpeculationBudget speculation_;
-    std::map<Lsn, Demand> demands_;
-    std::deque<Lsn> demand_order_;  // The keys of demands_, oldest first.
+    ChunkDemand demand_;
     std::deque<Lsn> queued_;
     std::set<Lsn> loading_;
     bool is_stopping_ = false;

@@ -18,11 +18,12 @@ Error not_in_memory() {
 }  // namespace
 
 LogFetcher::LogFetcher(FetchConfig config, LogFiles& files, LogWriter& writer,
-                       std::shared_ptr<BufferPool> pool)
+                       std::shared_ptr<BufferPool> pool, std::uint32_t topic_id)
     : config_(config),
       files_(files),
       writer_(writer),
       pool_(std::move(pool)),
+      topic_id_(topic_id),
       next_length_(kFirstWindow) {}
 
 bool LogFetcher::loading() const {
@@ -177,7 +178,8 @@ bool LogFetcher::start_reading(const Piece& piece) {
         const MutexLock lock(writer_.mutex());
         if (writer_.staging().holds(piece.begin)) return false;
     }
-    if (config_.cache != nullptr && config_.cache->will_serve(piece.begin, piece.length))
+    if (config_.cache != nullptr &&
+        config_.cache->will_serve({topic_id_, piece.begin, piece.length}))
         return false;
     if (queue_ == nullptr) {
         Result<std::unique_ptr<env::IoQueue>> queue =
@@ -235,14 +237,17 @@ bool LogFetcher::add_cached(Lsn lsn, std::uint64_t least, FetchedBytes cached) {
 Result<bool> LogFetcher::add_window(Lsn lsn, std::uint64_t least) {
     CacheLoader* const cache = config_.cache;
     const std::uint64_t length = useful(lsn, least, next_length_);
-    if (cache != nullptr && add_cached(lsn, least, cache->find(lsn, length))) {
+    // A window in the cache reaches to the end of its stretch.
+    const TopicRead cached{topic_id_, lsn, useful(lsn, least, UINT64_MAX)};
+    if (cache != nullptr && add_cached(lsn, least, cache->find(cached))) {
         grow();
         return true;
     }
     if (fetch_from_ring(lsn, least)) return true;
     if (memory_only_) return not_in_memory();
     grow();
-    if (cache != nullptr && add_cached(lsn, least, cache->load_if_hot(lsn, length))) return true;
+    if (cache != nullptr && add_cached(lsn, least, cache->load_if_hot({topic_id_, lsn, length})))
+        return true;
     Result<std::unique_ptr<Window>> window = plan(lsn, length);
     if (!window) return std::move(window).error();
     if (*window == nullptr) return false;

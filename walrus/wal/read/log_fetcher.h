@@ -33,7 +33,7 @@ struct FetchConfig {
 class LogFetcher {
 public:
     LogFetcher(FetchConfig config, LogFiles& files, LogWriter& writer,
-               std::shared_ptr<BufferPool> pool);
+               std::shared_ptr<BufferPool> pool, std::uint32_t topic_id);
 
     // Bytes from `lsn` on, at least `least` unless the file or the log ends before.
     Result<FetchedBytes> fetch(Lsn lsn, std::uint64_t least);
@@ -93,6 +93,7 @@ private:
     LogFiles& files_;
     LogWriter& writer_;
     std::shared_ptr<BufferPool> pool_;
+    const std::uint32_t topic_id_;
     Windows windows_;            // Ascending; gaps between them are between stretches.
     std::uint64_t next_length_;  // Of the next window: grows while the demand is sequential.
     bool memory_only_ = false;

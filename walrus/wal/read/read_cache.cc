@@ -1,5 +1,6 @@
 #include "walrus/wal/read_cache.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "walrus/env/chunk_arena.h"
@@ -7,8 +8,9 @@
 namespace walrus::wal {
 namespace {
 
-// Without this protection, too many readers would evict each other's read-ahead before its use.
-constexpr std::uint64_t kReadAheadProtectionNs = 2'000'000'000;
+// Without this protection, a cache that is too small would evict chunks before their use, and the
+// disk would read them again and again.
+constexpr std::uint64_t kUnreadProtectionNs = 2'000'000'000;
 // Evicting a chunk frees no memory while a reader uses it, so a few are tried.
 constexpr int kEvictionAttempts = 4;
 
@@ -35,14 +37,16 @@ Bytes ReadCache::addresses() const {
     return arena_->addresses();
 }
 
-ReadCache::Chunk ReadCache::find(const Key& key) {
+ReadCache::Chunk ReadCache::find(const Key& key, std::uint64_t length) {
     const std::lock_guard lock(mutex_);
     const auto found = entries_.find(key);
     if (found == entries_.end()) return nullptr;
     Entry& entry = found->second;
     std::list<Key>& recent = recent_[entry.origin];
     recent.splice(recent.end(), recent, entry.place);
-    entry.protected_until_ns = 0;
+    entry.unread_bytes -= std::min(entry.unread_bytes, length);
+    entry.protected_until_ns =
+        entry.unread_bytes > 0 ? clock_.monotonic_ns() + kUnreadProtectionNs : 0;
     return entry.chunk;
 }
 
@@ -51,12 +55,15 @@ bool ReadCache::contains(const Key& key) const {
     return entries_.contains(key);
 }
 
-ReadCache::Chunk ReadCache::allocate() {
+ReadCache::Chunk ReadCache::allocate(Origin origin) {
     std::byte* slot = arena_->reuse();
-    if (slot == nullptr) slot = arena_->grow();
-    for (int i = 0; slot == nullptr && i < kEvictionAttempts && evict_one(clock_.monotonic_ns());
-         ++i)
+    if (slot == nullptr) slot = arena_->grow(origin == kRead);
+    // Throttled growth must not cost readers a chunk that they have fetched from the disk.
+    const bool is_below_limit = arena_->resident_bytes() < arena_->limit_bytes();
+    for (int i = 0; slot == nullptr && i < kEvictionAttempts; ++i) {
+        if (!evict_one(clock_.monotonic_ns(), is_below_limit)) break;
         slot = arena_->reuse();
+    }
     if (slot == nullptr) return nullptr;
     return {new MutableBytes(slot, env::ChunkArena::kSlotBytes),
             [arena = arena_](MutableBytes* chunk) {
@@ -65,12 +72,13 @@ ReadCache::Chunk ReadCache::allocate() {
             }};
 }
 
-void ReadCache::insert(const Key& key, Chunk chunk, Origin origin) {
+void ReadCache::insert(const Key& key, Chunk chunk, Origin origin, std::uint64_t unread_bytes) {
     const std::lock_guard lock(mutex_);
     const auto [entry, is_new] = entries_.try_emplace(key);
     if (!is_new) return;
     entry->second = {std::move(chunk), origin, recent_[origin].insert(recent_[origin].end(), key),
-                     origin == kRead ? clock_.monotonic_ns() + kReadAheadProtectionNs : 0};
+                     unread_bytes,
+                     unread_bytes > 0 ? clock_.monotonic_ns() + kUnreadProtectionNs : 0};
 }
 
 void ReadCache::erase(std::uint64_t log, Lsn begin, Lsn end) {
@@ -79,10 +87,10 @@ void ReadCache::erase(std::uint64_t log, Lsn begin, Lsn end) {
     for (auto entry = entries_.lower_bound({log, begin}); entry != last;) entry = remove(entry);
 }
 
-bool ReadCache::evict_one(std::uint64_t now_ns) {
+bool ReadCache::evict_one(std::uint64_t now_ns, bool only_written) {
     const std::lock_guard lock(mutex_);
-    const Origin larger = recent_[kRead].size() > recent_[kWritten].size() ? kRead : kWritten;
-    for (const Key& key : recent_[larger]) {
+    const bool takes_read = !only_written && recent_[kRead].size() > recent_[kWritten].size();
+    for (const Key& key : recent_[takes_read ? kRead : kWritten]) {
         const auto entry = entries_.find(key);
         if (entry->second.protected_until_ns > now_ns) continue;
         remove(entry);

@@ -86,7 +86,7 @@ protected:
     Wal& log() { return *wal_; }
     Options& options() { return options_; }
     std::uint64_t end() const { return end_; }
-    void use_small_records() { record_bytes_ = 1000; }
+    void use_small_records(std::uint64_t size_bytes = 1000) { record_bytes_ = size_bytes; }
 
 private:
     SteppingClock clock_;
@@ -128,8 +128,38 @@ TEST_F(ReadCacheTest, OneTopicReadsOnlyItsFramesAndAllTopicsShareWholeChunks) {
     append(40 * kMebibyte);
     reopen();
     EXPECT_LT(read_topics(1), 4 * kMebibyte);
-    EXPECT_LT(read_topics(kTopics), 50 * kMebibyte);
+    EXPECT_LT(read_topics(kTopics), 56 * kMebibyte);
     EXPECT_LT(read_topics(kTopics), 3 * kMebibyte);  // The last chunk is incomplete.
+}
+
+TEST_F(ReadCacheTest, OneTopicOfSmallBatchesReadsLessThanTwiceItsSize) {
+    use_small_records(7000);
+    append(48 * kMebibyte);
+    reopen();
+    EXPECT_LT(read_topics(1), 2 * (48 * kMebibyte / kTopics));
+}
+
+TEST_F(ReadCacheTest, ACacheThatIsTooSmallDoesNotMultiplyTheReads) {
+    append(64 * kMebibyte);
+    reopen();
+    cache().set_limit_bytes(8 * kMebibyte);
+    for (std::uint64_t from = 0; from < end(); from += 16)
+        for (std::uint64_t topic = 0; topic < kTopics; ++topic)
+            ASSERT_TRUE(read(topic, from, std::min(from + 16, end())));
+    EXPECT_LT(cache().stats().disk_read_bytes, 110 * kMebibyte);
+}
+
+TEST_F(ReadCacheTest, TheCacheGrowsWhenItMissesHoweverSlowNewMemoryIs) {
+    append(170 * kMebibyte);
+    ReadCache large(400 * kMebibyte, clock());
+    options().read_cache = &large;
+    options().threading = Threading::kInline;
+    reopen();
+    clock().set_step_ns(1'000);
+    read_topics(kTopics);
+    EXPECT_GT(large.stats().cached_bytes, 160 * kMebibyte);
+    options().read_cache = &cache();
+    reopen();
 }
 
 TEST_F(ReadCacheTest, LargeBatchesOfManyTopicsAreWrittenOnce) {

@@ -6,7 +6,9 @@ namespace walrus::wal {
 
 TopicReader::TopicReader(FetchConfig config, LogFiles& files, LogWriter& writer,
                          std::shared_ptr<BufferPool> pool, std::uint32_t topic_id)
-    : files_(files), fetcher_(config, files, writer, std::move(pool)), topic_id_(topic_id) {}
+    : files_(files),
+      fetcher_(config, files, writer, std::move(pool), topic_id),
+      topic_id_(topic_id) {}
 
 Error TopicReader::damaged() const {
     const Lsn lsn = cursor_.lsn();
