@@ -23,7 +23,7 @@ walrus_room(broker
   SOURCES partition/abort_search.cc groups/assignments.cc groups/target_assignment.cc
           partition/batch_cursor.cc call_codec.cc cluster_broker.cc topics/cluster_configs.cc
           compaction/compaction.cc compaction/compaction_plan.cc compaction/compactor.cc
-          groups/consumer_group.cc groups/consumer_group_image.cc partition/expiry.cc
+          groups/consumer_group.cc groups/consumer_group_image.cc partition/expiry.cc partition/expiry_search.cc
           groups/group.cc groups/group_image.cc groups/group_kept.cc upgrade/group_offsets.cc
           groups/groups.cc groups/groups_consumer.cc groups/kept_groups.cc compaction/key_sieve.cc
           upgrade/offset_record.cc groups/offsets.cc outcomes.cc partition/partition.cc

@@ -97,6 +97,8 @@ public:
     // The first record at or after `timestamp_ms`.  What is before its offset, or before the high
     // watermark when there is none, is older, however timestamps rise and fall.
     virtual void offset_at(std::int64_t timestamp_ms, TimeCallback done) = 0;
+    // Reports the offset before which all records have expired (partition/expiry.h).
+    virtual void find_expired(ExpiryTimes times, OffsetCallback done) = 0;
     // Finds the leader epoch in which `offset` was appended.  Reports kNoClientEpoch on failure.
     virtual void leader_epoch_at(Offset offset, EpochCallback done) = 0;
 

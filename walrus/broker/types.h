@@ -239,6 +239,12 @@ struct TimedOffset {
 };
 using TimeCallback = std::function<void(Result<TimedOffset>)>;
 
+// The wall clock of a retention check, and the timestamp before which records have expired.
+struct ExpiryTimes {
+    std::int64_t now_ms = 0;
+    std::int64_t expired_before_ms = 0;
+};
+
 // Where a reader of a group goes on in one partition.
 struct CommittedOffset {
     // Perhaps no position: clients commit negative numbers, too (-1 for the end, -2 for the

@@ -7,6 +7,8 @@
 //
 // A batch dated more than an hour ahead of the broker's clock does not hold back the batches after
 // it.  It is deleted together with the first later batch that has expired.
+//
+// The decision uses the time index (expiry_search.h), so neighbouring batches expire together.
 #pragma once
 
 #include <cstdint>
@@ -20,10 +22,8 @@
 
 namespace walrus::broker {
 
-// Looks at the partitions that this node leads, one after the other, and cuts them all together:
-// a cluster agrees on many cuts at once.  Reads from the start of each up to its first young batch,
-// so a batch is read once when it goes, and where nothing has expired one is.  On the loop;
-// `broker` and `loop` outlive it.
+// Checks the partitions that this broker leads one after the other, and then deletes from all of
+// them with few commands.  It is used on the main loop, and `broker` and `loop` must outlive it.
 class Expiry {
 public:
     // The first look is an interval away.
@@ -42,9 +42,6 @@ private:
     void later(void (Expiry::*step)());
     void look_at_topic();
     void look_at_partition();
-    void read_on();
-    void on_read(FetchedBatches batches);
-    void end_partition();
     void cut_all();
 
     Broker& broker_;
@@ -55,15 +52,8 @@ private:
     // Of the pass: what is still to be looked at, from the back, and what was found.
     std::vector<std::string> topics_;
     std::vector<Cut> partitions_;  // With their present start.
-    std::int64_t pass_began_ms_ = 0;
-    std::int64_t expired_before_ms_ = 0;
+    ExpiryTimes times_;
     std::vector<Cut> cuts_;
-    // Of the partition that is being read: everything before `log_start` has expired.
-    Cut reading_;
-    Offset next_;  // Invariant: past reading_.log_start only across batches from the future.
-    std::uint64_t future_bytes_ = 0;  // The size of the batches between these two offsets.
-    std::uint64_t read_bytes_ = 0;
-    bool is_dated_ = false;  // A timestamp was seen.
     // Answers of the broker that come when this is gone find nobody.
     std::shared_ptr<Expiry*> self_ = std::make_shared<Expiry*>(this);
 };

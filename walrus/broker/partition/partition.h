@@ -67,6 +67,9 @@ public:
     void offset_at(std::int64_t timestamp_ms, TimeCallback done) override {
         reader_.offset_at(timestamp_ms, std::move(done));
     }
+    void find_expired(ExpiryTimes times, OffsetCallback done) override {
+        reader_.find_expired(times, std::move(done));
+    }
     void leader_epoch_at(Offset offset, EpochCallback done) override {
         reader_.leader_epoch_at(offset, std::move(done));
     }

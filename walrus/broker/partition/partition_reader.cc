@@ -8,6 +8,7 @@
 #include "walrus/base/defect.h"
 #include "walrus/broker/mutants.h"
 #include "walrus/broker/partition/batch_cursor.h"
+#include "walrus/broker/partition/expiry_search.h"
 #include "walrus/broker/partition/partition.h"
 #include "walrus/broker/partition/placed_batches.h"
 #include "walrus/broker/partition/read_leases.h"
@@ -33,6 +34,7 @@ void PartitionReader::note_committed(const cluster::Topic* found, const cluster:
     const Bytes bytes = as_bytes(batch.data.text());
     const auto view = records::RecordBatchView::parse(bytes);
     if (!view) return;
+    if (found != nullptr) set_time_resolution(*found);
     times_.add(offset, offset + batch.records, bytes.size(), view->max_timestamp());
     // The tail cache does not report aborted transactions.
     if (found == nullptr || offset < found->last().base || view->is_transactional()) return;
@@ -171,17 +173,36 @@ void PartitionReader::end_offset(OffsetCallback done) {
                 });
 }
 
+void PartitionReader::set_time_resolution(const cluster::Topic& found) {
+    constexpr std::uint64_t kStretchesPerRetention = 16;
+    const std::uint64_t retention_ms = found.config.retention.max_age_ms;
+    times_.set_resolution(
+        {.span_ms = retention_ms == 0 ? UINT64_MAX : retention_ms / kStretchesPerRetention,
+         .future_ms = static_cast<std::int64_t>(core_.loop.wall_ms()) + kMaxPlausibleLeadMs});
+}
+
+SearchRange PartitionReader::prepare_time_search() {
+    const cluster::Topic& found = *partition_.topic();
+    set_time_resolution(found);
+    // The local replicas know the times of earlier leaders' records.  A search reads the rest,
+    // which includes stretches that may mix batches from the future with ordinary ones.
+    if (!std::exchange(has_replica_times_, true)) {
+        const auto now_ms = static_cast<std::int64_t>(core_.loop.wall_ms());
+        for (const member::TimedStretch& each : core_.member->times(found.id))
+            if (each.latest_ms <= now_ms + kMaxPlausibleLeadMs)
+                times_.add(each.from, each.to, each.size_bytes, each.latest_ms);
+    }
+    return {found.log_start_offset(), partition_.high_watermark(found)};
+}
+
 void PartitionReader::offset_at(std::int64_t timestamp_ms, TimeCallback done) {
     if (const Status status = partition_.usable(); !status) return done(status.error());
-    // The local replicas know the times of earlier leaders' records.  The search reads the rest.
-    if (!std::exchange(has_replica_times_, true)) {
-        for (const member::TimedStretch& each : core_.member->times(partition_.place().topic))
-            times_.add(each.from, each.to, each.size_bytes, each.latest_ms);
-    }
-    search_time(
-        partition_, times_,
-        {partition_.topic()->log_start_offset(), partition_.high_watermark(*partition_.topic())},
-        timestamp_ms, std::move(done));
+    search_time(partition_, times_, prepare_time_search(), timestamp_ms, std::move(done));
+}
+
+void PartitionReader::find_expired(ExpiryTimes times, OffsetCallback done) {
+    if (const Status status = partition_.usable(); !status) return done(status.error());
+    search_expired(partition_, times_, prepare_time_search(), times, std::move(done));
 }
 
 // The segments of compacted records are gone, so only their batch knows the epoch.

@@ -10,6 +10,7 @@
 #include "walrus/broker/core.h"
 #include "walrus/broker/partition/abort_search.h"
 #include "walrus/broker/partition/time_index.h"
+#include "walrus/broker/partition/time_search.h"
 
 namespace walrus::broker {
 
@@ -31,6 +32,7 @@ public:
     void end_offset(OffsetCallback done);
     void stable_offset(OffsetCallback done);
     void offset_at(std::int64_t timestamp_ms, TimeCallback done);
+    void find_expired(ExpiryTimes times, OffsetCallback done);
     void leader_epoch_at(Offset offset, EpochCallback done);
 
     // Adds a committed batch to the time index and the tail cache.
@@ -45,6 +47,10 @@ public:
 private:
     // Returns a pointer that keeps the partition alive.
     std::shared_ptr<PartitionReader> kept();
+    // Adapts the time index to the topic's retention and to the current time.
+    void set_time_resolution(const cluster::Topic& found);
+    // Adds what the local replicas know to the time index.  Returns the offsets to be searched.
+    SearchRange prepare_time_search();
     Status fetchable(Offset from, Offset end) const;
     // Returns the high watermark once the ack quorum has confirmed that this broker still leads.
     // It waits for a rollover until `deadline_ms`, and then fails with kNotLeader.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "walrus/base/tight_growth.h"
 
@@ -13,7 +14,16 @@ constexpr std::size_t kEncodedStretch = 4 * sizeof(std::uint64_t);
 }  // namespace
 
 bool TimeIndex::may_join(const Stretch& first, const Stretch& second) const {
-    return first.to == second.from && first.size_bytes + second.size_bytes <= stretch_bytes_;
+    return first.to == second.from && first.size_bytes + second.size_bytes <= stretch_bytes_ &&
+           (first.latest_ms > resolution_.future_ms) == (second.latest_ms > resolution_.future_ms);
+}
+
+bool TimeIndex::is_within_span(const Stretch& stretch, std::int64_t latest_ms) {
+    if (std::exchange(growing_from_, stretch.from) != stretch.from)
+        growing_since_ms_ = stretch.latest_ms;
+    return latest_ms <= stretch.latest_ms ||
+           static_cast<std::uint64_t>(latest_ms) - static_cast<std::uint64_t>(growing_since_ms_) <=
+               resolution_.span_ms;
 }
 
 void TimeIndex::join(Stretch& first, const Stretch& second) {
@@ -30,7 +40,8 @@ void TimeIndex::add(Offset from, Offset to, std::uint64_t size_bytes, std::int64
     if (next != stretches_.end()) to = std::min(to, next->from);
     if (from >= to) return;
     const Stretch added{from, to, size_bytes, latest_ms};
-    if (next != stretches_.begin() && may_join(*std::prev(next), added)) {
+    if (next != stretches_.begin() && may_join(*std::prev(next), added) &&
+        is_within_span(*std::prev(next), latest_ms)) {
         join(*std::prev(next), added);
         return;
     }
@@ -68,6 +79,11 @@ Offset TimeIndex::skip_older(Offset from, std::int64_t timestamp_ms) const {
     for (; at != stretches_.end() && at->from <= from && at->latest_ms < timestamp_ms; ++at)
         from = at->to;
     return from;
+}
+
+const TimeIndex::Stretch* TimeIndex::find(Offset offset) const {
+    const auto at = std::ranges::upper_bound(stretches_, offset, {}, &Stretch::to);
+    return at != stretches_.end() && at->from <= offset ? &*at : nullptr;
 }
 
 std::string TimeIndex::encode() const {

@@ -32,6 +32,16 @@ public:
         bool operator==(const Stretch&) const = default;
     };
 
+    // Limits which records later calls of add() put into one stretch.  Retention deletes whole
+    // stretches, so `span_ms` bounds how late a record expires.
+    struct Resolution {
+        std::uint64_t span_ms = UINT64_MAX;
+        std::int64_t future_ms = INT64_MAX;  // Later timestamps share no stretch with earlier ones.
+
+        bool operator==(const Resolution&) const = default;
+    };
+    void set_resolution(Resolution resolution) { resolution_ = resolution; }
+
     // Everything in [from, to), offsets that no record has among them, takes `size_bytes` and has
     // no later timestamp than `latest_ms`.  What is known already stays as it is.
     void add(Offset from, Offset to, std::uint64_t size_bytes, std::int64_t latest_ms);
@@ -41,6 +51,9 @@ public:
     // The first offset, `from` or one behind it, that is not known to lie among older records.
     Offset skip_older(Offset from, std::int64_t timestamp_ms) const;
 
+    // Returns the stretch that contains `offset`, or null.  It is valid until the index changes.
+    const Stretch* find(Offset offset) const;
+
     std::size_t size() const { return stretches_.size(); }
     const std::vector<Stretch>& stretches() const { return stretches_; }
 
@@ -48,17 +61,25 @@ public:
     // kCorruption: not an index.
     static Result<TimeIndex> decode(Bytes bytes);
 
-    bool operator==(const TimeIndex&) const = default;
+    bool operator==(const TimeIndex& other) const {
+        return stretches_ == other.stretches_ && stretch_bytes_ == other.stretch_bytes_;
+    }
 
 private:
     using Place = std::vector<Stretch>::iterator;
 
     bool may_join(const Stretch& first, const Stretch& second) const;
+    // Returns true if the stretch stays within the resolution when it is extended to `latest_ms`.
+    bool is_within_span(const Stretch& stretch, std::int64_t latest_ms);
     static void join(Stretch& first, const Stretch& second);
     void coarsen();
 
     std::vector<Stretch> stretches_;  // Invariant: ascending, none empty, none over another.
     std::uint64_t stretch_bytes_ = kStretchBytes;
+    Resolution resolution_;
+    // The stretch that grew last, and its latest timestamp when it began to grow.
+    Offset growing_from_{UINT64_MAX};
+    std::int64_t growing_since_ms_ = 0;
 };
 
 }  // namespace walrus::broker

@@ -125,6 +125,45 @@ TEST_F(TimesTest, RecordsGoWhenAllUpToThemAreTooOldAndNothingIsWritten) {
     EXPECT_EQ(start_of("unlimited"), 0U);
 }
 
+TEST_F(TimesTest, RetentionReadsNoRecordsEvenAfterARestart) {
+    create("t", {{"retention.ms", "60000"}});
+    for (int i = 0; i < 40; ++i) append("t", {now_ms() - 100'000}, 10'000);
+    world_.kill(1);
+    world_.start(1);
+    append("t", {now_ms() - 100'000});
+    append("t", {now_ms()});
+    const Expiry expiry(world_[1], world_.loop(), kIntervalMs);
+    EXPECT_TRUE(wait_for_start("t", 41));
+    EXPECT_TRUE(wait_for_start("t", 42));
+    EXPECT_EQ(world_[1].counters().fetches, 0U);
+}
+
+TEST_F(TimesTest, ASlowPartitionKeepsRecordsLittleLongerThanItsRetention) {
+    create("t", {{"retention.ms", "64000"}});
+    for (std::int64_t age_s = 100; age_s > 0; --age_s) append("t", {now_ms() - 1000 * age_s});
+    const Expiry expiry(world_[1], world_.loop(), kIntervalMs);
+    ASSERT_TRUE(world_.run_until([&] { return start_of("t") > 0; }));
+    EXPECT_LT(times_[start_of("t") - 1], now_ms() - 64'000);
+    EXPECT_GT(times_[start_of("t")], now_ms() - 69'000);
+}
+
+TEST_F(TimesTest, ABatchFromTheFutureDoesNotHideAYoungBatchFromRetention) {
+    constexpr std::int64_t kDayMs = 86'400'000;
+    create("t", {{"retention.ms", "86400000"}});
+    for (const std::int64_t age_ms : {2 * kDayMs, -kDayMs, std::int64_t{0}, -kDayMs, 2 * kDayMs})
+        append("t", {now_ms() - age_ms}, 100);
+    for (int run = 0; run < 2; ++run) {
+        {
+            const Expiry expiry(world_[1], world_.loop(), kIntervalMs);
+            world_.run_for(5'000);
+        }
+        EXPECT_EQ(start_of("t"), 1U);
+        world_.kill(1);
+        world_.start(1);
+        append("t", {now_ms() - 2 * kDayMs});
+    }
+}
+
 TEST_F(TimesTest, RecordsWithoutATimestampAreAsOldAsThoseBeforeThem) {
     create("behind", {{"retention.ms", "60000"}});
     create("unknown", {{"retention.ms", "60000"}});

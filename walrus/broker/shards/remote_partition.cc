@@ -151,6 +151,12 @@ void RemotePartition::offset_at(std::int64_t timestamp_ms, TimeCallback done) {
     });
 }
 
+void RemotePartition::find_expired(ExpiryTimes times, OffsetCallback done) {
+    if (topic() == nullptr) return ClusterPartition::find_expired(times, std::move(done));
+    ask(std::move(done),
+        [times](ClusterPartition& real, const auto& reply) { real.find_expired(times, reply); });
+}
+
 void RemotePartition::end_offset(OffsetCallback done) {
     if (topic() == nullptr) return ClusterPartition::end_offset(std::move(done));
     ask(std::move(done), [](ClusterPartition& real, const auto& reply) { real.end_offset(reply); });

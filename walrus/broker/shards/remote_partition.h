@@ -28,6 +28,7 @@ public:
                            FollowerRead options, FetchCallback done) override;
     ReadRoute route_read(Offset from, std::string_view rack) override;
     void offset_at(std::int64_t timestamp_ms, TimeCallback done) override;
+    void find_expired(ExpiryTimes times, OffsetCallback done) override;
     void end_offset(OffsetCallback done) override;
     void stable_offset(OffsetCallback done) override;
     void list_producers(ProducersCallback done) override;

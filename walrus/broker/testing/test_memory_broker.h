@@ -98,6 +98,7 @@ public:
         done(TimedOffset{end_, {}});
     }
 
+    void find_expired(ExpiryTimes /*times*/, OffsetCallback done) override { done(start_); }
     void leader_epoch_at(Offset offset, EpochCallback done) override {
         done(offset < epoch_start ? epoch - 1 : epoch);
     }
