@@ -116,6 +116,7 @@ bool Keeper::keep_sorting(MutexLock& lock) {
     std::uint64_t rest_ms = options_.retention_interval_ms;
     if (more && *more) rest_ms = busy ? (100 - share) * took_ns / share / 1'000'000 + 1 : 0;
     next_sort_ms_ = now_ns() / 1'000'000 + rest_ms;
+    if (writer_.file_supply().is_awaited()) rewrite_delay_ns_ += took_ns;
     if (!more && more.error().code != Errc::kClosed && more.error().code != Errc::kNoSpace)
         log(LogLevel::kWarn, "cannot rewrite old WAL files: " + more.error().to_string());
     return more && *more;

@@ -33,6 +33,8 @@ public:
         thread_ = std::thread([this] { run(); });
     }
     void look_at_retention_within(std::uint64_t ms);
+    // Returns the total time for which appends have waited for a WAL file because of the rewrite.
+    std::uint64_t rewrite_delay_us() const { return rewrite_delay_ns_ / 1'000; }
     void stop();
     void join();
 
@@ -52,6 +54,7 @@ private:
     std::uint64_t next_retention_ms_ = 0;
     std::uint64_t next_sort_ms_ = 0;
     std::uint64_t sort_mixed_from_ms_ = 0;
+    std::uint64_t rewrite_delay_ns_ = 0;
     Lsn sort_seen_end_;  // Of the log, when something was sorted last.
     bool closing_ = false;
     std::thread thread_;

@@ -251,6 +251,7 @@ void Shard::add_stats(Stats& to) {
     to.frame_bytes += stats_.frame_bytes;
     to.files_recycled += stats_.files_recycled;
     rewriter_->add_stats(to);
+    to.rewrite_delay_us += keeper_->rewrite_delay_us();
     to.recovery_us = std::max(to.recovery_us, stats_.recovery_us);
     to.recovered_bytes += stats_.recovered_bytes;
     const LogWriterStats writer = writer_->stats();

@@ -31,6 +31,10 @@ void add_logs(const std::vector<broker::LogStats>& logs, Exposition& out) {
     each("walrus_wal_rewrite_freed_bytes_total", kCounter,
          "Bytes of disk space reclaimed by rewriting old WAL files.", &S::sort_freed_bytes);
     out.alias("walrus_sort_freed_bytes_total");
+    out.family("walrus_wal_rewrite_delay_seconds_total", kCounter,
+               "Time for which appends waited because the WAL rewrite had fallen behind.");
+    for (const broker::LogStats& log : logs)
+        out.sample({{"log", log.name}}, static_cast<double>(log.stats.rewrite_delay_us) / 1e6);
     out.family("walrus_group_commit_batch_records", "summary",
                "Number of WAL records that one group commit writes together. Unrelated to consumer "
                "groups.");

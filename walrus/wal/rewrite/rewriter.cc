@@ -94,12 +94,15 @@ Result<std::optional<SortJob>> Rewriter::plan(bool space_only) {
     const std::shared_ptr<const Volumes> volumes = files_.volumes();
     std::uint64_t removals = 0;
     std::uint64_t writing = 0;  // The file that is in use.
+    bool is_disk_full = false;
     {
         const MutexLock lock(writer_.mutex());
         removals = removals_;
+        is_disk_full = !writer_.space();
         writing = index_.current().number();
         if (volumes == planned_for_ && writing == planned_writing_ &&
-            removals == planned_removals_ && space_only == planned_space_only_)
+            removals == planned_removals_ && space_only == planned_space_only_ &&
+            is_disk_full == planned_disk_full_)
             return std::optional<SortJob>{};
     }
     std::size_t stored = 0;  // Volumes whose index is stored.
@@ -120,8 +123,8 @@ Result<std::optional<SortJob>> Rewriter::plan(bool space_only) {
     uses.resize(left.size());
     for (std::size_t i = 0; i < stored; ++i)
         if (skipped_.contains(left[i].number)) uses[i].reset();
-    const SortChoice choice =
-        choose_volumes(left, uses, files_.config().file_size, space_only, catalog_from);
+    const SortChoice choice = choose_volumes(left, uses, files_.config().file_size, space_only,
+                                             catalog_from, is_disk_full);
     {
         const MutexLock lock(writer_.mutex());
         stats_.sort_waiting_bytes = choice.waiting_bytes;
@@ -133,6 +136,7 @@ Result<std::optional<SortJob>> Rewriter::plan(bool space_only) {
         planned_removals_ = removals;
         planned_writing_ = writing;
         planned_space_only_ = space_only;
+        planned_disk_full_ = is_disk_full;
         return std::optional<SortJob>{};
     }
     std::vector<std::uint64_t> to_read;

@@ -88,6 +88,7 @@ private:
     std::uint64_t planned_removals_ = 0;
     std::uint64_t planned_writing_ = 0;
     bool planned_space_only_ = false;
+    bool planned_disk_full_ = false;
 };
 
 }  // namespace walrus::wal

@@ -7,9 +7,14 @@
 namespace walrus::wal {
 namespace {
 
-// Runs of this length stay where they are.  A reader fetches many of them in parallel, which costs
-// the disk less than reading and writing the whole file once more.
-constexpr std::uint64_t kLongRun = 16 << 10;
+// Runs of this length stay where they are.  A reader fetches whole blocks, which are then at most
+// twice as large as its records.
+constexpr std::uint64_t kLongRun = env::kBlockSize;
+// A rewrite has to join this many runs of each topic, on average, to be worth it for readers.
+constexpr std::uint64_t kMinRunsPerTopic = 4;
+// While dead records take less than one part in this many of the log, they are left to wait for
+// their neighbours, which usually expire soon after them.
+constexpr std::uint64_t kToleratedWasteDivisor = 16;
 constexpr std::size_t kMostSources = 64;
 
 // A topic's part of a volume.
@@ -51,6 +56,17 @@ bool wastes_space(const VolumeUse& use) {
     return use.live_bytes < use.size_bytes / (use.alone ? 8 : 2);
 }
 
+bool has_too_much_waste(const std::vector<std::optional<VolumeUse>>& uses) {
+    std::uint64_t size_bytes = 0;
+    std::uint64_t wasted_bytes = 0;
+    for (const std::optional<VolumeUse>& use : uses) {
+        if (!use) continue;
+        size_bytes += use->size_bytes;
+        if (wastes_space(*use)) wasted_bytes += use->size_bytes - use->live_bytes;
+    }
+    return wasted_bytes > size_bytes / kToleratedWasteDivisor;
+}
+
 }  // namespace
 
 VolumeUse use_of(const FileIndex& index, const FileIndex* before, std::uint64_t file_size,
@@ -62,6 +78,7 @@ VolumeUse use_of(const FileIndex& index, const FileIndex* before, std::uint64_t 
     std::uint64_t alone_live = 0;
     std::uint64_t runs = 0;
     std::uint64_t spans = 0;
+    std::uint64_t live_topics = 0;
     for (const IndexTopic& topic : index.topics()) {
         const std::span<const IndexEntry> entries = index.entries(topic);
         if (entries.empty()) continue;
@@ -83,6 +100,7 @@ VolumeUse use_of(const FileIndex& index, const FileIndex* before, std::uint64_t 
         most_live = std::max(most_live, part.live_bytes);
         runs += part.runs;
         spans += span;
+        live_topics += part.runs > 0 ? 1 : 0;
     }
     use.size_bytes = file_size == 0 ? bytes : file_size;
     if (file_size == 0) return use;
@@ -91,19 +109,25 @@ VolumeUse use_of(const FileIndex& index, const FileIndex* before, std::uint64_t 
         use.live_bytes = std::max(use.live_bytes, alone_live);
         return use;
     }
-    const bool scattered =
-        runs * std::min(kLongRun, file_size / 8) > use.live_bytes || spans > bytes + bytes / 2;
+    const bool has_short_runs = runs * std::min(kLongRun, file_size / 8) > use.live_bytes &&
+                                runs >= kMinRunsPerTopic * live_topics;
+    const bool scattered = has_short_runs || spans > 2 * bytes;
     use.mixed = scattered && most_live < use.live_bytes - use.live_bytes / 8;
     return use;
 }
 
 SortChoice choose_volumes(const std::vector<Volume>& volumes,
                           const std::vector<std::optional<VolumeUse>>& uses,
-                          std::uint64_t file_size, bool space_only, std::uint64_t catalog_from) {
+                          std::uint64_t file_size, bool space_only, std::uint64_t catalog_from,
+                          bool is_disk_full) {
     WALRUS_ASSERT(volumes.size() == uses.size());
+    const bool needs_space = is_disk_full || has_too_much_waste(uses);
     const auto wanted = [&](std::size_t i) {
         if (!uses[i]) return false;
-        return (uses[i]->mixed && !space_only) || wastes_space(*uses[i]);
+        const bool is_nearly_dead =
+            uses[i]->live_bytes < uses[i]->size_bytes / kToleratedWasteDivisor;
+        return (uses[i]->mixed && !space_only) || is_nearly_dead ||
+               (needs_space && wastes_space(*uses[i]));
     };
     // Worth taking along: it makes one file of several small ones.
     const auto may_join = [&](std::size_t i) {

@@ -40,10 +40,12 @@ struct SortChoice {
 // The first volumes that give back space, or are better to read afterwards.  `uses` are those of
 // `volumes`; one that has none must stay as it is.
 // - A log file that is mostly one topic's is left to that topic's retention.
+// - A half dead file waits while the log as a whole wastes little space, unless `is_disk_full`.
 // - What fits into one file with its neighbours is written together with them.
 // - Files before `catalog_from` have another kind of index, and are not joined with later files.
 SortChoice choose_volumes(const std::vector<Volume>& volumes,
                           const std::vector<std::optional<VolumeUse>>& uses,
-                          std::uint64_t file_size, bool space_only, std::uint64_t catalog_from = 0);
+                          std::uint64_t file_size, bool space_only, std::uint64_t catalog_from = 0,
+                          bool is_disk_full = false);
 
 }  // namespace walrus::wal

@@ -28,7 +28,9 @@ VolumeUse use(const FileIndex& index, std::uint64_t start = 0) {
 }
 
 TEST(VolumeUse, TopicsInTurnAreMixedUnlessTheirPartsAreLong) {
-    EXPECT_TRUE(use(*in_turn(10, 10 << 10)).mixed);
+    EXPECT_FALSE(use(*in_turn(14, 7 << 10)).mixed);
+    EXPECT_TRUE(use(*in_turn(1000, 1 << 10)).mixed);
+    EXPECT_FALSE(use(*in_turn(30'000, 1 << 10)).mixed) << "a rewrite would join only two runs";
     EXPECT_TRUE(use(*in_turn(10, 200)).mixed);
     EXPECT_FALSE(use(*in_turn(10, 1 << 20)).mixed);
     EXPECT_FALSE(use(*in_turn(1, 10 << 10)).mixed);
@@ -76,6 +78,20 @@ TEST(SortChoice, DeadFilesAreTakenTogetherWithSmallSortedOnesBesideThem) {
         choose_volumes(volumes, {full(), sorted(1000), dead(), dead(), full()}, kLogFileSize, true);
     EXPECT_EQ(choice.begin, 1U);
     EXPECT_EQ(choice.end, 4U);
+}
+
+TEST(SortChoice, AHalfDeadFileWaitsUntilItsSpaceMatters) {
+    const auto is_chosen = [](std::uint64_t full_files, std::uint64_t live_bytes, bool is_full) {
+        std::vector<Volume> volumes;
+        for (std::uint64_t i = 0; i <= full_files; ++i) volumes.push_back({i, i, i});
+        std::vector<std::optional<VolumeUse>> uses(volumes.size(), full());
+        uses.front()->live_bytes = live_bytes;
+        return !choose_volumes(volumes, uses, kLogFileSize, false, 0, is_full).empty();
+    };
+    EXPECT_TRUE(is_chosen(5, kLogFileSize / 3, false));
+    EXPECT_FALSE(is_chosen(50, kLogFileSize / 3, false));
+    EXPECT_TRUE(is_chosen(50, kLogFileSize / 3, true));
+    EXPECT_TRUE(is_chosen(50, kLogFileSize / 20, false));
 }
 
 TEST(SortChoice, WhatWasSortedAndIsKeptIsNeverWrittenAgain) {

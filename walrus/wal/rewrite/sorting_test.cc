@@ -107,7 +107,7 @@ TEST_F(SortingTest, ATopicAmongTenIsReadWithoutTheOthers) {
 }
 
 TEST_F(SortingTest, MixedFilesAreSortedAndEverythingIsThere) {
-    for (const std::size_t size : {std::size_t{200}, std::size_t{kSortedBatch}}) {
+    for (const std::size_t size : {std::size_t{200}, std::size_t{3000}}) {
         ends_.clear();
         append_in_turn(10, static_cast<int>((5 << 20) / size / 10), size);
         ASSERT_TRUE(wal_->run_retention());

@@ -17,7 +17,7 @@ void add_wal_stats(wal::Stats& sum, const wal::Stats& other) {
          {&S::appends, &S::records, &S::payload_bytes, &S::frame_bytes, &S::written_bytes,
           &S::writes, &S::syncs, &S::groups, &S::ring_waits, &S::files_prepared, &S::files_recycled,
           &S::sorted_bytes, &S::sort_waiting_bytes, &S::sort_freed_bytes, &S::recovery_us,
-          &S::recovered_bytes})
+          &S::recovered_bytes, &S::rewrite_delay_us})
         sum.*field += other.*field;
 }
 
