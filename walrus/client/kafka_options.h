@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "walrus/net/tls_context.h"
+#include "walrus/net/tls/tls_context.h"
 
 namespace walrus::client {
 

@@ -14,7 +14,7 @@
 #include <system_error>
 #include <utility>
 
-#include "walrus/net/tls_stream.h"
+#include "walrus/net/tls/tls_stream.h"
 
 namespace walrus::client {
 namespace {

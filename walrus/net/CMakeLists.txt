@@ -1,20 +1,20 @@
 add_subdirectory(peers)
 
 walrus_room(net
-  HEADERS asio_loop.h connection_handler.h distinguished_name.h frame_server.h loop.h seldom.h
-          memory_budget.h memory_lease.h tls_context.h tls_hello.h tls_stream.h io_loops.h
+  HEADERS asio_loop.h connection_handler.h tls/distinguished_name.h frame_server.h loop.h seldom.h
+          memory_budget.h memory_lease.h tls/tls_context.h tls/tls_hello.h tls/tls_stream.h io_loops.h
           mailbox.h
   SOURCES asio_loop.cc connection.cc connection_handler.cc connection_tls.cc
-          distinguished_name.cc frame_queue.cc frame_server.cc listener.cc loop.cc receive_buffer.cc
-          reply_queue.cc seldom.cc socket_poll.cc stream_socket.cc tls_context.cc tls_stream.cc
+          tls/distinguished_name.cc frame_queue.cc frame_server.cc listener.cc loop.cc receive_buffer.cc
+          reply_queue.cc seldom.cc socket_poll.cc stream_socket.cc tls/tls_context.cc tls/tls_stream.cc
           connection_memory.cc memory_budget.cc receive_memory.cc connection_transfer.cc io_loops.cc
           mailbox.cc
   DEPS    walrus::base
   PRIVATE_DEPS walrus::asio fmt::fmt OpenSSL::SSL
   TESTS   asio_loop_test.cc connection_handler_test.cc
           frame_queue_test.cc frame_server_test.cc frame_server_tls_test.cc receive_buffer_test.cc
-          reply_queue_test.cc socket_poll_test.cc test_certificates.cc test_client.cc
-          tls_stream_test.cc distinguished_name_test.cc frame_server_memory_test.cc
+          reply_queue_test.cc socket_poll_test.cc tls/test_certificates.cc test_client.cc
+          tls/tls_stream_test.cc tls/distinguished_name_test.cc frame_server_memory_test.cc
           memory_budget_test.cc io_loops_test.cc mailbox_test.cc
   TEST_DEPS walrus::asio walrus::testing OpenSSL::SSL
 )

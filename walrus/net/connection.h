@@ -25,7 +25,7 @@
 #include "walrus/net/reply_queue.h"
 #include "walrus/net/socket_poll.h"
 #include "walrus/net/stream_socket.h"
-#include "walrus/net/tls_stream.h"
+#include "walrus/net/tls/tls_stream.h"
 
 namespace walrus::net {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "walrus/net/connection.h"
-#include "walrus/net/tls_hello.h"
+#include "walrus/net/tls/tls_hello.h"
 
 namespace walrus::net {
 

@@ -18,7 +18,7 @@
 #include "walrus/net/connection.h"
 #include "walrus/net/listener.h"
 #include "walrus/net/seldom.h"
-#include "walrus/net/tls_hello.h"
+#include "walrus/net/tls/tls_hello.h"
 
 namespace walrus::net {
 namespace {

@@ -11,7 +11,7 @@
 #include "walrus/base/result.h"
 #include "walrus/net/asio_loop.h"
 #include "walrus/net/connection_handler.h"
-#include "walrus/net/tls_context.h"
+#include "walrus/net/tls/tls_context.h"
 
 namespace walrus::net {
 

@@ -7,8 +7,8 @@
 
 #include "walrus/net/frame_server.h"
 #include "walrus/net/memory_budget.h"
-#include "walrus/net/test_certificates.h"
 #include "walrus/net/test_client.h"
+#include "walrus/net/tls/test_certificates.h"
 #include "walrus/testing/loop_thread.h"
 
 namespace walrus::net {

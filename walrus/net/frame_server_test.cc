@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "walrus/net/io_loops.h"
-#include "walrus/net/test_certificates.h"
 #include "walrus/net/test_client.h"
-#include "walrus/net/tls_hello.h"
+#include "walrus/net/tls/test_certificates.h"
+#include "walrus/net/tls/tls_hello.h"
 #include "walrus/testing/loop_thread.h"
 
 namespace walrus::net {

@@ -12,9 +12,9 @@
 #include "walrus/base/log.h"
 #include "walrus/base/random.h"
 #include "walrus/net/frame_server.h"
-#include "walrus/net/test_certificates.h"
 #include "walrus/net/test_client.h"
-#include "walrus/net/tls_hello.h"
+#include "walrus/net/tls/test_certificates.h"
+#include "walrus/net/tls/tls_hello.h"
 #include "walrus/testing/loop_thread.h"
 #include "walrus/testing/seed.h"
 

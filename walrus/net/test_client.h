@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "walrus/net/tls_context.h"
+#include "walrus/net/tls/tls_context.h"
 #include "walrus/testing/socket_client.h"
 
 namespace walrus::net {

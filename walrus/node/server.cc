@@ -19,7 +19,7 @@
 #include "walrus/env/posix_env.h"
 #include "walrus/net/frame_server.h"
 #include "walrus/net/io_loops.h"
-#include "walrus/net/tls_hello.h"
+#include "walrus/net/tls/tls_hello.h"
 #include "walrus/node/admin/admin_server.h"
 #include "walrus/node/admin/limit_usage.h"
 #include "walrus/node/cluster/client_fence.h"

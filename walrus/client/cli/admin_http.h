@@ -9,7 +9,7 @@
 
 #include "walrus/base/result.h"
 #include "walrus/client/address.h"
-#include "walrus/net/tls_context.h"
+#include "walrus/net/tls/tls_context.h"
 
 namespace walrus::client {
 

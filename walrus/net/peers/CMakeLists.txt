@@ -5,7 +5,7 @@ walrus_room(net_peers
   DEPS    walrus::base walrus::net
   PRIVATE_DEPS walrus::asio fmt::fmt OpenSSL::SSL
   TESTS   peer_frame_test.cc peer_tls_test.cc peer_transport_test.cc test_peers.cc
-          peer_wire_transfer_test.cc resolver_test.cc ../test_certificates.cc
+          peer_wire_transfer_test.cc resolver_test.cc ../tls/test_certificates.cc
   TEST_DEPS walrus::asio walrus::testing OpenSSL::SSL
   FUZZERS peer_frame_fuzz.cc
 )

@@ -10,7 +10,7 @@
 #include "walrus/net/peers/peer_transport.h"
 #include "walrus/net/peers/resolver.h"
 #include "walrus/net/seldom.h"
-#include "walrus/net/tls_context.h"
+#include "walrus/net/tls/tls_context.h"
 
 namespace walrus::net {
 

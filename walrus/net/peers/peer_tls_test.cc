@@ -19,7 +19,7 @@
 #include "walrus/base/log.h"
 #include "walrus/net/peers/peer_frame.h"
 #include "walrus/net/peers/test_peers.h"
-#include "walrus/net/test_certificates.h"
+#include "walrus/net/tls/test_certificates.h"
 #include "walrus/testing/socket_client.h"
 
 namespace walrus::net {

@@ -20,7 +20,7 @@
 #include "walrus/net/asio_loop.h"
 #include "walrus/net/peers/peer_refusal.h"
 #include "walrus/net/peers/transport.h"
-#include "walrus/net/tls_context.h"
+#include "walrus/net/tls/tls_context.h"
 
 namespace walrus::net {
 

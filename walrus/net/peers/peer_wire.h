@@ -18,7 +18,7 @@
 #include "walrus/net/peers/peer_context.h"
 #include "walrus/net/peers/peer_frame.h"
 #include "walrus/net/receive_buffer.h"
-#include "walrus/net/tls_stream.h"
+#include "walrus/net/tls/tls_stream.h"
 
 namespace walrus::net {
 

@@ -6,7 +6,7 @@
 #include "walrus/net/io_loops.h"
 #include "walrus/net/peers/peer_frame.h"
 #include "walrus/net/peers/test_peers.h"
-#include "walrus/net/test_certificates.h"
+#include "walrus/net/tls/test_certificates.h"
 #include "walrus/testing/socket_client.h"
 
 namespace walrus::net {

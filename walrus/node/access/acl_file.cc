@@ -7,7 +7,7 @@
 #include <sstream>
 #include <utility>
 
-#include "walrus/net/distinguished_name.h"
+#include "walrus/net/tls/distinguished_name.h"
 #include "walrus/node/access/acl_tokens.h"
 #include "walrus/node/access/rules.h"
 

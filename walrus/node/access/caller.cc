@@ -7,7 +7,7 @@
 
 #include "walrus/base/log.h"
 #include "walrus/broker/notes.h"
-#include "walrus/net/distinguished_name.h"
+#include "walrus/net/tls/distinguished_name.h"
 
 namespace walrus::node {
 

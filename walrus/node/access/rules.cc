@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "walrus/broker/topics/topic_config_table.h"
-#include "walrus/net/distinguished_name.h"
+#include "walrus/net/tls/distinguished_name.h"
 #include "walrus/node/access/acl_tokens.h"
 
 namespace walrus::node {

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "walrus/net/tls_context.h"
+#include "walrus/net/tls/tls_context.h"
 #include "walrus/node/access/caller.h"
 
 namespace walrus::node {

@@ -9,7 +9,7 @@
 #include <tuple>
 #include <utility>
 
-#include "walrus/net/tls_hello.h"
+#include "walrus/net/tls/tls_hello.h"
 
 namespace walrus::node {
 namespace {

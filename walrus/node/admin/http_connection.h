@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
-#include "walrus/net/tls_context.h"
-#include "walrus/net/tls_stream.h"
+#include "walrus/net/tls/tls_context.h"
+#include "walrus/net/tls/tls_stream.h"
 #include "walrus/node/admin/http_framer.h"
 
 namespace walrus::node {

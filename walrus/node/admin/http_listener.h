@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "walrus/base/result.h"
-#include "walrus/net/tls_context.h"
+#include "walrus/net/tls/tls_context.h"
 #include "walrus/node/admin/http_connection.h"
 #include "walrus/node/admin/http_message.h"
 

@@ -16,7 +16,7 @@
 #include "walrus/base/log.h"
 #include "walrus/base/result.h"
 #include "walrus/broker/types.h"
-#include "walrus/net/tls_context.h"
+#include "walrus/net/tls/tls_context.h"
 #include "walrus/wal/options.h"
 
 namespace walrus::node {

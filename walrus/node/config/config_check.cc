@@ -11,7 +11,7 @@
 
 #include "walrus/base/amount.h"
 #include "walrus/base/printable.h"
-#include "walrus/net/tls_hello.h"
+#include "walrus/net/tls/tls_hello.h"
 #include "walrus/node/kafka/listener.h"
 
 namespace walrus::node {

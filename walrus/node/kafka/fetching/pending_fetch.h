@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <optional>
 
-#include "walrus/node/kafka/fetch.h"
-#include "walrus/node/kafka/fetch_reply.h"
+#include "walrus/node/kafka/fetching/fetch.h"
+#include "walrus/node/kafka/fetching/fetch_reply.h"
 
 namespace walrus::node::kafka {
 

@@ -1,4 +1,4 @@
-#include "walrus/node/kafka/fetch_session.h"
+#include "walrus/node/kafka/fetching/fetch_session.h"
 
 #include <algorithm>
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "walrus/net/tls_context.h"
+#include "walrus/net/tls/tls_context.h"
 
 namespace walrus::net {
 

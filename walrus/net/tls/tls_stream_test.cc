@@ -1,4 +1,4 @@
-#include "walrus/net/tls_stream.h"
+#include "walrus/net/tls/tls_stream.h"
 
 #include <gtest/gtest.h>
 #include <linux/sockios.h>
@@ -13,7 +13,7 @@
 #include <string>
 
 #include "walrus/base/random.h"
-#include "walrus/net/test_certificates.h"
+#include "walrus/net/tls/test_certificates.h"
 #include "walrus/testing/seed.h"
 
 namespace walrus::net {

@@ -1,4 +1,4 @@
-#include "walrus/net/tls_stream.h"
+#include "walrus/net/tls/tls_stream.h"
 
 #include <fmt/format.h>
 #include <openssl/bio.h>
@@ -15,7 +15,7 @@
 #include <utility>
 
 #include "walrus/base/assert.h"
-#include "walrus/net/distinguished_name.h"
+#include "walrus/net/tls/distinguished_name.h"
 
 namespace walrus::net {
 namespace {

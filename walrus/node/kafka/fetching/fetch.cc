@@ -1,4 +1,4 @@
-#include "walrus/node/kafka/fetch.h"
+#include "walrus/node/kafka/fetching/fetch.h"
 
 #include <algorithm>
 #include <utility>

@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "walrus/base/random.h"
-#include "walrus/node/kafka/fetch_reply.h"
+#include "walrus/node/kafka/fetching/fetch_reply.h"
 #include "walrus/node/kafka/test_kafka.h"
 #include "walrus/records/record_reader.h"
 #include "walrus/testing/seed.h"

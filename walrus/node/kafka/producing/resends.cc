@@ -1,4 +1,4 @@
-#include "walrus/node/kafka/resends.h"
+#include "walrus/node/kafka/producing/resends.h"
 
 #include <algorithm>
 #include <utility>

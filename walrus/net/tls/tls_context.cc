@@ -1,4 +1,4 @@
-#include "walrus/net/tls_context.h"
+#include "walrus/net/tls/tls_context.h"
 
 #include <fmt/format.h>
 #include <openssl/err.h>
@@ -14,8 +14,8 @@
 
 #include "walrus/base/assert.h"
 #include "walrus/base/log.h"
-#include "walrus/net/distinguished_name.h"
-#include "walrus/net/tls_stream.h"
+#include "walrus/net/tls/distinguished_name.h"
+#include "walrus/net/tls/tls_stream.h"
 
 namespace walrus::net {
 namespace {

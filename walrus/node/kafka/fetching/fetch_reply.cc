@@ -1,4 +1,4 @@
-#include "walrus/node/kafka/fetch_reply.h"
+#include "walrus/node/kafka/fetching/fetch_reply.h"
 
 #include <algorithm>
 #include <utility>

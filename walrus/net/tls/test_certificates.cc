@@ -1,4 +1,4 @@
-#include "walrus/net/test_certificates.h"
+#include "walrus/net/tls/test_certificates.h"
 
 #include <openssl/evp.h>
 #include <openssl/pem.h>

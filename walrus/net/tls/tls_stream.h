@@ -9,7 +9,7 @@
 #include <system_error>
 
 #include "walrus/base/bytes.h"
-#include "walrus/net/tls_context.h"
+#include "walrus/net/tls/tls_context.h"
 
 // OpenSSL's SSL, BIO, BIO_METHOD and X509_STORE_CTX.
 struct ssl_st;

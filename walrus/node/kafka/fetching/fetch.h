@@ -28,7 +28,7 @@
 
 #include "walrus/broker/turns.h"
 #include "walrus/node/kafka/context.h"
-#include "walrus/node/kafka/fetch_session.h"
+#include "walrus/node/kafka/fetching/fetch_session.h"
 #include "walrus/protocol/kafka/fetch_messages.h"
 
 namespace walrus::node::kafka {

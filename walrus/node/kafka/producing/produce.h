@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "walrus/node/kafka/context.h"
-#include "walrus/node/kafka/resends.h"
+#include "walrus/node/kafka/producing/resends.h"
 #include "walrus/protocol/kafka/produce_messages.h"
 
 namespace walrus::node::kafka {

@@ -1,7 +1,7 @@
 // What holds for the order of a connection's requests.
 #include <gtest/gtest.h>
 
-#include "walrus/node/kafka/resends.h"
+#include "walrus/node/kafka/producing/resends.h"
 #include "walrus/node/kafka/test_kafka.h"
 
 namespace walrus::node::kafka {

@@ -17,7 +17,7 @@
 
 #include "walrus/base/lookup_cache.h"
 #include "walrus/broker/broker.h"
-#include "walrus/node/kafka/fetch_reply.h"
+#include "walrus/node/kafka/fetching/fetch_reply.h"
 #include "walrus/node/kafka/fetching/redirections.h"
 #include "walrus/node/kafka/memory/fetch_memory.h"
 

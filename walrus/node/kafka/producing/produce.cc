@@ -1,4 +1,4 @@
-#include "walrus/node/kafka/produce.h"
+#include "walrus/node/kafka/producing/produce.h"
 
 #include <algorithm>
 #include <optional>

@@ -1,4 +1,4 @@
-#include "walrus/net/distinguished_name.h"
+#include "walrus/net/tls/distinguished_name.h"
 
 #include <gtest/gtest.h>
 #include <openssl/x509.h>
