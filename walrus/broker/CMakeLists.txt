@@ -20,10 +20,12 @@ walrus_room(broker
           groups/offset_writer.h groups/subscription.h groups/target_assignment.h
           partition/partition_appender.h partition/partition_reader.h
           partition/partition_transactions.h partition/partition_watches.h
+          partition/time_search.h shards/partition_directory.h shards/shared_offsets.h
   SOURCES partition/abort_search.cc groups/assignments.cc groups/target_assignment.cc
           partition/batch_cursor.cc call_codec.cc cluster_broker.cc topics/cluster_configs.cc
           compaction/compaction.cc compaction/compaction_plan.cc compaction/compactor.cc
-          groups/consumer_group.cc groups/consumer_group_image.cc partition/expiry.cc partition/expiry_search.cc
+          groups/consumer_group.cc groups/consumer_group_image.cc partition/expiry.cc
+          partition/expiry_search.cc
           groups/group.cc groups/group_image.cc groups/group_kept.cc upgrade/group_offsets.cc
           groups/groups.cc groups/groups_consumer.cc groups/kept_groups.cc compaction/key_sieve.cc
           upgrade/offset_record.cc groups/offsets.cc outcomes.cc partition/partition.cc
@@ -46,6 +48,7 @@ walrus_room(broker
           groups/consumer_group_host.cc groups/group_world.cc groups/offset_expiry.cc
           groups/offset_writer.cc groups/topic_lists.cc
           shards/remote_partition.cc shards/shard_broker.cc shards/shard_client.cc
+          shards/partition_directory.cc shards/cluster_loop_broker.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
           walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt

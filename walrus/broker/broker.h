@@ -48,11 +48,6 @@ public:
     // info().client_epoch, without the cost of the rest.
     virtual std::int32_t client_epoch() const = 0;
     virtual bool is_led_here() const = 0;
-    // Returns true if appends and reads are messages to another shard.
-    virtual bool is_in_other_shard() const = 0;
-    // Estimates the size of the records from `from` on.  Returns 0 unless reading them takes a
-    // message to another shard, in which case a caller should start many reads together.
-    virtual std::uint64_t remote_bytes(Offset from) const = 0;
 
     // Validates one complete batch and appends it after the batches of earlier calls.  `keep` can
     // extend the lifetime of the bytes; otherwise they are copied before this returns.  The append
@@ -134,9 +129,47 @@ public:
     virtual void write(std::string name, Edit edit, StatusCallback done) = 0;
 };
 
+// Where a partition is served.
+struct PartitionRoute {
+    std::uint64_t id = 0;
+    std::uint32_t shard = 0;
+    std::uint32_t loop = 0;
+};
+
+// The part of the broker that each event loop has for serving Produce and Fetch.  It finds the loop
+// of any partition, and gives access to the partitions of its own loop.
+class LoopBroker {
+public:
+    virtual ~LoopBroker() = default;
+
+    // Applies the metadata that the main loop has handed to this loop's shards.  Call it before
+    // serving a request, because the client may already know that metadata.  It can run the
+    // callbacks of partitions, and must not be called from one.
+    virtual void catch_up() = 0;
+    // Returns nothing if there is no such topic or partition.
+    virtual std::optional<PartitionRoute> route(std::string_view topic, std::int32_t partition) = 0;
+    // Returns null if there is no such topic.  The result is valid until the next call.
+    virtual const std::string* topic_name(const TopicUuid& uuid) = 0;
+    // As Broker::room().
+    virtual WaitingRoom& room() = 0;
+
+    // --- for a route that leads to this loop ---
+    // Returns null if the partition has been deleted.
+    virtual Partition* find(const PartitionRoute& route) = 0;
+    // Returns the transactional id that has this producer id, or "".
+    virtual std::string_view transactional_id(const PartitionRoute& route,
+                                              std::int64_t producer) = 0;
+    virtual bool knows_controller(const PartitionRoute& route) = 0;
+};
+
 class Broker {
 public:
     virtual ~Broker() = default;
+
+    // Creates the LoopBroker of `loops[index]`, which only that loop may use.  `loops` must start
+    // with the main loop, and include those of all shards.  The broker must outlive the result.
+    virtual std::unique_ptr<LoopBroker> attach(const std::vector<net::Loop*>& loops,
+                                               std::uint32_t index) = 0;
 
     virtual ClusterDescription cluster() const = 0;
     virtual std::vector<std::string> topic_names() const = 0;

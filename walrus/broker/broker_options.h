@@ -43,6 +43,8 @@ struct ClusterBrokerOptions {
 
     // This node begins or ends to coordinate groups: their members in memory are to be forgotten.
     std::function<void()> coordinator_changed = {};
+    // It is called after new metadata has been applied, before any client hears of the change.
+    std::function<void()> metadata_applied = {};
     // The node cannot go on; the process must end.
     std::function<void(const Error&)> failed = {};
     Clock* clock = nullptr;  // For how long appends take; null: the real one.

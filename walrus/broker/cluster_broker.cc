@@ -77,10 +77,7 @@ ClusterBroker::ClusterBroker(ClusterBrokerOptions options, net::Loop& loop, Clus
       proposer_(core_),
       offsets_(core_, transactions_),
       trims_(core_),
-      records_(core_, offsets_, [this](cluster::TopicId id) {
-          const auto found = partitions_.find(id);
-          return found == partitions_.end() ? nullptr : found->second.get();
-      }) {
+      records_(core_, offsets_, [this](cluster::TopicId id) { return find_partition(id); }) {
     core_.trims = &trims_;
     core_.implicit_adds = &implicit_adds_;
 }
@@ -125,6 +122,19 @@ void ClusterBroker::close() {
     for (const auto& partition : retired_) partition->close();
 }
 
+std::unique_ptr<LoopBroker> ClusterBroker::attach(const std::vector<net::Loop*>& loops,
+                                                  std::uint32_t index) {
+    std::vector<std::shared_ptr<ShardAccess>> shards = {std::make_shared<ShardAccess>(ShardAccess{
+        &core_.loop, &core_, nullptr, [this](cluster::TopicId id) { return find_partition(id); }})};
+    for (const auto& shard : shards_) shards.push_back(shard->access());
+    return make_loop_broker(core_, directory_, std::move(shards), loops, index);
+}
+
+ClusterPartition* ClusterBroker::find_partition(cluster::TopicId id) const {
+    const auto* const found = recent_partitions_.find(partitions_, id, id);
+    return found == nullptr ? nullptr : found->get();
+}
+
 // --- what the member tells ---
 
 void ClusterBroker::topic_changed(cluster::TopicId id) {
@@ -151,6 +161,7 @@ void ClusterBroker::add_partition(const cluster::Topic& topic) {
     if (place->topic == kOffsetsTopic && place->partition == 0)
         std::make_shared<OffsetsFeed>(core_, offsets_, partition)->wait();
     partitions_.emplace(topic.id, std::move(partition));
+    directory_.add(where, core_.cluster_member->shard_of(topic.id), uuids());
 }
 
 void ClusterBroker::remove_partition(cluster::TopicId id) {
@@ -158,7 +169,8 @@ void ClusterBroker::remove_partition(cluster::TopicId id) {
     auto removed = partitions_.extract(id);
     ClusterPartition* const partition = removed.mapped().get();
     retired_.push_back(std::move(removed.mapped()));
-    for (const auto& shard : shards_) shard->remove_partition(id);
+    recent_partitions_.forget(id);
+    directory_.remove(partition->place());
     if (const auto topic = topics_.find(partition->place().name); topic != topics_.end()) {
         topic->second.put(static_cast<std::size_t>(partition->place().index), nullptr);
         if (topic->second.by_index.empty()) topics_.erase(topic);
@@ -190,8 +202,12 @@ void ClusterBroker::space_is_gone() {
 }
 
 void ClusterBroker::readable(const cluster::SegmentKey& key) {
-    const auto found = partitions_.find(key.topic);
-    if (core_.member != nullptr && found != partitions_.end()) found->second->grown();
+    ClusterPartition* const partition = find_partition(key.topic);
+    if (core_.member != nullptr && partition != nullptr) partition->grown();
+}
+
+void ClusterBroker::metadata_applied() {
+    if (core_.options.metadata_applied) core_.options.metadata_applied();
 }
 
 void ClusterBroker::controller_changed() {
@@ -295,8 +311,9 @@ Partition* ClusterBroker::find(std::string_view name, std::int32_t partition) co
 }
 
 BrokerCounters ClusterBroker::counters() const {
-    BrokerCounters counters = core_.counters;
-    for (const auto& shard : shards_) shard->add_counters(counters);
+    BrokerCounters counters;
+    add_counters(core_.counters, counters);
+    for (const auto& shard : shards_) add_counters(shard->counters(), counters);
     if (core_.member != nullptr) counters.cold_fetches = core_.cluster_member->cold_reads();
     for (const auto& [name, partitions] : topics_) {
         if (partitions.count == 0) continue;

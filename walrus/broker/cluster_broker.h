@@ -21,6 +21,7 @@
 #include <string>
 #include <vector>
 
+#include "walrus/base/lookup_cache.h"
 #include "walrus/broker/broker_options.h"
 #include "walrus/broker/cluster_notebook.h"
 #include "walrus/broker/compaction/compactor.h"
@@ -29,6 +30,7 @@
 #include "walrus/broker/partition/partition.h"
 #include "walrus/broker/partition/partition_trim.h"
 #include "walrus/broker/proposer.h"
+#include "walrus/broker/shards/partition_directory.h"
 #include "walrus/broker/text/records.h"
 #include "walrus/broker/topics/reassignments.h"
 #include "walrus/broker/topics/topic_uuids.h"
@@ -60,6 +62,8 @@ public:
     OffsetStore& offsets() { return offsets_; }
 
     // --- Broker ---
+    std::unique_ptr<LoopBroker> attach(const std::vector<net::Loop*>& loops,
+                                       std::uint32_t index) override;
     ClusterDescription cluster() const override;
     std::vector<std::string> topic_names() const override;
     Result<TopicDescription> describe(std::string_view topic) const override;
@@ -98,6 +102,7 @@ private:
     void state_replaced() override;
     void readable(const cluster::SegmentKey& key) override;
     void controller_changed() override;
+    void metadata_applied() override;
     void space_is_gone() override;
     void failed(const Error& error) override;
 
@@ -114,6 +119,8 @@ private:
     std::string cluster_id() const;
     TopicUuids uuids() const;  // Of a topic's partition 0.
 
+    // Returns null if there is no such partition.
+    ClusterPartition* find_partition(cluster::TopicId id) const;
     void add_partition(const cluster::Topic& topic);
     void remove_partition(cluster::TopicId id);
     void free_retired();
@@ -142,6 +149,8 @@ private:
     ReassignmentMonitor reassignments_{core_};
     ClusterNotebook notebook_{core_, proposer_};
     std::map<cluster::TopicId, std::shared_ptr<ClusterPartition>> partitions_;
+    LookupCache<cluster::TopicId, std::shared_ptr<ClusterPartition>> recent_partitions_;
+    PartitionDirectory directory_;
     std::map<std::string, Partitions, std::less<>> topics_;   // Also such as do not exist yet.
     std::vector<std::shared_ptr<ClusterPartition>> retired_;  // Somebody may still be answered.
     net::TimerId retired_timer_ = 0;

@@ -44,11 +44,12 @@ struct Core {
     TrimQueue* trims = nullptr;             // Of this broker.
     ImplicitAdds* implicit_adds = nullptr;
     // Appends that partitions hold back or pass on to their leaders, and PUTs.
-    WaitingRoom room{options.max_waiting_bytes};
+    WaitingRoom::Total waiting_bytes = std::make_shared<std::atomic<std::uint64_t>>();
+    WaitingRoom room{options.max_waiting_bytes, waiting_bytes, loop};
     LocalReads reads = {};
     TailCache tails = {};
     std::shared_ptr<ReadLeases> read_leases = {};  // Null until a follower read needs it.
-    BrokerCounters counters = {};
+    ShardCounters counters = {};
 
     // When a node was heard of first that has joined since this one runs.
     mutable std::map<cluster::NodeId, std::uint64_t> joined_ms = {};

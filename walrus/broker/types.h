@@ -40,11 +40,6 @@ struct AppendOptions {
     bool adds_partition = false;
     // The result of records::check_batch() for these bytes, if the caller already has it.
     const records::CheckedBatch* checked = nullptr;
-    // Identifies the connection.  After a retriable error, another shard also rejects the batches
-    // that this connection sent for the partition before the error reached the main loop.
-    const void* source = nullptr;
-    // If it is set, it keeps the whole request alive, so another shard can copy the batch itself.
-    const std::shared_ptr<const void>* request = nullptr;
 };
 
 // Key and value as Kafka names them ("flush.messages", "retention.ms"); validated by the broker.

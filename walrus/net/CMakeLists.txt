@@ -3,18 +3,18 @@ add_subdirectory(peers)
 walrus_room(net
   HEADERS asio_loop.h connection_handler.h tls/distinguished_name.h frame_server.h loop.h seldom.h
           memory_budget.h memory_lease.h tls/tls_context.h tls/tls_hello.h tls/tls_stream.h io_loops.h
-          mailbox.h
+          mailbox.h loop_mesh.h
   SOURCES asio_loop.cc connection.cc connection_handler.cc connection_tls.cc
           tls/distinguished_name.cc frame_queue.cc frame_server.cc listener.cc loop.cc receive_buffer.cc
           reply_queue.cc seldom.cc socket_poll.cc stream_socket.cc tls/tls_context.cc tls/tls_stream.cc
-          connection_memory.cc memory_budget.cc receive_memory.cc connection_transfer.cc io_loops.cc
-          mailbox.cc
+          connection_memory.cc memory_budget.cc receive_memory.cc connection_group.cc io_loops.cc
+          mailbox.cc loop_mesh.cc
   DEPS    walrus::base
   PRIVATE_DEPS walrus::asio fmt::fmt OpenSSL::SSL
   TESTS   asio_loop_test.cc connection_handler_test.cc
           frame_queue_test.cc frame_server_test.cc frame_server_tls_test.cc receive_buffer_test.cc
           reply_queue_test.cc socket_poll_test.cc tls/test_certificates.cc test_client.cc
           tls/tls_stream_test.cc tls/distinguished_name_test.cc frame_server_memory_test.cc
-          memory_budget_test.cc io_loops_test.cc mailbox_test.cc
+          memory_budget_test.cc io_loops_test.cc mailbox_test.cc connection_group_test.cc
   TEST_DEPS walrus::asio walrus::testing OpenSSL::SSL
 )

@@ -81,13 +81,11 @@ void Connection::on_ready(std::uint32_t events) {
 }
 
 void Connection::on_readable() {
-    if (transfer_) return;
     if (state_ == State::kLingering) return discard();
     for (int i = 0; i < kReadsPerTurn && may_read(); ++i) {
         const bool more = read_some();
-        if (!socket_ || transfer_) return;
+        if (!socket_) return;
         pump();
-        if (transfer_) return;
         if (!socket_ || !more) break;
     }
     if (may_read()) wait_readable();  // Else when the replies in hand are sent: flush().
@@ -106,7 +104,6 @@ bool Connection::read_some() {
     const bool has_frame = in_.has_frame();
     if (!has_frame && !make_space()) return false;
     const MutableBytes space = has_frame ? in_.prepare_behind() : in_.prepare();
-    if (io_loops_ != nullptr && !has_frame && start_read_transfer(space)) return false;
     std::error_code error;
     const std::size_t bytes =
         tls_ != nullptr ? tls_->read_some(space, error) : socket_.read_some(space, error);
@@ -177,11 +174,10 @@ void Connection::pump(bool may_have_frames) {
     do {
         if (may_have_frames || in_.has_frame()) take_frames();
         send_replies();
-    } while (socket_ && !transfer_ && !is_held_ && may_take() && in_.has_frame());
+    } while (socket_ && !is_held_ && may_take() && in_.has_frame());
     is_pumping_ = false;
     if (!socket_) return;
     out_memory_.resize(out_.memory_bytes());
-    if (transfer_) return;
     // A frame that waits for anything else must not keep memory from other clients.
     if (request_claim_.is_granted() && !flush_is_due) request_claim_.cancel();
     if (state_ == State::kEnding && !in_.has_frame()) state_ = State::kFinishing;
@@ -220,10 +216,7 @@ void Connection::refuse_length() {
 void Connection::complete(std::uint64_t request, Reply reply, AfterReply after) {
     if (state_ == State::kClosed) return;
     if (after == AfterReply::kClose) {
-        if (transfer_ && transfer_->is_write)
-            transfer_->last_request = std::min(transfer_->last_request, request);
-        else
-            out_.cut_after(request);
+        out_.cut_after(request);
         take_no_more();
     }
     if (handler_ != nullptr) handler_->on_reply(reply.size_bytes());
@@ -247,10 +240,10 @@ void Connection::ask_again() {
 }
 
 void Connection::flush() {
-    if (!socket_ || transfer_ || state_ == State::kLingering) return;
+    if (!socket_ || state_ == State::kLingering) return;
     defers_reading_ = false;
     pump(false);
-    if (!socket_ || transfer_) return;
+    if (!socket_) return;
     // A buffer that was granted is taken now, because the client may send nothing more.
     if (in_memory_.is_granted()) {
         if (!may_read() || !make_space()) in_memory_.leave_queue();
@@ -264,7 +257,6 @@ void Connection::send_replies() {
     if (out_.unsent_bytes() == 0) return;  // As after most requests; it spares the making of these.
     std::array<Bytes, StreamSocket::kPieces>& pieces = host_.pieces();
     while (socket_ && !waits_writable_ && !holds_replies_) {
-        if (io_loops_ != nullptr && start_write_transfer()) return;
         const std::size_t count = out_.gather(pieces);
         if (count == 0) return;
         std::error_code error;
@@ -363,7 +355,6 @@ void Connection::discard() {
 void Connection::close() {
     if (state_ == State::kClosed) return;
     state_ = State::kClosed;
-    transfer_.reset();
     host_.loop().cancel(linger_timer_);
     if (tls_ != nullptr) {
         tls_->end_sending();
@@ -385,7 +376,7 @@ void Connection::close() {
 }
 
 void Connection::sweep(std::uint64_t now_ms) {
-    if (!socket_ || transfer_) return;
+    if (!socket_) return;
     if (is_overdue(now_ms)) return refuse_insecure("TLS: the handshake timed out");
     if (close_if_stalled(now_ms)) return;
     in_.forget_large();

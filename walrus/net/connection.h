@@ -16,9 +16,9 @@
 #include <string_view>
 #include <vector>
 
+#include "walrus/base/relaxed_counter.h"
 #include "walrus/net/connection_handler.h"
 #include "walrus/net/frame_server.h"
-#include "walrus/net/io_loops.h"
 #include "walrus/net/memory_budget.h"
 #include "walrus/net/receive_buffer.h"
 #include "walrus/net/receive_memory.h"
@@ -36,7 +36,7 @@ class ConnectionHost {
 public:
     virtual ~ConnectionHost() = default;
     virtual const ServerOptions& options() const = 0;
-    virtual ServerStats& counters() = 0;
+    virtual BasicServerStats<RelaxedCounter>& counters() = 0;
     virtual BlockPool& blocks() = 0;
     // For what one call sends.
     virtual std::array<Bytes, StreamSocket::kPieces>& pieces() = 0;
@@ -109,15 +109,6 @@ private:
         std::uint64_t time_ms = 0;
     };
 
-    // A read or write that another event loop runs.
-    struct Transfer {
-        std::size_t bytes = 0;  // The other loop sets these two.
-        std::error_code error;
-        bool is_write = false;
-        std::uint64_t last_request = UINT64_MAX;  // Later replies are dropped after the write.
-        IoJob job;
-    };
-
     void wait_readable();
     void wait_writable();
     std::uint32_t wanted_to_read() const;
@@ -155,12 +146,6 @@ private:
     std::optional<std::uint64_t> measure_stall_ms(std::uint64_t now_ms);
     // Closes the connection and returns true if it is stalled and holds memory that others need.
     bool close_if_stalled(std::uint64_t now_ms);
-
-    // --- other event loops, in connection_transfer.cc ---
-    bool is_worth_a_transfer(std::uint64_t bytes) const;
-    // These return false if this loop should do the work itself.
-    bool start_read_transfer(MutableBytes space);
-    bool start_write_transfer();
 
     // Of TLS, in connection_tls.cc.
     void hear_first_bytes();
@@ -204,9 +189,6 @@ private:
     std::optional<Progress> progress_;
     std::optional<std::uint64_t> queued_since_ms_;  // The current request has waited for a buffer,
     bool has_queued_long_ = false;                  // and for at least stalled_request_ms.
-
-    IoLoops* const io_loops_ = host_.options().io_loops;
-    std::unique_ptr<Transfer> transfer_;  // Null unless the socket is lent to another loop.
 };
 
 }  // namespace walrus::net

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "walrus/base/result.h"
 #include "walrus/net/asio_loop.h"
@@ -15,14 +16,19 @@
 
 namespace walrus::net {
 
-class IoLoops;
-
 enum class LengthOrder : std::uint8_t { kLittleEndian, kBigEndian };
 
 // Who comes with TLS and who without, on one port: the first bytes tell (tls_hello.h).
 struct ServerTls {
     std::shared_ptr<const TlsContext> context = {};  // Null: all come without.
     bool is_required = false;                        // Else who wants to.
+};
+
+// A further event loop that serves some of a server's connections.
+struct ServerLoop {
+    AsioLoop* loop = nullptr;  // It has a thread of its own, and outlives the server.
+    std::shared_ptr<MemoryBudget> memory = {};
+    HandlerFactory make_handler = {};  // It is called on that loop.
 };
 
 struct ServerOptions {
@@ -57,34 +63,35 @@ struct ServerOptions {
     std::uint64_t stalled_request_ms = 10'000;
     std::uint64_t stalled_response_ms = 30'000;
 
-    // These loops run large reads and writes, and outlive the server.  Null: there are none.
-    IoLoops* io_loops = nullptr;
-    // A smaller plaintext transfer costs less than waking another thread for it.
-    std::uint64_t min_transfer_bytes = 128 << 10;
+    // Each new connection goes to the loop with the fewest connections, and stays there.
+    std::vector<ServerLoop> other_loops = {};
 };
 
 // Counted since the start.
-struct ServerStats {
-    std::uint64_t accepted = 0;
-    std::uint64_t refused = 0;  // Beyond max_connections, or near the open file limit.
-    std::uint64_t closed_idle = 0;
-    std::uint64_t closed_bad_length = 0;
-    std::uint64_t closed_stalled = 0;  // See ServerOptions::stalled_request_ms.
+template <class Count>
+struct BasicServerStats {
+    Count accepted = 0;
+    Count refused = 0;  // Beyond max_connections, or near the open file limit.
+    Count closed_idle = 0;
+    Count closed_bad_length = 0;
+    Count closed_stalled = 0;  // See ServerOptions::stalled_request_ms.
     // Failed handshakes, and who came without TLS where it is required or with it where it is off.
-    std::uint64_t tls_refused = 0;
-    std::uint64_t requests = 0;
-    std::uint64_t received_bytes = 0;
-    std::uint64_t sent_bytes = 0;
-    std::uint32_t connections = 0;      // Now.
-    std::uint32_t tls_connections = 0;  // Of these, once their handshake is done.
+    Count tls_refused = 0;
+    Count requests = 0;
+    Count received_bytes = 0;
+    Count sent_bytes = 0;
+    Count connections = 0;      // Now.
+    Count tls_connections = 0;  // Of these, once their handshake is done.
 };
+using ServerStats = BasicServerStats<std::uint64_t>;
 
 // Returns true if a listener that has `open_connections` must not keep the new connection `socket`.
 // The last quarter of the open file limit, at most 256 descriptors, is reserved for storage and
 // peers.  Each listener may always have 8 connections, so that an operator can still connect.
 bool uses_reserved_descriptor(int socket, std::size_t open_connections);
 
-// Everything on the loop.  The destructor closes what is open, without waiting.
+// It is used on the loop that accepts the connections.  The destructor closes all connections, and
+// waits only until the other loops have done so.
 class FrameServer {
 public:
     // Listens from now on.  kBusy: the port is in use; kInvalidArgument: the host is not an address
@@ -94,7 +101,8 @@ public:
     virtual ~FrameServer() = default;
 
     virtual std::uint16_t port() const = 0;
-    virtual const ServerStats& stats() const = 0;
+    // Returns the sum over all loops.
+    virtual ServerStats stats() const = 0;
     // For connections that come from now on.  kInvalidArgument: frames may be so long that one
     // could not be told from the beginning of TLS; nothing changes.
     virtual Status set_tls(ServerTls tls) = 0;

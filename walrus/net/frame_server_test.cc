@@ -9,7 +9,6 @@
 #include <string>
 #include <vector>
 
-#include "walrus/net/io_loops.h"
 #include "walrus/net/test_client.h"
 #include "walrus/net/tls/test_certificates.h"
 #include "walrus/net/tls/tls_hello.h"
@@ -99,7 +98,7 @@ private:
 };
 
 // What holds for a connection holds for it with TLS, too.
-enum class Security { kPlain, kPlainWhereTlsMayBe, kTls, kPlainOnIoLoops, kTlsOnIoLoops };
+enum class Security { kPlain, kPlainWhereTlsMayBe, kTls };
 
 class FrameServerTest : public ::testing::TestWithParam<Security> {
 protected:
@@ -111,8 +110,6 @@ protected:
 
     void serve(ServerOptions options) {
         options.name = "test";
-        if (GetParam() >= Security::kPlainOnIoLoops) options.io_loops = &io_loops_;
-        options.min_transfer_bytes = 1;
         options.tls.is_required = has_tls();
         const bool is_clear = options.max_frame_bytes < shortest_like_tls(options.length_order);
         if (has_tls() || (GetParam() == Security::kPlainWhereTlsMayBe && is_clear))
@@ -128,9 +125,7 @@ protected:
             port_ = server_->port();
         });
     }
-    static bool has_tls() {
-        return GetParam() == Security::kTls || GetParam() == Security::kTlsOnIoLoops;
-    }
+    static bool has_tls() { return GetParam() == Security::kTls; }
     static TestAuthority& authority() {
         static TestAuthority one("ours");
         return one;
@@ -164,21 +159,18 @@ protected:
 
     Script script_;
     testing::LoopThread loop_;
-    IoLoops io_loops_{loop_.loop(), 2};
     std::unique_ptr<FrameServer> server_;
     std::uint16_t port_ = 0;
 };
 
 std::string name_of(const ::testing::TestParamInfo<Security>& security) {
-    const std::array<std::string, 5> names = {"Plain", "PlainWhereTlsMayBe", "Tls",
-                                              "PlainOnIoLoops", "TlsOnIoLoops"};
+    const std::array<std::string, 3> names = {"Plain", "PlainWhereTlsMayBe", "Tls"};
     return names.at(static_cast<std::size_t>(security.param));
 }
 
 INSTANTIATE_TEST_SUITE_P(Any, FrameServerTest,
                          ::testing::Values(Security::kPlain, Security::kPlainWhereTlsMayBe,
-                                           Security::kTls, Security::kPlainOnIoLoops,
-                                           Security::kTlsOnIoLoops),
+                                           Security::kTls),
                          name_of);
 
 // --- requests and replies ---
@@ -189,7 +181,7 @@ TEST_P(FrameServerTest, AnswersOneRequestAfterTheOther) {
         client.send(frame_of(text));
         EXPECT_EQ(client.receive_frame(), text);
     }
-    client.close();  // Another loop may not have reported its write yet.
+    client.close();
     wait_for("gone");
     EXPECT_EQ(stats().requests, 3U);
     EXPECT_EQ(stats().received_bytes, 4 * 3U + 10);

@@ -64,6 +64,10 @@ std::vector<Loop*> IoLoops::loops() const {
     return all;
 }
 
+AsioLoop& IoLoops::asio_loop(std::size_t index) const {
+    return *workers_.at(index)->own_loop;
+}
+
 // With few loops the main loop has to take its share.  With many, its own time is the limit.
 bool IoLoops::has_capacity() const {
     const std::size_t max_backlog = 2 * workers_.size();
@@ -76,36 +80,19 @@ void IoLoops::run(IoJob& job, std::function<void()> work, std::function<void()> 
     job.state_ = std::make_shared<IoJob::State>();
     job.state_->work = std::move(work);
     job.state_->done = std::move(done);
-    constexpr std::size_t kGroupJobs = 64;
-    group_.push_back(job.state_);
-    if (!is_grouping_ || group_.size() == kGroupJobs) dispatch();
-}
-
-bool IoLoops::is_worth_grouping(std::size_t jobs) const {
-    constexpr std::size_t kSmallestGroup = 8;
-    return jobs >= kSmallestGroup && has_capacity();
-}
-
-void IoLoops::end_grouping() {
-    is_grouping_ = false;
-    if (!group_.empty()) dispatch();
-}
-
-void IoLoops::dispatch() {
     next_ = (next_ + 1) % workers_.size();
     Worker* chosen = workers_[next_].get();
     for (const auto& worker : workers_)
         if (worker->backlog < chosen->backlog) chosen = worker.get();
     ++chosen->backlog;
-    chosen->loop->post([&main = main_, chosen, group = std::exchange(group_, {})]() mutable {
-        for (const auto& state : group) {
+    chosen->loop->post([&main = main_, chosen, state = job.state_]() mutable {
+        {
             const std::scoped_lock lock(state->mutex);
             if (state->work) state->work();
         }
         --chosen->backlog;
-        main.post([group = std::move(group)] {
-            for (const auto& state : group)
-                if (state->done) std::exchange(state->done, nullptr)();
+        main.post([state = std::move(state)] {
+            if (state->done) std::exchange(state->done, nullptr)();
         });
     });
 }

@@ -66,16 +66,5 @@ TEST_F(IoLoopsTest, DestroyingARunningJobWaitsForIt) {
     EXPECT_EQ(events_.size(), 1'000'000U);
 }
 
-TEST_F(IoLoopsTest, AGroupOfJobsCostsOneMessageEachWay) {
-    std::array<IoJob, 3> jobs;
-    loops_.begin_grouping();
-    for (IoJob& job : jobs) start(job);
-    EXPECT_EQ(first_.run() + second_.run(), 0U);
-    loops_.end_grouping();
-    EXPECT_EQ(first_.run() + second_.run(), 1U);
-    EXPECT_EQ(main_.run(), 1U);
-    EXPECT_EQ(events_, "wwwddd");
-}
-
 }  // namespace
 }  // namespace walrus::net

@@ -41,6 +41,35 @@ TEST_F(MemoryBudgetTest, ALeaseCountsItsBytesOnceUntilItEnds) {
     EXPECT_EQ(budget_->take_peak_bytes(), 0U);
 }
 
+TEST_F(MemoryBudgetTest, LoopsShareTheLimitAndTheQueue) {
+    testing::ManualLoop other_loop;
+    const auto other = std::make_shared<MemoryBudget>(other_loop, *budget_);
+    MemoryClaim earlier(other, [&] { granted_.push_back(9); });
+    MemoryLease all(budget_, kKind, 100);
+    EXPECT_FALSE(earlier.acquire(kKind, 100));
+    EXPECT_FALSE(claims_[0].acquire(kKind, 100));
+    all.resize(0);
+    EXPECT_TRUE(granted_.empty()) << "a claim hears of its grant on its own loop";
+    other_loop.run();
+    EXPECT_EQ(granted_, std::vector{9});
+    earlier.cancel();
+    loop_.run();
+    EXPECT_EQ(granted_, (std::vector{9, 0}));
+}
+
+TEST_F(MemoryBudgetTest, AGrantForAClaimThatHasEndedIsReleased) {
+    testing::ManualLoop other_loop;
+    const auto other = std::make_shared<MemoryBudget>(other_loop, *budget_);
+    MemoryLease all(budget_, kKind, 100);
+    {
+        MemoryClaim claim(other, [] { ADD_FAILURE(); });
+        EXPECT_FALSE(claim.acquire(kKind, 100));
+        all.resize(0);
+    }
+    other_loop.run();
+    EXPECT_EQ(budget_->used_bytes(), 0U);
+}
+
 TEST_F(MemoryBudgetTest, ClaimsAreGrantedInOrderUntilTheLimitIsReached) {
     MemoryLease all(budget_, kKind, 100);
     for (MemoryClaim& claim : claims_) EXPECT_FALSE(claim.acquire(kKind, 60));

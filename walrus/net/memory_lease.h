@@ -63,6 +63,8 @@ public:
     }
 
 private:
+    friend class MemoryBudget;
+
     void change(std::uint64_t bytes);
 
     std::shared_ptr<MemoryBudget> budget_;

@@ -1,4 +1,4 @@
-// What client and peer connections share when they lend their socket to another event loop.
+// The limits and the write loop of a peer connection that lends its socket to another event loop.
 #pragma once
 
 #include <algorithm>

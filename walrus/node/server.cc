@@ -136,6 +136,7 @@ public:
 private:
     Status open_doors();
     Status open_kafka_doors(net::ServerOptions options);
+    Result<OpenPort> open_kafka_door(net::ServerOptions options, const kafka::Listener* listener);
     net::ServerTls tls_of(std::size_t door, const net::ServerTls& usual) const;
     void advertise();
     Result<OpenPort> open_door(net::ServerOptions options, net::HandlerFactory make_handler);
@@ -175,6 +176,7 @@ private:
         broker::make_timed_env(env::posix_env(), system_clock(), sync_times_);
     // Each stands on those above it.
     std::unique_ptr<net::IoLoops> io_loops_;  // Null with a single event loop.
+    std::vector<net::ServerLoop> other_loops_;
     std::unique_ptr<ClusterStorage> storage_;
     std::optional<broker::Expiry> expiry_;
     std::unique_ptr<TextService> text_;
@@ -207,6 +209,11 @@ Status NodeServer::open() {
     memory_.start();
     const std::uint32_t loops = config_.loops != 0 ? config_.loops : default_loops(usable_cores());
     if (loops > 1) io_loops_ = std::make_unique<net::IoLoops>(loop_, loops - 1);
+    for (std::uint32_t i = 0; i + 1 < loops; ++i) {
+        net::AsioLoop& other = io_loops_->asio_loop(i);
+        other_loops_.push_back(
+            {&other, std::make_shared<net::MemoryBudget>(other, *memory_.budget())});
+    }
     log(LogLevel::kInfo, fmt::format("the number of event loops is {}", loops));
     WALRUS_RETURN_IF_ERROR(open_doors());
     WALRUS_RETURN_IF_ERROR(open_admin());
@@ -225,7 +232,6 @@ Status NodeServer::check() {
 Status NodeServer::open_doors() {
     net::ServerOptions options;
     options.memory = memory_.budget();
-    options.io_loops = io_loops_.get();
     options.max_connections = config_.max_connections;
     options.idle_timeout_ms = config_.idle_timeout_ms;
     auto tls = load_client_tls(config_);
@@ -267,8 +273,7 @@ Status NodeServer::open_kafka_doors(net::ServerOptions options) {
         options.name = "kafka";
         options.host = config_.kafka_host;
         options.port = *config_.kafka_port;
-        auto port = open_door(options,
-                              [this](std::string_view peer) { return kafka_->make_handler(peer); });
+        auto port = open_kafka_door(options, nullptr);
         if (!port) return port.error();
         ports_.kafka = *std::move(port);
     }
@@ -281,12 +286,23 @@ Status NodeServer::open_kafka_doors(net::ServerOptions options) {
         options.host = each.host;
         options.port = each.port;
         options.tls = tls_of(doors_.size(), client_tls_);
-        const auto port = open_door(options, [this, &each](std::string_view peer) {
-            return kafka_->make_handler(peer, &each);
-        });
+        const auto port = open_kafka_door(options, &each);
         if (!port) return port.error();
     }
     return {};
+}
+
+Result<OpenPort> NodeServer::open_kafka_door(net::ServerOptions options,
+                                             const kafka::Listener* listener) {
+    const auto handlers_of = [&](std::uint32_t loop) {
+        return [this, listener, loop](std::string_view peer) {
+            return kafka_->make_handler(peer, listener, loop);
+        };
+    };
+    options.other_loops = other_loops_;
+    for (std::uint32_t i = 0; i < other_loops_.size(); ++i)
+        options.other_loops[i].make_handler = handlers_of(i + 1);
+    return open_door(std::move(options), handlers_of(0));
 }
 
 net::ServerTls NodeServer::tls_of(std::size_t door, const net::ServerTls& usual) const {
@@ -436,6 +452,8 @@ StorageParts NodeServer::storage_parts() {
     parts.coordinator_changed = [this] {
         if (kafka_ != nullptr) kafka_->groups().forget_members();
     };
+    // The other loops see changed ACLs, users and quotas only after the main loop has read them.
+    if (io_loops_ != nullptr) parts.metadata_applied = [this] { guard_.catch_up(); };
     parts.failed = events_.failed;
     parts.only_checks = only_checks_;
     return parts;
@@ -452,11 +470,13 @@ void NodeServer::serve() {
     guard_.follow(storage_->broker().notebook());
     expiry_.emplace(storage_->broker(), loop_, config_.retention_check_interval_ms);
     text_ = std::make_unique<TextService>(storage_->broker(), storage_->broker(), &guard_);
+    kafka::KafkaService::Parts parts{
+        storage_->broker(), storage_->broker().offsets(),  loop_, random_, &guard_,
+        memory_.budget(),   memory_.read_cache_addresses()};
+    for (const net::ServerLoop& other : other_loops_)
+        parts.other_loops.push_back({other.loop, other.memory});
     kafka_ = std::make_unique<kafka::KafkaService>(
-        kafka::KafkaService::Parts{storage_->broker(), storage_->broker().offsets(), loop_, random_,
-                                   &guard_, memory_.budget(), memory_.read_cache_addresses(),
-                                   io_loops_.get()},
-        kafka_options(config_, storage_parts().kafka_address));
+        std::move(parts), kafka_options(config_, storage_parts().kafka_address));
     admit(admission_);
     admin_source_.loop = &loop_;
     admin_source_.broker = &storage_->broker();

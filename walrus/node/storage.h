@@ -34,6 +34,7 @@ struct StorageParts {
     std::uint16_t kafka_port = 0;
     // This node begins or ends to coordinate groups.
     std::function<void()> coordinator_changed = {};
+    std::function<void()> metadata_applied = {};  // As in ClusterBrokerOptions.
     // The process must end.
     std::function<void(const Error&)> failed = {};
     // Opening ends, without a storage, where the disk would be touched.

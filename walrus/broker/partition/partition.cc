@@ -69,7 +69,7 @@ Status ClusterPartition::usable(const cluster::Topic* found) const {
 Offset ClusterPartition::high_watermark(const cluster::Topic& topic) const {
     const cluster::Segment& last = topic.last();
     const Offset sealed = last.state == cluster::SegmentState::kSealed ? last.end() : last.base;
-    if (reported_) return std::max(sealed, reported_->high_watermark);
+    if (reported_) return std::max(sealed, reported_->load().high_watermark);
     const Offset end = std::max(sealed, core_.member->readable_end(topic.id));
     return defect_on(Defect::kStaleRead) ? stale_end(this, end, core_.now_ns()) : end;
 }
@@ -77,11 +77,11 @@ Offset ClusterPartition::high_watermark(const cluster::Topic& topic) const {
 ReadableOffsets ClusterPartition::readable_offsets() const {
     const cluster::Topic* const found = topic();
     if (found == nullptr) return {};
-    ReadableOffsets offsets{high_watermark(*found)};
-    offsets.open_bytes = reported_ ? reported_->open_bytes : core_.member->open_bytes(*found);
-    if (reported_)
-        offsets.stable = led_ ? reported_->stable : std::nullopt;
-    else if (const auto* known = ledger())
+    ReadableOffsets offsets = reported_ ? reported_->load() : ReadableOffsets();
+    offsets.high_watermark = high_watermark(*found);
+    if (!reported_) offsets.open_bytes = core_.member->open_bytes(*found);
+    if (!led_) offsets.stable = std::nullopt;
+    if (const auto* known = reported_ ? nullptr : ledger())
         offsets.stable = known->stable_end(offsets.high_watermark);
     if (offsets.stable) offsets.stable = std::max(found->log_start_offset(), *offsets.stable);
     return offsets;
@@ -153,6 +153,7 @@ void ClusterPartition::changed() {
     const bool led = std::exchange(led_, found != nullptr && core_.leads(*found));
     reader_.note_metadata(led != led_);
     if (core_.member != nullptr) appender_.note_metadata(found, led, led_);
+    publish_offsets();
     watches_.notify(true);
 }
 

@@ -21,6 +21,7 @@
 #include "walrus/broker/partition/partition_transactions.h"
 #include "walrus/broker/partition/partition_watches.h"
 #include "walrus/broker/partition/segment_summary.h"
+#include "walrus/broker/shards/shared_offsets.h"
 
 namespace walrus::broker {
 
@@ -28,15 +29,6 @@ struct PartitionPlace {
     cluster::TopicId topic = 0;
     std::string name = {};  // As clients know the topic.
     std::int32_t index = 0;
-};
-
-// How far a partition can be read.
-struct ReadableOffsets {
-    Offset high_watermark = {};
-    std::optional<Offset> stable = {};  // Only a leader that has loaded its producers knows it.
-    std::uint64_t open_bytes = 0;       // The size of this broker's replica of the open segment.
-
-    bool operator==(const ReadableOffsets&) const = default;
 };
 
 // On the loop.  `core` outlives it.
@@ -47,8 +39,6 @@ public:
     PartitionInfo info() const override;
     std::int32_t client_epoch() const override;
     bool is_led_here() const override { return led_; }
-    bool is_in_other_shard() const override { return false; }
-    std::uint64_t remote_bytes(Offset /*from*/) const override { return 0; }
     void append_kept(Bytes batch, const KeepBytes& keep, AppendOptions options,
                      AppendCallback done) override {
         appender_.append_kept(batch, keep, options, done);
@@ -107,8 +97,11 @@ public:
     }
 
     ReadableOffsets readable_offsets() const;
-    // Keeps the next batches in the tail cache, because a consumer on another loop waits for them.
-    void expect_reader() { reader_.expect_reader(); }
+    // Keeps `shared` up to date from now on, for a RemotePartition on the main loop.
+    void publish_to(std::shared_ptr<SharedOffsets> shared) { published_ = std::move(shared); }
+    void publish_offsets() const {
+        if (published_ != nullptr) published_->store(readable_offsets());
+    }
 
     const PartitionPlace& place() const { return place_; }
     // Its segments, leader or configuration, or its existence.
@@ -116,7 +109,10 @@ public:
     // What is in flight may wait for long: whoever sent it is told.
     void space_is_gone() { appender_.space_is_gone(); }
     // There is more to be read.
-    void grown() { watches_.notify(); }
+    void grown() {
+        publish_offsets();
+        watches_.notify();
+    }
     // Answers all that waits.
     void close();
     // No append has to be answered.
@@ -130,8 +126,10 @@ protected:
     // Returns null if the partition was deleted or the broker is closed.
     const cluster::Topic* topic() const { return core_.topic(place_.topic); }
     PartitionWatches& watches() { return watches_; }
-    // From the first call on, these offsets replace those of this loop's replicas.
-    void set_reported_offsets(const ReadableOffsets& offsets) { reported_ = offsets; }
+    // From now on, these offsets replace those of this loop's replicas.
+    void follow_offsets(std::shared_ptr<const SharedOffsets> shared) {
+        reported_ = std::move(shared);
+    }
 
 private:
     friend class PartitionAppender;
@@ -152,7 +150,8 @@ private:
     Core& core_;
     const PartitionPlace place_;
     mutable std::optional<SegmentSummary> segments_;  // Kept until the metadata changes.
-    std::optional<ReadableOffsets> reported_;
+    std::shared_ptr<const SharedOffsets> reported_;
+    std::shared_ptr<SharedOffsets> published_;
     bool led_ = false;  // When last looked at.
     PartitionAppender appender_{core_, *this};
     PartitionReader reader_{core_, *this};

@@ -279,7 +279,7 @@ void PartitionAppender::read_append_time(std::uint64_t ticket, const AppendResul
 }
 
 void PartitionAppender::answer(const Append& append, const AppendResult& result) {
-    BrokerCounters& counters = core_.counters;
+    ShardCounters& counters = core_.counters;
     if (result.outcome == AppendOutcome::kAppended) {
         ++counters.appends;
         counters.append_records += append.batch.records;
@@ -288,6 +288,7 @@ void PartitionAppender::answer(const Append& append, const AppendResult& result)
     } else {
         ++(result.outcome == AppendOutcome::kDuplicate ? counters.duplicates : counters.refused);
     }
+    partition_.publish_offsets();
     if (!core_.traces()) return append.done(result);
     const auto self = kept();
     const std::uint64_t committed_ns = core_.now_ns();

@@ -42,7 +42,6 @@ public:
         tail_.forget();
         if (has_leader_changed) has_replica_times_ = false;
     }
-    void expect_reader() { core_.tails.follow(tail_); }
 
 private:
     // Returns a pointer that keeps the partition alive.

@@ -149,7 +149,7 @@ TEST_F(TimesTest, ASlowPartitionKeepsRecordsLittleLongerThanItsRetention) {
 
 TEST_F(TimesTest, ABatchFromTheFutureDoesNotHideAYoungBatchFromRetention) {
     constexpr std::int64_t kDayMs = 86'400'000;
-    create("t", {{"retention.ms", "86400000"}});
+    create("t", {{"retention.ms", "86400000"}, {"message.timestamp.after.max.ms", "864000000"}});
     for (const std::int64_t age_ms : {2 * kDayMs, -kDayMs, std::int64_t{0}, -kDayMs, 2 * kDayMs})
         append("t", {now_ms() - age_ms}, 100);
     for (int run = 0; run < 2; ++run) {

@@ -4,8 +4,14 @@
 // the log before it when it comes again.  So who brings appends asks before he begins one.
 #pragma once
 
+#include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <map>
+#include <memory>
+#include <utility>
+
+#include "walrus/net/loop.h"
 
 namespace walrus::broker {
 
@@ -27,7 +33,13 @@ public:
         bool was_called_ = false;
     };
 
+    using Total = std::shared_ptr<std::atomic<std::uint64_t>>;
+
     explicit WaitingRoom(std::uint64_t max_bytes) : max_bytes_(max_bytes) {}
+    // The rooms of several loops can share the limit through `total`.  A room then polls on its
+    // own loop while guests wait, because the space may be freed on another loop.
+    WaitingRoom(std::uint64_t max_bytes, Total total, net::Loop& loop)
+        : max_bytes_(max_bytes), total_(std::move(total)), loop_(&loop) {}
     WaitingRoom(const WaitingRoom&) = delete;
     WaitingRoom& operator=(const WaitingRoom&) = delete;
 
@@ -43,19 +55,23 @@ public:
     void forget(Guest& guest);
 
     // So much waits, and waits no longer.
-    void add(std::uint64_t bytes) { bytes_ += bytes; }
+    void add(std::uint64_t bytes) { *total_ += bytes; }
     void remove(std::uint64_t bytes);
 
-    std::uint64_t bytes() const { return bytes_; }
+    std::uint64_t bytes() const { return *total_; }
 
 private:
     // One that is larger than all of the room gets in, alone.
-    bool has_room() const { return bytes_ == 0 || bytes_ < max_bytes_; }
+    bool has_room() const { return bytes() < std::max<std::uint64_t>(max_bytes_, 1); }
     void wait(Guest& guest);
+    void call_next();
+    void poll_later();
 
     const std::uint64_t max_bytes_;
-    std::uint64_t bytes_ = 0;
-    std::map<std::uint64_t, Guest*> queue_;  // By place.  Invariant: empty when nothing waits.
+    const Total total_ = std::make_shared<std::atomic<std::uint64_t>>();
+    net::Loop* const loop_ = nullptr;
+    std::shared_ptr<const void> poll_;       // It is set while a poll is scheduled.
+    std::map<std::uint64_t, Guest*> queue_;  // By place.
     std::uint64_t last_place_ = 0;
 };
 

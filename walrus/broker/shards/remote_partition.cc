@@ -1,12 +1,13 @@
 #include "walrus/broker/shards/remote_partition.h"
 
-#include <algorithm>
+#include <string>
 
 namespace walrus::broker {
 
-RemotePartition::RemotePartition(Core& core, PartitionPlace place, ShardClient& shard)
+RemotePartition::RemotePartition(Core& core, PartitionPlace place, ShardClient& shard,
+                                 std::shared_ptr<const SharedOffsets> offsets)
     : ClusterPartition(core, std::move(place)), shard_(shard) {
-    set_reported_offsets({});
+    follow_offsets(std::move(offsets));
 }
 
 PartitionInfo RemotePartition::info() const {
@@ -15,19 +16,13 @@ PartitionInfo RemotePartition::info() const {
     return info;
 }
 
-bool RemotePartition::note_offsets(const ReadableOffsets& offsets) {
-    set_reported_offsets(offsets);
-    reported_end_ = offsets.high_watermark;
-    return !watches().empty();
-}
-
 // The offsets precede the reply, so the caller can read whatever the reply tells it about.
 template <class Reply, class Work>
 void RemotePartition::ask(std::function<void(Reply)> done, Work work) {
     shard_.request(std::move(done), [id = place().topic, work = std::move(work)](
                                         ShardBroker& broker, const auto& reply) {
         work(broker.partition(id), [&broker, id, reply](Reply result) {
-            broker.report_offsets(id);
+            broker.partition(id).publish_offsets();
             reply(std::forward<Reply>(result));
         });
     });
@@ -38,23 +33,18 @@ void RemotePartition::ask(std::function<void(Reply)> done, Work work) {
 void RemotePartition::append_kept(Bytes batch, const KeepBytes& keep, AppendOptions options,
                                   AppendCallback done) {
     if (topic() == nullptr) return ClusterPartition::append_kept(batch, keep, options, done);
-    ShardAppend request{.partition = place().topic,
-                        .batch = batch,
-                        .owner = keep(batch),
-                        .source = options.source,
-                        .adds_partition = options.adds_partition,
-                        .is_awaited = !watches().empty()};
-    if (request.owner != nullptr && options.checked != nullptr) request.checked = *options.checked;
-    if (request.owner == nullptr && options.request != nullptr) {
-        request.owner = *options.request;
-        request.must_copy = true;
-    } else if (request.owner == nullptr && !batch.empty()) {
-        auto copy = std::make_shared_for_overwrite<std::byte[]>(batch.size());
-        std::ranges::copy(batch, copy.get());
-        request.batch = {copy.get(), batch.size()};
-        request.owner = std::move(copy);
-    }
-    shard_.append(std::move(request), done);
+    options.checked = nullptr;
+    const AppendDone respond = [done](const AppendResult& result) {
+        if (done.function != nullptr) done.function(done.context, result);
+    };
+    ask(respond, [copy = std::make_shared<const std::string>(as_text(batch)), options](
+                     ClusterPartition& real, const auto& reply) {
+        const auto on_result = [](void* context, const AppendResult& result) {
+            (*std::unique_ptr<AppendDone>(static_cast<AppendDone*>(context)))(result);
+        };
+        real.append_kept(as_bytes(*copy), [&copy](Bytes) { return copy; }, options,
+                         {on_result, std::make_unique<AppendDone>(reply).release()});
+    });
 }
 
 void RemotePartition::append_checked(cluster::Batch batch, AppendDone done) {
@@ -74,64 +64,62 @@ void RemotePartition::end_transaction(cluster::ProducerId producer, cluster::Ind
 
 // --- reads ---
 
-void RemotePartition::note_fetched(Offset from, const FetchedBatches& batches) {
-    // The shard's report may follow later, and a consumer must never be ahead of info().
-    if (batches.high_watermark > reported_end_)
-        note_offsets(
-            {batches.high_watermark, batches.last_stable_offset, readable_offsets().open_bytes});
-    if (batches.end <= from) return;
-    record_bytes_ = std::max(batches.size_bytes / (batches.end - from) + 1, record_bytes_ / 4 * 3);
-}
-
-std::uint64_t RemotePartition::remote_bytes(Offset from) const {
-    constexpr std::uint64_t kAssumedRecordBytes = 1 << 10;
-    if (from >= reported_end_) return 0;
-    return std::min<std::uint64_t>(reported_end_ - from, UINT32_MAX) *
-           (record_bytes_ == 0 ? kAssumedRecordBytes : record_bytes_);
-}
-
-void RemotePartition::send_fetch(ShardFetch request, FetchCallback done) {
-    const cluster::Topic* const found = topic();
-    if (found == nullptr)
-        return ClusterPartition::fetch_for(request.reader, request.from, request.max_bytes,
-                                           std::move(done));
-    // A consumer that has read everything costs the shard nothing.
-    if (request.from == reported_end_ && request.from >= found->log_start_offset()) {
-        const ReadableOffsets offsets = readable_offsets();
-        if (offsets.stable && offsets.high_watermark == request.from)
-            return done({.log_start_offset = found->log_start_offset(),
-                         .high_watermark = offsets.high_watermark,
-                         .last_stable_offset = offsets.stable});
-    }
-    request.partition = place().topic;
-    shard_.fetch(std::move(request), std::move(done));
+// The shard reads even if the reader has expired, because each request needs a reply.
+template <class Read>
+void RemotePartition::ask_for_records(std::weak_ptr<const void> reader, FetchCallback done,
+                                      Read read) {
+    if (topic() == nullptr)
+        return ClusterPartition::fetch_for(std::move(reader), {}, 0, std::move(done));
+    ask(FetchCallback([reader = std::move(reader), done = std::move(done)](FetchedBatches batches) {
+            if (!reader.expired()) done(std::move(batches));
+        }),
+        std::move(read));
 }
 
 void RemotePartition::fetch_for(std::weak_ptr<const void> reader, Offset from,
                                 std::uint64_t max_bytes, FetchCallback done) {
-    send_fetch({.reader = std::move(reader), .from = from, .max_bytes = max_bytes},
-               std::move(done));
+    ask_for_records(std::move(reader), std::move(done),
+                    [from, max_bytes](ClusterPartition& real, const auto& reply) {
+                        real.fetch(from, max_bytes, reply);
+                    });
 }
 
 void RemotePartition::fetch_committed(std::weak_ptr<const void> reader, Offset from,
                                       std::uint64_t max_bytes, FetchCallback done) {
-    send_fetch({.reader = std::move(reader),
-                .from = from,
-                .max_bytes = max_bytes,
-                .is_read_committed = true},
-               std::move(done));
+    ask_for_records(std::move(reader), std::move(done),
+                    [from, max_bytes](ClusterPartition& real, const auto& reply) {
+                        real.fetch_committed(real.weak_from_this(), from, max_bytes, reply);
+                    });
 }
 
 void RemotePartition::fetch_as_follower(std::weak_ptr<const void> reader, Offset from,
                                         std::uint64_t max_bytes, FollowerRead options,
                                         FetchCallback done) {
-    send_fetch({.reader = std::move(reader),
-                .from = from,
-                .max_bytes = max_bytes,
-                .is_read_committed = options.is_read_committed,
-                .is_follower_read = true,
-                .since_ms = options.since_ms},
-               std::move(done));
+    ask_for_records(std::move(reader), std::move(done),
+                    [from, max_bytes, options](ClusterPartition& real, const auto& reply) {
+                        real.fetch_as_follower(real.weak_from_this(), from, max_bytes, options,
+                                               reply);
+                    });
+}
+
+WatchId RemotePartition::watch(Offset offset, std::function<void()> readable) {
+    return await_growth(ClusterPartition::watch(offset, std::move(readable)), offset);
+}
+
+WatchId RemotePartition::watch_changes(Offset offset, std::function<void()> changed) {
+    return await_growth(ClusterPartition::watch_changes(offset, std::move(changed)), offset);
+}
+
+WatchId RemotePartition::await_growth(WatchId watch, Offset offset) {
+    if (watch == 0 || topic() == nullptr) return watch;
+    const std::function<void(bool)> on_change = [this, self = kept(), watch, offset](bool) {
+        grown();
+        if (!watches().empty() && info().high_watermark <= offset) await_growth(watch, offset);
+    };
+    ask(on_change, [offset](ClusterPartition& real, const auto& reply) {
+        real.watch_changes(offset, [reply] { reply(true); });
+    });
+    return watch;
 }
 
 ReadRoute RemotePartition::route_read(Offset from, std::string_view rack) {

@@ -31,7 +31,7 @@ protected:
             static_cast<std::vector<AppendOutcome>*>(list)->push_back(result.outcome);
         };
         world_[1].find("t", 0)->append_kept(as_bytes(records::one_record_batch(as_bytes(value), 0)),
-                                            [](Bytes) { return nullptr; }, {.source = &outcomes},
+                                            [](Bytes) { return nullptr; }, {},
                                             {collect, &outcomes});
     }
     void run_both_loops(int steps) {
@@ -76,32 +76,24 @@ TEST_F(ShardsTest, APartitionStaysWithItsRecordsWhenTheNumberOfShardsChanges) {
     }
 }
 
-TEST_F(ShardsTest, ABatchInTheMailboxDoesNotOvertakeARejectedBatchOfItsConnection) {
+TEST_F(ShardsTest, ALoopThatCatchesUpKnowsWhatTheMainLoopHasToldItsClients) {
     world_.make(1);
-    ASSERT_TRUE(world_.create(1, {.name = "t"}));
     restart(1, on_other_loop_);
     run_both_loops(200);
-    std::vector<AppendOutcome> first;
-    std::vector<AppendOutcome> second;
-    const auto set_min_ack = [&](std::uint32_t replicas) {
-        cluster::TopicConfig config = partition("t").config;
-        config.replication_factor = config.ack_quorum = config.min_ack = replicas;
-        world_.member(1).propose(
-            cluster::UpdateTopic{partition("t").id, partition("t").version, config},
-            [](const auto&) {});
-        ASSERT_TRUE(world_.run_until([&] { return partition("t").config.min_ack == replicas; }));
-    };
-    set_min_ack(2);
-    send(first, "rejected");
-    set_min_ack(1);
-    send(first, "too early");
-    send(second, "other");
-    run_both_loops(20);
-    send(first, "retry");
-    run_both_loops(20);
-    using enum AppendOutcome;
-    EXPECT_EQ(first, (std::vector{kFailed, kFailed, kAppended}));
-    EXPECT_EQ(second, std::vector{kAppended});
+    const std::unique_ptr<LoopBroker> other = world_[1].attach({&world_.loop(), &other_loop_}, 1);
+    EXPECT_EQ(other->route("t", 0), std::nullopt);
+    ASSERT_TRUE(world_.create(1, {.name = "t"}));  // The other loop does not run meanwhile.
+    const std::optional<PartitionRoute> route = other->route("t", 0);
+    ASSERT_TRUE(route);
+    EXPECT_EQ(route->loop, 1U);
+    EXPECT_EQ(*other->topic_name(world_[1].topic_uuid("t")), "t");
+    other->catch_up();
+    ASSERT_NE(other->find(*route), nullptr);
+    EXPECT_TRUE(other->find(*route)->is_led_here());
+    ASSERT_TRUE(world_.drop(1, "t"));
+    EXPECT_EQ(other->route("t", 0), std::nullopt);
+    other->catch_up();
+    EXPECT_EQ(other->find(*route), nullptr);
 }
 
 TEST_F(ShardsTest, OtherBrokersTakeOverFromABrokerWithAStalledShard) {

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "walrus/base/assert.h"
 #include "walrus/broker/broker.h"
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/broker/topics/topic_uuids.h"
@@ -63,8 +64,6 @@ public:
     void end_offset(OffsetCallback done) override { done(end_); }
     void stable_offset(OffsetCallback done) override { done(end_); }
     void list_producers(ProducersCallback done) override { done(std::vector<ProducerInfo>()); }
-    bool is_in_other_shard() const override { return false; }
-    std::uint64_t remote_bytes(Offset /*from*/) const override { return 0; }
     Assignment assignment() const override { return {}; }
 
     WatchId watch(Offset offset, std::function<void()> readable) override {
@@ -218,6 +217,12 @@ private:
 
 class MemoryBroker final : public Broker {
 public:
+    // Partition i belongs to loop i, modulo the number of loops.
+    std::unique_ptr<LoopBroker> attach(const std::vector<net::Loop*>& loops,
+                                       std::uint32_t index) override {
+        return std::make_unique<MemoryLoopBroker>(*this, loops.size(), index);
+    }
+
     ClusterDescription cluster() const override { return described; }
     Notebook* notebook() override { return notes; }
     Notebook* notes = nullptr;
@@ -345,12 +350,47 @@ private:
         TopicUuid uuid = {};
         std::vector<std::shared_ptr<MemoryPartition>> partitions = {};
     };
+    class MemoryLoopBroker final : public LoopBroker {
+    public:
+        MemoryLoopBroker(MemoryBroker& broker, std::size_t loops, std::uint32_t index)
+            : broker_(broker), loops_(static_cast<std::uint32_t>(loops)), index_(index) {}
+
+        void catch_up() override {}
+        std::optional<PartitionRoute> route(std::string_view topic, std::int32_t index) override {
+            MemoryPartition* const found = broker_.find(topic, index);
+            if (found == nullptr) return std::nullopt;
+            broker_.routed_.push_back(found);
+            return PartitionRoute{.id = broker_.routed_.size() - 1,
+                                  .loop = static_cast<std::uint32_t>(index) % loops_};
+        }
+        const std::string* topic_name(const TopicUuid& uuid) override {
+            return broker_.topic_name(uuid);
+        }
+        WaitingRoom& room() override { return broker_.room(); }
+        Partition* find(const PartitionRoute& route) override {
+            WALRUS_ASSERT(route.loop == index_);
+            MemoryPartition* const found = broker_.routed_.at(route.id);
+            return found->is_gone ? nullptr : found;
+        }
+        std::string_view transactional_id(const PartitionRoute&, std::int64_t) override {
+            return {};
+        }
+        bool knows_controller(const PartitionRoute&) override {
+            return broker_.described.controller >= 0;
+        }
+
+    private:
+        MemoryBroker& broker_;
+        const std::uint32_t loops_;
+        const std::uint32_t index_;
+    };
     static constexpr std::uint32_t kMaxPartitions = 1000;
 
     const TopicUuids uuids_{"memory"};
     std::uint64_t last_topic_ = 0;
     std::map<std::string, Topic, std::less<>> topics_;
     std::vector<std::shared_ptr<MemoryPartition>> removed_;
+    std::vector<MemoryPartition*> routed_;  // By the id of a route.
     std::int64_t last_producer_id_ = 999;
 };
 

@@ -365,6 +365,10 @@ void ClusterMember::Impl::notice_leader() {
 
 // The order is that of causes: who asked finds the watchers informed.
 void ClusterMember::Impl::tell(SegmentEffects& effects) {
+    if (std::exchange(announced_index_, state_.applied_index()) != state_.applied_index()) {
+        if (shards_ != nullptr) shards_->hand_over_metadata();
+        watcher_.metadata_applied();
+    }
     if (std::exchange(state_replaced_, false)) watcher_.state_replaced();
     announce_partitions();
     for (const cluster::TopicId topic : std::exchange(changed_topics_, {})) {

@@ -139,6 +139,7 @@ private:
     std::set<cluster::TopicId> changed_topics_;
     bool state_replaced_ = false;
     std::optional<cluster::TopicId> next_to_announce_;  // See announce_partitions().
+    cluster::Index announced_index_ = 0;  // The applied index that the watcher has heard of.
     bool controller_changed_ = false;
     std::vector<std::function<void()>> answers_;
     // MemberOptions::may_flush has held back the last flush of the metadata log, or of the

@@ -45,6 +45,8 @@ public:
     // slices, for each partition that exists, but not for those that are gone.  Neither is called
     // for the state with which the member was opened.
     virtual void state_replaced() = 0;
+    // Commands or a snapshot were applied, and their callers have not been answered yet.
+    virtual void metadata_applied() {}
     // More of this segment can be read from this node's copy.
     virtual void readable(const cluster::SegmentKey& key) = 0;
     // This node leads the metadata log, or no longer.

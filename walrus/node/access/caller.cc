@@ -12,8 +12,9 @@
 namespace walrus::node {
 
 void Guard::set_rules(std::shared_ptr<const Rules> rules) {
-    rules_ = file_rules_ = std::move(rules);
-    if (rules_ != nullptr) rules_ = rules_->with(stored_rules_);
+    view_.rules = file_rules_ = std::move(rules);
+    if (view_.rules != nullptr) view_.rules = view_.rules->with(stored_rules_);
+    publish();
 }
 
 void Guard::set_file_users(std::set<std::string> users) {
@@ -23,42 +24,66 @@ void Guard::set_file_users(std::set<std::string> users) {
 
 void Guard::index_book() {
     shadowed_users_.clear();
-    for (const auto& [user, secrets] : book_->secrets)
+    for (const auto& [user, secrets] : view_.book->secrets)
         if (file_users_.contains(user)) shadowed_users_.push_back(user);
     stored_rules_.clear();
     stored_acl_problems_.clear();
-    for (const Acl& acl : book_->acls) {
+    for (const Acl& acl : view_.book->acls) {
         std::string problem = stored_rules_.emplace_back(acl.rule()).why_ineffective();
         if (!problem.empty()) stored_acl_problems_.push_back(std::move(problem));
     }
+    view_.quota_names.clear();
+    for (const auto& [name, quotas] : view_.book->limits)
+        if (const auto key = net::distinguished_name_key(name))
+            view_.quota_names.emplace(*key, name);
     set_rules(file_rules_);
-    quota_names_.clear();
-    for (const auto& [name, quotas] : book_->limits)
-        if (const auto key = net::distinguished_name_key(name)) quota_names_.emplace(*key, name);
 }
 
 std::string Guard::quota_name(const std::string& principal) const {
-    if (quota_names_.empty() || book_->limits.contains(principal)) return principal;
-    const auto found = quota_names_.find(net::distinguished_name_key(principal).value_or(""));
-    return found == quota_names_.end() ? principal : found->second;
+    if (view_.quota_names.empty() || view_.book->limits.contains(principal)) return principal;
+    const auto found = view_.quota_names.find(net::distinguished_name_key(principal).value_or(""));
+    return found == view_.quota_names.end() ? principal : found->second;
+}
+
+void Guard::publish() {
+    view_.is_ready = knows_book_ || (file_rules_ == nullptr && !has_logins_);
+    const std::scoped_lock lock(shared_->mutex);
+    shared_->view = view_;
+    ++shared_->version;
+}
+
+void Guard::follow(const broker::Notebook* notebook) {
+    notebook_ = notebook;
+    catch_up();
 }
 
 bool Guard::catch_up() {
+    if (!is_follower_) {
+        const bool knows_book = read_book();
+        if (std::exchange(knows_book_, knows_book) != knows_book) publish();
+    } else if (version_ != shared_->version) {
+        const std::scoped_lock lock(shared_->mutex);
+        view_ = shared_->view;
+        version_ = shared_->version;
+    }
+    return view_.is_ready;
+}
+
+bool Guard::read_book() {
     if (notebook_ == nullptr) return true;
-    const bool is_open = file_rules_ == nullptr && !has_logins_;
     const std::uint64_t edition = notebook_->edition();
-    if (edition == 0) return is_open;
+    if (edition == 0) return false;
     if (edition == edition_) return true;
     if (const std::string_view bytes = notebook_->read(broker::kAccessNote); bytes != book_bytes_) {
         auto book = AccessBook::decode(bytes);
         if (!book) {
-            if (told_.is_due("book", loop_.now_ms()))
+            if (is_report_due("book"))
                 log(LogLevel::kError, fmt::format("cannot read the cluster's security metadata: {}",
                                                   book.error().message));
-            return is_open;
+            return false;
         }
         book_bytes_ = bytes;
-        book_ = std::make_shared<AccessBook>(*std::move(book));
+        view_.book = std::make_shared<AccessBook>(*std::move(book));
         index_book();
     }
     edition_ = edition;
@@ -66,8 +91,18 @@ bool Guard::catch_up() {
 }
 
 void Guard::refused(const std::string& message) {
-    ++refusals_;
-    if (told_.is_due(message, loop_.now_ms())) log(LogLevel::kWarn, message);
+    ++shared_->refusals;
+    if (is_report_due(message)) log(LogLevel::kWarn, message);
+}
+
+bool Guard::is_report_due(const std::string& subject) {
+    const std::scoped_lock lock(shared_->mutex);
+    return shared_->reports.is_due(subject, loop_.now_ms());
+}
+
+Guard::Usage& Guard::usage(const std::string& user) {
+    const std::scoped_lock lock(shared_->mutex);
+    return shared_->usage[user];
 }
 
 Caller::Caller(Guard& guard, std::string_view peer)

@@ -19,13 +19,16 @@ Pace::~Pace() {
 
 // What he owes stays: else a new connection would be a way around it.
 void Pace::leave() {
-    if (usage_ != nullptr) --usage_->connections;
+    if (usage_ == nullptr) return;
+    const std::scoped_lock lock(usage_->mutex);
+    --usage_->connections;
     usage_ = nullptr;
 }
 
 bool Pace::may_take(Kind kind) {
     std::uint64_t wait = guard_.catch_up() ? 0 : kLookAgainMs;
     if (usage_ != nullptr && !guard_.book()->limits.empty()) {
+        const std::scoped_lock lock(usage_->mutex);
         wait = std::max(wait, wait_ms(usage_->debts, Limit::kRequests));
         const Limit bytes = kind == Kind::kWrites ? Limit::kProduced : Limit::kConsumed;
         if (kind != Kind::kOther) wait = std::max(wait, wait_ms(usage_->debts, bytes));
@@ -55,7 +58,9 @@ std::uint64_t Pace::throttle_ms() const {
 }
 
 bool Pace::may_fetch() const {
-    return usage_ == nullptr || fetch_wait_ms(usage_->debts) == 0;
+    if (usage_ == nullptr) return true;
+    const std::scoped_lock lock(usage_->mutex);
+    return fetch_wait_ms(usage_->debts) == 0;
 }
 
 void Pace::end_fetch(bool was_withheld) {
@@ -83,6 +88,7 @@ bool Pace::take(const std::string& user, Kind kind, std::uint64_t bytes) {
         leave();
         user_ = user;
         Guard::Usage& usage = guard_.usage(user);
+        const std::scoped_lock lock(usage.mutex);
         const std::uint64_t most = quota(Limit::kConnections);
         if (most != 0 && usage.connections >= most) {
             guard_.refused(
@@ -104,6 +110,7 @@ void Pace::charge(Limit which, std::uint64_t amount) {
     if (usage_ == nullptr || guard_.book()->limits.empty()) return;
     const std::uint64_t rate = quota(which);
     if (rate == 0) return;
+    const std::scoped_lock lock(usage_->mutex);
     Guard::Debt& debt = usage_->debts[static_cast<std::size_t>(which)];
     if (debt.rate != rate) debt = {.rate = rate};
     debt.paid_at_ms = std::max(debt.paid_at_ms, static_cast<double>(guard_.loop().now_ms())) +

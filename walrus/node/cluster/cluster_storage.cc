@@ -67,6 +67,7 @@ Status ClusterStorage::open() {
 
     broker::ClusterBrokerOptions for_broker = broker_options(config_);
     for_broker.coordinator_changed = parts_.coordinator_changed;
+    for_broker.metadata_applied = parts_.metadata_applied;
     for_broker.compaction_key_bytes = parts_.memory.compaction_key_bytes;
     for_broker.failed = parts_.failed;
     auto broker = broker::ClusterBroker::open(std::move(for_broker), parts_.loop);

@@ -1,20 +1,22 @@
 walrus_room(node_kafka
   HEADERS listener.h service.h users.h
   SOURCES access_requests.cc cluster_requests.cc config_requests.cc consumer_group_requests.cc
-          errors.cc fetching/fetch.cc fetching/fetch_reply.cc fetching/fetch_session.cc group_requests.cc listener.cc
-          offset_requests.cc placement_requests.cc producing/produce.cc producing/resends.cc sasl.cc service.cc
-          topic_requests.cc transaction_requests.cc user_requests.cc users.cc kept_configs.cc
-          layout_requests.cc quota_throttle.cc memory/fetch_memory.cc
-          groups/group_admin_requests.cc groups/reply_builder.cc fetching/partition_reads.cc
-          fetching/parallel_reads.cc producing/end_txn_guard.cc
-          producing/deferred_request.cc
+          errors.cc group_requests.cc kept_configs.cc layout_requests.cc listener.cc
+          offset_requests.cc placement_requests.cc quota_throttle.cc sasl.cc topic_requests.cc
+          transaction_requests.cc user_requests.cc users.cc
+          groups/group_admin_requests.cc groups/reply_builder.cc producing/end_txn_guard.cc
+          connections/main_loop_requests.cc connections/kafka_connection.cc
+          connections/loop_service.cc service.cc memory/fetch_memory.cc
+          fetching/fetch.cc fetching/fetch_reply.cc fetching/fetch_round.cc
+          fetching/fetch_session.cc fetching/shard_reads.cc
+          producing/produce.cc producing/resends.cc producing/shard_appends.cc
   DEPS    walrus::base walrus::broker walrus::net walrus::node_access walrus::protocol
   PRIVATE_DEPS fmt::fmt PkgConfig::re2
-  TESTS   access_test.cc admin_requests_test.cc errors_test.cc fetching/fetch_test.cc golden_requests_test.cc
-          producing/ordering_test.cc producing/produce_test.cc requests_test.cc sasl_test.cc users_test.cc
-          versions_test.cc authorization_test.cc quota_throttle_test.cc conformance_test.cc
-          memory/fetch_memory_test.cc producing/deferred_request_test.cc
-          producing/produce_window_test.cc
+  TESTS   access_test.cc admin_requests_test.cc errors_test.cc golden_requests_test.cc
+          requests_test.cc sasl_test.cc users_test.cc versions_test.cc authorization_test.cc
+          quota_throttle_test.cc conformance_test.cc memory/fetch_memory_test.cc
+          fetching/fetch_test.cc producing/ordering_test.cc producing/produce_test.cc
+          producing/produce_window_test.cc connections/event_loops_test.cc
   TEST_DEPS walrus::testing OpenSSL::Crypto
   FUZZERS kafka_handler_fuzz.cc sasl_fuzz.cc
 )

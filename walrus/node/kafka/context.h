@@ -39,15 +39,9 @@ public:
     bool sees(Resource resource, std::string_view name = {}) const {
         return caller_ == nullptr || caller_->may(Operation::kDescribe, resource, name);
     }
-    // Unlike may(), these three do not report a denial.
+    // Unlike may(), this does not report a denial.
     bool can_write_transaction(std::string_view name) const {
         return caller_ == nullptr || caller_->may(Operation::kWrite, Resource::kTransaction, name);
-    }
-    bool can_read_topic(std::string_view topic) const {
-        return caller_ == nullptr || caller_->may(Operation::kRead, Resource::kTopic, topic);
-    }
-    bool can_write_topic(std::string_view topic) const {
-        return caller_ == nullptr || caller_->may(Operation::kWrite, Resource::kTopic, topic);
     }
     bool may_write_somewhere() const {
         return caller_ == nullptr || caller_->may_somewhere(Operation::kWrite, Resource::kTopic);
@@ -81,6 +75,11 @@ struct Call {
     std::int32_t correlation_id = 0;
     Asker asker = {};
     std::weak_ptr<QuotaThrottle> throttle = {};  // Empty if the cluster has no quotas.
+    // It replaces `throttle` while the main loop executes the request of another loop.
+    struct RemoteThrottle {
+        const net::Loop* clock = nullptr;
+        std::uint64_t until_ms = 0;
+    } remote_throttle = {};
 
     // Sends the response, with the connection's throttle time if the response has that field.
     template <class Response>
@@ -118,7 +117,7 @@ inline constexpr std::int16_t kTopicsById = 13;
 
 // Gives topics the names that their ids stand for; "": the id is of none.
 template <class Topic>
-void name_topics(const broker::Broker& broker, std::int16_t version, std::vector<Topic>& topics,
+void name_topics(auto& broker, std::int16_t version, std::vector<Topic>& topics,
                  std::int16_t first_version_with_ids = kTopicsById) {
     if (version < first_version_with_ids) return;
     for (Topic& topic : topics) {

@@ -23,6 +23,8 @@ void run(Bytes input) {
         numbers.push_back(kafka.send(input.subspan(2, size)));
         input = input.subspan(2 + size);
         kafka.loop.advance_ms(50);
+        // A connection takes no request while a Fetch is waiting.
+        if (kafka.service->counters().waiting_fetches > 0) kafka.loop.advance_ms(61'000);
     }
     kafka.loop.advance_ms(2'000'000);
     for (const std::uint64_t number : numbers)

@@ -81,8 +81,10 @@ void QuotaThrottle::send_delayed() {
 // --- the parts of Call that need a QuotaThrottle ---
 
 std::int32_t Call::report_throttle_ms() const {
-    const auto quotas = throttle.lock();
-    return quotas == nullptr ? 0 : quotas->report();
+    if (const auto quotas = throttle.lock()) return quotas->report();
+    const auto [clock, until_ms] = remote_throttle;
+    if (until_ms == 0) return 0;
+    return static_cast<std::int32_t>(until_ms - std::min(until_ms, clock->now_ms()));
 }
 
 std::uint64_t Call::fetch_allowance_bytes() const {

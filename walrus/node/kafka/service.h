@@ -1,6 +1,7 @@
 // KafkaService: Kafka's protocol (protocol/kafka) over a broker.
 //
-//   frame -> Handler (one per connection) -> decode -> an api of this folder -> ReplySlot
+//   frame -> KafkaConnection -+-> Produce, Fetch -> the loops of the partitions
+//   (on the connection's loop) '-> any other API -> MainLoopRequests -> a function of requests.h
 //
 // Which versions are offered: protocol/kafka/api.h; Produce before 3 and Fetch before 4 are
 // answered with UNSUPPORTED_VERSION, because they carry other batches than we store.
@@ -14,12 +15,11 @@
 #include <vector>
 
 #include "walrus/base/random.h"
+#include "walrus/base/relaxed_counter.h"
 #include "walrus/broker/broker.h"
 #include "walrus/broker/groups/groups.h"
 #include "walrus/net/connection_handler.h"
-#include "walrus/net/io_loops.h"
 #include "walrus/net/loop.h"
-#include "walrus/net/seldom.h"
 #include "walrus/node/access/caller.h"
 #include "walrus/node/kafka/listener.h"
 #include "walrus/node/kafka/users.h"
@@ -44,68 +44,60 @@ struct KafkaOptions {
 
 // Since the start.
 struct KafkaCounters {
-    std::array<std::uint64_t, static_cast<std::size_t>(protocol::kafka::kApis.back().key) + 1>
-        requests = {};                  // By api key.
-    std::uint64_t malformed = 0;        // Connections that were closed for what they sent.
-    std::uint64_t unsupported = 0;      // An api or version that we do not have.
-    std::uint64_t waiting_fetches = 0;  // Now.
-    std::uint64_t logins = 0;
-    std::uint64_t refused_logins = 0;  // And strangers, where only users are served.
+    // By API key.
+    std::array<RelaxedCounter, static_cast<std::size_t>(protocol::kafka::kApis.back().key) + 1>
+        requests = {};
+    RelaxedCounter malformed;        // Connections that were closed for what they sent.
+    RelaxedCounter unsupported;      // An api or version that we do not have.
+    RelaxedCounter waiting_fetches;  // Now.
+    RelaxedCounter logins;
+    RelaxedCounter refused_logins;  // And strangers, where only users are served.
 };
 
-struct Context;
-class Produces;
-class EndTxnGuard;
-class Fetches;
-class RequestMemory;
+struct SharedService;
 
-// On the loop.  Broker, store, loop and random outlive it, and it outlives its handlers and the
-// broker's callbacks: destroy it after the broker was closed.
+// It is used on the main loop, except for make_handler().  Its parts must outlive it, and it must
+// outlive its handlers and the broker's callbacks, so destroy it after the broker was closed.
 class KafkaService {
 public:
+    struct OtherLoop {
+        net::Loop* loop = nullptr;
+        std::shared_ptr<net::MemoryBudget> memory = {};  // Null: there is no limit.
+    };
     struct Parts {
         broker::Broker& broker;
         broker::OffsetStore& offsets;
         net::Loop& loop;
-        Random& random;
+        Random& random;                                  // All loops use it.
         Guard* guard = nullptr;                          // Null: everybody may do everything.
         std::shared_ptr<net::MemoryBudget> memory = {};  // Null: there is no limit.
         Bytes read_cache = {};                           // The addresses of the read cache.
-        net::IoLoops* io_loops = nullptr;                // Null: `loop` checks all batches.
+        std::vector<OtherLoop> other_loops = {};         // They are numbered from 1.
+        bool loops_have_threads = true;  // False if one thread runs all loops, as in a test.
     };
     KafkaService(Parts parts, KafkaOptions options);
+    // It waits until the other loops have dropped their parts of the service.
     ~KafkaService();
 
-    // For a FrameServer with big-endian lengths.  `listener` outlives the service.
+    // Creates the handler of a connection, for a FrameServer with big-endian lengths.  It is called
+    // on the loop with the number `loop`.  `listener` must outlive the service.
     std::unique_ptr<net::ConnectionHandler> make_handler(std::string_view peer,
-                                                         const Listener* listener = nullptr);
+                                                         const Listener* listener = nullptr,
+                                                         std::uint32_t loop = 0);
 
     // For everybody who has not logged in yet.
-    void admit(Admission admission) { admission_ = std::move(admission); }
+    void admit(Admission admission);
 
     broker::GroupCoordinator& groups() { return *groups_; }
-    const KafkaCounters& counters() const { return counters_; }
+    // Returns the sum over all loops.
+    KafkaCounters counters() const;
 
 private:
-    class Handler;
-
-    Context context(const Listener* listener = nullptr) const;
-    void tell_refused(const std::string& peer, const std::string& why);
-
     const Parts parts_;
     const KafkaOptions options_;
-    // Before those who have a context.
     const std::shared_ptr<const void> alive_ = std::make_shared<int>();
-    KafkaCounters counters_;
-    Admission admission_;
-    net::Seldom told_;
     std::unique_ptr<broker::GroupCoordinator> groups_;
-    const std::shared_ptr<net::MemoryBudget> memory_;
-    std::unique_ptr<RequestMemory> request_memory_;
-    std::unique_ptr<Produces> produces_;
-    std::unique_ptr<Fetches> fetches_;
-    std::unique_ptr<EndTxnGuard> end_txn_guard_;
-    std::uint64_t connections_ = 0;  // Counts all that were ever accepted.
+    std::unique_ptr<SharedService> shared_;
 };
 
 }  // namespace walrus::node::kafka

@@ -61,7 +61,7 @@ bool TrimSchedule::is_due(std::uint64_t peak_bytes) {
     return low_seconds_ == kFirstTrimSeconds || low_seconds_ == kSecondTrimSeconds;
 }
 
-MemoryManager::MemoryManager(const net::Loop& loop, std::uint64_t configured_bytes,
+MemoryManager::MemoryManager(net::Loop& loop, std::uint64_t configured_bytes,
                              std::uint64_t ring_size_bytes, const MemoryLimits& limits,
                              std::uint64_t read_cache_bytes)
     : limits_(limits),

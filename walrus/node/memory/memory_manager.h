@@ -30,9 +30,8 @@ private:
 class MemoryManager {
 public:
     // A `configured_bytes` of 0 selects the default budget for `limits`.
-    MemoryManager(const net::Loop& loop, std::uint64_t configured_bytes,
-                  std::uint64_t ring_size_bytes, const MemoryLimits& limits,
-                  std::uint64_t read_cache_bytes = UINT64_MAX);
+    MemoryManager(net::Loop& loop, std::uint64_t configured_bytes, std::uint64_t ring_size_bytes,
+                  const MemoryLimits& limits, std::uint64_t read_cache_bytes = UINT64_MAX);
 
     // Logs the budget, and prepares the allocator.  Call this before the broker starts its threads.
     void start();

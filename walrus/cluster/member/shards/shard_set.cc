@@ -343,6 +343,10 @@ void ShardSet::metadata_changed(const cluster::CommandBody& command,
     if (update.state.nodes) send_facts();
 }
 
+void ShardSet::hand_over_metadata() {
+    for (const auto& each : shards_) each->to_shard->flush(false);
+}
+
 void ShardSet::send_partition(const cluster::PartitionUpdate& partition,
                               cluster::SegmentKey changed) {
     if (partition.partition) map_.add(parts_.state, *partition.partition);

@@ -61,6 +61,10 @@ public:
     void metadata_changed(const cluster::CommandBody& command,
                           const cluster::CommandResult& result);
     void metadata_replaced();
+    // Lets the shards' loops fetch all metadata so far, without waking them.  It must be called
+    // before a client can hear of that metadata, because the client's next request may bypass this
+    // loop.
+    void hand_over_metadata();
     // Passes a peer's segment message to its shard.  Returns true if the main shard needs it.
     bool route(net::PeerId from, const Payload& frame);
     // Passes a message of the main shard to the shard of its segment.

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "walrus/node/kafka/fetching/pending_fetch.h"
+#include "walrus/broker/partition/fetch_gaps.h"
 
 namespace walrus::node::kafka {
 
@@ -11,329 +11,265 @@ using namespace protocol::kafka;
 
 namespace {
 
-// What is done in one turn of the loop, a millisecond or so.  One is a look at a partition; to read
-// records costs as much as many looks, whatever they are, and then by their bytes.
-constexpr std::size_t kWorkPerTurn = 512;
+// A slice deals with about this many partitions, so that other clients do not wait for long.
+constexpr std::size_t kPartitionsPerSlice = 512;
+// A larger request or response does not keep its memory for the next one.
+constexpr std::size_t kKeptRequestBytes = 32 << 10;
+constexpr std::size_t kKeptPartitions = 1024;
+// A fetch waits this long for memory, or for max_wait_ms if that is longer.  Then it gets an empty
+// response, well before the client's request timeout would close the connection.
+constexpr std::uint64_t kMemoryWaitMs = 5'000;
+constexpr std::uint64_t kRecheckMs = 2'000;
 
-// Requests with more partitions give their memory back.
-constexpr std::size_t kKeptParts = 64;
+// Adds an empty batch for a partition in which only a gap was found.
+void report_gap(FetchEntry& entry) {
+    FetchPart& found = entry.found;
+    if (entry.gap_bytes == 0 || found.size_bytes > 0 || found.error != ErrorCode::kNone) return;
+    const auto batch = std::make_shared<const std::string>(
+        broker::empty_batch(Offset{not_negative(entry.asked.fetch_offset)}, entry.next));
+    found.pieces = {as_bytes(*batch)};
+    found.size_bytes = batch->size();
+    found.owner = batch;
+}
 
 }  // namespace
 
-Fetches::Fetches(const Context& context, KafkaCounters& counters,
-                 std::shared_ptr<net::MemoryBudget> memory, Bytes read_cache)
-    : context_(context),
-      counters_(counters),
-      memory_(std::move(memory)),
-      read_cache_(read_cache),
-      turns_(context.loop) {}
+FetchHandler::FetchHandler(LoopService& service, ConnectionId connection)
+    : service_(service),
+      session_(service.memory,
+               [&service, connection](const FetchEntry& entry) {
+                   service.reads->unwatch(*entry.watching_loop, connection, entry.ticket);
+               }),
+      fetch_(service,
+             [this] {
+                 service_.reads->turns().add([this, alive = std::weak_ptr(fetch_.alive)] {
+                     if (!alive.expired()) resume();
+                 });
+             }),
+      round_(service, *this, connection, fetch_) {}
 
-Fetches::~Fetches() {
-    for (const auto& pending : all_) stop_waiting(*pending);
-    for (const auto& pending : all_) pending->memory.cancel();
+FetchHandler::~FetchHandler() {
+    fetch_.alive = nullptr;
+    cancel_timers();
+    fetch_.memory.cancel();
+    if (fetch_.call.slot) fetch_.call.slot.skip();
 }
 
-Fetches::Pending& Fetches::take() {
-    if (free_.empty()) {
-        all_.push_back(std::make_unique<Pending>(*this));
-        free_.push_back(all_.back().get());
-    }
-    Pending& pending = *free_.back();
-    free_.pop_back();
-    return pending;
-}
-
-Status Fetches::handle(const RequestFrame& frame, Call& call, Source source) {
-    Pending& pending = take();
-    if (pending.request_version != frame.version) pending.request = {};
-    pending.request_version = frame.version;
-    const Status decoded =
-        decode_request_into(frame, context_.options.max_request_elements, pending.request);
-    if (!decoded) {
-        release(pending);
-        return decoded;
-    }
-    source->recheck_idle_partitions(context_.loop.now_ms());
-    pending.session_error = source->complete(pending.request, context_.options.max_request_elements,
-                                             [&pending, source] {
-                                                 if (pending.source == source)
-                                                     pending.fetches.wake(pending);
-                                             });
-    pending.request_number = source->request_count();
-    pending.has_idle_partitions =
-        pending.session_error == ErrorCode::kNone && source->has_idle_partitions();
-    name_topics(context_.broker, frame.version, pending.request.topics);
-    pending.call = std::move(call);
-    pending.source = source;
-    start(pending);
+Status FetchHandler::handle(const RequestFrame& frame, Call& call) {
+    WALRUS_ASSERT(stage_ == Stage::kNoRequest);
+    FetchRequest& request = fetch_.request;
+    const std::string previous_rack = request.rack_id;
+    if (fetch_.call.version != frame.version) request = {};
+    const std::size_t max_partitions = service_.shared.options.max_request_elements;
+    WALRUS_RETURN_IF_ERROR(decode_request_into(frame, max_partitions, request));
+    fetch_.call = std::move(call);
+    fetch_.alive = std::make_shared<int>();
+    is_request_large_ = frame.body.size() > kKeptRequestBytes;
+    if (request.rack_id != previous_rack) next_recheck_ms_ = 0;
+    stage_ = Stage::kStarting;
+    // Another loop's report of a change may be on its way.  That matters only if the request does
+    // not wait, because the client may already know of the change.
+    if (request.max_wait_ms <= 0 || request.min_bytes <= 0) round_.start_barrier();
+    resume();
     return {};
 }
 
-std::uint64_t Fetches::add_parts(Pending& pending, std::size_t first_topic) {
-    const std::vector<FetchTopic>& topics = pending.request.topics;
-    std::size_t count = 0;
-    for (const FetchTopic& topic : std::span(topics).subspan(first_topic))
-        count += topic.partitions.size();
-    pending.parts.reserve(count);
-    std::uint64_t limit_bytes = 0;
-    for (auto t = static_cast<std::uint32_t>(first_topic); t < topics.size(); ++t)
-        for (std::uint32_t p = 0; p < topics[t].partitions.size(); ++p) {
-            const FetchPartition& asked = topics[t].partitions[p];
-            pending.round.push_back(static_cast<std::uint32_t>(pending.parts.size()));
-            Part& part = pending.parts.emplace_back();
-            part.topic = t;
-            part.partition = p;
-            part.next = Offset{not_negative(asked.fetch_offset)};
-            part.found.index = asked.index;
-            limit_bytes += not_negative(asked.max_bytes);
-        }
-    return limit_bytes;
+void FetchHandler::update_session(std::uint64_t now_ms) {
+    FetchRequest& request = fetch_.request;
+    // No watch reports a changed ACL, or a follower that has lost contact with its leader.
+    const bool may_be_redirected = request.session_epoch < 0 && !request.rack_id.empty();
+    if (now_ms >= next_recheck_ms_ || may_be_redirected ||
+        fetch_.call.version < kFirstFetchVersion) {
+        next_recheck_ms_ = now_ms + kRecheckMs;
+        session_.note_all_changed();
+    }
+    session_error_ = session_.begin_fetch(request, fetch_.call.version >= kTopicsById,
+                                          service_.shared.options.max_request_elements);
+    if (!is_request_large_) return;
+    request.topics = std::vector<FetchTopic>();
+    request.forgotten_topics = std::vector<FetchForgottenTopic>();
 }
 
-void Fetches::add_woken_parts(Pending& pending) const {
-    if (!pending.has_idle_partitions || !pending.is_newest()) return;
-    std::vector<FetchTopic> woken = pending.source->take_woken();
-    name_topics(context_.broker, pending.request_version, woken);
-    const std::size_t first_topic = pending.request.topics.size();
-    std::ranges::move(woken, std::back_inserter(pending.request.topics));
-    add_parts(pending, first_topic);
-}
-
-void Fetches::start(Pending& pending) {
-    const FetchRequest& request = pending.request;
-    const std::uint64_t wait_ms =
-        std::min(not_negative(request.max_wait_ms), context_.options.max_fetch_wait_ms);
-    const std::uint64_t allowance = pending.call.fetch_allowance_bytes();
+void FetchHandler::start() {
+    const std::uint64_t now_ms = service_.loop.now_ms();
+    update_session(now_ms);
+    const FetchRequest& request = fetch_.request;
+    const KafkaOptions& options = service_.shared.options;
+    const std::uint64_t allowance = fetch_.call.fetch_allowance_bytes();
     const std::uint64_t max_bytes =
-        std::min({not_negative(request.max_bytes), context_.options.max_fetch_bytes, allowance});
-    pending.deadline_ms = context_.loop.now_ms() + wait_ms;
-    const std::uint64_t most =
-        add_parts(pending, 0) + (pending.has_idle_partitions ? max_bytes : 0);
+        std::min({not_negative(request.max_bytes), options.max_fetch_bytes, allowance});
+    std::uint64_t limit_bytes = session_.has_unlisted() ? max_bytes : 0;
+    if (session_error_ == ErrorCode::kNone) {
+        for (FetchEntry* const entry : session_.listed()) {
+            limit_bytes += not_negative(entry->asked.max_bytes);
+            if (entry->is_idle()) continue;
+            entry->found = {.index = entry->asked.index};
+            entry->next = Offset{not_negative(entry->asked.fetch_offset)};
+            entry->has_changed = entry->is_full = entry->stays_with_leader = false;
+            fetch_.unread.push_back(entry);
+        }
+    }
     // A client that wants nothing waits all the same when there is nothing.
-    pending.bytes_wanted = std::min(not_negative(request.min_bytes),
-                                    std::max<std::uint64_t>(1, std::min(max_bytes, most)));
-    pending.bytes_left = max_bytes;
-    pending.bytes_found = pending.bytes_ready = 0;
-    pending.has_error = pending.has_gaps = pending.is_gap_limit_reached = false;
-    pending.hurry = pending.is_over_quota = allowance == 0;
-    pending.waits_for_memory = pending.is_out_of_memory = false;
-    pending.memory.begin(pending.source->history());
-    pending.stage = Pending::Stage::kReading;
-    pending.next = 0;
-    pending.alive = std::make_shared<int>();
-    go_on(pending);
+    fetch_.bytes = {
+        .left = max_bytes,
+        .wanted = std::min(not_negative(request.min_bytes),
+                           std::max<std::uint64_t>(1, std::min(max_bytes, limit_bytes)))};
+    fetch_.flags = {.has_error = session_error_ != ErrorCode::kNone ||
+                                 (session_.listed().empty() && !session_.has_unlisted()),
+                    .must_hurry = allowance == 0,
+                    .is_over_quota = allowance == 0};
+    fetch_.deadline_ms =
+        now_ms + std::min(not_negative(request.max_wait_ms), options.max_fetch_wait_ms);
+    fetch_.memory.begin(history_);
+    stage_ = Stage::kReading;
 }
 
-// A loop and not a recursion, because most reads are answered at once and there may be thousands.
-void Fetches::go_on(Pending& pending) {
-    if (std::exchange(pending.is_working, true)) return;
+void FetchHandler::note_change(std::uint64_t ticket) {
+    FetchEntry* const entry = session_.find(ticket);
+    if (entry == nullptr || entry->has_changed) return;
+    if (session_.note_change(*entry) && stage_ == Stage::kReading) fetch_.changed.push_back(entry);
+}
+
+void FetchHandler::on_call_returned() {
+    round_.note_return();
+    resume();
+}
+
+void FetchHandler::answer_now() {
+    fetch_.flags.must_hurry = true;
+    resume();
+}
+
+void FetchHandler::resume() {
+    if (stage_ == Stage::kNoRequest || std::exchange(is_working_, true)) return;
     std::size_t work = 0;
-    bool goes_on = true;
-    while (goes_on && work < kWorkPerTurn) goes_on = step(pending, work);
-    pending.is_working = false;
-    if (pending.stage == Pending::Stage::kReady) return send(pending);
-    if (!goes_on) return;
-    turns_.add([this, &pending, alive = std::weak_ptr<int>(pending.alive)] {
-        if (!alive.expired()) go_on(pending);
+    bool has_more = true;
+    while (has_more && work < kPartitionsPerSlice) has_more = step(work);
+    is_working_ = has_more;
+    if (!has_more) return;
+    service_.reads->turns().add([this, alive = std::weak_ptr(fetch_.alive)] {
+        if (alive.expired()) return;
+        is_working_ = false;
+        resume();
     });
 }
 
-bool Fetches::step(Pending& pending, std::size_t& work) {
-    const bool is_last = pending.next == pending.round.size();
-    ++work;
-    switch (pending.stage) {
-        case Pending::Stage::kReading:
-            if (!is_last) return read_one(pending, work);
-            end_reading(pending);
-            return true;
-        case Pending::Stage::kWatching:
-            if (is_last) return end_watching(pending);
-            watch_one(pending);
-            return true;
-        case Pending::Stage::kAnswering: answer_one(pending); return true;
-        case Pending::Stage::kFree:
-        case Pending::Stage::kWaiting:
-        case Pending::Stage::kReady: break;
+bool FetchHandler::step(std::size_t& work) {
+    if (stage_ == Stage::kAnswering) {
+        work += kPartitionsPerSlice;
+        return !encode_slice();
     }
-    return false;
-}
-
-bool Fetches::is_worth_an_answer(const Pending& pending) const {
-    return pending.bytes_ready >= pending.bytes_wanted || pending.has_error || pending.hurry ||
-           pending.is_out_of_memory || pending.memory.blocks_others() ||
-           pending.is_gap_limit_reached ||
-           (pending.parts.empty() && !pending.has_idle_partitions) ||
-           context_.loop.now_ms() >= pending.deadline_ms;
-}
-
-void Fetches::end_reading(Pending& pending) {
-    pending.memory.end_round();
-    pending.parallel.reads.clear();
-    const bool is_over = is_worth_an_answer(pending);
-    pending.next = pending.topics = 0;
-    pending.stage = is_over ? Pending::Stage::kAnswering : Pending::Stage::kWatching;
-    if (!is_over) return;
-    const bool is_cut_short = pending.hurry && context_.loop.now_ms() < pending.deadline_ms;
-    if (pending.has_gaps && !is_cut_short) report_gaps(pending);
-    if (pending.source->id() != 0) keep_news(pending);
-    pending.call.end_fetch(pending.is_over_quota);
-    pending.reply.set_throttle_time_ms(pending.call.report_throttle_ms());
-    pending.reply.begin(pending.call.version, pending.call.correlation_id, pending.session_error,
-                        pending.request.topics.size(),
-                        pending.session_error == ErrorCode::kNone ? pending.source->id() : 0);
-}
-
-// As if the client had asked for no other partitions.
-void Fetches::keep_news(Pending& pending) {
-    stop_waiting(pending);
-    std::vector<FetchTopic> topics;
-    std::size_t kept = 0;
-    for (Part& part : pending.parts) {
-        const FetchTopic& topic = pending.request.topics[part.topic];
-        const FetchPart& found = part.found;
-        const bool is_at_end = pending.is_newest() && found.error == ErrorCode::kNone &&
-                               pending.asked(part).fetch_offset == found.high_watermark &&
-                               found.last_stable_offset == found.high_watermark;
-        broker::Partition* at_end =
-            is_at_end ? context_.broker.find(topic.name, found.index) : nullptr;
-        if (at_end != nullptr && !pending.may_read_from(*at_end)) at_end = nullptr;
-        if (!pending.source->record_result(topic, found, at_end)) continue;
-        if (topics.empty() || topics.back().name != topic.name || topics.back().id != topic.id)
-            topics.push_back({.name = topic.name, .id = topic.id});
-        topics.back().partitions.push_back(pending.asked(part));
-        part.topic = static_cast<std::uint32_t>(topics.size() - 1);
-        if (Part& place = pending.parts[kept++]; &place != &part) place = std::move(part);
+    if (round_.is_running()) return false;
+    work += round_.collect();
+    if (stage_ == Stage::kStarting) start();
+    if (!fetch_.unread.empty()) {
+        if (round_.start()) return true;
+        wait_for_memory();
+        return false;
     }
-    pending.request.topics = std::move(topics);
-    pending.parts.resize(kept);
+    fetch_.memory.end_round();
+    if (is_worth_an_answer()) {
+        begin_answer();
+        return true;
+    }
+    for (FetchEntry* const entry : fetch_.changed)
+        if (!entry->is_full && std::exchange(entry->has_changed, false))
+            fetch_.unread.push_back(entry);
+    fetch_.changed.clear();
+    if (fetch_.unread.empty()) wait_for_records();
+    return !fetch_.unread.empty();
+}
+
+bool FetchHandler::is_worth_an_answer() const {
+    const FetchProgress::Flags& flags = fetch_.flags;
+    return fetch_.bytes.ready >= fetch_.bytes.wanted || flags.has_error || flags.must_hurry ||
+           flags.is_out_of_memory || flags.is_gap_limit_reached || fetch_.memory.blocks_others() ||
+           service_.loop.now_ms() >= fetch_.deadline_ms;
 }
 
 // --- waiting ---
 
-// What is watched already stays so: a wake-up costs what is new, not what is waited for.
-void Fetches::watch_one(Pending& pending) {
-    const std::uint32_t index = pending.round[pending.next++];
-    Part& part = pending.parts[index];
-    if (part.is_full) return;
-    // Read in this turn or an earlier one.
-    part.source = context_.broker.find(pending.request.topics[part.topic].name, part.found.index);
-    const bool has_moved = part.source != nullptr && !pending.may_read_from(*part.source);
-    if (part.source == nullptr || has_moved) return on_readable(pending, index);
-    const broker::WatchId watch = part.source->watch_changes(
-        part.seen, [&pending, index] { pending.fetches.on_readable(pending, index); });
-    part.watch = watch;
+void FetchHandler::wait_for_records() {
+    if (timer_ != 0) return;
+    ++service_.counters.waiting_fetches;
+    fetch_.call.slot.reserve(
+        std::min(not_negative(fetch_.request.max_bytes), service_.shared.options.max_fetch_bytes));
+    const std::uint64_t left_ms =
+        fetch_.deadline_ms - std::min(service_.loop.now_ms(), fetch_.deadline_ms);
+    timer_ = service_.loop.after_ms(left_ms, [this] { answer_now(); });
 }
 
-// False: nothing more is there, and it waits.
-bool Fetches::end_watching(Pending& pending) {
-    pending.next = 0;
-    pending.round.clear();
-    pending.round.swap(pending.woken);
-    add_woken_parts(pending);
-    if (!pending.round.empty()) {
-        pending.stage = Pending::Stage::kReading;
-        return true;
-    }
-    pending.stage = Pending::Stage::kWaiting;
-    if (pending.timer != 0) return false;
-    ++counters_.waiting_fetches;
-    pending.call.slot.reserve(
-        std::min(not_negative(pending.request.max_bytes), context_.options.max_fetch_bytes));
-    const std::uint64_t now_ms = context_.loop.now_ms();
-    const std::uint64_t left_ms = pending.deadline_ms - std::min(now_ms, pending.deadline_ms);
-    pending.timer = context_.loop.after_ms(left_ms, [this, &pending] { answer_soon(pending); });
-    return false;
+void FetchHandler::wait_for_memory() {
+    if (memory_timer_ != 0) return;
+    const std::uint64_t now_ms = service_.loop.now_ms();
+    const std::uint64_t wait_ms = std::max(now_ms + kMemoryWaitMs, fetch_.deadline_ms) - now_ms;
+    memory_timer_ = service_.loop.after_ms(wait_ms, [this] { answer_now(); });
 }
 
-void Fetches::on_readable(Pending& pending, std::uint32_t part) {
-    pending.parts[part].watch = 0;
-    pending.woken.push_back(part);
-    wake(pending);
-}
-
-void Fetches::wake(Pending& pending) {
-    if (pending.stage != Pending::Stage::kWaiting) return;
-    pending.stage = Pending::Stage::kWatching;  // At its end, which takes those that woke.
-    go_on(pending);
-}
-
-void Fetches::stop_waiting(Pending& pending) {
-    if (pending.timer != 0) --counters_.waiting_fetches;
-    context_.loop.cancel(std::exchange(pending.timer, 0));
-    if (pending.memory_timer != 0) context_.loop.cancel(std::exchange(pending.memory_timer, 0));
-    for (Part& part : pending.parts)
-        if (part.watch != 0) part.source->unwatch(std::exchange(part.watch, 0));
-}
-
-void Fetches::answer_soon(Pending& pending) {
-    pending.hurry = true;
-    if (pending.waits_for_memory) return resume_reading(pending);
-    if (pending.stage != Pending::Stage::kWaiting) return;  // Else it looks at that by itself.
-    pending.stage = Pending::Stage::kReading;
-    go_on(pending);
-}
-
-void Fetches::answer_now(Source source) {
-    for (std::size_t i = 0; i < all_.size(); ++i)
-        if (all_[i]->source == source) answer_soon(*all_[i]);
-}
-
-void Fetches::forget(Source source) {
-    for (std::size_t i = 0; i < all_.size(); ++i) {
-        Pending& pending = *all_[i];
-        if (pending.source != source) continue;
-        Call call = std::move(pending.call);
-        stop_waiting(pending);
-        release(pending);
-        call.slot.skip();
-    }
+void FetchHandler::cancel_timers() {
+    if (memory_timer_ != 0) service_.loop.cancel(std::exchange(memory_timer_, 0));
+    if (timer_ == 0) return;
+    --service_.counters.waiting_fetches;
+    service_.loop.cancel(std::exchange(timer_, 0));
 }
 
 // --- answering ---
 
-void Fetches::answer_one(Pending& pending) {
-    const std::vector<FetchTopic>& topics = pending.request.topics;
-    const bool is_last = pending.next == pending.parts.size();
-    // Some may have no partitions.
-    const std::size_t reached = is_last ? topics.size() : pending.parts[pending.next].topic + 1U;
-    for (; pending.topics < reached; ++pending.topics)
-        pending.reply.add_topic(topics[pending.topics]);
-    if (is_last) {
-        pending.stage = Pending::Stage::kReady;
-        return;
+void FetchHandler::begin_answer() {
+    stage_ = Stage::kAnswering;
+    cancel_timers();
+    fetch_.changed.clear();
+    const bool reports_gaps =
+        fetch_.flags.has_gaps &&
+        (!fetch_.flags.must_hurry || service_.loop.now_ms() >= fetch_.deadline_ms);
+    const bool is_valid = session_error_ == ErrorCode::kNone;
+    std::size_t topics = 0;
+    for (FetchEntry* const entry :
+         is_valid ? std::span(session_.listed()) : std::span<FetchEntry* const>()) {
+        if (reports_gaps) report_gap(*entry);
+        entry->gap_bytes = 0;
+        if (!session_.record_result(*entry)) continue;
+        if (answered_.empty() || answered_.back()->topic != entry->topic) ++topics;
+        answered_.push_back(entry);
     }
-    Part& part = pending.parts[pending.next++];
-    if (part.watch != 0) part.source->unwatch(std::exchange(part.watch, 0));
-    pending.reply.add(part.found, pending.request.isolation_level != 0);
+    Call& call = fetch_.call;
+    call.end_fetch(fetch_.flags.is_over_quota);
+    reply_.set_throttle_time_ms(call.report_throttle_ms());
+    reply_.begin(call.version, call.correlation_id, session_error_, topics,
+                 is_valid ? session_.id() : 0);
 }
 
-void Fetches::send(Pending& pending) {
-    Call call = std::move(pending.call);
-    net::Reply reply = pending.reply.finish();
-    if (auto memory = pending.memory.finish(reply.size_bytes()))
+bool FetchHandler::encode_slice() {
+    const std::size_t end = std::min(answered_.size(), encoded_ + kPartitionsPerSlice);
+    for (; encoded_ < end; ++encoded_) {
+        FetchEntry& entry = *answered_[encoded_];
+        if (encoded_ == 0 || answered_[encoded_ - 1]->topic != entry.topic) {
+            const std::span rest = std::span(answered_).subspan(encoded_);
+            const auto next_topic = std::ranges::find_if(
+                rest, [&](const FetchEntry* other) { return other->topic != entry.topic; });
+            reply_.add_topic(*entry.topic, static_cast<std::size_t>(next_topic - rest.begin()));
+        }
+        FetchPart& found = entry.found;
+        reply_.add(found, fetch_.request.isolation_level != 0);
+        if (std::exchange(found.size_bytes, 0) == 0) continue;
+        found.pieces.clear();
+        found.aborted.clear();
+    }
+    if (encoded_ < answered_.size()) return false;
+
+    net::Reply reply = reply_.finish();
+    if (auto memory = fetch_.memory.finish(reply.size_bytes()))
         reply.owners.push_back(std::move(memory));
-    stop_waiting(pending);
-    release(pending);
+    fetch_.memory.cancel();
+    fetch_.alive = nullptr;
+    session_.end_fetch();
+    if (answered_.capacity() > kKeptPartitions) answered_ = std::vector<FetchEntry*>();
+    encoded_ = 0;
+    answered_.clear();
+    stage_ = Stage::kNoRequest;
+    Call call = std::move(fetch_.call);
     call.send(ApiKey::kFetch, std::move(reply));
-}
-
-void Fetches::release(Pending& pending) {
-    pending.stage = Pending::Stage::kFree;
-    pending.memory.cancel();
-    pending.parallel = {};
-    pending.call = {};
-    pending.source = nullptr;
-    if (pending.parts.capacity() > kKeptParts) {
-        pending.parts = std::vector<Part>();
-        pending.round = std::vector<std::uint32_t>();
-        pending.woken = std::vector<std::uint32_t>();
-        pending.request = {};
-    }
-    pending.parts.clear();
-    pending.round.clear();
-    pending.woken.clear();
-    pending.alive.reset();
-    free_.push_back(&pending);
+    return true;
 }
 
 }  // namespace walrus::node::kafka

@@ -25,12 +25,12 @@ void FetchReply::begin(std::int16_t version, std::int32_t correlation_id, ErrorC
     out.length(topics);
 }
 
-void FetchReply::add_topic(const FetchTopic& asked) {
+void FetchReply::add_topic(const FetchTopic& asked, std::size_t partitions) {
     end_topic();
     has_topic_ = true;
     Writer out = writer();
     FetchTopicResponse::fields_before_partitions(out, asked);
-    out.length(asked.partitions.size());
+    out.length(partitions);
 }
 
 void FetchReply::end_topic() {

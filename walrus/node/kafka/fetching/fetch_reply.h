@@ -37,8 +37,8 @@ public:
                std::size_t topics, std::int32_t session_id = 0);
     // Sets the throttle_time_ms of the next response.  Call this before begin().
     void set_throttle_time_ms(std::int32_t time_ms) { throttle_time_ms_ = time_ms; }
-    // As it was asked for, with that many partitions.
-    void add_topic(const protocol::kafka::FetchTopic& asked);
+    // Starts a topic, which is named as in the request.
+    void add_topic(const protocol::kafka::FetchTopic& asked, std::size_t partitions);
     // The topic's next partition; what the part holds is taken.
     void add(FetchPart& part, bool is_read_committed = false);
     net::Reply finish();

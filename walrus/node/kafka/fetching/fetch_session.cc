@@ -6,167 +6,164 @@ namespace walrus::node::kafka {
 
 using namespace protocol::kafka;
 
-void FetchSession::stop_watching(Entry& known) {
-    const broker::WatchId watch = std::exchange(known.watch, 0);
-    if (watch == 0) return;
-    if (const auto partition = known.watched.lock()) partition->unwatch(watch);
-}
+namespace {
 
-std::uint64_t FetchSession::number_of(const Key& key) {
-    const auto& [index, uuid, name] = key;
-    const std::string_view topic = name.empty() ? as_text(Bytes(uuid)) : name;
-    return std::hash<std::string_view>{}(topic) + static_cast<std::uint32_t>(index);
-}
+constexpr std::size_t kLongestTopicName = 249;
+// A partition's entry and its watch.
+constexpr std::uint64_t kPartitionBytes = 512;
+// A client without a session omits a partition while it has enough records of it.  So a partition
+// that a request does not name stays known, unless there are many such partitions.
+constexpr std::size_t kSparePartitions = 64;
 
-void FetchSession::activate(Entry& entry) {
-    stop_watching(entry);
-    if (!std::exchange(entry.is_active, true)) ++active_count_;
-    if (!std::exchange(entry.is_listed, true)) listed_.push_back(&entry);
-}
+}  // namespace
 
-void FetchSession::prune_list() {
-    for (Entry* const entry : listed_) entry->is_listed = entry->is_active;
-    std::erase_if(listed_, [](const Entry* entry) { return !entry->is_listed; });
-}
-
-void FetchSession::forget(const std::vector<FetchForgottenTopic>& topics) {
-    std::vector<Key> forgotten;
-    for (const FetchForgottenTopic& topic : topics)
-        for (const std::int32_t index : topic.partitions) {
-            Entry* const entry = find(key_of(topic, index));
-            if (entry == nullptr) continue;
-            stop_watching(*entry);
-            if (std::exchange(entry->is_active, false)) --active_count_;
-            forgotten.push_back(*entry->key);
-        }
-    prune_list();
-    for (const Key& key : forgotten) {
-        recent_.forget(number_of(key));
-        known_.erase(key);
-    }
-}
-
-void FetchSession::close() {
-    for (auto& [key, known] : known_) stop_watching(known);
-    listed_.clear();
-    active_count_ = 0;
-    recent_ = {};
-    woken_.clear();
-    known_.clear();
-    memory_.resize(0);
-    next_epoch_ = 0;
-}
-
-bool FetchSession::update(const FetchRequest& request, std::size_t max_partitions) {
-    constexpr std::size_t kLongestName = 249;
-    // A partition's entry, and its state while a fetch of the session runs.
-    constexpr std::uint64_t kPartitionBytes = 512;
-    const auto is_too_long = [](const auto& topic) { return topic.name.size() > kLongestName; };
-    if (std::ranges::any_of(request.topics, is_too_long) ||
-        std::ranges::any_of(request.forgotten_topics, is_too_long))
-        return false;
-    for (const FetchTopic& topic : request.topics)
-        for (const FetchPartition& asked : topic.partitions) {
-            Key key = key_of(topic, asked.index);
-            Entry* entry = find(key);
-            if (entry == nullptr) {
-                const auto added = known_.emplace(std::move(key), Entry{asked, ++last_rank_}).first;
-                entry = &added->second;
-                entry->key = &added->first;
-            }
-            entry->asked = asked;
-            activate(*entry);
-        }
-    forget(request.forgotten_topics);
-    next_epoch_ = next_epoch_ % INT32_MAX + 1;
-    const std::uint64_t bytes = known_.size() * kPartitionBytes;
-    if (bytes > memory_.bytes() && !budget_.has_space(memory_.kind())) return false;
-    memory_.resize(bytes);
-    return known_.size() <= max_partitions;
-}
-
-ErrorCode FetchSession::complete(FetchRequest& request, std::size_t max_partitions,
-                                 std::function<void()> on_woken) {
-    ++request_count_;
-    on_woken_ = std::move(on_woken);
-    for (Entry* const entry : woken_) activate(*entry);
-    woken_.clear();
+ErrorCode FetchSession::begin_fetch(const FetchRequest& request, bool names_topics_by_id,
+                                    std::size_t max_partitions) {
+    if (std::exchange(names_topics_by_id_, names_topics_by_id) != names_topics_by_id) close();
     // A full request asks for a new session (0) or none (-1).
-    if (request.session_epoch <= 0) {
-        close();
-        if (request.session_epoch < 0) return ErrorCode::kNone;
-        last_id_ = last_id_ % INT32_MAX + 1;
-        if (!update(request, max_partitions)) close();
+    if (request.session_epoch < 0) {
+        if (id() != 0) close();
+        add_partitions(request);
         return ErrorCode::kNone;
     }
-    const bool is_known = id() != 0 && request.session_id == id();
-    const bool is_next = is_known && request.session_epoch == next_epoch_;
-    const bool is_updated = is_next && update(request, max_partitions);
-    request.topics.clear();
+    if (request.session_epoch == 0) {
+        close();
+        last_id_ = last_id_ % INT32_MAX + 1;
+        if (!update(request, max_partitions)) next_epoch_ = 0;
+        return ErrorCode::kNone;
+    }
+    if (id() == 0 || request.session_id != id()) return ErrorCode::kFetchSessionIdNotFound;
     // As in Kafka, a session survives a wrong epoch, and ends with its last partition.
-    if (is_next && (!is_updated || known_.empty())) close();
-    if (!is_updated)
-        return is_known ? ErrorCode::kInvalidFetchSessionEpoch : ErrorCode::kFetchSessionIdNotFound;
-    request.topics = to_topics(listed_);
+    if (request.session_epoch != next_epoch_) return ErrorCode::kInvalidFetchSessionEpoch;
+    const bool is_updated = update(request, max_partitions);
+    if (!is_updated || tickets_.empty()) close();
+    if (!is_updated) return ErrorCode::kInvalidFetchSessionEpoch;
+    if (!std::ranges::is_sorted(listed_, {}, &FetchEntry::rank))
+        std::ranges::sort(listed_, {}, &FetchEntry::rank);
     return ErrorCode::kNone;
 }
 
-FetchSession::Topics FetchSession::to_topics(Entries& entries) {
-    const auto rank = [](const Entry* entry) { return entry->rank; };
-    if (!std::ranges::is_sorted(entries, {}, rank)) std::ranges::stable_sort(entries, {}, rank);
-    Topics topics;
-    for (const Entry* const entry : entries) {
-        const auto& [index, uuid, name] = *entry->key;
-        if (topics.empty() || topics.back().id != uuid || topics.back().name != name)
-            topics.push_back({.name = name, .id = uuid});
-        topics.back().partitions.push_back(entry->asked);
+void FetchSession::list(FetchEntry& entry) {
+    if (!std::exchange(entry.is_listed, true)) listed_.push_back(&entry);
+}
+
+void FetchSession::add_partitions(const FetchRequest& request) {
+    for (const FetchTopic& named : request.topics) {
+        if (named.partitions.empty()) continue;
+        const std::string_view key = key_of(named);
+        has_long_name_ = has_long_name_ || key.size() > kLongestTopicName;
+        auto topic = topics_.find(key);
+        if (topic == topics_.end())
+            topic = topics_.emplace(key, Topic{{.name = named.name, .id = named.id}, {}}).first;
+        for (const FetchPartition& asked : named.partitions) {
+            FetchEntry& entry = topic->second.entries[asked.index];
+            if (entry.ticket == 0) {
+                entry.topic = &topic->second.identity;
+                entry.ticket = tickets_.add(&entry);
+                entry.rank = ++last_rank_;
+            }
+            if (asked.current_leader_epoch != entry.asked.current_leader_epoch)
+                entry.has_changed = true;
+            entry.asked = asked;
+            list(entry);
+        }
     }
-    return topics;
 }
 
-FetchSession::Topics FetchSession::take_woken() {
-    Topics topics = to_topics(woken_);
-    for (Entry* const entry : woken_) activate(*entry);
-    woken_.clear();
-    return topics;
+void FetchSession::retire(const FetchEntry& entry) {
+    tickets_.take(entry.ticket);
+    if (entry.watching_loop) unwatch_(entry);
 }
 
-void FetchSession::recheck_idle_partitions(std::uint64_t now_ms) {
-    constexpr std::uint64_t kRecheckMs = 2'000;
-    if (request_count_ == 0) first_fetch_ms_ = now_ms;
-    if (now_ms < next_recheck_ms_) return;
-    next_recheck_ms_ = now_ms + kRecheckMs;
-    for (auto& [key, entry] : known_)
-        if (entry.watch != 0) activate(entry);
+void FetchSession::forget(const std::vector<FetchForgottenTopic>& topics) {
+    if (topics.empty()) return;
+    std::vector<std::uint64_t> listed_tickets;
+    listed_tickets.reserve(listed_.size());
+    for (const FetchEntry* const entry : listed_) listed_tickets.push_back(entry->ticket);
+    for (const FetchForgottenTopic& named : topics) {
+        const auto topic = topics_.find(key_of(named));
+        if (topic == topics_.end()) continue;
+        for (const std::int32_t index : named.partitions)
+            if (const auto removed = topic->second.entries.extract(index)) retire(removed.mapped());
+        if (topic->second.entries.empty()) topics_.erase(topic);
+    }
+    listed_.clear();
+    for (const std::uint64_t ticket : listed_tickets)
+        if (FetchEntry* const entry = find(ticket)) listed_.push_back(entry);
 }
 
-void FetchSession::wake(Entry& entry) {
-    entry.watch = 0;
-    woken_.push_back(&entry);
-    // The call can send a response, after which the next request replaces on_woken_.
-    const std::function<void()> on_woken = on_woken_;
-    on_woken();
+bool FetchSession::update(const FetchRequest& request, std::size_t max_partitions) {
+    add_partitions(request);
+    forget(request.forgotten_topics);
+    next_epoch_ = next_epoch_ % INT32_MAX + 1;
+    const std::uint64_t bytes = tickets_.size() * kPartitionBytes;
+    if (bytes > memory_.bytes() && !budget_.has_space(memory_.kind())) return false;
+    memory_.resize(bytes);
+    return !has_long_name_ && tickets_.size() <= max_partitions;
 }
 
-bool FetchSession::record_result(const FetchTopic& topic, const FetchPart& part,
-                                 broker::Partition* at_end) {
-    Entry* const found = find(key_of(topic, part.index));
-    if (found == nullptr) return true;
-    Entry& known = *found;
+FetchEntry* FetchSession::find(std::uint64_t ticket) {
+    FetchEntry* const* const found = tickets_.find(ticket);
+    return found == nullptr ? nullptr : *found;
+}
+
+bool FetchSession::note_change(FetchEntry& entry) {
+    entry.has_changed = true;
+    if (id() != 0) list(entry);
+    return entry.is_listed;
+}
+
+void FetchSession::note_all_changed() {
+    for (auto& [key, topic] : topics_)
+        for (auto& [index, entry] : topic.entries) note_change(entry);
+}
+
+bool FetchSession::record_result(FetchEntry& entry) {
+    if (id() == 0) return true;
+    const FetchPart& part = entry.found;
     const std::array now = {part.log_start_offset,
                             part.last_stable_offset.value_or(part.high_watermark),
                             part.high_watermark};
-    const bool has_moved = std::exchange(known.reported, now) != now;
-    if (part.size_bytes > 0) {
-        if (known.is_active) known.rank = ++last_rank_;
-    } else if (at_end != nullptr && std::exchange(known.is_active, false)) {
-        --active_count_;
-        known.watched = at_end->weak_from_this();
-        known.watch = at_end->watch_changes(Offset{static_cast<std::uint64_t>(part.high_watermark)},
-                                            [this, &entry = *found] { wake(entry); });
-    }
+    const bool has_moved = std::exchange(entry.reported, now) != now;
+    if (part.size_bytes > 0) entry.rank = ++last_rank_;
     return has_moved || part.size_bytes > 0 || part.error != ErrorCode::kNone ||
            part.preferred_replica >= 0;
+}
+
+void FetchSession::end_fetch() {
+    const bool has_session = id() != 0;
+    if (!has_session) {
+        if (tickets_.size() > 2 * listed_.size() + kSparePartitions) drop_unlisted();
+        // The entries only save time here, so they must leave memory for real sessions.
+        const std::uint64_t bytes = tickets_.size() * kPartitionBytes;
+        if (has_long_name_ ||
+            (bytes > memory_.bytes() && !budget_.is_plentiful(memory_.kind(), bytes)))
+            return close();
+        memory_.resize(bytes);
+    }
+    for (FetchEntry* const entry : listed_) entry->is_listed = has_session && !entry->is_idle();
+    std::erase_if(listed_, [](const FetchEntry* entry) { return !entry->is_listed; });
+}
+
+void FetchSession::drop_unlisted() {
+    for (auto topic = topics_.begin(); topic != topics_.end();) {
+        auto& entries = topic->second.entries;
+        for (auto at = entries.begin(); at != entries.end();) {
+            if (!at->second.is_listed) retire(at->second);
+            at = at->second.is_listed ? std::next(at) : entries.erase(at);
+        }
+        topic = entries.empty() ? topics_.erase(topic) : std::next(topic);
+    }
+}
+
+// The ticket table stays, because a change that is still on its way must not match a new entry.
+void FetchSession::close() {
+    for (FetchEntry* const entry : listed_) entry->is_listed = false;
+    listed_ = std::vector<FetchEntry*>();
+    drop_unlisted();
+    memory_.resize(0);
+    has_long_name_ = false;
+    next_epoch_ = 0;
 }
 
 }  // namespace walrus::node::kafka

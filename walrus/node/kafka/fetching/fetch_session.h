@@ -1,9 +1,12 @@
-// FetchSession: the incremental fetch session (KIP-227) of one connection.
+// FetchSession: the partitions that one connection fetches, and what is known about each.
 //
-// A request names only the partitions whose fetch offset has moved, and a response only those that
-// have news.  A partition that the consumer has read to its end is idle.  The session watches it,
-// and fetches skip it until it changes.  So a fetch costs the same beside any number of idle
-// partitions.
+// A partition that the consumer has read to its end is idle.  Its loop watches it, and fetches do
+// not read it until it changes.  This works with and without a session of the protocol (KIP-227):
+//
+// - With a session, a request names only the partitions whose fetch offset has moved, and a
+// response
+//   only those that have news.  A fetch then costs the same beside any number of idle partitions.
+// - Without a session, both name all partitions.  An idle one costs only its decoding and encoding.
 //
 // The session ends with its connection, so no session is ever evicted.  If there is no memory for a
 // session, the client is told to send full requests, as with Kafka.
@@ -12,108 +15,105 @@
 #include <array>
 #include <functional>
 #include <map>
-#include <tuple>
+#include <optional>
+#include <unordered_map>
 #include <vector>
 
-#include "walrus/base/lookup_cache.h"
-#include "walrus/broker/broker.h"
+#include "walrus/base/ticket_table.h"
+#include "walrus/net/memory_budget.h"
 #include "walrus/node/kafka/fetching/fetch_reply.h"
-#include "walrus/node/kafka/fetching/redirections.h"
-#include "walrus/node/kafka/memory/fetch_memory.h"
 
 namespace walrus::node::kafka {
 
-// Used on the event loop.
+struct FetchEntry {
+    // Its name or id is that of the request.  A topic that is named by id gets its name when read.
+    protocol::kafka::FetchTopic* topic = nullptr;
+    protocol::kafka::FetchPartition asked = {};
+    std::uint64_t ticket = 0;
+    std::uint64_t rank = 0;  // In a session, partitions with a lower rank are read first.
+    // The log start offset, last stable offset and high watermark that a session's client knows.
+    std::array<std::int64_t, 3> reported = {-1, -1, -1};
+    FetchPart found = {};         // It keeps its offsets from one fetch to the next.
+    Offset next = {};             // This is where the next read starts.
+    std::uint64_t gap_bytes = 0;  // The cost of this fetch's reads that found no record.
+    std::optional<std::uint32_t> watching_loop = {};
+    bool is_listed = false;
+    bool is_at_end = false;    // The last read reached the end, and left a watch.
+    bool has_changed = false;  // The partition may have changed since the last read started.
+    bool is_full = false;      // More records are ready, but do not fit into this response.
+    bool stays_with_leader = false;
+
+    bool is_idle() const {
+        return is_at_end && !has_changed && std::cmp_equal(asked.fetch_offset, next.value);
+    }
+};
+
+// Used on the connection's loop.
 class FetchSession {
 public:
-    using Topics = std::vector<protocol::kafka::FetchTopic>;
-
-    explicit FetchSession(const std::shared_ptr<net::MemoryBudget>& budget)
-        : budget_(*budget), memory_(budget, net::MemoryKind::kFetchSessions) {}
+    // `unwatch` is called for an entry that is about to be dropped and has a watching loop.
+    FetchSession(const std::shared_ptr<net::MemoryBudget>& budget,
+                 std::function<void(const FetchEntry&)> unwatch)
+        : budget_(*budget),
+          memory_(budget, net::MemoryKind::kFetchSessions),
+          unwatch_(std::move(unwatch)) {}
     ~FetchSession() { close(); }
     FetchSession(const FetchSession&) = delete;
     FetchSession& operator=(const FetchSession&) = delete;
 
-    // Makes `request` name all partitions that are not idle, the least recently served one first.
-    // After an error it names none.  Call this before topic ids are resolved to names.  Until the
-    // next request, `on_woken` is called whenever take_woken() has something new.
-    protocol::kafka::ErrorCode complete(protocol::kafka::FetchRequest& request,
-                                        std::size_t max_partitions, std::function<void()> on_woken);
-    // Counts the calls of complete(), so that a pipelined fetch can tell if it is the newest.
-    std::uint64_t request_count() const { return request_count_; }
-    bool has_idle_partitions() const { return active_count_ + woken_.size() < known_.size(); }
-    // Returns the idle partitions that have changed since complete() or the previous call.
-    Topics take_woken();
-
-    // Notes what a fetch has found, and returns true if the response must include it.  If `at_end`
-    // is not null, the consumer has read that partition to its end, and the partition becomes idle.
-    bool record_result(const protocol::kafka::FetchTopic& topic, const FetchPart& part,
-                       broker::Partition* at_end);
-
-    // Makes all partitions active again every few seconds.  No watch reports a new log start
-    // offset, a changed ACL, or a follower that has lost contact.  Call this before complete().
-    void recheck_idle_partitions(std::uint64_t now_ms);
-    Redirections& redirections() { return redirections_; }
-    // Returns the time of the connection's first Fetch request.
-    std::uint64_t first_fetch_ms() const { return first_fetch_ms_; }
+    // Applies a request.  After an error, the fetch must have no partitions.
+    protocol::kafka::ErrorCode begin_fetch(const protocol::kafka::FetchRequest& request,
+                                           bool names_topics_by_id, std::size_t max_partitions);
+    // Returns the partitions that the response may include, in the order in which they are served.
+    const std::vector<FetchEntry*>& listed() const { return listed_; }
+    // Returns true if the session has idle partitions that are not listed.
+    bool has_unlisted() const { return id() != 0 && listed_.size() < tickets_.size(); }
+    // Returns null if the entry has been dropped.
+    FetchEntry* find(std::uint64_t ticket);
+    // Notes that a partition has changed.  Returns true if it belongs to the current fetch.
+    bool note_change(FetchEntry& entry);
+    // Makes the next fetch read all partitions.
+    void note_all_changed();
+    // Notes that the entry's result is about to be sent.  Returns false if the response omits it.
+    bool record_result(FetchEntry& entry);
+    void end_fetch();
 
     // Returns 0 if there is no session.
     std::int32_t id() const { return next_epoch_ == 0 ? 0 : last_id_; }
-    // The history belongs to the connection, with or without a session.
-    FetchHistory& history() { return history_; }
 
 private:
-    using Key = std::tuple<std::int32_t, protocol::kafka::Uuid, std::string>;
-    struct Entry {
-        protocol::kafka::FetchPartition asked;
-        std::uint64_t rank = 0;  // Partitions with a lower rank are read first.
-        // The log start offset, last stable offset and high watermark that the client knows.
-        std::array<std::int64_t, 3> reported = {-1, -1, -1};
-        broker::WatchId watch = 0;  // Not 0 while the partition is idle.
-        std::weak_ptr<broker::Partition> watched = {};
-        const Key* key = nullptr;
-        bool is_active = false;
-        bool is_listed = false;
+    struct Topic {
+        protocol::kafka::FetchTopic identity;
+        std::unordered_map<std::int32_t, FetchEntry> entries;
     };
-    using Entries = std::vector<Entry*>;
 
-    static Key key_of(const auto& topic, std::int32_t index) {
-        return {index, topic.id, topic.id == protocol::kafka::Uuid{} ? topic.name : ""};
+    // Returns the key of a topic of the request in `topics_`.
+    std::string_view key_of(const auto& topic) const {
+        return names_topics_by_id_ ? as_text(Bytes(topic.id)) : std::string_view(topic.name);
     }
-    // Returns the key's number for `recent_`.
-    static std::uint64_t number_of(const Key& key);
-    // Sorts `entries` by rank, and returns their partitions in that order.
-    static Topics to_topics(Entries& entries);
-    Entry* find(const Key& key) { return recent_.find(known_, key, number_of(key)); }
-    // Stops watching a partition and makes it active.
-    void activate(Entry& entry);
-    // Removes the partitions that are no longer active from listed_.
-    void prune_list();
-    // Removes the partitions that the client no longer wants.  `woken_` must be empty.
+    void list(FetchEntry& entry);
+    // Adds or updates the partitions of the request, and lists them.
+    void add_partitions(const protocol::kafka::FetchRequest& request);
+    // Removes the partitions that the client no longer wants.
     void forget(const std::vector<protocol::kafka::FetchForgottenTopic>& topics);
-    static void stop_watching(Entry& known);
-    // Applies the request's changes.  Returns false if the session would be too large.
+    // Prepares the removal of an entry.
+    void retire(const FetchEntry& entry);
+    // Applies the request's changes to a session.  Returns false if it would be too large.
     bool update(const protocol::kafka::FetchRequest& request, std::size_t max_partitions);
-    // Moves an idle partition that has changed to woken_.
-    void wake(Entry& entry);
+    void drop_unlisted();
     void close();
 
     const net::MemoryBudget& budget_;  // `memory_` keeps it alive.
     net::MemoryLease memory_;
-    FetchHistory history_;
-    Redirections redirections_;
-    std::uint64_t first_fetch_ms_ = 0;
-    std::uint64_t next_recheck_ms_ = 0;
-    std::map<Key, Entry> known_;  // Each entry is either active, idle or in woken_.
-    LookupCache<Key, Entry> recent_;
-    Entries listed_;  // The active entries, and those that were active since the last request.
-    Entries woken_;
-    std::size_t active_count_ = 0;
-    std::function<void()> on_woken_;
+    const std::function<void(const FetchEntry&)> unwatch_;
+    std::map<std::string, Topic, std::less<>> topics_;
+    TicketTable<FetchEntry*> tickets_;
+    std::vector<FetchEntry*> listed_;
+    bool names_topics_by_id_ = false;
+    bool has_long_name_ = false;  // No topic can have that name, and the budget does not cover it.
     std::int32_t last_id_ = 0;
     std::int32_t next_epoch_ = 0;
     std::uint64_t last_rank_ = 0;
-    std::uint64_t request_count_ = 0;
 };
 
 }  // namespace walrus::node::kafka

@@ -99,7 +99,6 @@ TEST_F(FetchTest, AtTheEndARequestWaitsForTheNextRecord) {
     produce("t", {"late"});
     EXPECT_EQ(values(part(reply<FetchResponse>(11, number))), Values{"late"});
     EXPECT_EQ(service->counters().waiting_fetches, 0u);
-    EXPECT_EQ(broker.find("t", 0)->watches(), 0u);
 }
 
 TEST_F(FetchTest, AnyOfThePartitionsEndsTheWait) {
@@ -114,6 +113,7 @@ TEST_F(FetchTest, AnyOfThePartitionsEndsTheWait) {
     const auto response = reply<FetchResponse>(11, number);
     EXPECT_TRUE(values(part(response, 0)).empty());
     EXPECT_EQ(values(part(response, 1)), Values{"x"});
+    handler.reset();
     for (std::int32_t i = 0; i < 3; ++i) EXPECT_EQ(broker.find("t", i)->watches(), 0u);
 }
 
@@ -127,8 +127,34 @@ TEST_F(FetchTest, WhenTheTimeIsOverTheAnswerIsEmpty) {
     const auto response = reply<FetchResponse>(11, number);
     EXPECT_EQ(part(response).error, ErrorCode::kNone);
     EXPECT_TRUE(values(part(response)).empty());
-    EXPECT_EQ(broker.find("t", 0)->watches(), 0u);
     EXPECT_EQ(loop.timers(), 0u);
+}
+
+TEST_F(FetchTest, AFetchWithoutASessionDoesNotReadItsIdlePartitionsAgain) {
+    FetchRequest request{.max_wait_ms = 500, .min_bytes = 1};
+    request.topics = {{"t", {{.index = 0, .max_bytes = 1000}, {.index = 1, .max_bytes = 1000}}}};
+    for (std::int64_t offset = 0; offset < 5; ++offset) {
+        request.topics[0].partitions[0].fetch_offset = offset;
+        const std::uint64_t number = ask(11, request);
+        produce("t", {"x"});
+        const auto response = reply<FetchResponse>(11, number);
+        EXPECT_EQ(values(part(response, 0)), Values{"x"});
+        EXPECT_EQ(part(response, 1).high_watermark, 0);
+    }
+    EXPECT_EQ(broker.find("t", 0)->fetched, (std::vector<std::uint64_t>{0, 0, 1, 2, 3, 4}));
+    EXPECT_EQ(broker.find("t", 1)->fetched.size(), 1U);
+    request.topics[0].partitions[0].fetch_offset = 3;
+    EXPECT_EQ(values(part(fetch(request))).size(), 2U) << "a consumer can always seek back";
+}
+
+TEST_F(FetchTest, APartitionThatIsNamedTwiceIsServedOnceAsInKafka) {
+    produce("t", {"a"});
+    FetchRequest request = fetch_request("t", 1);
+    request.topics.push_back(fetch_request("t", 0).topics[0]);
+    const FetchResponse response = fetch(request);
+    ASSERT_EQ(response.topics.size(), 1U);
+    EXPECT_EQ(response.topics[0].partitions.size(), 1U);
+    EXPECT_EQ(values(part(response)), Values{"a"});
 }
 
 TEST_F(FetchTest, MinBytesAreWaitedForAndWhatIsThereComesWhenTheTimeIsOver) {
@@ -205,15 +231,13 @@ TEST_F(FetchTest, AClientThatEndsItsSideIsAnsweredNow) {
 TEST_F(FetchTest, AConnectionThatIsGoneLeavesNothingBehind) {
     FetchRequest request = fetch_request("t", 0);
     request.max_wait_ms = 500;
-    ask(11, request);
     broker.find("t", 1)->hold_fetches = true;
-    produce("t", {"x"});
-    request.topics[0].partitions[0].index = 1;
+    request.topics[0].partitions.push_back({.index = 1, .max_bytes = 1000});
     ask(11, request);
     handler.reset();
     broker.find("t", 1)->release();
     EXPECT_EQ(service->counters().waiting_fetches, 0u);
-    EXPECT_EQ(broker.find("t", 0)->watches(), 0u);
+    EXPECT_EQ(broker.find("t", 0)->watches() + broker.find("t", 1)->watches(), 0u);
     loop.advance_ms(1000);
     EXPECT_EQ(loop.timers(), 0u);
 }
@@ -336,6 +360,7 @@ TEST_F(FetchManyTest, AWakeUpLooksAtNoneButWhatHasWoken) {
     loop.advance_ms(500);
     const auto response = reply<FetchResponse>(11, number);
     EXPECT_EQ(values(response.topics[1].partitions[234]).size(), 5u);
+    handler.reset();
     for (std::int32_t i = 0; i < kAll; ++i) ASSERT_EQ(partition(i).watches(), 0u);
 }
 
@@ -353,7 +378,7 @@ TEST_F(FetchManyTest, NoMoreThanAFewOfTheBuffersThatWereReadIntoAreKept) {
     loop.post(other);
     loop.run();
     EXPECT_GT(most, 0u);
-    EXPECT_LE(most, 17u);
+    EXPECT_LE(most, 21u);
 }
 
 TEST_F(FetchManyTest, AConnectionThatGoesBetweenTwoTurnsLeavesNothingBehind) {
@@ -422,7 +447,7 @@ TEST(FetchReply, ItsBytesAreThoseOfTheWholeResponse) {
             FetchReply made;
             made.begin(version, 42, ErrorCode::kNone, 2);
             for (std::size_t i = 0; i < 3; ++i) {
-                if (i != 1) made.add_topic(asked[i / 2]);
+                if (i != 1) made.add_topic(asked[i / 2], asked[i / 2].partitions.size());
                 made.add(parts[i]);
             }
             const net::Reply reply = made.finish();

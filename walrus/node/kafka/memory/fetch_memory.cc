@@ -41,15 +41,22 @@ std::uint64_t estimate_pinned_bytes(const broker::FetchedBatches& batches, Bytes
     return copied_bytes + buffer_bytes;
 }
 
+}  // namespace
+
+std::uint64_t surplus_bytes(const broker::FetchedBatches& batches, Bytes read_cache) {
+    if (batches.owner_bytes > 0) return 0;  // The owner is exact, or belongs to a bounded cache.
+    return std::max(estimate_pinned_bytes(batches, read_cache), batches.size_bytes) -
+           batches.size_bytes;
+}
+
 void copy_out_of_buffers(broker::FetchedBatches& batches) {
     auto copy = std::make_shared<std::string>();
     copy->reserve(batches.size_bytes);
     for (const Bytes piece : batches.pieces) *copy += as_text(piece);
     batches.pieces = {as_bytes(*copy)};
     batches.owner = std::move(copy);
+    batches.owner_bytes = batches.size_bytes;
 }
-
-}  // namespace
 
 FetchMemory::FetchMemory(const std::shared_ptr<net::MemoryBudget>& budget,
                          std::function<void()> on_granted, Bytes read_cache)
@@ -58,7 +65,6 @@ FetchMemory::FetchMemory(const std::shared_ptr<net::MemoryBudget>& budget,
       read_cache_(read_cache),
       claim_(budget, std::move(on_granted)),
       reading_(budget, MemoryKind::kCatchUpFetches),
-      parallel_(budget, MemoryKind::kCatchUpFetches),
       held_(budget, MemoryKind::kCatchUpFetches) {}
 
 void FetchMemory::begin(FetchHistory& history) {
@@ -71,11 +77,11 @@ void FetchMemory::begin(FetchHistory& history) {
 }
 
 // Large responses share one half of the limit, and each takes a quarter of what is left of that.
-bool FetchMemory::may_grow() const {
+std::uint64_t FetchMemory::growth_limit_bytes() const {
     const std::uint64_t half_bytes = budget_.limit_bytes(held_.kind()) / 2;
     const std::uint64_t left_bytes =
         half_bytes - std::min(half_bytes, budget_.used_bytes(held_.kind()));
-    return record_bytes_ < std::max(kMinResponseBytes, left_bytes / 4);
+    return std::max(kMinResponseBytes, left_bytes / 4);
 }
 
 bool FetchMemory::try_reserve_read(std::uint64_t bytes) {
@@ -83,19 +89,20 @@ bool FetchMemory::try_reserve_read(std::uint64_t bytes) {
         reading_ = claim_.take();
         return true;
     }
-    if (!budget_.has_space(held_.kind()) || !may_grow()) return false;
+    if (!budget_.has_space(held_.kind()) || record_bytes_ >= growth_limit_bytes()) return false;
     reading_.reset(held_.kind(), bytes);
     return true;
 }
 
-bool FetchMemory::try_reserve_parallel_reads(std::uint64_t bytes) {
-    parallel_.resize(0);
+std::uint64_t FetchMemory::widen_read(std::uint64_t wanted_bytes) {
+    const std::uint64_t limit_bytes = growth_limit_bytes();
+    const std::uint64_t bytes =
+        std::min(wanted_bytes, limit_bytes - std::min(limit_bytes, record_bytes_));
     const MemoryKind kind = held_.kind();
-    if (is_probing_ || !may_grow() ||
-        budget_.used_bytes(kind) + bytes > budget_.limit_bytes(kind) / 4)
-        return false;
-    parallel_.reset(kind, bytes);
-    return true;
+    if (bytes > reading_.bytes() && !is_probing_ &&
+        budget_.used_bytes(kind) + bytes <= budget_.limit_bytes(kind) / 8)
+        reading_.resize(bytes);
+    return std::clamp<std::uint64_t>(bytes, 1, reading_.bytes());
 }
 
 bool FetchMemory::wait_for_read(std::uint64_t bytes) {
@@ -139,7 +146,6 @@ void FetchMemory::hold(broker::FetchedBatches& batches) {
 }
 
 void FetchMemory::end_round() {
-    if (parallel_.bytes() > 0) parallel_.resize(0);
     claim_.cancel();
     if (has_lag_ || !is_empty()) return;
     is_probing_ = false;
@@ -162,7 +168,6 @@ std::shared_ptr<const void> FetchMemory::finish(std::uint64_t response_bytes) {
 }
 
 void FetchMemory::cancel() {
-    if (parallel_.bytes() > 0) parallel_.resize(0);
     claim_.cancel();
     reading_.resize(0);
     held_.resize(0);

@@ -26,10 +26,15 @@ struct FetchHistory {
     bool has_failed_probe = false;
 };
 
+// Returns how much more memory than their size the batches of one read keep alive.
+std::uint64_t surplus_bytes(const broker::FetchedBatches& batches, Bytes read_cache);
+// Moves the batches into memory of exactly their size.
+void copy_out_of_buffers(broker::FetchedBatches& batches);
+
 // Used on the event loop, for one response after the other.
 class FetchMemory {
 public:
-    // The largest read that a fetch makes.  A read still returns a larger batch whole.
+    // What a fetch can read without plentiful memory.  A read still returns a larger batch whole.
     static constexpr std::uint64_t kReadBytes = 1 << 20;
 
     // `on_granted` is called as by a MemoryClaim when wait_for_read() is worth another try.
@@ -44,9 +49,9 @@ public:
     bool try_reserve_read(std::uint64_t bytes);
     // Reserves `bytes` for a read of an empty response.  Returns false if the fetch has to wait.
     bool wait_for_read(std::uint64_t bytes);
-    // Reserves `bytes` for reads that run in parallel, in place of the previous such reservation.
-    // Returns false if memory is short.
-    bool try_reserve_parallel_reads(std::uint64_t bytes);
+    // Enlarges the reservation towards `wanted_bytes` if memory is plentiful.  Returns how many
+    // bytes may be read, which is at least 1.
+    std::uint64_t widen_read(std::uint64_t wanted_bytes);
     bool is_empty() const { return record_bytes_ == 0; }
     // Returns false if the result of a read is too large for a probe and must be discarded.
     bool admit(std::uint64_t size_bytes, bool reaches_end);
@@ -70,15 +75,14 @@ public:
     void cancel();
 
 private:
-    // Returns true if the response may grow, given what other responses hold.
-    bool may_grow() const;
+    // Returns the size to which the response may grow, given what other responses hold.
+    std::uint64_t growth_limit_bytes() const;
 
     const std::shared_ptr<net::MemoryBudget> shared_budget_;
     const net::MemoryBudget& budget_;
     const Bytes read_cache_;
     net::MemoryClaim claim_;
     net::MemoryLease reading_;
-    net::MemoryLease parallel_;
     net::MemoryLease held_;            // Its kind is that of the response.
     std::vector<const void*> owners_;  // The counted owners.  An unshared one appears as null.
     FetchHistory* history_ = nullptr;

@@ -50,7 +50,7 @@ protected:
 TEST_F(KafkaMemoryTest, ResponsesShrinkWhenOtherConsumersHoldHalfOfTheMemory) {
     memory->set_limit(MemoryKind::kCatchUpFetches, 64 << 20);
     EXPECT_EQ(partitions_with_records(ask(11, backlog_request())), kPartitions);
-    EXPECT_EQ(memory->used_bytes(), 0U);
+    EXPECT_EQ(memory->used_bytes(), memory->used_bytes(MemoryKind::kFetchSessions));
     const net::MemoryLease others(memory, MemoryKind::kCatchUpFetches, 32 << 20);
     wire::FetchRequest request = backlog_request();
     request.min_bytes = 2 << 20;
@@ -65,6 +65,7 @@ TEST_F(KafkaMemoryTest, AConsumerThatCatchesUpWaitsForMemory) {
     EXPECT_EQ(memory->used_bytes(MemoryKind::kTailFetches), 0U);
     others.resize(0);
     EXPECT_GE(partitions_with_records(number), 1);
+    handler.reset();
     EXPECT_EQ(memory->used_bytes(), 0U);
 }
 

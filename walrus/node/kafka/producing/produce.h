@@ -1,66 +1,62 @@
-// Produce: batches into partitions, answered when all of them are.
+// Produce: appends the batches of a request, and responds when all of them have an outcome.
+//
+// The connection's loop decodes the request and authorizes it.  Each batch then goes to the loop of
+// its partition, in one message with all other batches for that loop.  The connection's loop also
+// validates the batches that it sends away, which takes that work off the loops of busy shards.
 #pragma once
 
-#include <deque>
 #include <memory>
 #include <vector>
 
-#include "walrus/node/kafka/context.h"
-#include "walrus/node/kafka/producing/resends.h"
-#include "walrus/protocol/kafka/produce_messages.h"
+#include "walrus/broker/turns.h"
+#include "walrus/node/kafka/connections/loop_service.h"
+#include "walrus/node/kafka/producing/pending_produce.h"
 
 namespace walrus::node::kafka {
 
-// Requests and their answers are kept and used again, so that a request allocates only its reply.
+// Each event loop has one.  It reuses its request objects, so a request allocates only its
+// response.
 class Produces {
 public:
-    // `io_loops` check the batches of expensive requests, and can be null.
-    Produces(const Context& context, net::IoLoops* io_loops);
+    explicit Produces(LoopService& service);
     ~Produces();
 
-    // `resends` are those of the request's connection.  kInvalidArgument: malformed; the call was
-    // not used.
-    Status handle(const protocol::kafka::RequestFrame& frame, Call& call, Resends& resends);
-    // The connection is gone.
-    void forget(const Resends& resends);
+    // kInvalidArgument: the request is malformed, and `call` has not been used.
+    Status handle(const protocol::kafka::RequestFrame& frame, Call& call,
+                  const std::shared_ptr<ProduceSource>& source);
 
 private:
-    struct Pending;
-    struct Append;
+    // --- on the connection's loop (produce.cc) ---
+    PendingProduce& acquire_request();
+    void prepare(PendingProduce& pending, const protocol::kafka::RequestFrame& frame);
+    // Dispatches batches until `end_ms` or the limit of one slice.  Returns true if none is left.
+    bool dispatch_slice(PendingProduce& pending, std::uint64_t end_ms);
+    // Continues the connection's queued requests in a later iteration of the loop.
+    void schedule(const std::shared_ptr<ProduceSource>& source);
+    void dispatch(PendingAppend& append);
+    void finish(PendingAppend& append);
+    // Counts one piece of a request's work as done, and responds after the last one.
+    void count_down(PendingProduce& pending);
+    void expire_requests_later();
+    void expire_requests();
 
-    void start(Pending& pending, const protocol::kafka::ProduceRequest& request);
-    // A request with very many partitions is appended over several iterations of the event loop.
-    // A request that is expensive to check waits for another loop.  Later requests of the same
-    // connection wait behind either.
-    bool must_defer(const Pending& pending) const;
-    void defer(Pending& pending, const protocol::kafka::ProduceRequest& request, bool checks_early);
-    bool can_append_deferred() const;
-    void schedule_deferred();
-    void append_deferred();
-    void append(Append& append, const protocol::kafka::ProducePartition& asked,
-                const protocol::kafka::ProduceRequest& request);
-    // The error that an append has before the partition is asked.
-    protocol::kafka::ErrorCode check(const Append& append,
-                                     const protocol::kafka::ProducePartition& asked,
-                                     const protocol::kafka::ProduceRequest& request) const;
-    static void note_error(const Append& append, protocol::kafka::ErrorCode error);
-    static void on_append(void* context, const broker::AppendResult& result);
-    void done_one(Pending& pending);
-    void answer(Pending& pending);
-    Pending& take();
-    void watch_the_clock();
-    void on_clock();
+    // --- on the partition's loop (shard_appends.cc) ---
+    void store(PendingAppend& append);
+    static void on_stored(void* context, const broker::AppendResult& result);
+    // Sends the append's outcome to the connection's loop.
+    void report(PendingAppend& append);
 
-    const Context context_;
-    net::IoLoops* const io_loops_;
-    protocol::kafka::ProduceRequest request_;  // The last one; its memory is used again.
-    std::int16_t request_version_ = 0;
-    bool request_in_use_ = false;
-    std::vector<std::unique_ptr<Pending>> all_;
-    std::vector<Pending*> free_;
-    net::TimerId clock_ = 0;
-    std::deque<Pending*> deferred_;
-    net::TimerId deferred_timer_ = 0;
+    LoopService& service_;
+    net::MeshSender<PendingAppend*> appends_;
+    net::MeshSender<PendingAppend*> outcomes_;
+    broker::Turns turns_;
+    std::vector<std::unique_ptr<PendingProduce>> all_;
+    std::vector<PendingProduce*> free_;
+    net::TimerId expiry_timer_ = 0;
 };
+
+// Makes `pending.frame` own the request's batches, without copying them if possible.  Without
+// `may_copy`, it can leave the frame null.  The receive buffer must still hold the request.
+void keep_frame(PendingProduce& pending, bool may_copy);
 
 }  // namespace walrus::node::kafka

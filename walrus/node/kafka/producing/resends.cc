@@ -45,6 +45,8 @@ std::vector<Resends::Awaited>::iterator Resends::find(const Place& place) {
 void Resends::refused(const Place& place, const Stamp& stamp, ErrorCode error,
                       std::uint64_t now_ms) {
     if (!is_sent_again(error)) return;
+    const std::scoped_lock lock(mutex_);
+    is_empty_ = false;
     auto found = find(place);
     if (found == awaited_.end()) {
         awaited_.push_back({std::string(place.topic), place.partition, stamp});
@@ -57,6 +59,7 @@ void Resends::refused(const Place& place, const Stamp& stamp, ErrorCode error,
 
 bool Resends::has_retried_for_long(std::uint64_t now_ms) {
     constexpr std::uint64_t kSeriesMs = 5'000;
+    const std::scoped_lock lock(mutex_);
     const std::uint64_t previous_ms = std::exchange(last_rejected_ms_, now_ms);
     if (previous_ms == 0 || now_ms - previous_ms >= kSeriesMs) first_rejected_ms_ = now_ms;
     if (now_ms - first_rejected_ms_ < kSeriesMs) return false;
@@ -76,6 +79,7 @@ bool Resends::is_early(const Awaited& awaited, const Stamp& stamp, std::uint64_t
 }
 
 ErrorCode Resends::check(const Place& place, const Stamp& stamp, std::uint64_t now_ms) {
+    const std::scoped_lock lock(mutex_);
     const auto found = find(place);
     if (found == awaited_.end()) return ErrorCode::kNone;
     if (is_early(*found, stamp, now_ms)) {
@@ -84,6 +88,7 @@ ErrorCode Resends::check(const Place& place, const Stamp& stamp, std::uint64_t n
         return found->error;
     }
     awaited_.erase(found);
+    is_empty_ = awaited_.empty();
     return ErrorCode::kNone;
 }
 

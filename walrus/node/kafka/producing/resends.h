@@ -4,7 +4,9 @@
 // that one again.  What it had sent in between gets the same answer, or it would lie in front.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,7 +16,8 @@
 
 namespace walrus::node::kafka {
 
-// On the loop.
+// The loops of the partitions call refused(), check(), empty() and has_retried_for_long(), which
+// are thread-safe.  Only the connection's loop calls the other methods.
 class Resends {
 public:
     // How an idempotent producer has numbered a batch; others do not.
@@ -36,7 +39,7 @@ public:
     void refused(const Place& place, const Stamp& stamp, ErrorCode error, std::uint64_t now_ms);
     // The answer to a batch that was sent too early; kNone: it may be taken.
     ErrorCode check(const Place& place, const Stamp& stamp, std::uint64_t now_ms);
-    bool empty() const { return awaited_.empty(); }
+    bool empty() const { return is_empty_; }
 
     // Notes a NOT_ENOUGH_REPLICAS response.  Returns true once for every few seconds in which the
     // client has kept receiving that error.
@@ -69,6 +72,8 @@ private:
     static bool is_early(const Awaited& awaited, const Stamp& stamp, std::uint64_t now_ms);
     std::vector<Awaited>::iterator find(const Place& place);
 
+    std::mutex mutex_;  // It guards awaited_ and the times of the rejections.
+    std::atomic<bool> is_empty_ = true;
     std::vector<Awaited> awaited_;  // One for each partition; nearly always none.
     static constexpr std::uint64_t kMovingMs = 150;
     std::uint64_t moving_until_ms_ = 0;

@@ -1,0 +1,116 @@
+#include "walrus/broker/shards/cluster_loop_broker.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "walrus/base/assert.h"
+#include "walrus/broker/notes.h"
+
+namespace walrus::broker {
+namespace {
+
+class ClusterLoopBroker final : public LoopBroker {
+public:
+    ClusterLoopBroker(Core& main, PartitionDirectory& directory,
+                      std::vector<std::shared_ptr<ShardAccess>> shards,
+                      const std::vector<net::Loop*>& loops, std::uint32_t index)
+        : directory_(directory),
+          shards_(std::move(shards)),
+          own_room_(main.options.max_waiting_bytes, main.waiting_bytes, *loops[index]),
+          room_(index == 0 ? main.room : own_room_) {
+        for (const auto& shard : shards_) {
+            const auto loop = std::ranges::find(loops, shard->loop);
+            WALRUS_ASSERT(loop != loops.end());
+            loop_of_shard_.push_back(static_cast<std::uint32_t>(loop - loops.begin()));
+            if (loop_of_shard_.back() == index && shard != shards_.front())
+                own_shards_.push_back(shard.get());
+        }
+    }
+
+    void catch_up() override {
+        for (const ShardAccess* const shard : own_shards_)
+            if (shard->core != nullptr) shard->metadata->receive();
+    }
+
+    std::optional<PartitionRoute> route(std::string_view topic, std::int32_t partition) override {
+        drop_stale_cache();
+        if (last_topic_ == nullptr || last_topic_->first != topic) {
+            auto found = topics_.find(topic);
+            if (found == topics_.end()) {
+                auto entries = directory_.partitions_of(topic);
+                if (entries == nullptr) return std::nullopt;
+                found = topics_.emplace(topic, std::move(entries)).first;
+            }
+            last_topic_ = &*found;
+        }
+        const PartitionDirectory::Entries& entries = *last_topic_->second;
+        if (partition < 0 || std::cmp_greater_equal(partition, entries.size())) return std::nullopt;
+        const auto [id, shard] = entries[static_cast<std::size_t>(partition)];
+        return PartitionRoute{id, shard, loop_of_shard_[shard]};
+    }
+
+    const std::string* topic_name(const TopicUuid& uuid) override {
+        drop_stale_cache();
+        if (const auto found = names_.find(uuid); found != names_.end()) return &found->second;
+        std::optional<std::string> name = directory_.name_of(uuid);
+        return name ? &names_.emplace(uuid, *std::move(name)).first->second : nullptr;
+    }
+
+    WaitingRoom& room() override { return room_; }
+
+    Partition* find(const PartitionRoute& route) override {
+        const ShardAccess& shard = *shards_[route.shard];
+        return shard.core == nullptr ? nullptr : shard.find(route.id);
+    }
+
+    std::string_view transactional_id(const PartitionRoute& route, std::int64_t producer) override {
+        const member::PartitionHost* const host = host_of(route);
+        if (host == nullptr) return {};
+        return host->state().note(producer_note(static_cast<std::uint64_t>(producer))).text;
+    }
+
+    bool knows_controller(const PartitionRoute& route) override {
+        const member::PartitionHost* const host = host_of(route);
+        return host != nullptr && host->controller() != cluster::kNobody;
+    }
+
+private:
+    using Topics =
+        std::map<std::string, std::shared_ptr<const PartitionDirectory::Entries>, std::less<>>;
+
+    const member::PartitionHost* host_of(const PartitionRoute& route) const {
+        const Core* const core = shards_[route.shard]->core;
+        return core == nullptr ? nullptr : core->member;
+    }
+
+    void drop_stale_cache() {
+        const std::uint64_t version = directory_.version();
+        if (std::exchange(cached_version_, version) == version) return;
+        last_topic_ = nullptr;
+        topics_.clear();
+        names_.clear();
+    }
+
+    PartitionDirectory& directory_;
+    const std::vector<std::shared_ptr<ShardAccess>> shards_;
+    std::vector<std::uint32_t> loop_of_shard_;
+    std::vector<const ShardAccess*> own_shards_;  // They exclude the main shard.
+    WaitingRoom own_room_;
+    WaitingRoom& room_;
+
+    std::uint64_t cached_version_ = 0;
+    Topics topics_;
+    const Topics::value_type* last_topic_ = nullptr;
+    std::map<TopicUuid, std::string> names_;
+};
+
+}  // namespace
+
+std::unique_ptr<LoopBroker> make_loop_broker(Core& main, PartitionDirectory& directory,
+                                             std::vector<std::shared_ptr<ShardAccess>> shards,
+                                             const std::vector<net::Loop*>& loops,
+                                             std::uint32_t index) {
+    return std::make_unique<ClusterLoopBroker>(main, directory, std::move(shards), loops, index);
+}
+
+}  // namespace walrus::broker

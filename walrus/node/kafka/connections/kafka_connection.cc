@@ -1,0 +1,321 @@
+#include "walrus/node/kafka/connections/kafka_connection.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "walrus/base/big_endian.h"
+#include "walrus/base/log.h"
+#include "walrus/node/kafka/quota_throttle.h"
+#include "walrus/node/kafka/requests.h"
+
+namespace walrus::node::kafka {
+
+using namespace protocol::kafka;
+
+namespace {
+
+// What nobody misses who is not there to read the answer.
+bool only_reads(ApiKey key) {
+    return key == ApiKey::kFetch || key == ApiKey::kListOffsets ||
+           key == ApiKey::kOffsetForLeaderEpoch || key == ApiKey::kDescribeConfigs ||
+           key == ApiKey::kDescribeLogDirs;
+}
+
+// Who tries passwords gets no further with many of them; and a client's next try comes by itself.
+constexpr std::uint64_t kRefusedLoginMs = 100;
+// Bytes of a request of his.
+constexpr std::uint32_t kMostOfStrangers = 64 << 10;
+
+// A frame begins with its API key.
+bool is_produce(Bytes frame) {
+    return frame.size() >= 2 &&
+           static_cast<ApiKey>(load_be<std::int16_t>(frame.data())) == ApiKey::kProduce;
+}
+
+// Carries the main loop's response to the loop of the connection.  It may outlive the service.
+class ForwardedReply final : public net::ReplySink {
+public:
+    ForwardedReply(LoopService& origin, ConnectionId connection)
+        : origin_(origin),
+          connection_(connection),
+          mailbox_(origin.shared.mesh.mailbox(0, origin.number)) {}
+
+    void complete(std::uint64_t ticket, net::Reply reply, net::AfterReply after) override {
+        mailbox_->send([&origin = origin_, id = connection_, ticket, reply = std::move(reply),
+                        after]() mutable {
+            if (KafkaConnection* const connection = origin.find_connection(id))
+                connection->finish_forwarded(ticket, std::move(reply), after);
+        });
+    }
+    // A connection has only one such request at a time, so there is nothing to hold back.
+    void reserve(std::uint64_t /*ticket*/, std::uint64_t /*bytes*/) override {}
+
+private:
+    LoopService& origin_;
+    const ConnectionId connection_;
+    const std::shared_ptr<net::Mailbox> mailbox_;
+};
+
+}  // namespace
+
+KafkaConnection::KafkaConnection(LoopService& service, std::string_view peer,
+                                 const Listener* listener)
+    : service_(service), origin_{++service.shared.last_connection, std::string(peer), listener} {
+    service_.connections.emplace(origin_.connection, this);
+    if (service_.guard == nullptr) return;
+    caller_ = std::make_shared<Caller>(*service_.guard, peer);
+    throttle_ = std::make_shared<QuotaThrottle>(*service_.guard, [this] { ask_again(); });
+}
+
+KafkaConnection::~KafkaConnection() {
+    service_.connections.erase(origin_.connection);
+    fetches_ = nullptr;
+    service_.broker->room().forget(*this);
+    if (!is_known_to_main_loop_) return;
+    service_.shared.mesh.send(service_.number, 0,
+                              [&shared = service_.shared, id = origin_.connection] {
+                                  shared.main_loop_requests->forget(id);
+                              });
+}
+
+// --- the connection's questions ---
+
+// Kafka's clients rely on it that a request finds done what those before it asked for.  A Produce
+// need not wait for another one: their appends are begun, and so done, in their order.
+bool KafkaConnection::may_take(Bytes frame, std::size_t unanswered) {
+    const bool appends = is_produce(frame);
+    if (unanswered > 0 && !(appends && appends_)) return false;
+    const std::uint64_t now_ms = appends ? service_.loop.now_ms() : 0;
+    if ((throttle_ != nullptr && throttle_->is_muted()) ||
+        (appends && !produce_window_.is_open(unanswered, now_ms))) {
+        service_.broker->room().forget(*this);  // Others go first.
+        return false;
+    }
+    if (appends && !service_.broker->room().enter(*this)) return false;
+    if (appends) produce_window_.add(frame.size(), now_ms);
+    appends_ = appends;
+    last_api_key_ = RequestMemory::api_key_of(frame);
+    return true;
+}
+
+net::MemoryNeed KafkaConnection::memory_for(Bytes frame) const {
+    return service_.request_memory.need_of(frame);
+}
+
+bool KafkaConnection::is_ready_for_request(std::size_t unanswered) {
+    return (unanswered == 0 || appends_) && (throttle_ == nullptr || !throttle_->is_muted());
+}
+
+void KafkaConnection::on_reply(std::uint64_t bytes) {
+    if (!appends_) service_.request_memory.note_response(last_api_key_, bytes);
+}
+
+std::uint32_t KafkaConnection::most_frame_bytes() const {
+    return is_stranger() ? kMostOfStrangers : UINT32_MAX;
+}
+
+net::Reply KafkaConnection::on_bad_length(std::uint64_t length) {
+    service_.report_malformed(
+        origin_.peer,
+        is_stranger()
+            ? fmt::format("a request of {} bytes exceeds the limit of {} before authentication",
+                          length, kMostOfStrangers)
+            : fmt::format("a request of {} bytes exceeds max_request_bytes", length));
+    return {};
+}
+
+// A broker that stops rejects idempotent batches, which makes their producers look for the leader.
+// It forwards the others, because some clients would not send them again.
+bool KafkaConnection::clings() const {
+    return produce_source_->resends.has_unnumbered();
+}
+
+void KafkaConnection::on_input_end() {
+    const bool had_ended = std::exchange(origin_.has_input_ended, true);
+    hurry();
+    if (had_ended || !is_known_to_main_loop_) return;
+    service_.shared.mesh.send(service_.number, 0,
+                              [&shared = service_.shared, id = origin_.connection] {
+                                  shared.main_loop_requests->end_input(id);
+                              });
+}
+
+void KafkaConnection::on_client_gone() {
+    is_client_gone_ = true;
+    fetches_ = nullptr;
+}
+
+void KafkaConnection::hurry() {
+    if (fetches_ != nullptr) fetches_->answer_now();
+    if (throttle_ != nullptr) throttle_->stop_delaying();
+}
+
+// --- requests ---
+
+void KafkaConnection::on_frame(Bytes frame, net::ReplySlot slot) {
+    if (sasl_.takes_bare_frames()) return take_bare_frame(frame, std::move(slot));
+    const Result<RequestFrame> request = parse_request_frame(frame);
+    Call call{.slot = std::move(slot)};
+    if (!request) {
+        service_.report_malformed(origin_.peer, request.error().message);
+        return call.slot.close();
+    }
+    call.version = request->version;
+    call.correlation_id = request->correlation_id;
+    if (request->support != Support::kSupported) return on_unsupported(*request, std::move(call));
+    const bool is_open_to_strangers = Sasl::is_open_to_strangers(request->key());
+    if (is_stranger() && !is_open_to_strangers) {
+        service_.report_rejection(
+            origin_.peer, "the client sent a request before it authenticated (client_login)");
+        return call.slot.close();
+    }
+    if (caller_ != nullptr && !is_open_to_strangers) {
+        if (!identify() ||
+            !throttle_->charge_request(caller_->name(), request->key(), frame.size()))
+            return call.slot.close();
+        if (!service_.guard->book()->limits.empty()) call.throttle = throttle_;
+    }
+    ++service_.counters.requests[static_cast<std::size_t>(request->api_key)];
+    if (is_client_gone_ && only_reads(request->key())) return call.slot.skip();
+    const Status status = dispatch(frame, *request, call);
+    if (origin_.has_input_ended) hurry();
+    if (status) return;
+    service_.report_malformed(origin_.peer, status.error().message);
+    call.slot.close();
+}
+
+Status KafkaConnection::dispatch(Bytes bytes, const RequestFrame& frame, Call& call) {
+    const ApiKey key = frame.key();
+    if (key == ApiKey::kSaslHandshake) return begin_login(frame, call);
+    if (key == ApiKey::kSaslAuthenticate) return go_on_with_login(frame, call);
+    if (key == ApiKey::kMetadata) produce_source_->resends.asks_for_leaders(service_.loop.now_ms());
+    if (key != ApiKey::kProduce && key != ApiKey::kFetch) {
+        run_on_main_loop(bytes, frame, std::move(call));
+        return {};
+    }
+    call.asker = Asker(caller_);
+    service_.broker->catch_up();
+    if (key == ApiKey::kProduce) return service_.produces->handle(frame, call, produce_source_);
+    if (fetches_ == nullptr)
+        fetches_ = std::make_unique<FetchHandler>(service_, origin_.connection);
+    return fetches_->handle(frame, call);
+}
+
+void KafkaConnection::run_on_main_loop(Bytes bytes, const RequestFrame& frame, Call call) {
+    is_known_to_main_loop_ = true;
+    if (caller_ != nullptr) origin_.principal = caller_->name();
+    SharedService& shared = service_.shared;
+    if (service_.number == 0)
+        return shared.main_loop_requests->execute(origin_, frame, std::move(call));
+    const auto throttle_ms = static_cast<std::uint64_t>(call.report_throttle_ms());
+    shared.mesh.send(
+        service_.number, 0,
+        [&service = service_, origin = origin_, copy = std::string(as_text(bytes)),
+         ticket = forwarded_.add(std::move(call.slot)),
+         until_ms = throttle_ms == 0 ? 0 : service_.loop.now_ms() + throttle_ms] {
+            const RequestFrame parsed = parse_request_frame(as_bytes(copy)).value();
+            service.shared.main_loop_requests->execute(
+                origin, parsed,
+                {.slot = {std::make_shared<ForwardedReply>(service, origin.connection), ticket},
+                 .version = parsed.version,
+                 .correlation_id = parsed.correlation_id,
+                 .remote_throttle = {&service.shared.parts.loop, until_ms}});
+        });
+}
+
+void KafkaConnection::finish_forwarded(std::uint64_t ticket, net::Reply reply,
+                                       net::AfterReply after) {
+    std::optional<net::ReplySlot> slot = forwarded_.take(ticket);
+    if (after == net::AfterReply::kClose)
+        slot->close(std::move(reply));
+    else
+        slot->send(std::move(reply));
+}
+
+// --- authentication ---
+
+bool KafkaConnection::is_stranger() const {
+    const bool is_required = origin_.listener == nullptr ? service_.shared.requires_login.load()
+                                                         : origin_.listener->needs_login;
+    return is_required && !sasl_.has_logged_in() && !is_certified();
+}
+
+// SASL takes precedence over a certificate, which may identify only the host.
+bool KafkaConnection::identify() {
+    if (caller_ == nullptr || is_named_by_sasl_) return true;
+    if (!sasl_.has_logged_in())
+        return !is_certified() ||
+               caller_->identify_by_certificate([this] { return certified_name(); });
+    is_named_by_sasl_ = true;
+    caller_->set_name(sasl_.user());
+    return true;
+}
+
+Status KafkaConnection::begin_login(const RequestFrame& frame, Call& call) {
+    const auto request = decode_request<SaslHandshakeRequest>(frame);
+    if (!request) return request.error();
+    Admission admission;
+    {
+        const std::scoped_lock lock(service_.shared.mutex);
+        admission = service_.shared.admission;
+    }
+    admission.guard = service_.guard;
+    admission.takes_passwords = is_encrypted();
+    call.answer(
+        sasl_.begin(admission, service_.shared.parts.random, frame.version, request->mechanism));
+    return {};
+}
+
+Status KafkaConnection::go_on_with_login(const RequestFrame& frame, Call& call) {
+    const auto request = decode_request<SaslAuthenticateRequest>(frame);
+    if (!request) return request.error();
+    const Sasl::Step step = sasl_.step(request->auth_bytes);
+    SaslAuthenticateResponse response{.error = step.error};
+    if (step.error == ErrorCode::kNone) {
+        response.auth_bytes = as_bytes(step.text);
+        if (sasl_.has_logged_in()) ++service_.counters.logins;
+        call.answer(response);
+        return {};
+    }
+    response.error_message = step.text;
+    if (step.error != ErrorCode::kSaslAuthenticationFailed) {
+        call.answer(response);
+        return {};
+    }
+    refuse_login(step.text, encode_response(call.version, call.correlation_id, response),
+                 std::move(call.slot));
+    return {};
+}
+
+// As clients did it before Kafka 1.0: a wrong password shows in the end of the connection.
+void KafkaConnection::take_bare_frame(Bytes frame, net::ReplySlot slot) {
+    const Sasl::Step step = sasl_.step(frame);
+    if (step.error != ErrorCode::kNone) return refuse_login(step.text, {}, std::move(slot));
+    if (sasl_.has_logged_in()) ++service_.counters.logins;
+    std::string answer(sizeof(std::int32_t), '\0');
+    answer += step.text;
+    finish_frame(answer);
+    slot.send(std::move(answer));
+}
+
+void KafkaConnection::refuse_login(const std::string& why, std::string answer,
+                                   net::ReplySlot slot) {
+    const std::string& user = sasl_.user();
+    service_.report_rejection(origin_.peer, (user.empty() ? "" : "user '" + user + "': ") + why);
+    const auto shared = std::make_shared<net::ReplySlot>(std::move(slot));
+    service_.loop.after_ms(
+        kRefusedLoginMs, [shared, answer = std::move(answer)] { shared->close({.head = answer}); });
+}
+
+void KafkaConnection::on_unsupported(const RequestFrame& frame, Call call) {
+    ++service_.counters.unsupported;
+    if (frame.support == Support::kUnsupportedVersion && frame.key() == ApiKey::kApiVersions)
+        return answer_unsupported_api_versions(std::move(call));
+    log(LogLevel::kWarn,
+        fmt::format("kafka: closed the connection from {}: API key {} version {} is not supported",
+                    origin_.peer, frame.api_key, frame.version));
+    call.slot.close();
+}
+
+}  // namespace walrus::node::kafka

@@ -1,0 +1,65 @@
+#include "walrus/node/kafka/connections/loop_service.h"
+
+#include <fmt/format.h>
+
+#include "walrus/base/log.h"
+#include "walrus/node/kafka/connections/main_loop_requests.h"
+#include "walrus/node/kafka/fetching/shard_reads.h"
+#include "walrus/node/kafka/memory/fetch_memory.h"
+#include "walrus/node/kafka/producing/produce.h"
+
+namespace walrus::node::kafka {
+namespace {
+
+std::shared_ptr<net::MemoryBudget> budget_of(const KafkaService::Parts& parts, std::uint32_t number,
+                                             net::Loop& loop) {
+    const auto& given = number == 0 ? parts.memory : parts.other_loops[number - 1].memory;
+    return given != nullptr ? given : std::make_shared<net::MemoryBudget>(loop);
+}
+
+}  // namespace
+
+SharedService::SharedService(const KafkaService::Parts& service_parts,
+                             const KafkaOptions& service_options,
+                             std::vector<net::Loop*> event_loops)
+    : parts(service_parts), options(service_options), mesh(std::move(event_loops)) {}
+
+SharedService::~SharedService() = default;
+
+LoopService::LoopService(SharedService& shared_service, std::uint32_t loop_number)
+    : shared(shared_service),
+      number(loop_number),
+      loop(*shared.mesh.loops()[number]),
+      broker(shared.parts.broker.attach(shared.mesh.loops(), number)),
+      follower_guard(number == 0 || shared.parts.guard == nullptr
+                         ? nullptr
+                         : std::make_unique<Guard>(loop, *shared.parts.guard)),
+      guard(number == 0 ? shared.parts.guard : follower_guard.get()),
+      memory(budget_of(shared.parts, number, loop)),
+      read_bytes(FetchMemory::kReadBytes),
+      produces(std::make_unique<Produces>(*this)),
+      reads(std::make_unique<ShardReads>(*this)) {}
+
+LoopService::~LoopService() = default;
+
+KafkaConnection* LoopService::find_connection(ConnectionId id) const {
+    const auto found = connections.find(id);
+    return found == connections.end() ? nullptr : found->second;
+}
+
+void LoopService::report_malformed(const std::string& peer, const std::string& reason) {
+    ++counters.malformed;
+    log(LogLevel::kWarn,
+        fmt::format("kafka: closed the connection from {} after an invalid request: {}", peer,
+                    reason));
+}
+
+void LoopService::report_rejection(const std::string& peer, const std::string& reason) {
+    ++counters.refused_logins;
+    const std::string host = peer.substr(0, peer.rfind(':'));
+    const std::scoped_lock lock(shared.mutex);
+    if (shared.rejection_reports.is_due(host + reason, loop.now_ms()))
+        log(LogLevel::kWarn, fmt::format("kafka: rejected a connection from {}: {}", host, reason));
+}
+
+}  // namespace walrus::node::kafka

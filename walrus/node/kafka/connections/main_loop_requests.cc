@@ -1,0 +1,102 @@
+#include "walrus/node/kafka/connections/main_loop_requests.h"
+
+#include <type_traits>
+#include <utility>
+
+#include "walrus/node/kafka/caught_up.h"
+
+namespace walrus::node::kafka {
+
+using namespace protocol::kafka;
+
+namespace {
+
+// Returns the client's id, and its host as Kafka writes it, such as "/10.0.0.7".
+Client client_of(const RequestFrame& frame, const std::string& peer) {
+    return {frame.client_id.value_or(""), "/" + peer.substr(0, peer.rfind(':'))};
+}
+
+SharedCall remember_in(std::vector<std::weak_ptr<Call>>& waiting, Call call) {
+    std::erase_if(waiting, [](const std::weak_ptr<Call>& old) { return old.expired(); });
+    SharedCall shared = share(std::move(call));
+    waiting.push_back(shared);
+    return shared;
+}
+
+// Other members may take minutes, so the client is sent to find another coordinator.
+template <class Response>
+void send_to_another_coordinator(std::vector<std::weak_ptr<Call>>& waiting) {
+    for (const std::weak_ptr<Call>& each : std::exchange(waiting, {}))
+        if (const SharedCall call = each.lock(); call != nullptr && call->slot)
+            call->answer(Response{.error = ErrorCode::kCoordinatorNotAvailable});
+}
+
+}  // namespace
+
+template <class Request>
+Status MainLoopRequests::decode_and_handle(const RequestOrigin& origin, Session& session,
+                                           const RequestFrame& frame, Call& call) {
+    Request request;
+    WALRUS_RETURN_IF_ERROR(
+        decode_request_into(frame, context_.options.max_request_elements, request));
+    Context context = context_;
+    context.listener = origin.listener;
+    if constexpr (std::is_same_v<Request, JoinGroupRequest>) {
+        handle(context, client_of(frame, origin.peer), std::move(request),
+               remember_in(session.joins, std::move(call)));
+    } else if constexpr (std::is_same_v<Request, SyncGroupRequest>) {
+        handle(context, std::move(request), remember_in(session.syncs, std::move(call)));
+    } else if constexpr (std::is_same_v<Request, ConsumerGroupHeartbeatRequest>) {
+        handle(context, client_of(frame, origin.peer), std::move(request), std::move(call));
+    } else if constexpr (std::is_same_v<Request, EndTxnRequest>) {
+        const auto has_client_left = [this, alive = context.alive, id = origin.connection] {
+            if (alive.expired()) return true;
+            const auto found = sessions_.find(id);
+            return found == sessions_.end() || found->second.has_input_ended;
+        };
+        end_txn_guard_.handle_request(context, std::move(request), std::move(call),
+                                      origin.connection, has_client_left);
+    } else if (needs_all_topics(request, call) && is_behind(context)) {
+        when_caught_up(context, [context, kept = std::make_shared<Request>(std::move(request)),
+                                 shared = share(std::move(call))] {
+            handle(context, std::move(*kept), std::move(*shared));
+        });
+    } else {
+        handle(context, std::move(request), std::move(call));
+    }
+    return {};
+}
+
+void MainLoopRequests::execute(const RequestOrigin& origin, const RequestFrame& frame, Call call) {
+    Session& session = sessions_[origin.connection];
+    session.has_input_ended = origin.has_input_ended;
+    if (context_.guard != nullptr) {
+        context_.guard->catch_up();
+        if (session.caller == nullptr)
+            session.caller = std::make_shared<Caller>(*context_.guard, origin.peer);
+        if (session.caller->name() != origin.principal) session.caller->set_name(origin.principal);
+    }
+    call.asker = Asker(session.caller);
+    const Status status = with_types(frame.key(), [&]<class Request, class>() -> Status {
+        constexpr ApiKey kKey = Request::kKey;
+        if constexpr (kKey == ApiKey::kProduce || kKey == ApiKey::kFetch ||
+                      kKey == ApiKey::kSaslHandshake || kKey == ApiKey::kSaslAuthenticate)
+            return Error{Errc::kUnsupported, "this API does not run on the main loop"};
+        else
+            return decode_and_handle<Request>(origin, session, frame, call);
+    });
+    if (origin.has_input_ended) end_input(origin.connection);
+    if (status) return;
+    shared_.loops.front()->report_malformed(origin.peer, status.error().message);
+    call.slot.close();
+}
+
+void MainLoopRequests::end_input(ConnectionId connection) {
+    const auto found = sessions_.find(connection);
+    if (found == sessions_.end()) return;
+    found->second.has_input_ended = true;
+    send_to_another_coordinator<JoinGroupResponse>(found->second.joins);
+    send_to_another_coordinator<SyncGroupResponse>(found->second.syncs);
+}
+
+}  // namespace walrus::node::kafka

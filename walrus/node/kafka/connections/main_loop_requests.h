@@ -1,0 +1,58 @@
+// MainLoopRequests: executes all Kafka APIs except Produce, Fetch and SASL.
+//
+// These APIs need the metadata or a coordinator, which live on the main loop.  The connection's
+// loop has already authenticated the client and applied its quotas.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "walrus/node/kafka/connections/loop_service.h"
+#include "walrus/node/kafka/producing/end_txn_guard.h"
+
+namespace walrus::node::kafka {
+
+// What the main loop needs to know about the connection of a request.
+struct RequestOrigin {
+    ConnectionId connection = 0;
+    std::string peer = {};
+    const Listener* listener = nullptr;
+    std::string principal = {};
+    bool has_input_ended = false;
+};
+
+// Used on the main loop.
+class MainLoopRequests {
+public:
+    MainLoopRequests(SharedService& shared, Context context)
+        : shared_(shared), context_(std::move(context)) {}
+
+    // Executes a request, and responds through `call`.  A malformed request closes the connection.
+    void execute(const RequestOrigin& origin, const protocol::kafka::RequestFrame& frame,
+                 Call call);
+    // Responds to the connection's requests that wait for other members of a group.
+    void end_input(ConnectionId connection);
+    void forget(ConnectionId connection) { sessions_.erase(connection); }
+
+private:
+    struct Session {
+        std::shared_ptr<Caller> caller;  // It is null if nothing is checked.
+        std::vector<std::weak_ptr<Call>> joins;
+        std::vector<std::weak_ptr<Call>> syncs;
+        bool has_input_ended = false;
+    };
+
+    // kInvalidArgument: the request is malformed, and `call` has not been used.
+    template <class Request>
+    Status decode_and_handle(const RequestOrigin& origin, Session& session,
+                             const protocol::kafka::RequestFrame& frame, Call& call);
+
+    SharedService& shared_;
+    const Context context_;
+    std::unordered_map<ConnectionId, Session> sessions_;
+    EndTxnGuard end_txn_guard_;
+};
+
+}  // namespace walrus::node::kafka
