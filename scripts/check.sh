@@ -9,9 +9,10 @@
 # The default steps are layers, tidy, lint, self-tests, format, gate and spec.  The others:
 #     slow        the tests that gate leaves out: the harness on real systems, released data,
 #                 exhaustive searches, benchmarks, and four minutes of simulation
-#     faults      every fault once on real brokers
+#     faults      every fault once on real brokers, which have three event loops
 #     upgrade     a rolling upgrade from the previous release and a rollback (needs the git history)
 #     sanitized   the end-to-end tests against a walrusd that is built with ASan and UBSan
+#     threads     the end-to-end tests of the event loops against a walrusd that is built with TSan
 #     java        the Java load generator (downloads Kafka's jars, even with --no-setup)
 #     clang-tidy  every C++ file that is not in scripts/clang_tidy_older.txt
 #     dev, tsan   all tests with ASan and UBSan; the unit and stress tests with TSan
@@ -27,7 +28,7 @@ previous_release=6107429
 
 rules=(layers tidy lint self-tests format)
 steps=("${rules[@]}" gate spec)
-all_steps=("${steps[@]}" slow faults upgrade java clang-tidy dev headers tsan fuzz)
+all_steps=("${steps[@]}" slow faults upgrade threads java clang-tidy dev headers tsan fuzz)
 spec_options=()
 setup=true
 while [[ $# -gt 0 ]]; do
@@ -183,6 +184,7 @@ faults() {
     build_gate || return
     local code=0
     build/gate/harness/walrus-harness run --quiet --jobs 2 --set check.patience=4 \
+        --set system.0.settings.broker.loops=3 \
         --out build/faults scenarios/suites/quick.toml >build/faults.txt || code=$?
     cat build/faults.txt
     # A scenario that this host cannot run gives exit code 11.  It counts as a skipped test here.
@@ -232,6 +234,12 @@ sanitized() {
         ctest_into sanitized dev -L '^e2e$'
 }
 
+threads() {
+    cmake --preset gate && cmake --build --preset gate --target walrus-cli &&
+        cmake --preset tsan && cmake --build --preset tsan --target walrusd &&
+        ctest_into threads threads
+}
+
 run_step() {
     case $1 in
         layers) scripts/check_layers.py ;;
@@ -242,7 +250,7 @@ run_step() {
         spec) scripts/spec.sh "${spec_options[@]}" ;;
         java) java_client ;;
         clang-tidy) clang_tidy ;;
-        gate | slow | faults | upgrade | sanitized) "$1" ;;
+        gate | slow | faults | upgrade | sanitized | threads) "$1" ;;
         *) preset "$1" ;;
     esac
 }

@@ -77,7 +77,14 @@ set(programs
   walrusd_test
   watching_test
 )
-set(environment WALRUSD=$<TARGET_FILE:walrusd> WALRUS_CLI=$<TARGET_FILE:walrus-cli>)
+# These tests make the event loops work together, so scripts/check.sh also runs them with TSan.
+set(threaded_programs client_tls_test cluster_test data_directories_test event_loops_test
+    fetch_sessions_test ordering_test quota_throttling_test sick_broker_test times_test
+    transaction_rules_test watching_test)
+# TSan does not intercept the C11 threads of librdkafka, and a walrus-cli that is built with it
+# crashes.
+set(WALRUS_E2E_CLI "$<TARGET_FILE:walrus-cli>" CACHE STRING "The walrus-cli of the e2e tests")
+set(environment WALRUSD=$<TARGET_FILE:walrusd> WALRUS_CLI=${WALRUS_E2E_CLI})
 set(timeout 600)
 if(WALRUS_SANITIZE)
   set(timeout 1200)
@@ -87,6 +94,9 @@ foreach(name IN LISTS programs)
            COMMAND ${WALRUS_SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py)
   set_tests_properties(e2e.${name} PROPERTIES LABELS "system;e2e" TIMEOUT ${timeout}
                        SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}")
+  if(name IN_LIST threaded_programs)
+    set_property(TEST e2e.${name} APPEND PROPERTY LABELS threads)
+  endif()
   if(WALRUS_SANITIZE)
     # A small machine defaults to one event loop, which the build without sanitizers covers.
     set_property(TEST e2e.${name} APPEND PROPERTY ENVIRONMENT WALRUS_LOOPS=3)
