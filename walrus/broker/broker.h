@@ -157,8 +157,7 @@ public:
     // Returns null if the partition has been deleted.
     virtual Partition* find(const PartitionRoute& route) = 0;
     // Returns the transactional id that has this producer id, or "".
-    virtual std::string_view transactional_id(const PartitionRoute& route,
-                                              std::int64_t producer) = 0;
+    virtual std::string transactional_id(const PartitionRoute& route, std::int64_t producer) = 0;
     virtual bool knows_controller(const PartitionRoute& route) = 0;
 };
 
@@ -196,6 +195,8 @@ public:
     // fine.
     virtual std::string config_warning(const std::vector<ConfigEntry>& configs) const = 0;
     virtual BrokerCounters counters() const = 0;
+    // Returns the counters of each shard, starting with the main shard.  `topics` is not set.
+    virtual std::vector<BrokerCounters> shard_counters() const { return {counters()}; }
     // A number that no producer of this cluster has had.
     virtual void new_producer_id(std::function<void(Result<std::int64_t>)> done) = 0;
     // Null: there are none.

@@ -310,6 +310,18 @@ Partition* ClusterBroker::find(std::string_view name, std::int32_t partition) co
     return index < found->second.count ? found->second.by_index[index] : nullptr;
 }
 
+std::vector<BrokerCounters> ClusterBroker::shard_counters() const {
+    std::vector<BrokerCounters> all(shards_.size() + 1);
+    add_counters(core_.counters, all[0]);
+    all[0].partitions = counters().partitions;
+    for (std::size_t i = 1; i < all.size(); ++i) {
+        add_counters(shards_[i - 1]->counters(), all[i]);
+        all[i].partitions = shards_[i - 1]->counters().partitions;
+        all[0].partitions -= std::min(all[0].partitions, all[i].partitions);
+    }
+    return all;
+}
+
 BrokerCounters ClusterBroker::counters() const {
     BrokerCounters counters;
     add_counters(core_.counters, counters);

@@ -79,6 +79,7 @@ public:
     void change_topic(std::string_view topic, TopicChange asked, StatusCallback done) override;
     WaitingRoom& room() override { return core_.room; }
     BrokerCounters counters() const override;
+    std::vector<BrokerCounters> shard_counters() const override;
     void new_producer_id(std::function<void(Result<std::int64_t>)> done) override;
     TransactionCoordinator* transactions() override { return &transactions_; }
     Notebook* notebook() override { return &notebook_; }

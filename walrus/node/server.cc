@@ -433,10 +433,9 @@ StorageParts NodeServer::storage_parts() {
     parts.memory = memory_.fixed();
     parts.read_cache = memory_.read_cache();
     parts.io_loops = io_loops_.get();
-    if (!config_.hold_cluster_version)  // Earlier releases cannot open a directory with shards.
-        parts.shards_if_new =
-            default_shards(config_.loops, static_cast<std::uint32_t>(config_.node_dirs().size()),
-                           memory_.size().bytes);
+    const auto other_loops =
+        static_cast<std::uint32_t>(io_loops_ == nullptr ? 0 : io_loops_->loops().size());
+    parts.default_shards = default_shards(other_loops + 1, memory_.size().bytes);
     if (ports_.client.port != 0) {
         // What listens on every address of this machine is found where the other nodes find it.
         const bool is_any = ports_.client.host == "0.0.0.0" || ports_.client.host == "::";

@@ -27,7 +27,7 @@ struct StorageParts {
     FixedMemory memory = {};
     wal::ReadCache* read_cache = nullptr;
     net::IoLoops* io_loops = nullptr;  // It is null with a single event loop.
-    std::uint32_t shards_if_new = 0;   // The default of the setting shards for a new broker.
+    std::uint32_t default_shards = 0;  // It applies if the setting shards is 0.
     // Where clients find this node, "host:port"; "": nowhere.
     std::string text_address = {};
     std::string kafka_address = {};

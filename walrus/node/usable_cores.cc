@@ -37,16 +37,15 @@ std::uint32_t usable_cores() {
 }
 
 std::uint32_t default_loops(std::uint32_t cores) {
-    constexpr std::uint32_t kMaxDefaultLoops = 8;
-    return std::clamp(cores / 2, 1U, kMaxDefaultLoops);
+    constexpr std::uint32_t kMaxDefaultLoops = 16;
+    return cores < 4 ? 1 : std::min(cores - 1, kMaxDefaultLoops);
 }
 
-std::uint32_t default_shards(std::uint32_t loops, std::uint32_t directories,
-                             std::uint64_t budget_bytes) {
-    constexpr std::uint64_t kBudgetPerShardBytes = 512 << 20;
+std::uint32_t default_shards(std::uint32_t loops, std::uint64_t budget_bytes) {
+    constexpr std::uint64_t kBudgetPerShardBytes = 128 << 20;
     const auto count = static_cast<std::uint32_t>(
-        std::min<std::uint64_t>((loops + 1) / 2, budget_bytes / kBudgetPerShardBytes));
-    return count < 2 ? 0 : count / directories * directories;
+        std::min<std::uint64_t>(loops - 1, budget_bytes / kBudgetPerShardBytes));
+    return count < 2 ? 0 : count;
 }
 
 }  // namespace walrus::node

@@ -13,13 +13,12 @@ std::uint32_t cgroup_cores(const std::string& root = "");
 // Returns the cores that the affinity mask and the CPU quota allow.
 std::uint32_t usable_cores();
 
-// Leaves half of the cores to the WAL's threads, disk reads and the kernel.
+// Leaves one core to the WAL's threads, disk reads and the kernel.  Two loops would not pay for the
+// messages between them, so a broker with fewer than four cores has one.
 std::uint32_t default_loops(std::uint32_t cores);
 
-// Returns the number of shards for a new broker whose operator has set `loops`, or 0 for none.
-// Every shard flushes separately, so only half of the loops get one.
-// Each directory gets the same number.  Their WALs take at most a quarter of the memory budget.
-std::uint32_t default_shards(std::uint32_t loops, std::uint32_t directories,
-                             std::uint64_t budget_bytes);
+// Returns one shard for each loop other than the main loop, as far as the memory budget allows.
+// With 0, the main loop owns the partitions.
+std::uint32_t default_shards(std::uint32_t loops, std::uint64_t budget_bytes);
 
 }  // namespace walrus::node

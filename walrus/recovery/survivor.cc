@@ -63,7 +63,7 @@ Result<Survivor> Survivor::open(env::Env& env, const BrokerDirectories& director
     member::MemberOptions& options = survivor.options_;
     options.directory = directories.main;
     options.id = survivor.file_.node;
-    options.shards.count = 1;  // No shard is added.
+    options.shards.count = 1;  // No store is added.
     options.shards.extra_directories = directories.extra;
     options.threading = wal::Threading::kInline;
     options.sort_percent = 0;
@@ -111,8 +111,8 @@ Result<Inventory> Survivor::take_inventory() const {
         read_replicas(member::replica_store_options(options_, file_.cluster).directory, inventory);
     if (!disk) return disk.error();
     inventory.broker = {options_.id, *disk};
-    for (const member::ShardDirectory& shard : layout->directories)
-        if (const auto read = read_replicas(shard.store, inventory); !read) return read.error();
+    for (const member::StoreDirectory& store : layout->stores)
+        if (const auto read = read_replicas(store.path, inventory); !read) return read.error();
     return inventory;
 }
 

@@ -243,7 +243,7 @@ void PartitionAppender::complete(Append&& append, const AppendResult& result) {
     // Clients recover from an expired transactional id, but not from an invalid state.
     const bool has_expired = result.outcome == AppendOutcome::kNotInTransaction &&
                              append.may_forward && core_.member != nullptr &&
-                             transaction_of(core_.state(), append.batch.producer.id).producer == 0;
+                             transaction_of(*core_.member, append.batch.producer.id).producer == 0;
     if (has_expired) return answer(append, {.outcome = AppendOutcome::kInvalidProducerIdMapping});
     const bool is_stored =
         result.outcome == AppendOutcome::kAppended || result.outcome == AppendOutcome::kDuplicate;

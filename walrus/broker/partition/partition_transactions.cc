@@ -39,7 +39,7 @@ Result<std::vector<ProducerInfo>> PartitionTransactions::producers() const {
 // What is open here without the metadata knowing of it has lost its marker: with the end of a
 // segment that promised less than the disk, or that an operator gave up.
 std::optional<ProducerStamp> PartitionTransactions::due_marker(cluster::ProducerId producer) const {
-    const Transaction transaction = transaction_of(core_.state(), producer);
+    const Transaction transaction = transaction_of(*core_.member, producer);
     const bool is_part = transaction.has(partition_.place().topic);
     const bool is_due =
         is_part ? transaction.is_decided()
@@ -56,7 +56,7 @@ AppendOutcome PartitionTransactions::check(const ProducerStamp& stamp) const {
     if (stamp.is_marker())
         return due_marker(stamp.id) == stamp ? AppendOutcome::kAppended
                                              : AppendOutcome::kNotInTransaction;
-    const Transaction transaction = transaction_of(core_.state(), stamp.id);
+    const Transaction transaction = transaction_of(*core_.member, stamp.id);
     if (stamp.bare_epoch() < transaction.epoch) return AppendOutcome::kProducerFenced;
     const bool is_in = transaction.accepts_batch(partition_.place().topic, stamp.bare_epoch());
     return is_in ? AppendOutcome::kAppended : AppendOutcome::kNotInTransaction;
@@ -65,7 +65,8 @@ AppendOutcome PartitionTransactions::check(const ProducerStamp& stamp) const {
 void PartitionTransactions::end_transaction(cluster::ProducerId producer, cluster::Index decided,
                                             AppendDone done) {
     if (const Status status = partition_.usable(); !status) return done({.status = status});
-    if (core_.state().applied_index() < decided)
+    const cluster::Index applied = core_.member->lock_notes().state.applied_index();
+    if (applied < decided)
         return core_.member->read_barrier(
             [self = partition_.kept(), producer, done = std::move(done)](const Status& status) {
                 status ? self->end_transaction(producer, 0, done) : done({.status = status});
@@ -85,7 +86,7 @@ void PartitionTransactions::abort_orphans() {
     if (core_.loop.now_ms() < orphans_due_ms_) return;
     orphans_due_ms_ = core_.loop.now_ms() + kOrphansMs;
     for (const auto& [producer, first] : std::map(partition_.ledger()->open)) {
-        if (transaction_of(core_.state(), producer).has(partition_.place().topic)) continue;
+        if (transaction_of(*core_.member, producer).has(partition_.place().topic)) continue;
         log(LogLevel::kWarn,
             fmt::format("aborting a hanging transaction in partition {}-{}: producer id {} opened "
                         "it at offset {}, but the coordinator does not know it; its marker was "

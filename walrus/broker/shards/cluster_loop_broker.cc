@@ -63,10 +63,11 @@ public:
         return shard.core == nullptr ? nullptr : shard.find(route.id);
     }
 
-    std::string_view transactional_id(const PartitionRoute& route, std::int64_t producer) override {
+    std::string transactional_id(const PartitionRoute& route, std::int64_t producer) override {
         const member::PartitionHost* const host = host_of(route);
         if (host == nullptr) return {};
-        return host->state().note(producer_note(static_cast<std::uint64_t>(producer))).text;
+        const member::LockedNotes notes = host->lock_notes();
+        return notes.state.note(producer_note(static_cast<std::uint64_t>(producer))).text;
     }
 
     bool knows_controller(const PartitionRoute& route) override {

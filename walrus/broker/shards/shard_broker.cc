@@ -61,6 +61,7 @@ ClusterPartition& ShardBroker::partition(cluster::TopicId id) {
 void ShardBroker::add_partition(PartitionPlace place, std::shared_ptr<SharedOffsets> offsets) {
     const cluster::TopicId id = place.topic;
     partitions_.emplace(id, Entry{std::make_shared<ClusterPartition>(core_, std::move(place))});
+    core_.counters.partitions = partitions_.size();
     partition(id).publish_to(std::move(offsets));
     publish_until_stable(id);
 }
@@ -72,6 +73,7 @@ void ShardBroker::topic_changed(cluster::TopicId id) {
     found->second.partition->changed();
     if (core_.topic(id) != nullptr) return publish_until_stable(id);
     deleted_.push_back(std::move(partitions_.extract(found).mapped().partition));
+    core_.counters.partitions = partitions_.size();
     if (std::exchange(is_freeing_, true)) return;
     const auto free_idle = [this] {
         is_freeing_ = false;

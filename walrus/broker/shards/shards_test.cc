@@ -57,22 +57,28 @@ TEST_F(ShardsTest, TheLeadersOfEachBrokerAreSpreadOverItsShards) {
     for (const std::uint32_t shard : {1U, 2U, 3U}) EXPECT_GE(leaders[shard], 5) << shard;
 }
 
-TEST_F(ShardsTest, APartitionStaysWithItsRecordsWhenTheNumberOfShardsChanges) {
+TEST_F(ShardsTest, ExistingPartitionsAreSpreadOverAnyNumberOfShards) {
     world_.shards = {};
     world_.make(1);
-    std::map<std::string, std::uint32_t> shards;
+    std::map<std::string, std::vector<Consumed>> records;
+    for (int i = 0; i < 30; ++i) {
+        records["t" + std::to_string(i)] = {};
+        ASSERT_TRUE(world_.create(1, {.name = "t" + std::to_string(i)}));
+    }
     for (const std::uint32_t count : {1U, 2U, 5U, 1U, 3U}) {
         restart(1, {.count = count});
         ASSERT_TRUE(world_.wait_for_live(1));
-        const std::string name = "t" + std::to_string(shards.size());
-        ASSERT_TRUE(world_.create(1, {.name = name}));
-        ASSERT_EQ(world_.produce(1, name, {name}).outcome, AppendOutcome::kAppended);
-        shards[name] = shard_of(name);
-        EXPECT_EQ(shards[name] == 0, count == 1);
-        for (const auto& [topic, shard] : shards) {
-            EXPECT_EQ(shard_of(topic), shard);
-            EXPECT_EQ(world_.consume(topic), (std::vector<Consumed>{{0, topic}}));
+        std::map<std::uint32_t, std::uint32_t> partitions;
+        for (auto& [topic, expected] : records) {
+            const std::string value = topic + " with " + std::to_string(count);
+            ASSERT_EQ(world_.produce(1, topic, {value}).outcome, AppendOutcome::kAppended);
+            expected.push_back({expected.size(), value});
+            EXPECT_EQ(world_.consume(topic), expected);
+            ++partitions[shard_of(topic)];
         }
+        EXPECT_EQ(partitions.contains(0), count == 1);
+        for (const auto& [shard, owned] : partitions) EXPECT_EQ(owned, 30 / count) << shard;
+        EXPECT_EQ(world_.member(1).wal_count(), 1U);
     }
 }
 
@@ -116,7 +122,7 @@ TEST_F(ShardsTest, AFailedWriteOfOneShardStopsTheBrokerAndIsNotAcknowledged) {
     ASSERT_TRUE(world_.create(1, {.name = "t"}));
     using Kind = testing::SimOperation::Kind;
     for (const Kind kind : {Kind::kDurableWrite, Kind::kSync})
-        world_.disk(1).fail_when(testing::fault_on(kind, "member/shard-"), Errc::kIo);
+        world_.disk(1).fail_when(testing::fault_on(kind, "member/replicas/"), Errc::kIo);
     std::vector<AppendOutcome> outcomes;
     send(outcomes, "lost");
     EXPECT_TRUE(world_.run_until([&] { return has_failed; }));

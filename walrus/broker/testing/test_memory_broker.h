@@ -372,9 +372,7 @@ private:
             MemoryPartition* const found = broker_.routed_.at(route.id);
             return found->is_gone ? nullptr : found;
         }
-        std::string_view transactional_id(const PartitionRoute&, std::int64_t) override {
-            return {};
-        }
+        std::string transactional_id(const PartitionRoute&, std::int64_t) override { return {}; }
         bool knows_controller(const PartitionRoute&) override {
             return broker_.described.controller >= 0;
         }

@@ -16,11 +16,24 @@ namespace {
 
 using AbortDone = std::function<void(ErrorCode)>;
 
+struct StoredTransaction {
+    Transaction transaction;
+    std::string name;  // The transactional id.
+    cluster::Index version = 0;
+};
+
+StoredTransaction stored_transaction(const Core& core, cluster::ProducerId producer) {
+    const member::LockedNotes notes = core.member->lock_notes();
+    const std::string& name = notes.state.note(producer_note(producer)).text;
+    return {find_transaction(notes.state, name), name,
+            notes.state.note(transaction_note(name)).version};
+}
+
 // Stores the decision to abort, and then starts over.  The coordinator notices the decision and
 // writes the markers of the other partitions.
-void decide_abort(Core& core, const ForcedAbort& abort, Transaction transaction,
+void decide_abort(Core& core, const ForcedAbort& abort, StoredTransaction stored,
                   const AbortDone& done) {
-    const std::string name = core.state().note(producer_note(transaction.producer)).text;
+    const std::string& name = stored.name;
     if (core.state().cluster_version() < cluster::kClusterVersion2) {
         log(LogLevel::kWarn,
             fmt::format("cannot abort the transaction of transactional id '{}': this requires "
@@ -29,9 +42,9 @@ void decide_abort(Core& core, const ForcedAbort& abort, Transaction transaction,
                         name));
         return done(ErrorCode::kUnsupportedVersion);
     }
-    transaction.fence();
-    const std::string entry = transaction_note(name);
-    cluster::SetNotes command{{{entry, encode(transaction), core.state().note(entry).version}}};
+    stored.transaction.fence();
+    cluster::SetNotes command{
+        {{transaction_note(name), encode(stored.transaction), stored.version}}};
     auto on_result = [&core, abort, name, done](const Result<cluster::CommandResult>& result) {
         if (!result || (!result->applied() && result->outcome != cluster::Outcome::kStaleVersion))
             return done(ErrorCode::kNotLeaderOrFollower);
@@ -61,12 +74,13 @@ void abort_if_open(Core& core, const ForcedAbort& abort, const AbortDone& done) 
         return done(ErrorCode::kInvalidProducerEpoch);
     if (!table->transactions().open.contains(producer)) return done(ErrorCode::kNone);
 
-    Transaction transaction = transaction_of(core.state(), producer);
+    StoredTransaction stored = stored_transaction(core, producer);
+    const Transaction& transaction = stored.transaction;
     if (transaction.has(topic->id) && transaction.state == TransactionState::kCommitting)
         return done(ErrorCode::kInvalidTxnState);
     if (transaction.has(topic->id) && transaction.state == TransactionState::kOngoing) {
         if (abort.epoch < transaction.epoch) return done(ErrorCode::kInvalidProducerEpoch);
-        return decide_abort(core, abort, std::move(transaction), done);
+        return decide_abort(core, abort, std::move(stored), done);
     }
     const auto on_marker = [done](const Result<std::string>& bytes) {
         // kNotInTransaction: the coordinator's marker was faster.

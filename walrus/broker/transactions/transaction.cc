@@ -6,6 +6,7 @@
 
 #include "walrus/broker/mutants.h"
 #include "walrus/broker/notes.h"
+#include "walrus/cluster/member/partition_host.h"
 #include "walrus/cluster/metadata/metadata_fields.h"
 
 namespace walrus::broker {
@@ -203,8 +204,9 @@ Transaction find_transaction(const cluster::ClusterState& state, std::string_vie
     return decode_transaction(state.note(transaction_note(name)).text).value_or(Transaction());
 }
 
-Transaction transaction_of(const cluster::ClusterState& state, cluster::ProducerId producer) {
-    return find_transaction(state, state.note(producer_note(producer)).text);
+Transaction transaction_of(const member::PartitionHost& host, cluster::ProducerId producer) {
+    const member::LockedNotes notes = host.lock_notes();
+    return find_transaction(notes.state, notes.state.note(producer_note(producer)).text);
 }
 
 }  // namespace walrus::broker

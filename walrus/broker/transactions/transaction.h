@@ -8,6 +8,10 @@
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/metadata/command.h"
 
+namespace walrus::member {
+class PartitionHost;
+}  // namespace walrus::member
+
 namespace walrus::broker {
 
 enum class TransactionState : std::uint8_t {
@@ -97,6 +101,6 @@ std::string encode(const Transaction& transaction);
 std::optional<Transaction> decode_transaction(std::string_view bytes);
 // As the metadata has it; without a producer when it has none.
 Transaction find_transaction(const cluster::ClusterState& state, std::string_view name);
-Transaction transaction_of(const cluster::ClusterState& state, cluster::ProducerId producer);
+Transaction transaction_of(const member::PartitionHost& host, cluster::ProducerId producer);
 
 }  // namespace walrus::broker

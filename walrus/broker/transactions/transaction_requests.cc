@@ -123,7 +123,7 @@ void TransactionCoordinator::add_for_producer(cluster::ProducerId producer, std:
     const auto id = static_cast<std::int64_t>(producer);
     const Transactor who{std::string(name_of(id)), id, static_cast<std::int16_t>(epoch)};
     // The previous transaction's markers can take long, and the batch holds up its connection.
-    if (transaction_of(core_.state(), producer).is_decided())
+    if (transaction_of(*core_.member, producer).is_decided())
         return done(ErrorCode::kConcurrentTransactions, {});
     if (!who.name.empty())
         return add_participants(who, {.partitions = std::move(partitions)}, std::move(done));

@@ -105,20 +105,21 @@ Status ClusterMember::Impl::open_hosts() {
 
     const Result<ShardLayout> layout = plan_shards(options_, file_);
     if (!layout) return layout.error();
+    replica_store::Options store_options = replica_store_options(options_, file_.cluster);
+    store_options.on_progress = wake;
+    auto store = replica_store::ReplicaStore::open(std::move(store_options));
+    if (!store) return std::move(store).error();
     SegmentHostOptions segments{
-        .store = replica_store_options(options_, file_.cluster),
-        .node = segment_options(options_, layout->directories.size() + 1),
+        .node = segment_options(options_, layout->shards.size() + 1),
         .send = [this](SegmentFrame frame) { send_frame(transport_, std::move(frame)); },
         .wake = wake,
         .trace = &trace_};
-    segments.store.on_progress = wake;
     segments.node.boot = boot_;
-    if (!layout->directories.empty())
+    if (!layout->shards.empty())
         segments.node.owns = [this](cluster::TopicId id) { return shards_->shard_of(id) == 0; };
-    auto segment_host = SegmentHost::open(std::move(segments), state_, jobs_);
-    if (!segment_host) return std::move(segment_host).error();
-    segments_ = *std::move(segment_host);
-    if (!layout->directories.empty()) WALRUS_RETURN_IF_ERROR(open_shards(*layout));
+    segments_ =
+        std::make_unique<SegmentHost>(std::move(segments), *std::move(store), state_, jobs_);
+    if (!layout->shards.empty()) WALRUS_RETURN_IF_ERROR(open_shards(*layout));
     segments_->start(segments_->disk());
     return {};
 }
@@ -432,10 +433,16 @@ void ClusterMember::Impl::claimed(const net::PeerClaim& claim) {
 
 // --- metadata ---
 
+std::unique_lock<std::shared_mutex> ClusterMember::Impl::lock_metadata() {
+    return shards_ != nullptr ? shards_->lock_metadata() : std::unique_lock<std::shared_mutex>();
+}
+
 void ClusterMember::Impl::apply(const raft::Entry& command) {
     cluster::CommandBody body;
-    const cluster::CommandResult result =
-        state_.apply(command.index, as_bytes(command.data.text()), &body);
+    const cluster::CommandResult result = [&] {
+        const auto lock = lock_metadata();
+        return state_.apply(command.index, as_bytes(command.data.text()), &body);
+    }();
     if (shards_ != nullptr) shards_->metadata_changed(body, result);
     if (result.topic != 0) {
         changed_topics_.insert(result.topic);
@@ -451,7 +458,10 @@ void ClusterMember::Impl::apply(const raft::Entry& command) {
 }
 
 cluster::ClusterState ClusterMember::Impl::replace_state(cluster::ClusterState state) {
-    std::swap(state_, state);
+    {
+        const auto lock = lock_metadata();
+        std::swap(state_, state);
+    }
     if (!segments_) return state;  // The member is being opened.
     nodes_changed_ = state_replaced_ = true;
     next_to_announce_ = 0;

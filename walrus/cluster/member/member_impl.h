@@ -53,6 +53,7 @@ private:
 
     bool running() const { return !closed_ && !failed_; }
     Status open_hosts();
+    std::unique_lock<std::shared_mutex> lock_metadata();
     Status open_shards(const ShardLayout& layout);
     // Returns the sum over all shards.  That of another shard can be two ticks old.
     StorageStatus storage_status() const;

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <shared_mutex>
 #include <string>
 #include <vector>
 
@@ -63,6 +64,13 @@ using ConfirmCallback = std::function<void(const cluster::ReadDone&)>;
 using ReadCallback = std::function<void(Result<std::vector<ReadBatch>>)>;
 using CallCallback = std::function<void(Result<std::string>)>;
 
+// The metadata of the main shard, which other loops may read while they hold the lock.  They must
+// use only note() and applied_index(), and release the lock soon, because the main loop waits.
+struct LockedNotes {
+    const cluster::ClusterState& state;
+    std::shared_lock<std::shared_mutex> lock = {};
+};
+
 // ClusterMember implements it for the main shard, and Shard for the others.  It is used on the
 // shard's event loop.  A callback runs once on that loop, perhaps before the call returns.
 class PartitionHost {
@@ -73,6 +81,9 @@ public:
     cluster::LeaderId self() const { return parts_.self; }
     // Returns the applied metadata.  Outside the main shard, it is partial (partial_state.h).
     const cluster::ClusterState& state() const { return *parts_.state; }
+    // Gives access to the notes of transactions and producers, which the other shards do not copy.
+    // They are at least as new as state().
+    virtual LockedNotes lock_notes() const { return {state()}; }
     // Returns kNobody if no controller is known.
     virtual cluster::NodeId controller() const = 0;
     virtual std::vector<cluster::NodeId> voters() const = 0;

@@ -36,23 +36,15 @@ void send_frame(net::Transport& transport, SegmentFrame frame) {
     transport.send_shared(frame.to, kSegmentsChannel, frame.front, std::move(frame.rest));
 }
 
-SegmentHost::SegmentHost(SegmentHostOptions options, const cluster::ClusterState& state, Jobs& jobs)
-    : options_(std::move(options)), state_(state), jobs_(jobs) {}
-
-Result<std::unique_ptr<SegmentHost>> SegmentHost::open(SegmentHostOptions options,
-                                                       const cluster::ClusterState& state,
-                                                       Jobs& jobs) {
-    std::unique_ptr<SegmentHost> host(new SegmentHost(std::move(options), state, jobs));
-    auto store = replica_store::ReplicaStore::open(host->options_.store);
-    if (!store) return std::move(store).error();
-    host->store_ = *std::move(store);
-    return host;
-}
+SegmentHost::SegmentHost(SegmentHostOptions options,
+                         std::unique_ptr<replica_store::ReplicaStore> store,
+                         const cluster::ClusterState& state, Jobs& jobs)
+    : options_(std::move(options)), state_(state), jobs_(jobs), store_(std::move(store)) {}
 
 void SegmentHost::start(cluster::DiskId disk) {
     cluster::SegmentNodeOptions node = options_.node;
     node.disk = disk;
-    node.leader.max_batch_bytes = max_batch_bytes(options_.store.ring_size_bytes);
+    node.leader.max_batch_bytes = max_batch_bytes(store_->options().ring_size_bytes);
     node_ = std::make_unique<cluster::SegmentNode>(node, state_, store_->take_restored(),
                                                    store_->take_retired());
     metadata_replaced();
@@ -68,7 +60,8 @@ void SegmentHost::tick(std::uint64_t wall_ms) {
 }
 
 void SegmentHost::watch_disk(bool wants_probes) {
-    disk_status_ = {.stalled_ticks = std::max(store_->tick_stall(), probe_.tick(wants_probes)),
+    const std::uint32_t probe_ticks = probe_.tick(wants_probes && store_->is_first_part());
+    disk_status_ = {.stalled_ticks = std::max(store_->tick_stall(), probe_ticks),
                     .is_full = out_of_space() || logged_capacity_ == Capacity::kExhausted};
 }
 
@@ -82,7 +75,7 @@ Status SegmentHost::receive(net::PeerId from, const Payload& frame) {
     const std::vector<cluster::Batch>* batches = batches_of(*message);
     const auto fits = [&](const cluster::Batch& batch) {
         return batch.data.size() + batch.preamble.size() <=
-               max_batch_bytes(options_.store.ring_size_bytes);
+               max_batch_bytes(store_->options().ring_size_bytes);
     };
     if (batches != nullptr && !std::ranges::all_of(*batches, fits)) {
         return Error{Errc::kTooLarge,
@@ -167,7 +160,7 @@ void SegmentHost::write(cluster::DiskWrite write) {
 }
 
 void SegmentHost::write_held() {
-    const std::uint64_t most = options_.store.ring_size_bytes / 4;
+    const std::uint64_t most = store_->write_window_bytes();
     while (!held_.empty() && written_bytes_ - store_->deferred_bytes() < most) {
         const std::uint64_t size = replica_store::cost_bytes(held_.front());
         trace_write(held_.front());
@@ -220,7 +213,7 @@ void SegmentHost::watch_capacity() {
     Capacity now = Capacity::kAvailable;
     if (usage.replicas >= usage.limit / 5 * 4) now = Capacity::kLow;
     if (usage.replicas >= usage.limit || store_->deferred_bytes() > 0) now = Capacity::kExhausted;
-    if (std::exchange(logged_capacity_, now) != now) {
+    if (std::exchange(logged_capacity_, now) != now && store_->is_first_part()) {
         if (now == Capacity::kAvailable) {
             log(LogLevel::kInfo, fmt::format("this broker stores {} of at most {} segment replicas",
                                              usage.replicas, usage.limit));
@@ -242,7 +235,7 @@ void SegmentHost::watch_capacity() {
         store_->write({.key = key, .ticket = 0, .operation = cluster::RemoveCopy{}});
     }
     // Nothing waits for these writes, so nothing else would flush them.  work() reports a failure.
-    if (options_.store.threading == wal::Threading::kInline) static_cast<void>(store_->flush());
+    if (store_->options().threading == wal::Threading::kInline) static_cast<void>(store_->flush());
 }
 
 // --- for who looks ---
@@ -273,7 +266,7 @@ void SegmentHost::trace_copy(const cluster::Message& message) const {
 
 // Whoever waits for one was promised more than the class of its log does.
 void SegmentHost::sync_promises() {
-    if (options_.store.threading == wal::Threading::kInline) return;  // flush() does it.
+    if (store_->options().threading == wal::Threading::kInline) return;  // flush() does it.
     const auto sync = store_->next_sync();
     if (!sync) return;
     jobs_.run([sync = *sync] { return sync.run(); },
@@ -291,7 +284,7 @@ Status SegmentHost::flush() {
 }
 
 Status SegmentHost::maintain() {
-    if (options_.store.threading == wal::Threading::kInline) return store_->maintain();
+    if (store_->options().threading == wal::Threading::kInline) return store_->maintain();
     const replica_store::Garbage garbage = store_->take_garbage();
     if (garbage.empty()) return {};
     jobs_.run([store = store_.get(), garbage] { return store->drop(garbage); },

@@ -32,7 +32,6 @@ struct SegmentFrame {
 void send_frame(net::Transport& transport, SegmentFrame frame);
 
 struct SegmentHostOptions {
-    replica_store::Options store;
     cluster::SegmentNodeOptions node;  // `disk` is given to start().
     // So long a confirmation is waited for; who is cut off never gets it.
     std::uint64_t confirm_ticks = 40;
@@ -66,10 +65,9 @@ struct SegmentEffects {
 // All on the loop.  After calls that may cause effects, work() must follow.
 class SegmentHost {
 public:
-    // Recovers the store.  All references outlive the host.
-    static Result<std::unique_ptr<SegmentHost>> open(SegmentHostOptions options,
-                                                     const cluster::ClusterState& state,
-                                                     Jobs& jobs);
+    // All references outlive the host.
+    SegmentHost(SegmentHostOptions options, std::unique_ptr<replica_store::ReplicaStore> store,
+                const cluster::ClusterState& state, Jobs& jobs);
     // Matches the stored replicas with the metadata.  Until then, only disk() and store() may be
     // used.  `disk` is the broker's disk id, which all of its shards share.
     void start(cluster::DiskId disk);
@@ -110,12 +108,10 @@ public:
     cluster::DiskId disk() const { return store_->disk(); }
     const cluster::SegmentNode& node() const { return *node_; }
     const replica_store::ReplicaStore& store() const { return *store_; }
+    replica_store::ReplicaStore& store() { return *store_; }
     bool out_of_space() const { return store_->out_of_space(); }
     // kNoSpace: the limit of segment replicas is reached in that durability class.
     Status check_capacity(cluster::Durability durability) const;
-    std::vector<std::pair<std::string, wal::Stats>> log_stats() const {
-        return store_->log_stats();
-    }
     std::uint64_t cold_reads() const { return cold_reads_; }
 
     // ReplicaStore::start_driving() and so on; work() drives it.
@@ -125,15 +121,13 @@ public:
     bool waits_for_room() const { return store_->waits_for_room(); }
 
     // Something waits for the disk, with Threading::kInline for flush().
-    const std::string& directory() const { return options_.store.directory; }
+    const std::string& directory() const { return store_->options().directory; }
     bool unsynced() const { return written_bytes_ > store_->deferred_bytes(); }
     // A full disk is no error.
     Status flush();
     Status close() { return store_->close(replica_store::trusted_by(*node_)); }
 
 private:
-    SegmentHost(SegmentHostOptions options, const cluster::ClusterState& state, Jobs& jobs);
-
     void take_output(SegmentEffects& effects);
     void send(const std::vector<cluster::Message>& messages);
     void write(cluster::DiskWrite write);
@@ -161,16 +155,16 @@ private:
     std::uint64_t readable_length(const cluster::SegmentKey& key) const;
     // While the other copies acknowledge, what waits here for space must not fill the memory.
     bool holds_too_much() const {
-        return store_->out_of_space() && held_bytes_ > options_.store.ring_size_bytes;
+        return store_->out_of_space() && held_bytes_ > store_->options().ring_size_bytes;
     }
 
     const SegmentHostOptions options_;
     const cluster::ClusterState& state_;
     Jobs& jobs_;
-    DiskProbe probe_{*options_.store.env, options_.store.directory, jobs_};
+    const std::unique_ptr<replica_store::ReplicaStore> store_;
+    DiskProbe probe_{*store_->options().env, store_->options().directory, jobs_};
     cluster::DiskStatus disk_status_;
     std::unique_ptr<cluster::Output> spare_output_;  // Memory for the next output.
-    std::unique_ptr<replica_store::ReplicaStore> store_;
     std::unique_ptr<cluster::SegmentNode> node_;
     std::uint64_t ticks_ = 0;
     std::uint64_t maintained_tick_ = 0;

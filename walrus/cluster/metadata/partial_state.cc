@@ -8,8 +8,10 @@
 namespace walrus::cluster {
 namespace {
 
+// These notes can number millions.  The shards read those of transactions from the main shard.
 bool is_needed_by_shards(std::string_view note) {
-    return !note.starts_with("group") && !note.starts_with("transaction-open/");
+    return !note.starts_with("group") && !note.starts_with("transaction-open/") &&
+           !note.starts_with("transaction/") && !note.starts_with("producer/");
 }
 
 PartitionUpdate without_segments(const Topic& partition) {

@@ -1,15 +1,15 @@
 set(cluster_store_sources adopted.cc checkpoint.cc checkpoints.cc copy_index.cc copy_log.cc
-                          copy_logs.cc reads.cc record.cc replica_limit.cc restore.cc run_note.cc
-                          retired_copies.cc retirement.cc store.cc stream_name.cc)
+                          parts.cc reads.cc record.cc replica_limit.cc restore.cc run_note.cc
+                          retired_copies.cc retirement.cc store.cc store_wals.cc stream_name.cc)
 
 walrus_room(cluster_store
-  HEADERS adopted.h checkpoint.h copy_index.h copy_log.h copy_logs.h found.h mutants.h record.h
-          replica_limit.h retired_copies.h run_note.h store.h stream_name.h
+  HEADERS adopted.h checkpoint.h copy_index.h copy_log.h found.h mutants.h record.h
+          replica_limit.h retired_copies.h run_note.h store.h store_wals.h stream_name.h
   SOURCES ${cluster_store_sources} copies.cc
   DEPS    walrus::base walrus::cluster_segments walrus::env walrus::wal
-  TESTS   adopted_test.cc checkpoint_test.cc copies_test.cc driven_test.cc record_test.cc
-          replica_limit_test.cc retirement_test.cc store_checkpoint_test.cc store_classes_test.cc
-          store_test.cc
+  TESTS   adopted_test.cc checkpoint_test.cc copies_test.cc driven_test.cc parts_test.cc
+          record_test.cc replica_limit_test.cc retirement_test.cc store_checkpoint_test.cc
+          store_classes_test.cc store_test.cc
   TEST_DEPS walrus::testing
   FUZZERS replica_record_fuzz.cc
 )

@@ -199,7 +199,15 @@ Status CheckpointFile::write(const Checkpoint& checkpoint) {
     std::string entries;
     for (const auto& each : checkpoint.entries) entries.append(*each);
     if (!entries.empty()) WALRUS_RETURN_IF_ERROR(journal_.append(entries));
-    return checkpoint.drops_version1 ? remove_version1() : Status{};
+    if (!checkpoint.drops_version1) return {};
+    if (version1_users_ == 1) return remove_version1();
+    --version1_users_;
+    return {};
+}
+
+void CheckpointFile::add_part() {
+    const std::lock_guard lock(mutex_);
+    ++version1_users_;
 }
 
 Status CheckpointFile::remove_version1() {

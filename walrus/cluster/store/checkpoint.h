@@ -78,6 +78,8 @@ public:
     Result<bool> read_version1(const Visit& visit) const;
     // Adds the entries durably.  After a failure, the call may be repeated.
     Status write(const Checkpoint& checkpoint);
+    // Counts one more part of the store.  The file of version 1 stays until all parts drop it.
+    void add_part();
     // Deletes both files, so that no later start finds them.
     Status remove();
 
@@ -96,6 +98,7 @@ private:
     std::mutex mutex_;
     wal::JournalFile journal_;
     bool is_removed_ = false;
+    std::uint32_t version1_users_ = 1;
     std::uint64_t scanned_bytes_ = 0;    // The end of the last entry that scan() has found.
     std::uint64_t compacted_bytes_ = 0;  // The size of the journal after its last compaction.
 };

@@ -111,7 +111,8 @@ void ReplicaStore::take_finished(std::uint64_t count) {
 }
 
 std::uint64_t ReplicaStore::checkpoint_due_bytes() const {
-    return std::max(options_.checkpoint_every_bytes, kBytesPerByte * saving_.active_bytes);
+    return std::max(options_.checkpoint_every_bytes / shared_->parts,
+                    kBytesPerByte * saving_.active_bytes);
 }
 
 void ReplicaStore::take_active_replicas() {
@@ -143,7 +144,7 @@ std::optional<Checkpoint> ReplicaStore::next_checkpoint(const FindTrusted& find)
         const bool takes_more =
             !saving_.finished.empty() && saving_.next_finished < kFinishedPerCheckpoint;
         if (!saving_.taking.empty() || takes_more) return {};
-        saving_.taken_frames = logs_->disk().sent();
+        saving_.taken_frames = disk_log().sent();
         saving_.phase = CheckpointPhase::kTaken;
         saving_.waited_calls = 0;
         if (saving_.unsaved_bytes >= checkpoint_due_bytes()) saving_.retry_calls = kPatientCalls;
@@ -154,7 +155,7 @@ std::optional<Checkpoint> ReplicaStore::next_checkpoint(const FindTrusted& find)
     }
     if (saving_.phase != CheckpointPhase::kTaken) return {};
     // It never speaks of what a crash can take back.
-    const bool is_durable = logs_->disk().acknowledged() >= saving_.taken_frames;
+    const bool is_durable = disk_log().acknowledged() >= saving_.taken_frames;
     if (!is_durable && !mutant_on(Mutant::kCheckpointAhead)) return {};
     saving_.phase = CheckpointPhase::kWriting;
     return taken_checkpoint();
@@ -162,14 +163,14 @@ std::optional<Checkpoint> ReplicaStore::next_checkpoint(const FindTrusted& find)
 
 Checkpoint ReplicaStore::taken_checkpoint() const {
     Checkpoint checkpoint = saving_.next;
-    for (const auto& log : logs_->all())
-        if (!log->is_disk()) checkpoint.unsynced.push_back(log.get());
+    for (CopyLog* const log : logs_)
+        if (!log->is_disk()) checkpoint.unsynced.push_back(log);
     return checkpoint;
 }
 
 Status ReplicaStore::write_checkpoint(const Checkpoint& checkpoint) const {
     for (const CopyLog* log : checkpoint.unsynced) WALRUS_RETURN_IF_ERROR(log->wal().sync());
-    return checkpoint_file_->write(checkpoint);
+    return shared_->checkpoint_file->write(checkpoint);
 }
 
 void ReplicaStore::checkpoint_written(const Checkpoint& checkpoint, const Status& written) {
@@ -202,8 +203,9 @@ Status ReplicaStore::close(const FindTrusted& find) {
         if (!last.entries.empty() || last.drops_version1)
             checkpoint_written(last, write_checkpoint(last));
     }
-    const Status adopted = adopted_->close();
-    const Status closed = logs_->close();
+    const Status adopted = is_first_part() ? adopted_->close() : Status();
+    if (std::exchange(is_closed_, true) || ++shared_->closed_parts < shared_->parts) return adopted;
+    const Status closed = shared_->wals.close();
     return closed ? adopted : closed;
 }
 

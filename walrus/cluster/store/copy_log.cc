@@ -26,6 +26,7 @@ public:
 // --- driving ---
 
 bool CopyLog::start_driving() {
+    if (is_shared_) return false;
     auto driver = wal_->make_driver([this] {
         if (working_for != this && on_progress_) on_progress_();
     });
@@ -47,7 +48,7 @@ Result<Offset> CopyLog::append(const Frame& frame) {
     const WorkingFor self(looks_itself ? this : nullptr);
     const auto ticket = wal_->append_joined_async(
         frame.topic, frame.heads, frame.rests, {&on_ack, this},
-        looks_itself ? wal::WhenFull::kRefuse : wal::WhenFull::kWait, frame.crcs);
+        looks_itself || is_shared_ ? wal::WhenFull::kRefuse : wal::WhenFull::kWait, frame.crcs);
     if (!ticket) return ticket.error();
     ++sent_count_;
     return ticket->first_offset;

@@ -1,5 +1,4 @@
-// CopyLog: a log of the engine that holds streams of copies, and what was sent to it and not
-// reported as durable yet.
+// CopyLog: what one part of a store has sent to one WAL, and has not reported as durable yet.
 //
 // In a log of a class weaker than the disk, what a power cut must not take back (promises, cuts) is
 // reported once the log was synced behind it.  What follows it in the same copy waits with it.
@@ -38,14 +37,15 @@ struct Done {
 class CopyLog {
 public:
     // `on_progress`: as in the store's Options.
-    CopyLog(std::unique_ptr<wal::Wal> wal, cluster::Durability durability,
-            std::function<void()> on_progress)
-        : durability_(durability), on_progress_(std::move(on_progress)), wal_(std::move(wal)) {}
+    CopyLog(wal::Wal& wal, cluster::Durability durability, std::function<void()> on_progress)
+        : durability_(durability), on_progress_(std::move(on_progress)), wal_(&wal) {}
 
     wal::Wal& wal() const { return *wal_; }
     cluster::Durability durability() const { return durability_; }
     bool is_disk() const { return durability_ == cluster::Durability::kDisk; }
 
+    // Other threads write to the WAL too.  They can fill it, so send() must not wait for it.
+    void share() { is_shared_ = true; }
     // As in ReplicaStore; false: the log writes by itself.
     bool start_driving();
     void stop_driving() { driver_.reset(); }
@@ -130,7 +130,8 @@ private:
     StallTimer sync_stall_;
     bool is_syncing_ = false;
     bool has_released_ = false;
-    std::unique_ptr<wal::Wal> wal_;  // Goes before the rest, which its threads use.
+    bool is_shared_ = false;
+    wal::Wal* const wal_;
     std::unique_ptr<wal::Driver> driver_;
 };
 

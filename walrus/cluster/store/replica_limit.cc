@@ -9,12 +9,13 @@ namespace walrus::replica_store {
 
 void ReplicaStore::allow_version3() {
     allows_version3_ = true;
-    logs_->request_catalogs();
+    shared_->wals.request_catalogs();
 }
 
 ReplicaUsage ReplicaStore::usage() const {
-    ReplicaUsage usage{.replicas = *std::ranges::max_element(replica_counts_),
-                       .limit = options_.max_replicas};
+    ReplicaUsage usage{.limit = options_.max_replicas};
+    for (const auto& count : shared_->replica_counts)
+        usage.replicas = std::max(usage.replicas, count.load());
     if (allows_version3_) return usage;
     const std::uint64_t fitting =
         max_replicas_without_catalog(options_.ring_size_bytes, options_.file_size_bytes);
@@ -26,7 +27,7 @@ ReplicaUsage ReplicaStore::usage() const {
 bool ReplicaStore::has_capacity(cluster::Durability kept, ReplicaOrigin origin) const {
     std::uint64_t limit = usage().limit;
     if (origin == ReplicaOrigin::kOtherLeader) limit += limit / 8;
-    return deferred_.empty() && replica_counts_.at(static_cast<std::size_t>(kept)) < limit;
+    return deferred_.empty() && shared_->replica_counts.at(static_cast<std::size_t>(kept)) < limit;
 }
 
 std::vector<cluster::SegmentKey> ReplicaStore::empty_replicas() const {
@@ -40,8 +41,8 @@ std::vector<cluster::SegmentKey> ReplicaStore::empty_replicas() const {
     return keys;
 }
 
-std::uint64_t& ReplicaStore::replica_count(const CopyLog& log) {
-    return replica_counts_.at(static_cast<std::size_t>(log.durability()));
+std::atomic<std::uint64_t>& ReplicaStore::replica_count(const CopyLog& log) {
+    return shared_->replica_counts.at(static_cast<std::size_t>(log.durability()));
 }
 
 void ReplicaStore::defer(Frame frame) {

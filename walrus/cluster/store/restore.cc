@@ -41,11 +41,11 @@ void ReplicaStore::load_entry(SavedCopy saved, Loaded& loaded) {
 }
 
 void ReplicaStore::load_checkpoint(Loaded& loaded) {
-    const Status read =
-        checkpoint_file_->read([&](SavedCopy saved) { load_entry(std::move(saved), loaded); });
+    const Status read = shared_->checkpoint_file->read(
+        [&](SavedCopy saved) { load_entry(std::move(saved), loaded); });
     if (!read) loaded.fault = read.error().message;
     // After an upgrade or a rollback, either file can have the later entry.
-    const Result<bool> has_version1 = checkpoint_file_->read_version1([&](SavedCopy saved) {
+    const Result<bool> has_version1 = shared_->checkpoint_file->read_version1([&](SavedCopy saved) {
         const cluster::SegmentKey key = saved.stream.key;
         const auto is_newer = [&](std::uint64_t life, Offset upto) {
             return saved.stream.life == life && saved.upto > upto;
@@ -80,7 +80,7 @@ std::optional<SavedCopy> ReplicaStore::take_entry(const StreamName& stream, Load
 Status ReplicaStore::restore(CopyLog& log, const wal::TopicInfo& topic, Loaded& loaded) {
     const std::optional<StreamName> stream = parse_topic_name(topic.name);
     if (!stream) return corrupt(options_, "unexpected WAL topic '" + topic.name + "'");
-    const bool lossy = logs_->may_lack_end(log, *stream);
+    const bool lossy = shared_->wals.may_lack_end(log, *stream);
     RetiredCopy* retired = retired_.find(stream->key);
     const bool is_known =
         copies_.contains(stream->key) || (retired != nullptr && retired->log != nullptr);
@@ -143,18 +143,18 @@ Status ReplicaStore::discard_checkpoint(const std::string& fault) {
         saving_.finished.push_back({key, copy.life});
         return true;
     });
-    return checkpoint_file_->remove();
+    return shared_->checkpoint_file->remove();
 }
 
 Status ReplicaStore::restore() {
     Loaded loaded;
     if (!options_.reads_everything) load_checkpoint(loaded);
-    for (const auto& log : logs_->all()) {
+    for (CopyLog* const log : logs_) {
         WALRUS_RETURN_IF_ERROR(wal::for_each_topic(
             log->wal(), [&](const wal::TopicInfo& topic) { return restore(*log, topic, loaded); }));
     }
     drop_unused_entries(loaded);
-    WALRUS_RETURN_IF_ERROR(logs_->begin(std::move(loaded.lossy)));
+    WALRUS_RETURN_IF_ERROR(shared_->wals.begin(std::move(loaded.lossy)));
     if (loaded.fault.empty() || options_.reads_everything) return {};
     return discard_checkpoint(loaded.fault);
 }

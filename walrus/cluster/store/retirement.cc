@@ -53,7 +53,7 @@ std::vector<cluster::RetiredReplica> ReplicaStore::take_retired() {
         all.push_back({.key = key,
                        .promised = copy.promised,
                        .end = copy.end,
-                       .lossy = logs_->may_lack_end(*copy.log, {key, copy.life})});
+                       .lossy = shared_->wals.may_lack_end(*copy.log, {key, copy.life})});
         return true;
     });
     return all;

@@ -64,7 +64,9 @@ std::uint64_t cost_bytes(const cluster::DiskWrite& write) {
     return bytes;
 }
 
-ReplicaStore::~ReplicaStore() = default;
+ReplicaStore::~ReplicaStore() {
+    if (!logs_.empty()) stop_driving();
+}
 
 Error ReplicaStore::corrupt(const Options& options, const std::string& what) {
     return {Errc::kCorruption, options.directory + ": " + what + "; replace this broker"};
@@ -87,7 +89,7 @@ Result<std::unique_ptr<ReplicaStore>> ReplicaStore::open(Options given) {
     std::unique_ptr<ReplicaStore> store(new ReplicaStore(std::move(given)));
     WALRUS_RETURN_IF_ERROR(store->open_log());
     WALRUS_RETURN_IF_ERROR(store->read_identity());
-    store->checkpoint_file_ =
+    store->shared_->checkpoint_file =
         std::make_unique<CheckpointFile>(*store->env_, store->options_.directory, store->identity_,
                                          store->options_.checkpoint_every_bytes / 32);
     WALRUS_RETURN_IF_ERROR(store->restore());
@@ -98,16 +100,18 @@ Result<std::unique_ptr<ReplicaStore>> ReplicaStore::open(Options given) {
 
 Status ReplicaStore::open_log() {
     const wal::Options of_disk = wal::with_real_seams(log_options(options_));
-    logs_ = std::make_unique<CopyLogs>(of_disk, options_.directory, options_.on_progress);
-    Status opened = logs_->open();
+    shared_ = std::make_shared<Shared>(of_disk, options_.directory);
+    Status opened = shared_->wals.open();
     const bool damaged = !opened && opened.error().code == Errc::kCorruption;
     if (damaged && mutant_on(Mutant::kDamageIsATornTail)) {
+        shared_ = std::make_shared<Shared>(of_disk, options_.directory);
         static_cast<void>(wal::repair(of_disk));
-        opened = logs_->open();
+        opened = shared_->wals.open();
     }
     if (!opened) return opened;
+    add_writers();
     env_ = of_disk.env;
-    allows_version3_ = wal::has_topic_catalog(logs_->disk().wal());
+    allows_version3_ = wal::has_topic_catalog(disk_log().wal());
     last_life_ = of_disk.random->next();
     adopted_ =
         std::make_unique<AdoptedLogs>(of_disk, options_.adopted_directory, options_.stamp_of);
@@ -140,7 +144,7 @@ Status ReplicaStore::read_identity() {
     const auto found = identify(options_);
     if (!found && found.error().code != Errc::kNotFound) return found.error();
     if (!found) {
-        if (!logs_->disk().wal().topics().empty())
+        if (!disk_log().wal().topics().empty())
             return corrupt(options_, "the identity file is missing");
         const wal::Options seams = wal::with_real_seams(log_options(options_));
         identity_ = {options_.cluster, options_.node, 0};
@@ -172,10 +176,10 @@ Status ReplicaStore::adopt(const Adoption& adoption) {
         const std::vector<Bytes> records = {as_bytes(record)};
         const auto copy = copy_for(key, cluster::Durability::kDisk);
         if (!copy) return copy.error();
-        const auto ticket = logs_->disk().wal().append_async((*copy)->topic, records);
+        const auto ticket = disk_log().wal().append_async((*copy)->topic, records);
         if (!ticket) return ticket.error();
     }
-    WALRUS_RETURN_IF_ERROR(logs_->disk().wal().sync());
+    WALRUS_RETURN_IF_ERROR(disk_log().wal().sync());
     return adopted_->claim(options_.directory, adoption.directories);
 }
 
@@ -296,7 +300,7 @@ void ReplicaStore::split(const cluster::DiskWrite& write, cluster::StoreBatches&
 std::uint32_t ReplicaStore::tick_stall() {
     std::uint32_t longest = 0;
     std::uint64_t sent = 0;
-    for (const auto& log : logs_->all()) {
+    for (CopyLog* const log : logs_) {
         longest = std::max(longest, log->tick_stall());
         sent += log->sent();
     }
@@ -340,7 +344,7 @@ void ReplicaStore::submit_waiting() {
 // --- driving ---
 
 void ReplicaStore::drive() {
-    logs_->disk().drive();
+    disk_log().drive();
     if (waits_for_room()) submit_waiting();
 }
 
@@ -352,7 +356,7 @@ Result<ReplicaStore::Copy*> ReplicaStore::copy_for(const cluster::SegmentKey& ke
     if (Copy* retired = reactivate(key)) return retired;
     const auto last = removing_.find(key);
     const Result<CopyLog*> log =
-        last != removing_.end() ? Result<CopyLog*>(last->second) : logs_->at(kept);
+        last != removing_.end() ? Result<CopyLog*>(last->second) : writer_for(kept);
     if (!log) return log.error();
     Copy& copy = copies_[key];
     if (++last_life_ == 0) ++last_life_;
@@ -432,12 +436,12 @@ void ReplicaStore::note_sent(Copy& copy, const Frame& frame, Offset at) {
 }
 
 bool ReplicaStore::has_done() const {
-    return std::ranges::any_of(logs_->all(), [](const auto& log) { return log->has_done(); });
+    return std::ranges::any_of(logs_, [](const auto& log) { return log->has_done(); });
 }
 
 const std::vector<Done>& ReplicaStore::take_done() {
     done_.clear();
-    for (const auto& log : logs_->all()) {
+    for (CopyLog* const log : logs_) {
         if (health_) health_ = log->status();
         log->take_done(done_);
     }
@@ -445,14 +449,14 @@ const std::vector<Done>& ReplicaStore::take_done() {
 }
 
 std::optional<CopyLog::Sync> ReplicaStore::next_sync() {
-    for (const auto& log : logs_->all())
+    for (CopyLog* const log : logs_)
         if (auto sync = log->next_sync()) return sync;
     return {};
 }
 
 Status ReplicaStore::status() const {
     Status status = health_;
-    for (const auto& log : logs_->all())
+    for (CopyLog* const log : logs_)
         if (status) status = log->status();
     return status;
 }
@@ -461,7 +465,7 @@ Status ReplicaStore::flush() {
     WALRUS_RETURN_IF_ERROR(status());
     submit_waiting();
     WALRUS_RETURN_IF_ERROR(status());
-    for (const auto& log : logs_->all()) {
+    for (CopyLog* const log : logs_) {
         Status synced = log->flush();
         if (synced) continue;
         if (synced.error().code != Errc::kNoSpace) health_ = synced;
@@ -530,7 +534,7 @@ Status ReplicaStore::maintain() {
     if (options_.threading == wal::Threading::kBackground) return {};
     // Without threads, this is also where a WAL writes its topic catalog.
     if (result.left.size() == garbage.topics.size() && !allows_version3_) return {};
-    for (const auto& log : logs_->all()) {
+    for (CopyLog* const log : logs_) {
         const Result<std::uint64_t> recycled = log->wal().run_retention();
         if (!recycled && recycled.error().code != Errc::kNoSpace) return recycled.error();
     }

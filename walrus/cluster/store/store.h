@@ -10,6 +10,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -30,11 +31,11 @@
 #include "walrus/cluster/store/checkpoint.h"
 #include "walrus/cluster/store/copy_index.h"
 #include "walrus/cluster/store/copy_log.h"
-#include "walrus/cluster/store/copy_logs.h"
 #include "walrus/cluster/store/found.h"
 #include "walrus/cluster/store/record.h"
 #include "walrus/cluster/store/replica_limit.h"
 #include "walrus/cluster/store/retired_copies.h"
+#include "walrus/cluster/store/store_wals.h"
 #include "walrus/wal/wal.h"
 
 namespace walrus::replica_store {
@@ -97,8 +98,9 @@ using FindTrusted = std::function<std::optional<Trusted>(const cluster::SegmentK
 // Of the node's copies; it outlives the result.
 FindTrusted trusted_by(const cluster::SegmentNode& node);
 
-// One thread, but for the reads, drop() and write_checkpoint().  Nothing waits for the disk but
-// open(), stop_driving(), flush(), close(), maintain(), drop(), read() and write_checkpoint().
+// One thread for each part, but for the reads, drop() and write_checkpoint().  Nothing waits for
+// the disk but open(), stop_driving(), flush(), close(), maintain(), drop(), read() and
+// write_checkpoint().
 //
 // Failure: after the first failed write status() is an error, nothing more becomes durable and the
 // process must end; the next open() decides what survived.  A full disk is no such failure: writes
@@ -116,7 +118,7 @@ public:
 
     // Stops; what take_done() has not reported may be lost, as in a crash.
     ~ReplicaStore();
-    // Makes everything durable, with a checkpoint of it, and stops.
+    // Makes everything durable, with a checkpoint of it, and stops.  The last part closes the WALs.
     Status close(const FindTrusted& find = {});
 
     cluster::DiskId disk() const { return identity_.disk; }
@@ -129,6 +131,22 @@ public:
     std::set<cluster::TopicId> partitions() const;
     // Bytes of copies that open() read.
     std::uint64_t restored_bytes() const { return restored_bytes_; }
+
+    // --- parts (parts.cc) ---
+    // Moves these partitions to a new part of the store, for another thread.  All parts share the
+    // WALs, the checkpoint file and the limit on replicas.  The caller must write a partition only
+    // through one part.  `on_progress` can be called until the last part is destroyed.
+    // It must precede take_restored(), take_retired() and all writes of all parts.
+    std::unique_ptr<ReplicaStore> split_off(const std::vector<cluster::TopicId>& partitions,
+                                            std::function<void()> on_progress);
+    // Returns the partitions that split_off() cannot move.
+    std::set<cluster::TopicId> immovable_partitions() const;
+    // Returns true for the part that open() has returned.  It reports what all parts have in
+    // common.
+    bool is_first_part() const { return adopted_ != nullptr; }
+    // Returns the cost of the writes that this part may have in flight without filling the WAL.
+    std::uint64_t write_window_bytes() const;
+    const Options& options() const { return options_; }
 
     // For a store without copies.  Durable when it returns; the copies are there with the next
     // open(), until when nobody may use the logs.
@@ -176,16 +194,18 @@ public:
     // From now on the calling thread writes the log itself, which saves waking others: drive() has
     // to be called after write(), when event_fd() is readable and after on_progress; maintain() and
     // flush() must not be.  False: this log cannot be written so, and goes on as before.
-    bool start_driving() { return logs_->disk().start_driving(); }
+    bool start_driving() { return disk_log().start_driving(); }
     // Waits for what is in flight.  Fine when it is not driven.
-    void stop_driving() { logs_->disk().stop_driving(); }
-    int event_fd() const { return logs_->disk().event_fd(); }
+    void stop_driving() { disk_log().stop_driving(); }
+    int event_fd() const { return disk_log().event_fd(); }
     // Starts writing and notices what is durable.
     void drive();
     // A log has no room for the moment, and nothing may tell when it has: drive() again soon.
     bool waits_for_room() const { return !waiting_.empty() && !out_of_space(); }
-    // By the names of their classes.
-    std::vector<std::pair<std::string, wal::Stats>> log_stats() const { return logs_->stats(); }
+    // By the names of their classes.  They cover all parts.
+    std::vector<std::pair<std::string, wal::Stats>> log_stats() const {
+        return shared_->wals.stats();
+    }
     // Waits until everything submitted is durable.  With Threading::kInline nothing becomes durable
     // otherwise.
     Status flush();
@@ -310,6 +330,18 @@ private:
         std::string fault;  // Why the checkpoint has to be deleted; empty if it is sound.
     };
 
+    // What all parts of a store have in common.
+    struct Shared {
+        Shared(wal::Options of_disk, std::string directory)
+            : wals(std::move(of_disk), std::move(directory)) {}
+
+        StoreWals wals;
+        std::unique_ptr<CheckpointFile> checkpoint_file;
+        std::array<std::atomic<std::uint64_t>, 3> replica_counts = {};  // By durability class.
+        std::uint32_t parts = 1;
+        std::atomic<std::uint32_t> closed_parts = 0;
+    };
+
     explicit ReplicaStore(Options options) : options_(std::move(options)) {}
 
     Status open_log();
@@ -318,6 +350,14 @@ private:
     Status write_identity(env::Env& env) const;
     static Error corrupt(const Options& options, const std::string& what);
     std::int64_t latest_ms(std::string_view data) const;
+
+    // parts.cc
+    // Adds a writer for each WAL that exists.
+    void add_writers();
+    // Returns this part's writer for the durability class, and creates the WAL if necessary.
+    Result<CopyLog*> writer_for(cluster::Durability durability);
+    CopyLog& disk_log() const { return *logs_.front(); }
+    void move_partition(cluster::TopicId id, ReplicaStore& to);
 
     // restore.cc
     Status restore();
@@ -349,7 +389,7 @@ private:
     Result<Found> look(const ReadPlan& plan, bool recent) const;
 
     // replica_limit.cc
-    std::uint64_t& replica_count(const CopyLog& log);
+    std::atomic<std::uint64_t>& replica_count(const CopyLog& log);
     // Keeps the frame, and so every later one of its replica, until there is capacity.
     void defer(Frame frame);
     // Submits the deferred writes, replica by replica, until one is deferred again.
@@ -393,7 +433,6 @@ private:
     std::vector<std::optional<std::uint32_t>> crcs_;  // Of the rests.
     Status space_;
     StallTimer ring_stall_;
-    std::array<std::uint64_t, 3> replica_counts_ = {};  // By durability class.
     std::map<cluster::SegmentKey, std::vector<Frame>> deferred_;
     std::uint64_t deferred_bytes_ = 0;
     std::vector<Done> done_;  // Of the last take_done().
@@ -402,11 +441,12 @@ private:
     bool needs_release_ = false;                             // Of adopted logs.
 
     Saving saving_;
-    std::unique_ptr<CheckpointFile> checkpoint_file_;
 
     Status health_;
-    std::unique_ptr<AdoptedLogs> adopted_;
-    std::unique_ptr<CopyLogs> logs_;
+    bool is_closed_ = false;
+    std::unique_ptr<AdoptedLogs> adopted_;  // Only the first part has them.
+    std::shared_ptr<Shared> shared_;
+    std::vector<CopyLog*> logs_;  // This part's writers.  That of class disk is the first.
 };
 
 }  // namespace walrus::replica_store

@@ -73,6 +73,27 @@ void add_produce(const broker::BrokerCounters& counters, Exposition& out) {
             counters.partitions);
 }
 
+void add_shards(const std::vector<broker::BrokerCounters>& shards, Exposition& out) {
+    using Counters = broker::BrokerCounters;
+    const auto samples = [&](std::uint64_t Counters::*field) {
+        for (std::size_t i = 0; i < shards.size(); ++i)
+            out.sample({{"shard", std::to_string(i)}}, shards[i].*field);
+    };
+    out.family("walrus_shard_partitions", kGauge,
+               "Number of the cluster's partitions that a shard of this broker is responsible for, "
+               "with or without a local replica. Shard 0 runs on the main loop.");
+    samples(&Counters::partitions);
+    out.family("walrus_shard_appended_batches_total", kCounter,
+               "Number of record batches that a shard has appended for producers.");
+    samples(&Counters::appends);
+    out.family("walrus_shard_append_bytes_total", kCounter,
+               "Bytes of the record batches that a shard has appended for producers.");
+    samples(&Counters::append_bytes);
+    out.family("walrus_shard_fetch_bytes_total", kCounter,
+               "Bytes of the record batches that a shard has read for clients.");
+    samples(&Counters::fetched_bytes);
+}
+
 void add_transactions(broker::Broker& broker, Exposition& out) {
     if (broker.transactions() == nullptr) return;
     const broker::TransactionStats stats = broker.transactions()->stats();
@@ -278,6 +299,7 @@ public:
         add_node(source_, head_);
         add_limit_metrics(limit_usage(source_), head_);
         add_produce(source_.broker->counters(), head_);
+        add_shards(source_.broker->shard_counters(), head_);
         add_transactions(*source_.broker, head_);
         if (source_.groups != nullptr) add_group_coordinator(source_.groups->stats(), head_);
         add_logs(source_.cluster->logs(), head_);

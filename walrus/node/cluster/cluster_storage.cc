@@ -56,9 +56,7 @@ ClusterStorage::~ClusterStorage() {
 
 Status ClusterStorage::open() {
     WALRUS_RETURN_IF_ERROR(listen());
-    member::MemberOptions options = make_options();
-    const auto earlier = member::ClusterMember::identify(options);
-    if (earlier && !*earlier && config_.shards == 0) options.shards.count = parts_.shards_if_new;
+    const member::MemberOptions options = make_options();
     WALRUS_RETURN_IF_ERROR(make_member());
     const auto identity = member::ClusterMember::identify(options);
     if (!identity) return identity.error();

@@ -36,7 +36,7 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
     member::MemberOptions options;
     options.directory = config.cluster_dir();
     options.id = config.node_id;
-    options.shards.count = config.shards;
+    options.shards.count = config.shards != 0 ? config.shards : parts.default_shards;
     if (parts.io_loops != nullptr) options.shards.loops = parts.io_loops->loops();
     const std::vector<std::string> directories = config.node_dirs();
     for (std::size_t i = 1; i < directories.size(); ++i)

@@ -450,15 +450,16 @@ std::vector<Setting> storage_settings() {
                                    "not in memory (Kafka: num.io.threads)."),
         number<&C::loops, 0, 64>(
             "loops",
-            "Number of event loops. The first one serves the connections and the metadata. The "
-            "others run the shards, large socket transfers, TLS and batch checks. With 0, the "
-            "broker runs one loop per two usable cores, at most 8."),
+            "Number of event loops. Each loop serves a part of the Kafka connections. The first "
+            "one also serves the metadata, the coordinators and the text protocol. With 0, the "
+            "broker runs one loop fewer than it has usable cores, at most 16, or one loop if it "
+            "has fewer than four cores."),
         number<&C::shards, 0, 64>(
             "shards",
-            "Number of shards over which new partitions are spread. Each shard has its own WAL and "
-            "runs on one event loop. With 0, the broker uses its existing shards, and at least one "
-            "per data directory. A new broker with loops set to 3 or more then gets one per "
-            "two loops."),
+            "Number of shards over which the partitions are spread. Each shard runs on one event "
+            "loop, and the shards of a data directory share its WAL. With 0, each loop except the "
+            "first gets a shard if there are three or more loops. With 1, the first loop owns the "
+            "partitions of data_dir and all new partitions."),
         {.name = "extra_data_dirs",
          .value_name = "DIR",
          .help = "Further data directories, usually one per disk. The shards are spread over these "

@@ -64,7 +64,7 @@ TEST_F(CgroupLimitTest, TheLowestCpuQuotaOfEitherVersionLimitsTheCores) {
     write("/v2/pods/pod/cpu.max", "max 100000");
     write("/v1/pod/cpu.cfs_quota_us", "-1");
     write("/v1/pod/cpu.cfs_period_us", "100000");
-    EXPECT_EQ(default_loops(cgroup_cores(root_)), 8U);
+    EXPECT_EQ(default_loops(cgroup_cores(root_)), 16U);
     write("/v2/pods/cpu.max", "550000 100000");
     EXPECT_EQ(cgroup_cores(root_), 6U);
     write("/v1/pod/cpu.cfs_quota_us", "50000");

@@ -5,6 +5,7 @@ data_directories_test.py --make ARCHIVE stores a sharded data directory as a fix
 """
 
 import os
+import re
 import shutil
 import struct
 import subprocess
@@ -61,6 +62,7 @@ def topics_by_directory(server):
 
 
 def make(archive):
+    """Needs a WALRUSD of a release that gives each shard its own store."""
     with closing(start()) as server:
         write(server, ["old"])
         restart(server, "--shards=2")
@@ -78,8 +80,8 @@ class TwoDirectories(unittest.TestCase):
         write(self.server, ["old"])
         restart(self.server, self.flag, "--loops=3")
         write(self.server, TOPICS)
-        self.first = self.server.data_dir / "node_1/cluster/shard-1"
-        self.second = self.extra / "node_1/cluster/shard-2"
+        self.first = self.server.data_dir / "node_1/cluster"
+        self.second = self.extra / "node_1/cluster/shard-1"
 
     def expect_refusal(self, message, *flags):
         done = run_walrusd(f"--data-dir={self.server.data_dir}", *ANY_PORTS, *SMALL, *flags)
@@ -88,7 +90,7 @@ class TwoDirectories(unittest.TestCase):
 
     def test_new_partitions_use_both_directories_and_open_with_any_settings(self):
         placed = topics_by_directory(self.server)
-        self.assertEqual(len(placed[f"{self.extra}/node_1"]), len(TOPICS) // 2)
+        self.assertAlmostEqual(len(placed[f"{self.extra}/node_1"]), (len(TOPICS) + 1) / 2, delta=1)
         self.assertIn("old", placed[f"{self.server.data_dir}/node_1"])
         for flags in (["--loops=1"], ["--loops=8", "--shards=5"], ["--loops=2", "--shards=1"]):
             restart(self.server, self.flag, *flags)
@@ -97,16 +99,16 @@ class TwoDirectories(unittest.TestCase):
 
     def test_a_missing_shard_prevents_the_start_and_is_not_created_again(self):
         self.assertEqual(self.server.end(), 0)
-        self.expect_refusal("there is no shard-2")
+        self.expect_refusal("there is no shard-1")
         self.second.rename(self.extra / "unmounted")
-        self.expect_refusal("there is no shard-2", self.flag)
+        self.expect_refusal("there is no shard-1", self.flag)
         self.assertFalse(self.second.exists())
-        shutil.copytree(self.first, self.second)
+        shutil.copytree(self.first / "replicas", self.second / "replicas")
         self.expect_refusal("holds another shard's data", self.flag)
 
     def test_a_stopped_brokers_shard_can_be_moved_to_another_directory(self):
         self.assertEqual(self.server.end(), 0)
-        shutil.copytree(self.second, self.first.with_name("shard-2"))
+        shutil.copytree(self.second, self.first / "shard-1")
         self.expect_refusal("it is in both", self.flag)
         restart(self.server)
         expect_records(self.server, TOPICS)
@@ -153,12 +155,14 @@ class OneFullDisk(unittest.TestCase):
 
 
 class Defaults(unittest.TestCase):
-    def test_loops_add_shards_only_to_a_new_broker(self):
-        flags = ("--loops=6", "--memory-budget=2GiB")
-        with closing(start(*flags)) as new, closing(start()) as old:
-            restart(old, *flags)
-            self.assertEqual(len(list(new.data_dir.glob("node_1/cluster/shard-*"))), 3)
-            self.assertEqual(list(old.data_dir.glob("node_1/cluster/shard-*")), [])
+    def test_each_further_loop_gets_a_shard_and_no_wal_of_its_own(self):
+        with closing(start()) as server:
+            write(server, TOPICS)
+            restart(server, "--loops=5", "--memory-budget=2GiB")
+            expect_records(server, TOPICS)
+            counts = re.findall(r"(?m)^walrus_shard_partitions\S+ (\d+)$", server.get("/metrics"))
+            self.assertEqual(counts, ["0", "2", "2", "2", "2"])
+            self.assertEqual(list(server.data_dir.glob("node_1/cluster/shard-*")), [])
 
 
 class Released(unittest.TestCase):
@@ -168,6 +172,9 @@ class Released(unittest.TestCase):
             with closing(start(found=archive)) as server:
                 expect_records(server, ["old", *TOPICS])
                 write(server, ["new"])
+                for flags in (["--loops=4", "--shards=3"], ["--shards=1"]):
+                    restart(server, *flags)
+                    expect_records(server, ["old", "new", *TOPICS])
 
 
 if __name__ == "__main__":

@@ -22,23 +22,18 @@ Shard::~Shard() {
     stop();
 }
 
-Status Shard::open(replica_store::Options store, cluster::SegmentNodeOptions node) {
+void Shard::open(std::unique_ptr<replica_store::ReplicaStore> store,
+                 cluster::SegmentNodeOptions node) {
     const cluster::LeaderId self{node.id, node.boot};
-    const auto wake = [wake = wake_] { (*wake)(); };
-    store.on_progress = wake;
     node.is_main_shard = false;
     node.owns = [this](cluster::TopicId id) { return !foreign_.contains(id); };
-    auto segments =
-        SegmentHost::open({.store = std::move(store),
-                           .node = std::move(node),
+    segments_ = std::make_unique<SegmentHost>(
+        SegmentHostOptions{.node = std::move(node),
                            .send = [this](SegmentFrame frame) { frames_.send(std::move(frame)); },
-                           .wake = wake,
+                           .wake = waker(),
                            .trace = &trace_},
-                          state_, jobs_);
-    if (!segments) return std::move(segments).error();
-    segments_ = *std::move(segments);
+        std::move(store), state_, jobs_);
     set_parts({self, &state_, segments_.get(), wake_.get(), &trace_});
-    return {};
 }
 
 void Shard::start(ShardUpdate metadata, cluster::DiskId disk) {

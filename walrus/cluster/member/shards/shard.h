@@ -43,6 +43,7 @@ struct ReceivedFrame {
 // The functions that a shard's messages call on the main loop.
 struct MainLoopServices {
     PartitionHost* host = nullptr;
+    std::function<LockedNotes()> lock_notes = {};  // Unlike the rest, it is called on any loop.
     std::function<void(std::vector<SegmentFrame>&)> send_frames = {};
     std::function<void(cluster::Message)> step = {};
     std::function<void(cluster::CommandBody)> propose_once = {};
@@ -61,8 +62,11 @@ public:
     Shard(Shard&&) = delete;
     Shard& operator=(Shard&&) = delete;
 
-    // Recovers the store, or creates it.
-    Status open(replica_store::Options store, cluster::SegmentNodeOptions node);
+    // Returns the function that the shard's store must call as `on_progress`.
+    std::function<void()> waker() const {
+        return [wake = wake_] { (*wake)(); };
+    }
+    void open(std::unique_ptr<replica_store::ReplicaStore> store, cluster::SegmentNodeOptions node);
     // Starts with the whole of the shard's metadata, under the broker's disk id.
     void start(ShardUpdate metadata, cluster::DiskId disk);
     void set_watcher(std::unique_ptr<MemberWatcher> watcher) { watcher_ = std::move(watcher); }
@@ -79,6 +83,7 @@ public:
     void step(cluster::Message message);
 
     // --- PartitionHost ---
+    LockedNotes lock_notes() const override { return main_.lock_notes(); }
     cluster::NodeId controller() const override;
     std::vector<cluster::NodeId> voters() const override;
     bool is_unreachable(cluster::NodeId node) const override;

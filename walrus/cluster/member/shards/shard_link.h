@@ -1,7 +1,8 @@
 // How a broker's partitions are divided into shards, and how the layer above reaches a shard.
 //
-// A shard has its own partitions, WALs and copy of their metadata, and runs on one event loop.  The
-// main shard is number 0 and runs on the main loop, beside Raft and the controller.
+// A shard has its own partitions and a copy of their metadata, and runs on one event loop.  The
+// shards of a data directory share its WALs.  The main shard is number 0 and runs on the main loop,
+// beside Raft and the controller.
 #pragma once
 
 #include <cstdint>
@@ -16,8 +17,9 @@
 namespace walrus::member {
 
 struct ShardOptions {
-    // New partitions are spread over the shards from 1 to this number.  With 1, they go to the main
-    // shard instead.  With 0, all existing shards are used, and each directory gets at least one.
+    // The partitions are spread over this many shards, and at least one for each directory.  If
+    // that results in one shard, the main shard takes its place.  With 1, no directory gets a new
+    // store.
     std::uint32_t count = 0;
     // Directories for shards, in addition to the member's own directory.
     std::vector<std::string> extra_directories = {};

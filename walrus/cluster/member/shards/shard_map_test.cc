@@ -11,7 +11,10 @@ namespace {
 
 void expect_even_disks(const cluster::ClusterState& state, cluster::NodeId self,
                        const std::vector<std::uint32_t>& directories) {
-    ShardMap map(self, directories);
+    std::vector<ShardPlace> shards;
+    shards.reserve(directories.size());
+    for (const std::uint32_t each : directories) shards.push_back({each, each});
+    ShardMap map(self, shards);
     std::vector<int> replicas(std::ranges::max(directories) + 1);
     std::vector<int> leaders(replicas.size());
     for (const auto& [id, partition] : state.data().topics) {
@@ -43,7 +46,7 @@ TEST(ShardMapTest, DisksAreUsedEvenlyWithAnyNumberOfBrokers) {
 
 TEST(ShardMapTest, StoredPartitionsStayAndNewOnesFillTheEmptiestDisk) {
     cluster::TestState test;
-    ShardMap map(1, {0, 1});
+    ShardMap map(1, {{0, 0}, {1, 1}});
     const auto create = [&](const std::string& name) {
         const cluster::TopicId id = test.create(name);
         map.add(test.state, *test.state.topic(id));
@@ -54,6 +57,29 @@ TEST(ShardMapTest, StoredPartitionsStayAndNewOnesFillTheEmptiestDisk) {
     for (const char* name : {"c", "d"}) EXPECT_EQ(create(name), 2U);
     for (const cluster::TopicId id : {1U, 2U}) map.remove(id);
     for (const char* name : {"e", "f"}) EXPECT_EQ(create(name), 1U);
+}
+
+TEST(ShardMapTest, StoredPartitionsAreSpreadOverTheShardsOfTheirStore) {
+    cluster::TestState test(3);
+    ShardMap map(1, {{0, 0}, {1, 1}, {0, 0}, {1, 1}, {0, 0}, {2, 0, false}});
+    const cluster::TopicConfig config{3, 1, 1};
+    for (std::uint64_t i = 0; i < 54; ++i)
+        test.run(cluster::CreateTopic{
+            std::to_string(i), config,
+            *cluster::place_segment(test.state.data(), {.config = config, .spread = i})});
+    std::vector<int> replicas(7);
+    std::vector<int> leaders(7);
+    for (const auto& [id, partition] : test.state.data().topics) {
+        EXPECT_TRUE(map.add_stored(test.state, id, 0));
+        EXPECT_FALSE(map.add_stored(test.state, id, 1));
+        ++replicas.at(map.shard_of(id));
+        if (partition.last().leader.node == 1) ++leaders.at(map.shard_of(id));
+    }
+    EXPECT_EQ(replicas, (std::vector{0, 18, 0, 18, 0, 18, 0}));
+    EXPECT_EQ(leaders, (std::vector{0, 6, 0, 6, 0, 6, 0}));
+    // The metadata does not have this partition yet.
+    EXPECT_TRUE(map.add_stored(test.state, 1000, 2));
+    EXPECT_EQ(map.shard_of(1000), 6U);
 }
 
 }  // namespace

@@ -56,11 +56,12 @@ struct ShardSet::Handle {
     net::BatchSender<ReceivedFrame> frames{*to_shard,
                                            [this](auto& items) { shard->receive(items); }};
     std::uint32_t number = 0;
-    ShardDirectory directory;
-    // The shard's loop writes these while the main loop waits for it.
+    ShardPlace place;
+    std::string directory;     // The directory of its store.
+    bool opens_store = false;  // It is the first shard of a store other than the main shard's.
+    // The shard's loop uses these while the main loop waits for it.
     Status result;
-    cluster::DiskId disk = 0;
-    std::set<cluster::TopicId> stored;
+    std::unique_ptr<replica_store::ReplicaStore> store;  // It is held here until the shard opens.
 
     StorageStatus status;
     cluster::RepairStats earlier_repair;
@@ -68,6 +69,9 @@ struct ShardSet::Handle {
 };
 
 ShardSet::ShardSet(Parts parts) : parts_(std::move(parts)) {
+    services_.lock_notes = [this] {
+        return LockedNotes{parts_.state, std::shared_lock(metadata_mutex_)};
+    };
     services_.send_frames = [this](std::vector<SegmentFrame>& frames) {
         if (!is_connected_) return;
         for (SegmentFrame& frame : frames) send_frame(parts_.transport, std::move(frame));
@@ -94,6 +98,7 @@ ShardSet::~ShardSet() {
     run_on_all([](Handle& each) {
         each.to_shard->close_receiver();
         each.to_main->close_sender();
+        each.store.reset();
         each.shard.reset();
     });
 }
@@ -110,57 +115,83 @@ void ShardSet::run_on_all(const std::function<void(Handle&)>& work) {
 
 Status ShardSet::open(const ShardLayout& layout, MemberFile& file) {
     const ShardOptions& options = parts_.options.shards;
-    std::vector<std::uint32_t> parents(layout.active);
-    for (std::size_t i = 0; i < parents.size(); ++i) parents[i] = layout.directories[i].parent;
-    map_ = ShardMap(file.node, std::move(parents));
-    for (const ShardDirectory& directory : layout.directories) {
+    map_ = ShardMap(file.node, layout.shards);
+    std::set<std::uint32_t> opened = {0};
+    for (const ShardPlace& place : layout.shards) {
         const bool has_loops = !options.loops.empty();
         net::Loop& loop = has_loops ? *options.loops[size() % options.loops.size()] : parts_.loop;
         Handle& added = *shards_.emplace_back(
             std::make_unique<Handle>(parts_.loop, loop, has_loops && options.loops_have_threads));
         added.number = size();
-        added.directory = directory;
+        added.place = place;
+        added.directory =
+            place.store == 0 ? parts_.segments.directory() : layout.stores[place.store - 1].path;
+        added.opens_store = opened.insert(place.store).second;
     }
     run_on_all([&](Handle& each) {
-        replica_store::Options store = replica_store_options(parts_.options, file.cluster);
-        store.directory = each.directory.store;
-        store.adopted_directory.clear();
-        cluster::SegmentNodeOptions node = segment_options(parts_.options, shards_.size() + 1);
-        node.boot = parts_.boot;
         each.shard = std::make_unique<Shard>(parts_.options, each.loop, *each.to_shard,
                                              *each.to_main, services_);
-        each.result = each.shard->open(std::move(store), std::move(node));
-        if (!each.result) return;
-        each.disk = each.shard->segments().disk();
-        each.stored = each.shard->segments().store().partitions();
+        if (!each.opens_store) return;
+        replica_store::Options store = replica_store_options(parts_.options, file.cluster);
+        store.directory = each.directory;
+        store.adopted_directory.clear();
+        store.on_progress = each.shard->waker();
+        auto recovered = replica_store::ReplicaStore::open(std::move(store));
+        if (recovered)
+            each.store = *std::move(recovered);
+        else
+            each.result = std::move(recovered).error();
     });
     for (const auto& each : shards_) WALRUS_RETURN_IF_ERROR(each->result);
-    WALRUS_RETURN_IF_ERROR(claim_partitions(file));
+    WALRUS_RETURN_IF_ERROR(divide_stores(file));
     for (const auto& [id, partition] : parts_.state.data().topics)
         map_.add(parts_.state, partition);
+    run_on_all([&](Handle& each) {
+        cluster::SegmentNodeOptions node = segment_options(parts_.options, shards_.size() + 1);
+        node.boot = parts_.boot;
+        each.shard->open(std::move(each.store), std::move(node));
+    });
     return {};
 }
 
-Status ShardSet::claim_partitions(MemberFile& file) {
+Status ShardSet::divide_stores(MemberFile& file) {
+    WALRUS_RETURN_IF_ERROR(divide_store(parts_.segments.store(), 0, 0));
     const std::size_t known = file.shard_disks.size();
-    for (const cluster::TopicId id : parts_.segments.store().partitions()) map_.pin(id, 0);
-    for (const auto& each : shards_) {
-        if (each->number > known && !each->stored.empty())
+    std::map<std::uint32_t, Handle*> openers;
+    for (const auto& each : shards_)
+        if (each->opens_store) openers[each->place.store] = each.get();
+    for (const auto& [number, opener] : openers) {
+        if (number > known && !opener->store->partitions().empty())
             return Error{Errc::kInvalidArgument,
                          fmt::format("cannot create shard {}: {} already contains records; check "
                                      "that data_dir and extra_data_dirs belong together",
-                                     each->number, each->directory.store)};
-        if (each->number > known) file.shard_disks.push_back(each->disk);
-        for (const cluster::TopicId id : std::exchange(each->stored, {})) {
-            if (map_.pin(id, each->number)) continue;
-            return Error{Errc::kCorruption,
-                         fmt::format("cannot open {}: shards {} and {} both store partition id {}; "
-                                     "replace this broker",
-                                     each->directory.store, shard_of(id), each->number, id)};
-        }
+                                     number, opener->directory)};
+        if (number > known) file.shard_disks.push_back(opener->store->disk());
+        WALRUS_RETURN_IF_ERROR(divide_store(*opener->store, number, opener->number));
     }
     if (file.shard_disks.size() == known) return {};
     return write_member_file(*parts_.options.env, parts_.options.directory, file);
+}
+
+Status ShardSet::divide_store(replica_store::ReplicaStore& store, std::uint32_t number,
+                              std::uint32_t opener) {
+    const std::set<cluster::TopicId> stored = store.partitions();
+    const std::set<cluster::TopicId> immovable = store.immovable_partitions();
+    std::vector<std::vector<cluster::TopicId>> by_shard(size() + 1);
+    for (const cluster::TopicId id : stored) {
+        const bool is_new = immovable.contains(id) ? map_.pin(id, opener)
+                                                   : map_.add_stored(parts_.state, id, number);
+        if (!is_new)
+            return Error{Errc::kCorruption,
+                         fmt::format("cannot open {}: another store of this broker also has "
+                                     "partition id {}; replace this broker",
+                                     store.options().directory, id)};
+        by_shard[shard_of(id)].push_back(id);
+    }
+    for (const auto& each : shards_)
+        if (each->place.store == number && !each->opens_store)
+            each->store = store.split_off(by_shard[each->number], each->shard->waker());
+    return {};
 }
 
 void ShardSet::serve(PartitionHost& host) {
@@ -191,7 +222,7 @@ ShardLink ShardSet::link(std::uint32_t number) {
             .host = *each.shard,
             .to_shard = *each.to_shard,
             .to_main = *each.to_main,
-            .directory = each.directory.parent,
+            .directory = each.place.directory,
             .set_watcher =
                 [&each](std::unique_ptr<MemberWatcher> watcher) {
                     each.shard->set_watcher(std::move(watcher));
@@ -256,7 +287,7 @@ bool ShardSet::tick(std::uint64_t wall_ms) {
             log(LogLevel::kWarn,
                 fmt::format(
                     "shard {} has not responded for {} ms; check the CPU load and the disk of {}",
-                    each->number, missed * parts_.options.tick_ms, each->directory.store));
+                    each->number, missed * parts_.options.tick_ms, each->directory));
         if (missed > 0) continue;
         each->to_shard->send(
             [&handle = *each, now, wall_ms, shares, sent_ms = parts_.loop.now_ms()] {
@@ -284,7 +315,7 @@ const std::string* ShardSet::add_health(ShardHealth& sum) const {
         const auto stalled = static_cast<std::uint32_t>(health.disk.stalled_ticks + missed);
         if (stalled <= sum.disk.stalled_ticks) continue;
         sum.disk.stalled_ticks = stalled;
-        slowest = &each->directory.store;
+        slowest = &each->directory;
     }
     return slowest;
 }
@@ -338,7 +369,7 @@ void ShardSet::metadata_changed(const cluster::CommandBody& command,
     update.state.notes = changed_notes(state, command);
     if (sent_nodes_ != state.data().nodes) update.state.nodes = sent_nodes_ = state.data().nodes;
     if (!update.state.nodes && update.state.notes.empty()) return;
-    // A step of a transaction wakes no shard.  It arrives before the next request or tick.
+    // A changed note wakes no shard.  It arrives before the next request or tick.
     for (const auto& each : shards_) each->updates.enqueue(update);
     if (update.state.nodes) send_facts();
 }

@@ -6,6 +6,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
+#include <shared_mutex>
 #include <vector>
 
 #include "walrus/cluster/member/raft_host.h"
@@ -40,7 +42,7 @@ public:
     ShardSet(ShardSet&&) = delete;
     ShardSet& operator=(ShardSet&&) = delete;
 
-    // Recovers the shards, and durably adds the new ones to `file`.
+    // Recovers the stores, durably adds the new ones to `file`, and divides them among the shards.
     Status open(const ShardLayout& layout, MemberFile& file);
     // Starts the shards.  `host` serves their requests.
     void serve(PartitionHost& host);
@@ -57,6 +59,11 @@ public:
     bool tick(std::uint64_t wall_ms);
     void send_facts();
     void expect_restart();
+    // The main loop must hold this lock while it changes the metadata
+    // (PartitionHost::lock_notes()).
+    std::unique_lock<std::shared_mutex> lock_metadata() {
+        return std::unique_lock(metadata_mutex_);
+    }
     // These two must be called before the main shard hears of the change.
     void metadata_changed(const cluster::CommandBody& command,
                           const cluster::CommandResult& result);
@@ -85,14 +92,19 @@ private:
     Handle& owner_of(cluster::TopicId id) { return *shards_[shard_of(id) - 1]; }
     // Runs `work` for each shard on its loop, and waits for all of them.
     void run_on_all(const std::function<void(Handle&)>& work);
-    // Assigns the stored partitions to their shards, and records new shards in `file`.
-    Status claim_partitions(MemberFile& file);
+    // Assigns the partitions of a store to its shards, and gives each of them its part of the
+    // store. `opener` is the shard that has opened the store.
+    Status divide_store(replica_store::ReplicaStore& store, std::uint32_t number,
+                        std::uint32_t opener);
+    // Divides all stores, and records the new ones in `file`.
+    Status divide_stores(MemberFile& file);
     // Returns the whole metadata of each shard.
     std::vector<ShardUpdate> divide_metadata();
     void send_partition(const cluster::PartitionUpdate& partition, cluster::SegmentKey changed);
     ClusterFacts facts() const;
 
     const Parts parts_;
+    std::shared_mutex metadata_mutex_;
     MainLoopServices services_;
     std::vector<std::unique_ptr<Handle>> shards_;  // From shard 1 on.
     ShardMap map_;

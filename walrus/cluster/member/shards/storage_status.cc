@@ -46,9 +46,9 @@ StorageStatus status_of(const SegmentHost& segments) {
                          .usage = segments.store().usage(),
                          .corrupt_replicas = segments.node().damaged_copies(),
                          .repair = segments.node().repair_stats(),
-                         .wals = segments.log_stats(),
                          .cold_reads = segments.cold_reads()};
     status.health = {segments.disk_status(), segments.node().replica_rollovers()};
+    if (segments.store().is_first_part()) status.wals = segments.store().log_stats();
     status.wal_count = status.wals.size();
     using enum cluster::Durability;
     for (const cluster::Durability each : {kProcess, kOsInterval, kDisk})

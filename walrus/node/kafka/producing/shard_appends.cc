@@ -40,7 +40,7 @@ ErrorCode produce_error(const LoopService& service, const PendingAppend& append,
 ErrorCode check_order_and_producer(const LoopService& service, const PendingAppend& append) {
     const PendingProduce& pending = *append.request;
     if (append.stamp.is_transactional) {
-        const std::string_view owner =
+        const std::string owner =
             service.broker->transactional_id(append.route, append.stamp.producer);
         if (!owner.empty() && owner != pending.request.transactional_id)
             return ErrorCode::kInvalidProducerIdMapping;

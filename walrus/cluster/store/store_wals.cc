@@ -1,0 +1,109 @@
+#include "walrus/cluster/store/store_wals.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "walrus/wal/many_topics.h"
+
+namespace walrus::replica_store {
+namespace {
+
+using cluster::Durability;
+
+wal::DurabilityClass class_of(Durability durability) {
+    switch (durability) {
+        case Durability::kProcess: return wal::DurabilityClass::kProcess;
+        case Durability::kOsInterval: return wal::DurabilityClass::kOsInterval;
+        case Durability::kDisk: break;
+    }
+    return wal::DurabilityClass::kDisk;
+}
+
+}  // namespace
+
+std::string StoreWals::directory_of(Durability durability) const {
+    if (durability == Durability::kDisk) return of_disk_.data_dir;
+    return env::join_path(store_, std::string(wal::durability_class_name(class_of(durability))));
+}
+
+Status StoreWals::add(Durability durability) {
+    wal::Options options = of_disk_;
+    options.durability = class_of(durability);
+    options.data_dir = directory_of(durability);
+    auto wal = wal::Wal::open(options);
+    if (!wal) return std::move(wal).error();
+    wals_.push_back(*std::move(wal));
+    published_.at(static_cast<std::size_t>(durability))
+        .store(wals_.back().get(), std::memory_order_release);
+    return {};
+}
+
+Status StoreWals::open() {
+    WALRUS_RETURN_IF_ERROR(add(Durability::kDisk));
+    Result<RunNote> note = read_run_note(*of_disk_.env, store_);
+    if (!note) return std::move(note).error();
+    note_ = *std::move(note);
+    const std::string now = of_disk_.env->machine_run();
+    went_down_ = !note_.run.empty() && (now.empty() || now != note_.run);
+    for (const Durability each : {Durability::kProcess, Durability::kOsInterval}) {
+        const auto names = of_disk_.env->list(directory_of(each));
+        if (!names && names.error().code == Errc::kNotFound) continue;
+        if (!names) return names.error();
+        WALRUS_RETURN_IF_ERROR(add(each));
+    }
+    return {};
+}
+
+bool StoreWals::may_lack_end(const CopyLog& log, const StreamName& stream) const {
+    return !log.is_disk() && (went_down_ || std::ranges::binary_search(note_.lacking, stream));
+}
+
+Status StoreWals::begin(std::vector<StreamName> lacking) {
+    std::ranges::sort(lacking);
+    note_.lacking = std::move(lacking);
+    return wals_.size() > 1 ? note_run() : Status();
+}
+
+Result<CopyLog*> StoreWals::add_writer(Durability durability, std::function<void()> on_progress) {
+    const std::lock_guard lock(mutex_);
+    if (find(durability) == nullptr) {
+        WALRUS_RETURN_IF_ERROR(note_run());
+        WALRUS_RETURN_IF_ERROR(add(durability));
+    }
+    writers_.push_back(
+        std::make_unique<CopyLog>(*find(durability), durability, std::move(on_progress)));
+    return writers_.back().get();
+}
+
+std::vector<std::pair<std::string, wal::Stats>> StoreWals::stats() const {
+    std::vector<std::pair<std::string, wal::Stats>> all;
+    for (const Durability each : kDurabilityClasses)
+        if (const wal::Wal* const found = find(each))
+            all.emplace_back(wal::durability_class_name(class_of(each)), found->stats());
+    return all;
+}
+
+void StoreWals::request_catalogs() const {
+    for (const Durability each : kDurabilityClasses)
+        if (wal::Wal* const found = find(each)) wal::request_topic_catalog(*found);
+}
+
+Status StoreWals::note_run() {
+    const std::string now = of_disk_.env->machine_run();
+    note_.run = now.empty() ? "unknown" : now;
+    return write_run_note(*of_disk_.env, store_, note_);
+}
+
+Status StoreWals::close() {
+    const std::lock_guard lock(mutex_);
+    Status status;
+    for (const auto& each : wals_) {
+        const Status closed = each->close();
+        if (status) status = closed;
+    }
+    if (!status || wals_.size() == 1) return status;
+    note_.run = {};
+    return write_run_note(*of_disk_.env, store_, note_);
+}
+
+}  // namespace walrus::replica_store

@@ -1,0 +1,71 @@
+// StoreWals: the WALs of a store, one for each durability class.  All parts of the store share
+// them.
+//
+// A power failure may remove the end of a WAL whose class is weaker than disk (run_note.h).
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "walrus/base/result.h"
+#include "walrus/cluster/metadata/types.h"
+#include "walrus/cluster/store/copy_log.h"
+#include "walrus/cluster/store/run_note.h"
+#include "walrus/wal/wal.h"
+
+namespace walrus::replica_store {
+
+inline constexpr std::array kDurabilityClasses = {
+    cluster::Durability::kDisk, cluster::Durability::kProcess, cluster::Durability::kOsInterval};
+
+// Thread-safe after begin().
+class StoreWals {
+public:
+    // `of_disk` has the options and the seams of the WAL of class disk.  The other WALs are in
+    // directories beside it, in `store`.
+    StoreWals(wal::Options of_disk, std::string store)
+        : of_disk_(std::move(of_disk)), store_(std::move(store)) {}
+
+    // Opens the WAL of class disk, and the others that exist.
+    Status open();
+    // Returns true if a power failure may have removed the end of this stream.
+    bool may_lack_end(const CopyLog& log, const StreamName& stream) const;
+    // Records the streams that may lack their end, also for later starts.  It precedes all writes.
+    Status begin(std::vector<StreamName> lacking);
+
+    // Returns null if the store has no WAL of this class.  It never waits.
+    wal::Wal* find(cluster::Durability durability) const {
+        return published_.at(static_cast<std::size_t>(durability)).load(std::memory_order_acquire);
+    }
+    // Returns a writer for one part of the store, and creates its WAL if necessary.  The writer
+    // lives as long as the WALs, whose threads call it.
+    Result<CopyLog*> add_writer(cluster::Durability durability, std::function<void()> on_progress);
+
+    // Returns the statistics by the name of the durability class.
+    std::vector<std::pair<std::string, wal::Stats>> stats() const;
+    // Asks every WAL to change to format 3, without blocking.
+    void request_catalogs() const;
+    Status close();
+
+private:
+    Status add(cluster::Durability durability);
+    std::string directory_of(cluster::Durability durability) const;
+    Status note_run();
+
+    const wal::Options of_disk_;
+    const std::string store_;
+    std::mutex mutex_;  // It is held while a WAL or a writer is added.
+    RunNote note_ = {};
+    bool went_down_ = false;  // The host has crashed since the WALs were last written.
+    std::vector<std::unique_ptr<CopyLog>> writers_;
+    std::vector<std::unique_ptr<wal::Wal>> wals_;  // They are destroyed before their writers.
+    std::array<std::atomic<wal::Wal*>, kDurabilityClasses.size()> published_ = {};
+};
+
+}  // namespace walrus::replica_store
