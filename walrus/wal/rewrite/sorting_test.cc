@@ -17,7 +17,7 @@ namespace {
 using testing::SimOperation;
 
 constexpr std::uint64_t kSortedFileSize = 1 << 20;
-constexpr std::uint64_t kSortedBatch = 10 << 10;
+constexpr std::uint64_t kSortedBatch = 3 << 10;  // Larger runs are not rewritten for readers.
 
 class SortingTest : public ::testing::Test {
 protected:
@@ -98,16 +98,17 @@ protected:
 };
 
 TEST_F(SortingTest, ATopicAmongTenIsReadWithoutTheOthers) {
-    append_in_turn(10, 50);  // 5 MiB: several files, none of them sorted.
+    constexpr std::uint64_t kLargeBatch = 10 << 10;
+    append_in_turn(10, 50, kLargeBatch);  // 5 MiB: several files, none of them sorted.
     close_and_open();
     read_ = 0;
-    const std::uint64_t returned = read(3, 0);
-    EXPECT_EQ(returned, 50 * kSortedBatch);
+    const std::uint64_t returned = read(3, 0, kLargeBatch);
+    EXPECT_EQ(returned, 50 * kLargeBatch);
     EXPECT_LE(read_, 2 * returned);
 }
 
 TEST_F(SortingTest, MixedFilesAreSortedAndEverythingIsThere) {
-    for (const std::size_t size : {std::size_t{200}, std::size_t{3000}}) {
+    for (const std::size_t size : {std::size_t{200}, std::size_t{kSortedBatch}}) {
         ends_.clear();
         append_in_turn(10, static_cast<int>((5 << 20) / size / 10), size);
         ASSERT_TRUE(wal_->run_retention());
@@ -165,7 +166,7 @@ TEST_F(SortingTest, ALogOfOneTopicIsNeverWrittenTwice) {
 }
 
 TEST_F(SortingTest, ALostIndexOfASortedFileIsMadeAgain) {
-    append_in_turn(10, 60);
+    append_in_turn(10, 200);
     ASSERT_TRUE(wal_->run_retention());
     ASSERT_TRUE(wal_->close());
     for (const std::string& path : files(".idx")) env_.remove_file(path);
@@ -180,7 +181,7 @@ TEST_F(SortingTest, ALostIndexOfASortedFileIsMadeAgain) {
 }
 
 TEST_F(SortingTest, DamageInASortedFileIsReportedAndHidesNothingElse) {
-    append_in_turn(10, 60);
+    append_in_turn(10, 200);
     ASSERT_TRUE(wal_->run_retention());
     ASSERT_TRUE(wal_->close());
     const std::string damaged = files(".sorted").front();
@@ -199,7 +200,7 @@ TEST_F(SortingTest, DamageInASortedFileIsReportedAndHidesNothingElse) {
 }
 
 TEST_F(SortingTest, RepairKeepsATruncatedSortedFileAndAllLaterRecords) {
-    append_in_turn(10, 60);
+    append_in_turn(10, 200);
     ASSERT_TRUE(wal_->run_retention());
     ASSERT_TRUE(wal_->close());
     wal_.reset();
@@ -211,11 +212,11 @@ TEST_F(SortingTest, RepairKeepsATruncatedSortedFileAndAllLaterRecords) {
     EXPECT_FALSE(verify(options_).value().ok());
     open();
     for (std::uint64_t topic = 0; topic < 10; ++topic)
-        EXPECT_EQ(read(topic, 20), 40 * kSortedBatch);
+        EXPECT_EQ(read(topic, 70), 130 * kSortedBatch);
 }
 
 TEST_F(SortingTest, AFileThatIsMissingAfterASortedFileIsReported) {
-    append_in_turn(10, 60);
+    append_in_turn(10, 200);
     ASSERT_TRUE(wal_->run_retention());
     ASSERT_TRUE(wal_->close());
     wal_.reset();
@@ -230,7 +231,7 @@ TEST_F(SortingTest, AFileThatIsMissingAfterASortedFileIsReported) {
 }
 
 TEST_F(SortingTest, VerifyReportsATruncatedLastFile) {
-    append_in_turn(10, 60);
+    append_in_turn(10, 200);
     ASSERT_TRUE(wal_->run_retention());
     ASSERT_TRUE(wal_->close());
     wal_.reset();
@@ -245,7 +246,7 @@ TEST_F(SortingTest, VerifyReportsATruncatedLastFile) {
 }
 
 TEST_F(SortingTest, EveryFrameOfASortedFileCanBeListed) {
-    append_in_turn(10, 60);
+    append_in_turn(10, 200);
     ASSERT_TRUE(wal_->run_retention());
     ASSERT_TRUE(wal_->close());
     wal_.reset();
@@ -254,7 +255,7 @@ TEST_F(SortingTest, EveryFrameOfASortedFileCanBeListed) {
         if (frame.type == "batch") records[frame.topic] += frame.record_count;
         return true;
     }));
-    for (std::uint64_t topic = 0; topic < 10; ++topic) EXPECT_EQ(records[name(topic)], 60U);
+    for (std::uint64_t topic = 0; topic < 10; ++topic) EXPECT_EQ(records[name(topic)], 200U);
 }
 
 // 0.1.0 would take sorted files for missing ones.
@@ -262,13 +263,13 @@ TEST_F(SortingTest, TheDirectorySaysThatAnEarlierReleaseCannotOpenIt) {
     append_in_turn(10, 5);
     ASSERT_TRUE(wal_->run_retention());
     EXPECT_TRUE(as_text(*env_.read_file("log/FORMAT")).starts_with("walrus-wal 1\n"));
-    append_in_turn(10, 60);
+    append_in_turn(10, 200);
     ASSERT_TRUE(wal_->run_retention());
     EXPECT_TRUE(as_text(*env_.read_file("log/FORMAT")).starts_with("walrus-wal 2\n"));
 }
 
 TEST_F(SortingTest, AFullDiskStopsSortingAndNothingElse) {
-    append_in_turn(10, 60);
+    append_in_turn(10, 200);
     env_.set_capacity(env_.used_bytes());
     const auto refused = wal_->run_retention();
     EXPECT_TRUE(refused || refused.error().code == Errc::kNoSpace);
