@@ -160,7 +160,7 @@ void SegmentHost::write(cluster::DiskWrite write) {
 }
 
 void SegmentHost::write_held() {
-    const std::uint64_t most = store_->write_window_bytes();
+    const std::uint64_t most = store_->options().ring_size_bytes / 4;
     while (!held_.empty() && written_bytes_ - store_->deferred_bytes() < most) {
         const std::uint64_t size = replica_store::cost_bytes(held_.front());
         trace_write(held_.front());

@@ -155,7 +155,8 @@ private:
     std::uint64_t readable_length(const cluster::SegmentKey& key) const;
     // While the other copies acknowledge, what waits here for space must not fill the memory.
     bool holds_too_much() const {
-        return store_->out_of_space() && held_bytes_ > store_->options().ring_size_bytes;
+        return store_->out_of_space() &&
+               held_bytes_ > store_->options().ring_size_bytes / store_->part_count();
     }
 
     const SegmentHostOptions options_;

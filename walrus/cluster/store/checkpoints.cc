@@ -17,6 +17,9 @@ constexpr std::uint64_t kTakeBytes = 256 << 10;
 constexpr std::uint64_t kEntryCost = 256;
 // A log of a weaker class is synced for it, so that much more is written before.
 constexpr std::uint64_t kWeakShare = 8;
+// The parts of a store write their checkpoints earlier, which limits what a start reads after a
+// crash.  Each checkpoint costs a sync, so they become at most this many times as frequent.
+constexpr std::uint32_t kMaxCheckpointDivisor = 4;
 // After a try that has not achieved anything.
 constexpr std::uint32_t kPatientCalls = 50;
 // A retired or removed replica needs only one more entry, so these entries do not wait for the
@@ -111,7 +114,8 @@ void ReplicaStore::take_finished(std::uint64_t count) {
 }
 
 std::uint64_t ReplicaStore::checkpoint_due_bytes() const {
-    return std::max(options_.checkpoint_every_bytes / shared_->parts,
+    const std::uint32_t divisor = std::min(part_count(), kMaxCheckpointDivisor);
+    return std::max(options_.checkpoint_every_bytes / divisor,
                     kBytesPerByte * saving_.active_bytes);
 }
 
@@ -192,7 +196,9 @@ void ReplicaStore::checkpoint_written(const Checkpoint& checkpoint, const Status
 
 Status ReplicaStore::close(const FindTrusted& find) {
     stop_driving();
-    WALRUS_RETURN_IF_ERROR(flush());
+    const Status flushed = flush();
+    shared_->turns.leave(&options_.on_progress);
+    WALRUS_RETURN_IF_ERROR(flushed);
     if (find) {
         constexpr std::uint64_t kEverything = ~std::uint64_t{0};
         take_active_replicas();

@@ -4,6 +4,7 @@
 
 #include "walrus/base/assert.h"
 #include "walrus/cluster/store/store.h"
+#include "walrus/wal/space.h"
 
 namespace walrus::replica_store {
 namespace {
@@ -33,9 +34,15 @@ Result<CopyLog*> ReplicaStore::writer_for(cluster::Durability durability) {
     return added;
 }
 
-// The WAL admits half of its ring, and a store without further parts uses half of that.
-std::uint64_t ReplicaStore::write_window_bytes() const {
-    return options_.ring_size_bytes / 2 / std::max(shared_->parts, 2U);
+void ReplicaStore::pass_turn(bool has_submitted) {
+    // A WAL that cannot write what it has admitted also refuses further frames as busy.
+    for (const CopyLog* const log : logs_)
+        if (waits_for_room()) space_ = wal::space_of(log->wal());
+    // Without threads, a part makes room itself when it flushes.
+    const bool waits =
+        waits_for_room() && health_ && options_.threading == wal::Threading::kBackground;
+    if (has_submitted || !waits) shared_->turns.leave(&options_.on_progress);
+    if (waits) shared_->turns.join(&options_.on_progress);
 }
 
 // Space in the adopted logs is freed by one part, which has to know all of their replicas.  The

@@ -113,5 +113,26 @@ TEST_F(StorePartsTest, APowerFailureBeforeTheLastPartClosesMarksItsReplicasAsLos
     EXPECT_TRUE(part_->take_restored().at(kMoved).lossy);
 }
 
+TEST(WriteTurnsTest, PartsWriteInTheOrderInWhichTheyWereRefused) {
+    std::vector<int> woken;
+    const std::function<void()> large = [&] { woken.push_back(1); };
+    const std::function<void()> small = [&] { woken.push_back(2); };
+    WriteTurns turns;
+    EXPECT_TRUE(turns.may_write(&small));
+    turns.join(&large);
+    EXPECT_FALSE(turns.may_write(&small));
+    turns.join(&small);
+    turns.join(&large);
+    EXPECT_TRUE(turns.may_write(&large));
+    turns.leave(&large);
+    turns.join(&large);
+    EXPECT_EQ(woken, std::vector{2});
+    EXPECT_FALSE(turns.may_write(&large));
+    turns.leave(&small);
+    turns.leave(&large);
+    EXPECT_EQ(woken, (std::vector{2, 1}));
+    EXPECT_TRUE(turns.may_write(&small));
+}
+
 }  // namespace
 }  // namespace walrus::replica_store

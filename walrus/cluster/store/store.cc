@@ -65,7 +65,9 @@ std::uint64_t cost_bytes(const cluster::DiskWrite& write) {
 }
 
 ReplicaStore::~ReplicaStore() {
-    if (!logs_.empty()) stop_driving();
+    if (logs_.empty()) return;
+    stop_driving();
+    shared_->turns.leave(&options_.on_progress);
 }
 
 Error ReplicaStore::corrupt(const Options& options, const std::string& what) {
@@ -233,7 +235,7 @@ void ReplicaStore::write(cluster::DiskWrite write) {
 
 bool ReplicaStore::write_now(const cluster::DirectAppend& direct, const cluster::Batch& batch) {
     const auto found = copies_.find(direct.key);
-    if (found == copies_.end() || !waiting_.empty() || !health_) return false;
+    if (found == copies_.end() || !waiting_.empty() || !health_ || !has_turn()) return false;
     if (!deferred_.empty() && deferred_.contains(direct.key)) return false;
     Copy& copy = found->second;
     if (!copy.log->can_send_now()) return false;
@@ -313,6 +315,14 @@ void ReplicaStore::retry() {
 }
 
 void ReplicaStore::submit_waiting() {
+    const std::size_t frames = waiting_.size();
+    if (part_count() == 1) return submit_frames();
+    space_ = {};  // A part that has to wait for its turn must not keep an old error.
+    if (has_turn()) submit_frames();
+    pass_turn(waiting_.size() < frames);
+}
+
+void ReplicaStore::submit_frames() {
     for (; !waiting_.empty() && health_; waiting_.pop_front()) {
         Frame& frame = waiting_.front();
         if (!deferred_.empty() && deferred_.contains(frame.done.key)) {

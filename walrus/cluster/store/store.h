@@ -36,6 +36,7 @@
 #include "walrus/cluster/store/replica_limit.h"
 #include "walrus/cluster/store/retired_copies.h"
 #include "walrus/cluster/store/store_wals.h"
+#include "walrus/cluster/store/write_turns.h"
 #include "walrus/wal/wal.h"
 
 namespace walrus::replica_store {
@@ -144,8 +145,7 @@ public:
     // Returns true for the part that open() has returned.  It reports what all parts have in
     // common.
     bool is_first_part() const { return adopted_ != nullptr; }
-    // Returns the cost of the writes that this part may have in flight without filling the WAL.
-    std::uint64_t write_window_bytes() const;
+    std::uint32_t part_count() const { return shared_->parts; }
     const Options& options() const { return options_; }
 
     // For a store without copies.  Durable when it returns; the copies are there with the next
@@ -338,6 +338,7 @@ private:
         StoreWals wals;
         std::unique_ptr<CheckpointFile> checkpoint_file;
         std::array<std::atomic<std::uint64_t>, 3> replica_counts = {};  // By durability class.
+        WriteTurns turns;
         std::uint32_t parts = 1;
         std::atomic<std::uint32_t> closed_parts = 0;
     };
@@ -357,6 +358,9 @@ private:
     // Returns this part's writer for the durability class, and creates the WAL if necessary.
     Result<CopyLog*> writer_for(cluster::Durability durability);
     CopyLog& disk_log() const { return *logs_.front(); }
+    bool has_turn() const { return shared_->turns.may_write(&options_.on_progress); }
+    // Follows an attempt to submit the waiting frames.
+    void pass_turn(bool has_submitted);
     void move_partition(cluster::TopicId id, ReplicaStore& to);
 
     // restore.cc
@@ -382,6 +386,7 @@ private:
 
     void split(const cluster::DiskWrite& write, cluster::StoreBatches& store);
     void submit_waiting();
+    void submit_frames();
     Status submit(const Frame& frame);
     Result<Copy*> copy_for(const cluster::SegmentKey& key, cluster::Durability kept);
     void note_sent(Copy& copy, const Frame& frame, Offset at);
