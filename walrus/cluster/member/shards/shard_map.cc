@@ -1,9 +1,25 @@
 #include "walrus/cluster/member/shards/shard_map.h"
 
 #include <algorithm>
+#include <iterator>
 #include <tuple>
 
 namespace walrus::member {
+namespace {
+
+std::uint64_t scramble(std::uint64_t value) {
+    constexpr std::uint64_t kGoldenRatio = 0x9E37'79B9'7F4A'7C15;
+    value *= kGoldenRatio;
+    return (value ^ (value >> 32)) * kGoldenRatio >> 32;
+}
+
+// The balancer returns a partition to this broker.
+cluster::NodeId previous_leader(const cluster::Topic& partition) {
+    if (partition.segments.size() < 2) return cluster::kNobody;
+    return std::prev(partition.segments.end(), 2)->second.leader.node;
+}
+
+}  // namespace
 
 ShardMap::Role ShardMap::role_in(const cluster::Topic& partition) const {
     const cluster::Segment& last = partition.last();
@@ -21,12 +37,15 @@ bool ShardMap::add_stored(const cluster::ClusterState& state, cluster::TopicId i
         const std::uint32_t shard = owner != owners_.end() ? owner->second.shard : 0;
         const bool is_same_store = (shard == 0 ? 0 : shards_[shard - 1].store) == store;
         if (owner != owners_.end() && is_same_store) return pin(id, shard);
-        return pin(id, least_used_shard(kFollower, store));
+        return pin(id, least_used_shard(kFollower, store, id));
     }
     // The stored metadata may not have the newest partitions yet.
-    const Role role = partition != nullptr ? role_in(*partition) : kFollower;
+    Role role = partition != nullptr ? role_in(*partition) : kFollower;
+    if (partition != nullptr && previous_leader(*partition) == self_) role = self_;
     Owner& owner = owners_[id];
-    owner.shard = least_used_shard(role, store);
+    // A broker that was restarted follows all partitions, and later leads every third or so.  A
+    // regular order would put all of those into the same shards.
+    owner.shard = least_used_shard(role, store, scramble(id));
     if (!state.was_deleted(id)) set_role(owner, role);
     return true;
 }
@@ -40,7 +59,8 @@ void ShardMap::add(const cluster::ClusterState& state, const cluster::Topic& par
     if (!takes_new_partitions()) return;
     const Role role = role_in(partition);
     const auto [at, is_new] = owners_.try_emplace(partition.id);
-    if (is_new) at->second.shard = least_used_shard(role, std::nullopt);
+    // Each role breaks ties in a different order, so that their remainders do not add up.
+    if (is_new) at->second.shard = least_used_shard(role, std::nullopt, role);
     set_role(at->second, role);
 }
 
@@ -55,7 +75,8 @@ void ShardMap::remove_deleted(const cluster::ClusterState& state) {
     }
 }
 
-std::uint32_t ShardMap::least_used_shard(Role role, std::optional<std::uint32_t> store) {
+std::uint32_t ShardMap::least_used_shard(Role role, std::optional<std::uint32_t> store,
+                                         std::uint64_t rotation) {
     using Load = std::pair<std::size_t, std::size_t>;  // In this role, and with a local replica.
     const std::vector<std::size_t>& same = counts_of(role);
     const std::vector<std::size_t>& led = counts_of(self_);
@@ -67,10 +88,9 @@ std::uint32_t ShardMap::least_used_shard(Role role, std::optional<std::uint32_t>
         disks[directory].first += same[i];
         disks[directory].second += led[i] + followed[i];
     }
-    // Each role breaks ties in a different order, so that their remainders do not add up.
     const auto cost = [&](std::size_t i) {
         return std::tuple(disks[shards_[i].directory], Load(same[i], led[i] + followed[i]),
-                          (i + role) % shards_.size());
+                          (i + rotation) % shards_.size());
     };
     std::uint32_t best = 0;
     for (std::uint32_t i = 0; i < shards_.size(); ++i) {

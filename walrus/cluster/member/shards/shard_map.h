@@ -59,8 +59,9 @@ private:
     }
     Role role_in(const cluster::Topic& partition) const;
     // Chooses among the shards of `store`, or else among those that take new partitions.  Returns 0
-    // if there is none.
-    std::uint32_t least_used_shard(Role role, std::optional<std::uint32_t> store);
+    // if there is none.  `rotation` decides between equally used shards.
+    std::uint32_t least_used_shard(Role role, std::optional<std::uint32_t> store,
+                                   std::uint64_t rotation);
     // Moves the partition from the count of its previous role to that of `role`.
     void set_role(Owner& owner, std::optional<Role> role);
     // Returns the number of partitions in this role, indexed like `shards_`.

@@ -82,5 +82,20 @@ TEST(ShardMapTest, StoredPartitionsAreSpreadOverTheShardsOfTheirStore) {
     EXPECT_EQ(map.shard_of(1000), 6U);
 }
 
+TEST(ShardMapTest, AnyRegularChoiceOfLeadersAfterARestartUsesAllShards) {
+    const cluster::TestState test;
+    for (std::uint32_t shards = 2; shards <= 8; ++shards) {
+        ShardMap map(1, std::vector<ShardPlace>(shards));
+        const cluster::TopicId end = 1000 + 600 * shards;
+        for (cluster::TopicId id = 1000; id < end; ++id) map.add_stored(test.state, id, 0);
+        for (std::uint32_t brokers = 2; brokers <= 6; ++brokers) {
+            std::vector<std::uint32_t> leaders(shards);
+            for (cluster::TopicId id = 1000; id < end; id += brokers)
+                ++leaders.at(map.shard_of(id) - 1);
+            EXPECT_LE(std::ranges::max(leaders), 600 / brokers * 4 / 3) << shards << ' ' << brokers;
+        }
+    }
+}
+
 }  // namespace
 }  // namespace walrus::member
