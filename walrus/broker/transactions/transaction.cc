@@ -205,8 +205,13 @@ Transaction find_transaction(const cluster::ClusterState& state, std::string_vie
 }
 
 Transaction transaction_of(const member::PartitionHost& host, cluster::ProducerId producer) {
-    const member::LockedNotes notes = host.lock_notes();
-    return find_transaction(notes.state, notes.state.note(producer_note(producer)).text);
+    // The main loop waits for the lock, so the note is decoded afterwards.
+    const std::string bytes = [&] {
+        const member::LockedNotes notes = host.lock_notes();
+        const std::string& name = notes.state.note(producer_note(producer)).text;
+        return notes.state.note(transaction_note(name)).text;
+    }();
+    return decode_transaction(bytes).value_or(Transaction());
 }
 
 }  // namespace walrus::broker

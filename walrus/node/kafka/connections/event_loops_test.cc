@@ -120,6 +120,47 @@ TEST_F(EventLoopsTest, ABatchOnItsWayDoesNotOvertakeARejectedBatch) {
     EXPECT_EQ(partition.info().high_watermark, Offset{0});
 }
 
+TEST_F(EventLoopsTest, ABatchThatWasDelayedInTheBrokerIsNotTakenForARetry) {
+    MemoryPartition& partition = *broker.find("t", 2);
+    partition.next_outcome = broker::AppendOutcome::kFailed;
+    partition.next_status = Error{Errc::kNoSpace, "full"};
+    ask(7, produce_request("t", 2, batch_));
+    first_.run();
+    second_.run();
+    partition.next_outcome = broker::AppendOutcome::kAppended;
+    const std::uint64_t too_early = ask(7, produce_request("t", 2, batch_));
+    second_.advance_ms(200);
+    run_all();
+    EXPECT_EQ(produced(too_early).error, ErrorCode::kKafkaStorageError);
+}
+
+TEST_F(EventLoopsTest, WithLittleMemoryAResponseDoesNotGrowWithTheNumberOfLoops) {
+    memory->set_limit(net::MemoryKind::kCatchUpFetches, 4 << 20);
+    const std::string large = batch_of({std::string(900'000, 'x')});
+    for (std::int32_t i = 0; i < kPartitions; ++i)
+        broker.find("t", i)->append(as_bytes(large), {}, {});
+    const std::uint64_t fetch = ask(11, fetch_all());
+    run_all();
+    std::size_t bytes = 0;
+    for (const auto& topic : reply<wire::FetchResponse>(11, fetch).topics)
+        for (const auto& part : topic.partitions) bytes += part.records->size();
+    EXPECT_EQ(bytes, large.size());
+}
+
+TEST_F(EventLoopsTest, OnlyTheFirstBatchOfAResponseMayExceedItsLimit) {
+    for (std::int32_t i = 0; i < kPartitions; ++i) append(i);
+    wire::FetchRequest request = fetch_all();
+    request.min_bytes = request.max_bytes = static_cast<std::int32_t>(batch_.size() * 5 / 2);
+    const std::uint64_t fetch = ask(11, request);
+    run_all();
+    EXPECT_EQ(consume(fetch), 2U);
+    request = fetch_all();
+    request.max_bytes = 1;
+    const std::uint64_t tiny = ask(11, request);
+    run_all();
+    EXPECT_EQ(consume(tiny), 1U);
+}
+
 TEST_F(EventLoopsTest, AStalledLoopTimesOutOnlyItsOwnPartitions) {
     wire::ProduceRequest request = produce_request("t", 2, batch_);
     request.topics[0].partitions.push_back({0, as_bytes(batch_)});

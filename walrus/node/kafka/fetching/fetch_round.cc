@@ -10,7 +10,7 @@ using namespace protocol::kafka;
 
 namespace {
 
-constexpr std::size_t kPartitionsPerRound = 512;
+constexpr std::ptrdiff_t kPartitionsPerRound = 512;
 constexpr std::uint64_t kBytesPerCall = 4 << 20;
 
 // Kafka's replica id for debugging tools.  Such a fetch returns the batches as they are stored.
@@ -92,6 +92,14 @@ FetchRound::Reservation FetchRound::reserve_memory() {
     return Reservation::kNone;
 }
 
+// Each loop returns at least one whole batch, so each needs the reservation for a read.
+std::size_t FetchRound::affordable_loops() {
+    const std::size_t loops = std::min(calls_.size(), fetch_.unread.size());
+    if (!wants_records_ || loops == 1) return loops;
+    const std::uint64_t bytes = fetch_.memory.widen_read(loops * service_.read_bytes);
+    return std::max<std::size_t>(1, bytes / service_.read_bytes);
+}
+
 bool FetchRound::start() {
     const Reservation reservation = reserve_memory();
     if (reservation == Reservation::kWaiting) return false;
@@ -99,10 +107,13 @@ bool FetchRound::start() {
     is_void_ = false;
     // The ACLs may have changed while the fetch was waiting.
     if (service_.guard != nullptr) service_.guard->catch_up();
-    for (std::size_t i = 0; i < kPartitionsPerRound && !fetch_.unread.empty(); ++i) {
-        add_read(*fetch_.unread.front());
-        fetch_.unread.pop_front();
-    }
+    std::size_t loops_left = affordable_loops();
+    std::deque<FetchEntry*>& unread = fetch_.unread;
+    const auto end = unread.begin() + std::min(std::ssize(unread), kPartitionsPerRound);
+    auto postponed_end = unread.begin();
+    for (auto at = unread.begin(); at != end; ++at)
+        if (!add_read(**at, loops_left)) *postponed_end++ = *at;
+    unread.erase(postponed_end, end);
     if (wants_records_ && !slots_.empty()) share_bytes();
     send_calls();
     return true;
@@ -135,21 +146,34 @@ void FetchRound::send_calls() {
         if (calls_[loop] != nullptr) service_.reads->start(loop, calls_[loop]);
 }
 
-void FetchRound::add_read(FetchEntry& entry) {
+std::variant<broker::PartitionRoute, ErrorCode> FetchRound::route_of(FetchEntry& entry) {
     const Call& call = fetch_.call;
-    entry.is_at_end = entry.has_changed = false;
-    if (call.version < kFirstFetchVersion) return fail(entry, ErrorCode::kUnsupportedVersion);
+    if (call.version < kFirstFetchVersion) return ErrorCode::kUnsupportedVersion;
     std::string& topic = entry.topic->name;
     if (call.version >= kTopicsById) {
         const std::string* const name = service_.broker->topic_name(entry.topic->id);
         topic = name == nullptr ? std::string_view() : std::string_view(*name);
     }
     if (!topic.empty() && !call.asker.may(Operation::kRead, Resource::kTopic, topic))
-        return fail(entry, ErrorCode::kTopicAuthorizationFailed);
+        return ErrorCode::kTopicAuthorizationFailed;
     const auto route = service_.broker->route(topic, entry.asked.index);
-    if (!route) return fail(entry, unknown_partition(call.version, topic));
-    if (entry.asked.fetch_offset < 0) return fail(entry, ErrorCode::kOffsetOutOfRange);
+    if (!route) return unknown_partition(call.version, topic);
+    if (entry.asked.fetch_offset < 0) return ErrorCode::kOffsetOutOfRange;
+    return *route;
+}
 
+bool FetchRound::add_read(FetchEntry& entry, std::size_t& loops_left) {
+    entry.is_at_end = entry.has_changed = false;
+    const auto found = route_of(entry);
+    const auto* const route = std::get_if<broker::PartitionRoute>(&found);
+    if (route == nullptr) {
+        fail(entry, std::get<ErrorCode>(found));
+        return true;
+    }
+    if (calls_[route->loop] == nullptr) {
+        if (loops_left == 0) return false;
+        --loops_left;
+    }
     if (entry.watching_loop && entry.watching_loop != route->loop)
         service_.reads->unwatch(*entry.watching_loop, connection_, entry.ticket);
     entry.watching_loop = route->loop;
@@ -165,6 +189,7 @@ void FetchRound::add_read(FetchEntry& entry) {
          .may_leader_redirect =
              !entry.stays_with_leader && wire_offset(entry.next) == entry.asked.fetch_offset});
     target.bytes_left = std::min(target.bytes_left + target.reads.back().max_bytes, kBytesPerCall);
+    return true;
 }
 
 void FetchRound::share_bytes() {
@@ -255,6 +280,11 @@ bool FetchRound::take_records(FetchEntry& entry, PartitionRead& read) {
     if (is_void_ || (bytes.found > 0 && batches.size_bytes > bytes.left &&
                      batches.size_bytes <= read.granted_bytes && entry.gap_bytes == 0))
         return true;
+    // Only the first batch may exceed max_bytes.  librdkafka rejects a response that is too large.
+    if (bytes.found > 0 && batches.size_bytes > bytes.left) {
+        bytes.ready += std::exchange(bytes.left, 0);
+        return false;
+    }
     const Offset end = visible_end(fetch_.request, batches);
     if (!fetch_.memory.admit(batches.size_bytes, batches.end >= end)) {
         flags.is_out_of_memory = !fetch_.memory.is_empty();

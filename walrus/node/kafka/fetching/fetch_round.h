@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <deque>
 #include <memory>
+#include <variant>
 #include <vector>
 
 #include "walrus/node/kafka/context.h"
@@ -82,7 +83,11 @@ private:
     ReadCall& call_to(std::uint32_t loop);
     void send_calls();
     // Adds the partition to the call for its loop, or fails it.
-    void add_read(FetchEntry& entry);
+    // Returns the number of loops that may read in this round.
+    std::size_t affordable_loops();
+    std::variant<broker::PartitionRoute, ErrorCode> route_of(FetchEntry& entry);
+    // Returns false if the partition has to wait for a later round.
+    bool add_read(FetchEntry& entry, std::size_t& loops_left);
     // Divides the bytes of the round among the calls.
     void share_bytes();
     // Returns how many more bytes the partition may add to the response.

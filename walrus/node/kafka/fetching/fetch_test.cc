@@ -80,7 +80,7 @@ TEST_F(FetchTest, TheBytesOfAllPartitionsAreLimitedTogetherAndTheFirstBatchIsGiv
     FetchResponse response = fetch(request);
     EXPECT_EQ(values(part(response, 0)).size(), 1u) << "more than its own limit, but a batch";
     EXPECT_EQ(values(part(response, 1)).size(), 1u);
-    EXPECT_EQ(values(part(response, 2)).size(), 1u);
+    EXPECT_TRUE(values(part(response, 2)).empty()) << "a third batch would exceed max_bytes";
     request.max_bytes = 0;
     response = fetch(request);
     EXPECT_EQ(values(part(response, 0)).size(), 1u);

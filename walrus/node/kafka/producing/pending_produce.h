@@ -49,6 +49,7 @@ struct PendingProduce {
     std::shared_ptr<ProduceSource> source;
     std::shared_ptr<const void> frame;  // It owns the batches once they outlive the receive buffer.
     std::size_t frame_bytes = 0;
+    std::uint64_t arrival_ms = 0;
     std::vector<PendingAppend> appends;
     std::atomic<bool> has_timed_out = false;
 
@@ -57,8 +58,7 @@ struct PendingProduce {
     net::MemoryLease memory;  // The batches outlive a response that reports a timeout.
     protocol::kafka::ProduceResponse response;
     std::size_t dispatched = 0;  // The number of appends that have been started.
-    std::size_t unfinished =
-        0;  // It counts the dispatching too, and is 0 while the object is free.
+    std::size_t unfinished = 0;  // It counts the dispatching too.  It is 0 in a free object.
     std::uint64_t deadline_ms = 0;
 
     Resends::Place place_of(const PendingAppend& append) const {

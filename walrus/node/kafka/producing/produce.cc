@@ -32,6 +32,15 @@ bool is_truncated(Bytes batch) {
     return std::cmp_greater(length, batch.size() - kLengthEnd);
 }
 
+// Returns false if checking the batch costs little more than reading the clock.
+bool may_be_slow(Bytes batch) {
+    constexpr std::size_t kSmallBytes = 4 << 10;
+    constexpr std::size_t kCodecAt = 22;
+    constexpr std::byte kCodecMask{7};
+    return batch.size() > kSmallBytes ||
+           (batch.size() > kCodecAt && (batch[kCodecAt] & kCodecMask) != std::byte{0});
+}
+
 // Returns the error that a batch gets whatever the state of its partition.
 ErrorCode check_append(const PendingAppend& append) {
     const PendingProduce& pending = *append.request;
@@ -126,6 +135,7 @@ Status Produces::handle(const RequestFrame& frame, Call& call,
         return decoded;
     }
     const std::uint64_t now_ms = service_.loop.now_ms();
+    pending.arrival_ms = now_ms;
     pending.deadline_ms =
         now_ms + static_cast<std::uint64_t>(std::max(pending.request.timeout_ms, 0));
     pending.call = std::move(call);
@@ -165,8 +175,10 @@ bool Produces::dispatch_slice(PendingProduce& pending, std::uint64_t end_ms) {
     const std::size_t end = std::min(pending.appends.size(), pending.dispatched + kAppendsPerSlice);
     bool has_time = true;
     while (pending.dispatched < end && has_time) {
-        dispatch(pending.appends[pending.dispatched++]);
-        has_time = service_.loop.now_ms() < end_ms;
+        PendingAppend& append = pending.appends[pending.dispatched++];
+        const bool is_timed = may_be_slow(append.batch);
+        dispatch(append);
+        has_time = !is_timed || service_.loop.now_ms() < end_ms;
     }
     if (pending.dispatched < pending.appends.size()) return false;
     if (!has_time) schedule(pending.source);  // The connection's next request has to wait too.

@@ -19,6 +19,11 @@ constexpr std::uint64_t kMostNumberedMs = 30'000;
 
 constexpr std::uint32_t kSequenceMask = 0x7fff'ffff;  // Sequences wrap around to 0.
 
+// The loops read their clocks at different moments, so `now_ms` can be the earlier time.
+std::uint64_t elapsed_ms(std::uint64_t from_ms, std::uint64_t now_ms) {
+    return now_ms - std::min(from_ms, now_ms);
+}
+
 bool follows(const Resends::Stamp& stamp, const Resends::Stamp& other) {
     if (stamp.producer != other.producer || stamp.epoch != other.epoch) return false;
     const std::uint32_t ahead =
@@ -61,30 +66,31 @@ bool Resends::has_retried_for_long(std::uint64_t now_ms) {
     constexpr std::uint64_t kSeriesMs = 5'000;
     const std::scoped_lock lock(mutex_);
     const std::uint64_t previous_ms = std::exchange(last_rejected_ms_, now_ms);
-    if (previous_ms == 0 || now_ms - previous_ms >= kSeriesMs) first_rejected_ms_ = now_ms;
-    if (now_ms - first_rejected_ms_ < kSeriesMs) return false;
+    if (previous_ms == 0 || elapsed_ms(previous_ms, now_ms) >= kSeriesMs)
+        first_rejected_ms_ = now_ms;
+    if (elapsed_ms(first_rejected_ms_, now_ms) < kSeriesMs) return false;
     first_rejected_ms_ = now_ms;
     return true;
 }
 
 bool Resends::is_early(const Awaited& awaited, const Stamp& stamp, std::uint64_t now_ms) {
-    const std::uint64_t since_ms = now_ms - awaited.refused_ms;
+    const std::uint64_t since_ms = elapsed_ms(awaited.refused_ms, now_ms);
     if (stamp.producer >= 0) {
         // Who was sent to another leader has given it the missing one, and may come back.
         const bool went_elsewhere = awaited.error == ErrorCode::kNotLeaderOrFollower;
         return follows(stamp, awaited.stamp) &&
                since_ms < (went_elsewhere ? kMostMs : kMostNumberedMs);
     }
-    return now_ms - awaited.last_ms < kPauseMs && since_ms < kMostMs;
+    return elapsed_ms(awaited.last_ms, now_ms) < kPauseMs && since_ms < kMostMs;
 }
 
-ErrorCode Resends::check(const Place& place, const Stamp& stamp, std::uint64_t now_ms) {
+ErrorCode Resends::check(const Place& place, const Stamp& stamp, std::uint64_t arrival_ms) {
     const std::scoped_lock lock(mutex_);
     const auto found = find(place);
     if (found == awaited_.end()) return ErrorCode::kNone;
-    if (is_early(*found, stamp, now_ms)) {
+    if (is_early(*found, stamp, arrival_ms)) {
         found->stamp = stamp;
-        found->last_ms = now_ms;
+        found->last_ms = std::max(found->last_ms, arrival_ms);
         return found->error;
     }
     awaited_.erase(found);

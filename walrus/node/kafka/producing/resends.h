@@ -38,7 +38,7 @@ public:
     // The batch was answered with `error`.
     void refused(const Place& place, const Stamp& stamp, ErrorCode error, std::uint64_t now_ms);
     // The answer to a batch that was sent too early; kNone: it may be taken.
-    ErrorCode check(const Place& place, const Stamp& stamp, std::uint64_t now_ms);
+    ErrorCode check(const Place& place, const Stamp& stamp, std::uint64_t arrival_ms);
     bool empty() const { return is_empty_; }
 
     // Notes a NOT_ENOUGH_REPLICAS response.  Returns true once for every few seconds in which the

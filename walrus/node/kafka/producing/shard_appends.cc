@@ -47,7 +47,7 @@ ErrorCode check_order_and_producer(const LoopService& service, const PendingAppe
     }
     Resends& resends = pending.source->resends;
     if (resends.empty()) return ErrorCode::kNone;
-    return resends.check(pending.place_of(append), append.stamp, service.loop.now_ms());
+    return resends.check(pending.place_of(append), append.stamp, pending.arrival_ms);
 }
 
 }  // namespace
