@@ -9,6 +9,7 @@ walrus_room(node
           disk_facts.cc disk_watch.cc config/door_settings.cc admin/exposition.cc
           admin/group_metrics.cc config/group_settings.cc
           admin/log_metrics.cc log_output.cc admin/process_facts.cc ready_watch.cc config/reload.cc
+          config/kafka_options.cc
           server.cc service_manager.cc admin/status_page.cc storage.cc config/security_warnings.cc
           admin/survey.cc config/environment.cc config/settings.cc
           admin/allowed_hosts.cc admin/http_connection.cc admin/http_framer.cc

@@ -3,7 +3,8 @@ walrus_room(cluster_member
           shards/shard_link.h health/health_reporter.h scrub/scrub_types.h
           member_file.h min_in_sync_restorer.h settings.h shards/shard_layout.h voter_selection.h
   SOURCES admission.cc calls.cc claims.cc departure.cc first_member.cc join_message.cc joining.cc
-          member.cc member_file.cc member_impl.cc operation_codec.cc operators.cc proposals.cc
+          member.cc member_file.cc member_impl.cc member_peers.cc operation_codec.cc operators.cc
+          proposals.cc
           raft_host.cc raft_reads.cc segment_host.cc segment_reads.cc settings.cc
           health/health_reporter.cc trace.cc version_upgrade.cc voter_selection.cc
           scrub/replica_scrub.cc scrub/scrubber.cc min_in_sync_restorer.cc

@@ -13,7 +13,6 @@ namespace walrus::member {
 namespace {
 
 constexpr std::uint64_t kRegisterTicks = 10;
-constexpr std::uint64_t kDepartTicks = 40;
 constexpr std::uint64_t kRestoreBacklogEntries = 256;
 constexpr std::uint64_t kFileRetryTicks = 200;
 
@@ -541,67 +540,6 @@ bool ClusterMember::Impl::require_in_file(cluster::ClusterVersion version) {
         file_stale_ = nodes_changed_ = true;
     if (file_stale_ && ticks_ % kFileRetryTicks == 0) nodes_changed_ = true;
     return !file_stale_ && !file_busy_;
-}
-
-// --- peers ---
-
-void ClusterMember::Impl::notice_nodes() {
-    if (!std::exchange(nodes_changed_, false)) return;
-    for (const auto& [id, node] : state_.data().nodes) {
-        if (id == options_.id) continue;
-        const auto known = file_.peers.find(id);
-        if (node.state == cluster::NodeState::kRemoved) {
-            if (known == file_.peers.end()) continue;
-            file_.peers.erase(known);
-            file_stale_ = true;
-            departing_[id] = ticks_;
-        } else if (known == file_.peers.end() || known->second != node.peer_address) {
-            file_.peers[id] = node.peer_address;
-            file_stale_ = true;
-            transport_.set_peer(id, node.peer_address);
-        }
-    }
-    const cluster::Node* self = state_.node(options_.id);
-    const bool here = self != nullptr && self->boot == boot_;
-    if (registered_ && !here) {
-        return fail({Errc::kFenced, "another process registered as broker " +
-                                        std::to_string(options_.id) + "; stop one of them"});
-    }
-    registered_ = here;
-    if (here && self->state == cluster::NodeState::kRemoved) {
-        return fail({Errc::kFenced,
-                     "broker " + std::to_string(options_.id) + " was removed from the cluster"});
-    }
-    write_file();
-}
-
-// A removed node shall hear of it before its connections go.
-void ClusterMember::Impl::drop_departed() {
-    for (auto at = departing_.begin(); at != departing_.end();) {
-        auto& [id, since] = *at;
-        if (raft_->raft().conf().contains(id)) since = ticks_;
-        const bool gone = ticks_ - since >= kDepartTicks;
-        if (gone) transport_.remove_peer(id);
-        at = gone ? departing_.erase(at) : std::next(at);
-    }
-}
-
-void ClusterMember::Impl::write_file() {
-    if (file_busy_ || !std::exchange(file_stale_, false)) return;
-    file_busy_ = true;
-    jobs_.run([env = options_.env, directory = options_.directory,
-               file = file_] { return write_member_file(*env, directory, file); },
-              [this](const Status& written) {
-                  file_busy_ = false;
-                  file_failed_ = !written;
-                  if (written) {
-                      nodes_changed_ |= file_stale_;
-                      return;
-                  }
-                  // The metadata has the addresses too: the next change tries it again.
-                  file_stale_ = true;
-                  log(LogLevel::kWarn, "member: " + written.error().to_string());
-              });
 }
 
 }  // namespace walrus::member

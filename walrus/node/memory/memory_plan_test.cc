@@ -59,7 +59,7 @@ TEST(MemoryPlanTest, ThreeReadCachesOnOneHostLeaveHeadroomAndYieldToOtherProgram
 }
 
 TEST(MemoryManagerTest, ConnectionsAndFurtherWalsLowerTheLimits) {
-    const testing::ManualLoop loop;
+    testing::ManualLoop loop;
     MemoryManager manager(loop, 512 << 20, kDefaultRingBytes, {.physical_bytes = 1 << 30});
     const auto limit = [&] { return manager.budget()->limit_bytes(net::MemoryKind::kAppends); };
     const std::uint64_t at_start = limit();
@@ -74,7 +74,7 @@ TEST(MemoryManagerTest, ConnectionsAndFurtherWalsLowerTheLimits) {
 }
 
 TEST(MemoryManagerTest, ABudgetAboveTheLimitOfTheProcessIsReported) {
-    const testing::ManualLoop loop;
+    testing::ManualLoop loop;
     const MemoryManager manager(loop, 512 << 20, kDefaultRingBytes,
                                 {.physical_bytes = 1 << 30, .cgroup_bytes = 300 << 20});
     EXPECT_THAT(manager.warning(), ::testing::HasSubstr("exceeds the 300 MiB"));

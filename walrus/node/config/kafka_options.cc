@@ -1,0 +1,80 @@
+#include "walrus/node/config/kafka_options.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <vector>
+
+#include "walrus/broker/topics/topic_config_table.h"
+#include "walrus/node/config/group_settings.h"
+
+namespace walrus::node {
+namespace {
+
+// What new topics get, under the names that Kafka's brokers have for it.
+void add_topic_defaults(const Config& config, std::vector<broker::ConfigEntry>& to) {
+    for (const std::string name :
+         {"cleanup.policy", "message.timestamp.type", "retention.bytes", "retention.ms",
+          "segment.bytes", "max.message.bytes", "compression.type"}) {
+        to.push_back({name == "max.message.bytes"  ? "message.max.bytes"
+                      : name == "compression.type" ? name
+                                                   : "log." + name,
+                      std::string(broker::find_config_rule(name)->standard), true});
+        for (const broker::ConfigEntry& set : config.topic_defaults)
+            if (set.name == name) to.back() = {to.back().name, set.value};
+    }
+    for (const broker::ConfigEntry& set : config.topic_defaults)
+        if (set.name == broker::kReplicationConfig || set.name == broker::kDefaultReplicationConfig)
+            to.push_back({std::string(broker::kDefaultReplicationConfig), set.value});
+}
+
+}  // namespace
+
+kafka::KafkaOptions kafka_options(const Config& config, const std::string& address) {
+    const bool has_tls = config.client_tls == ClientUse::kRequired;
+    const std::string protocol =
+        std::string(config.client_login == ClientUse::kRequired ? "SASL_" : "") +
+        (has_tls ? "SSL" : "PLAINTEXT");
+    kafka::KafkaOptions options;
+    options.auto_create_topics = config.auto_create_topics;
+    options.default_partitions = config.default_partitions;
+    options.groups.min_session_timeout_ms = config.group_min_session_timeout_ms;
+    options.groups.max_session_timeout_ms = config.group_max_session_timeout_ms;
+    options.groups.initial_rebalance_delay_ms = config.group_initial_rebalance_delay_ms;
+    options.groups.max_group_members = config.group_max_size;
+    options.groups.max_consumer_group_members = config.group_consumer_max_size;
+    options.groups.max_member_bytes = config.group_max_member_bytes;
+    options.groups.max_groups = config.max_active_groups;
+    options.groups.offsets_retention_ms = std::uint64_t{config.offsets_retention_minutes} * 60'000;
+    options.groups.offsets_retention_check_interval_ms = offsets_check_interval_ms(config);
+    options.max_offset_metadata_bytes = config.offset_metadata_max_bytes;
+    options.data_directories = config.node_dirs();
+    options.broker_configs = {
+        {.name = "advertised.listeners", .value = protocol + "://" + address},
+        {.name = "auto.create.topics.enable",
+         .value = config.auto_create_topics ? "true" : "false"},
+        {.name = "broker.session.timeout.ms",
+         .value = std::to_string(config.broker_session_timeout_ms)},
+        {.name = "group.max.session.timeout.ms",
+         .value = std::to_string(config.group_max_session_timeout_ms)},
+        {.name = "group.min.session.timeout.ms",
+         .value = std::to_string(config.group_min_session_timeout_ms)},
+        {.name = "log.dirs", .value = fmt::format("{}", fmt::join(config.node_dirs(), ","))},
+        {.name = "num.partitions", .value = std::to_string(config.default_partitions)},
+        {.name = "producer.id.expiration.ms",
+         .value = std::to_string(config.producer_id_expiration_ms)},
+        {.name = "socket.request.max.bytes", .value = std::to_string(config.max_request_bytes)},
+        {.name = "transaction.max.timeout.ms",
+         .value = std::to_string(config.transaction_max_timeout_ms)},
+        {.name = "transactional.id.expiration.ms",
+         .value = std::to_string(config.transactional_id_expiration_ms)},
+        {.name = "walrus.max.transactional.ids",
+         .value = std::to_string(config.max_transactional_ids)},
+        {.name = "walrus.durability",
+         .value = std::string(wal::durability_class_name(config.durability))},
+    };
+    add_topic_defaults(config, options.broker_configs);
+    return options;
+}
+
+}  // namespace walrus::node
