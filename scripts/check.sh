@@ -11,7 +11,8 @@
 #                 exhaustive searches, benchmarks, and four minutes of simulation
 #     faults      every fault once on real brokers, which have three event loops
 #     upgrade     a rolling upgrade from the previous release and a rollback (needs the git history)
-#     sanitized   the end-to-end tests against a walrusd that is built with ASan and UBSan
+#     sanitized   the end-to-end tests against a walrusd that is built with ASan and UBSan,
+#                 except for the slow ones of walrus-cli and of the oldest releases
 #     threads     the end-to-end tests of the event loops against a walrusd that is built with TSan
 #     java        the Java load generator (downloads Kafka's jars, even with --no-setup)
 #     clang-tidy  every C++ file that is not in scripts/clang_tidy_older.txt
@@ -231,7 +232,7 @@ java_client() {
 
 sanitized() {
     cmake --preset dev && cmake --build --preset dev --target walrus_e2e_programs &&
-        ctest_into sanitized dev -L '^e2e$'
+        ctest_into sanitized dev -L '^e2e$' -E '^e2e\.(cli_.*|migrate_test|released_test)$'
 }
 
 threads() {
