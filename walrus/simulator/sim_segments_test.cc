@@ -142,6 +142,7 @@ TEST(SimSegments, SeedsThatFoundBugsAreSilent) {
                                         20'296'261,
                                         20'261'272'859,
                                         34'880'402'208'944,
+                                        174'156'515'341'502,
                                         10'212'486'884'491'231'125U};
     for (const std::uint64_t seed : kSeeds) run_seed(seed, totals);
 }

@@ -167,6 +167,8 @@ void TopicTable::attach(const TopicCatalog& catalog) {
     uses_catalog_ = complete_ = true;
     catalog_from_ = catalog.first_file();
     size_ = catalog.size();
+    // A crash can remove the snapshot of the next file, which also has this number.
+    next_id_ = catalog.highest_id() + 1;
 }
 
 void TopicTable::use_catalog() {

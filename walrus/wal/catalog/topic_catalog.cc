@@ -153,6 +153,9 @@ Status TopicCatalog::commit(const FileIndex& index, const TopicChanges& changes)
 
 Status TopicCatalog::write_topics(const JournalFile::Write& write) const {
     CatalogEncoder encoder;
+    // Old WAL files can still have frames of a deleted topic, so its id must not be used again.
+    if (highest_id() != 0 && topics_.find(highest_id()) == nullptr)
+        encoder.add(CatalogKind::kDeleted, {highest_id()});
     Status written;
     topics_.visit_from(0, [&](std::uint32_t id, const Entry& entry) {
         encoder.add_topic(id, entry, entry.text);
@@ -194,12 +197,14 @@ bool TopicCatalog::apply_topic(Bytes& left) {
     const std::uint32_t hash = catalog_hash(entry.name());
     names_[bucket_of(hash)].push_back({hash, id});
     topics_.assign(id, std::move(entry));
+    highest_id_ = std::max(highest_id(), id);
     return true;
 }
 
 bool TopicCatalog::apply_deleted(Bytes& left) {
     std::uint32_t id = 0;
     if (!take_numbers(left, id)) return false;
+    highest_id_ = std::max(highest_id(), id);
     const Entry* entry = topics_.find(id);
     if (entry == nullptr) return true;  // It was created and deleted within one WAL file.
     std::erase_if(names_[bucket_of(catalog_hash(entry->name()))],

@@ -63,6 +63,8 @@ public:
     std::uint64_t first_file() const { return first_file_; }
     // Returns the first WAL file whose changes the catalog lacks.
     std::uint64_t next_file() const { return next_file_; }
+    // Returns the highest id that a topic has had in the committed files, or 0.
+    std::uint32_t highest_id() const { return highest_id_; }
     const std::string& path() const { return journal_.path(); }
 
     std::size_t size() const;
@@ -106,6 +108,7 @@ private:
     std::uint64_t rewritten_bytes_ = 0;  // The size of the journal after its last rewrite.
     std::atomic<std::uint64_t> first_file_ = 0;
     std::atomic<std::uint64_t> next_file_ = 0;
+    std::atomic<std::uint32_t> highest_id_ = 0;
 
     // The thread in commit() is the only writer, so it reads these without the mutex.
     mutable std::mutex mutex_;

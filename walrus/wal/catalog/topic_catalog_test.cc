@@ -9,6 +9,8 @@
 
 #include "walrus/base/test_hex.h"
 #include "walrus/testing/seed.h"
+#include "walrus/wal/format.h"
+#include "walrus/wal/log_files.h"
 #include "walrus/wal/many_topics.h"
 #include "walrus/wal/testing/test_log.h"
 #include "walrus/wal/verify.h"
@@ -198,6 +200,31 @@ TEST_F(TopicCatalogTest, OldAndNewFilesStayReadableThroughRewritesAndLostIndexes
         ASSERT_TRUE(workload_.erase(log_.wal(), topic));
     ASSERT_TRUE(log_.wal().run_retention());
     EXPECT_LT(log_.env().used_bytes(), 8 * TestLog::kFileSize);
+}
+
+TEST_F(TopicCatalogTest, NoIdIsUsedAgainIfACrashRemovesTheSnapshotAfterTheCatalog) {
+    use_catalog();
+    log_.options().limits.max_topics = 5'000;
+    ASSERT_NO_FATAL_FAILURE(add_topics(0, 1'500));
+    const std::string last = "small1499";
+    ASSERT_TRUE(delete_topics(log_.wal(), {&last, 1}));
+    const std::string filler(3'000, 'x');
+    for (int i = 0; i < 500; ++i)
+        ASSERT_TRUE(log_.wal().append("small0", as_bytes(filler)) && log_.wal().run_retention());
+    ASSERT_TRUE(log_.wal().close());
+    TopicCatalog catalog(log_.env(), std::string(TestLog::kShard));
+    ASSERT_TRUE(catalog.load(true));
+    EXPECT_EQ(catalog.highest_id(), 1'500U);
+    const std::string path = std::string(TestLog::kShard) + log_file_name(catalog.next_file());
+    auto bytes = log_.env().read_file(path).value();
+    std::fill(bytes.begin() + kFileHeaderSize, bytes.end(), std::byte{0});
+    log_.env().write_file(path, bytes);
+
+    ASSERT_TRUE(log_.open());
+    EXPECT_EQ(log_.wal().topics().size(), 1'499U);
+    ASSERT_NO_FATAL_FAILURE(add_topics(2'000, 2'010));
+    ASSERT_TRUE(log_.wal().sync() && log_.open());
+    EXPECT_EQ(log_.wal().topics().size(), 1'509U);
 }
 
 TEST_F(TopicCatalogTest, NoFileIsDeletedWhileTheCatalogCannotBeWritten) {
