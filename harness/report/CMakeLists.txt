@@ -5,12 +5,14 @@ file(READ ${schema} WALRUS_RESULT_SCHEMA)
 configure_file(schema.cc.in schema.cc @ONLY)
 
 walrus_room(harness_report COLD
-  HEADERS bundle.h chart_common.h charts.h compare.h escape.h expectations.h exports.h figures.h
+  HEADERS bundle.h chart_common.h charts.h comparison/compare.h escape.h expectations.h
+          exports/exports.h figures.h
           html.h page_parts.h page_style.h result.h result_json.h schema.h summary.h svg.h
           table_model.h tables.h run_summary.h
-  SOURCES bundle.cc chart_common.cc charts/dot_charts.cc charts/latency_chart.cc
-          charts/load_chart.cc charts/time_charts.cc charts/winner_chart.cc compare.cc
-          compare_text.cc consistency.cc escape.cc expectations.cc export_formats.cc exports.cc
+  SOURCES bundle.cc charts/chart_common.cc charts/dot_charts.cc charts/latency_chart.cc
+          charts/load_chart.cc charts/time_charts.cc charts/winner_chart.cc comparison/compare.cc
+          comparison/compare_text.cc consistency.cc escape.cc expectations.cc
+          exports/export_formats.cc exports/exports.cc
           figures.cc html.cc page_overview.cc page_parts.cc page_style.cc result_json.cc
           fair_ratios.cc run_summary.cc steady_state.cc step_table.cc
           stream_table.cc summary.cc svg.cc table_model.cc table_remarks.cc tables.cc
@@ -19,7 +21,8 @@ walrus_room(harness_report COLD
                walrus::harness_scenario walrus::harness_stats walrus::harness_workload
                nlohmann_json::nlohmann_json
   PRIVATE_DEPS fmt::fmt OpenSSL::Crypto
-  TESTS        bundle_test.cc compare_test.cc escape_test.cc exports_test.cc page_test.cc
+  TESTS        bundle_test.cc comparison/compare_test.cc escape_test.cc exports/exports_test.cc
+               page_test.cc
                report_test.cc sample_result.cc stream_report_test.cc fair_ratios_test.cc
                run_summary_test.cc
   TEST_DEPS    walrus::testing

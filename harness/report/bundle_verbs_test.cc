@@ -10,7 +10,7 @@
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/scratch_directory.h"
-#include "harness/report/exports.h"
+#include "harness/report/exports/exports.h"
 #include "harness/report/result_json.h"
 #include "harness/report/sample_result.h"
 

@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "harness/report/charts.h"
-#include "harness/report/exports.h"
+#include "harness/report/exports/exports.h"
 #include "harness/report/figures.h"
 #include "harness/report/html.h"
 #include "harness/report/sample_result.h"

@@ -9,9 +9,9 @@
 
 #include "harness/driver/in_short.h"
 #include "harness/report/charts.h"
-#include "harness/report/compare.h"
+#include "harness/report/comparison/compare.h"
 #include "harness/report/expectations.h"
-#include "harness/report/exports.h"
+#include "harness/report/exports/exports.h"
 #include "harness/report/figures.h"
 #include "harness/report/html.h"
 #include "harness/report/result_json.h"

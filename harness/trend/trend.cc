@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "harness/driver/settings.h"
-#include "harness/report/compare.h"
+#include "harness/report/comparison/compare.h"
 #include "harness/report/table_model.h"
 #include "harness/scenario/scenario_json.h"
 

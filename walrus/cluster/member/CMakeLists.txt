@@ -1,8 +1,9 @@
 walrus_room(cluster_member
-  HEADERS batch_limit.h claims.h first_member.h member.h partition_host.h trace.h
+  HEADERS batch_limit.h joining/claims.h joining/first_member.h member.h partition_host.h trace.h
           shards/shard_link.h health/health_reporter.h scrub/scrub_types.h
           member_file.h min_in_sync_restorer.h settings.h shards/shard_layout.h voter_selection.h
-  SOURCES admission.cc calls.cc claims.cc departure.cc first_member.cc join_message.cc joining.cc
+  SOURCES joining/admission.cc calls.cc joining/claims.cc departure.cc joining/first_member.cc
+          joining/join_message.cc joining/joining.cc
           member.cc member_file.cc member_impl.cc member_peers.cc operation_codec.cc operators.cc
           proposals.cc
           raft_host.cc raft_reads.cc segment_host.cc segment_reads.cc settings.cc
@@ -14,11 +15,12 @@ walrus_room(cluster_member
   DEPS    walrus::base walrus::cluster_segments walrus::env walrus::net walrus::net_peers
           walrus::raft walrus::raft_storage
           walrus::cluster_store walrus::wal
-  FUZZERS join_fuzz.cc
+  FUZZERS joining/join_fuzz.cc
 )
 if(WALRUS_BUILD_TESTS)
   walrus_test(walrus_cluster_member_test LABEL unit
-              SOURCES claims_test.cc departure_test.cc join_test.cc member_test.cc operators_test.cc
+              SOURCES joining/claims_test.cc departure_test.cc joining/join_test.cc member_test.cc
+                      operators_test.cc
                       scrub/scrubber_test.cc
                       replica_limit_test.cc test_members.cc trace_test.cc version_upgrade_test.cc
                       snapshots/metadata_log_test.cc voter_selection_test.cc jobs_test.cc

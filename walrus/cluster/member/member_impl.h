@@ -14,12 +14,12 @@
 #include <vector>
 
 #include "walrus/base/plausible_time.h"
-#include "walrus/cluster/member/admission.h"
 #include "walrus/cluster/member/calls.h"
-#include "walrus/cluster/member/claims.h"
 #include "walrus/cluster/member/departure.h"
 #include "walrus/cluster/member/health/health_reporter.h"
 #include "walrus/cluster/member/jobs.h"
+#include "walrus/cluster/member/joining/admission.h"
+#include "walrus/cluster/member/joining/claims.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/cluster/member/member_file.h"
 #include "walrus/cluster/member/min_in_sync_restorer.h"

@@ -18,8 +18,8 @@
 #include <utility>
 #include <vector>
 
-#include "walrus/cluster/member/admission.h"
 #include "walrus/cluster/member/calls.h"
+#include "walrus/cluster/member/joining/admission.h"
 #include "walrus/cluster/member/raft_host.h"
 #include "walrus/cluster/member/scrub/scrubber.h"
 #include "walrus/cluster/member/segment_host.h"

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "walrus/cluster/member/join_message.h"
+#include "walrus/cluster/member/joining/join_message.h"
 #include "walrus/cluster/member/member_file.h"
 #include "walrus/cluster/member/test_members.h"
 #include "walrus/testing/seed.h"

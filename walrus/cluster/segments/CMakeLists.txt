@@ -1,21 +1,25 @@
 set(cluster_segments_sources
-  balance.cc controller.cc copy_proof.cc read_rounds.cc lost_ends.cc message_codec.cc node_damage.cc
-  node_metadata.cc node_tick.cc replica.cc retention.cc rollover.cc seal_coordinator.cc
+  balancing/balance.cc controller.cc copy_proof.cc read_rounds.cc sealing/lost_ends.cc
+  message_codec.cc node_damage.cc
+  node_metadata.cc node_tick.cc replica.cc retention.cc rollover.cc sealing/seal_coordinator.cc
   balancing/disk_balancer.cc balancing/follower_balancer.cc
   node_repair.cc repair_planner.cc repair/copy_schedule.cc repair/missing_replicas.cc
   repair/rate_meter.cc repair/receiver.cc repair/retention_planner.cc repair/sender.cc
   repair/throttle.cc
 
   health/cluster_health.cc
-  absent_followers.cc failovers.cc leader_catch_up.cc partition_window.cc
+  absent_followers.cc sealing/failovers.cc leader_catch_up.cc partition_window.cc
   node_producers.cc node_replicas.cc producer_scan.cc retired_replicas.cc
-  leader_flow.cc send_window.cc segment_leader.cc segment_node.cc tail_copier.cc)
+  leader_flow.cc send_window.cc segment_leader.cc segment_node.cc sealing/tail_copier.cc)
 
 walrus_room(cluster_segments
-  HEADERS absent_followers.h balance.h failovers.h partition_window.h producer_scan.h
+  HEADERS absent_followers.h balancing/balance.h sealing/failovers.h partition_window.h
+          producer_scan.h
           retired_replicas.h health/cluster_health.h
-          controller.h copy_proof.h read_rounds.h lost_ends.h message.h message_codec.h output.h
-          replica.h rollover.h seal_coordinator.h segment_leader.h segment_node.h tail_copier.h
+          controller.h copy_proof.h read_rounds.h sealing/lost_ends.h message.h message_codec.h
+          output.h
+          replica.h rollover.h sealing/seal_coordinator.h segment_leader.h segment_node.h
+          sealing/tail_copier.h
           lag_limit.h balancing/disk_balancer.h balancing/follower_balancer.h
           balancing/topic_spread.h send_window.h
           repair_planner.h repair/copy_schedule.h repair/missing_replicas.h repair/options.h
@@ -23,10 +27,11 @@ walrus_room(cluster_segments
           repair/throttle.h retention.h
   SOURCES ${cluster_segments_sources}
   DEPS    walrus::base walrus::cluster_metadata walrus::records
-  TESTS   catch_up_test.cc failovers_test.cc retired_replicas_test.cc health/health_test.cc
-          balance_test.cc read_rounds_test.cc lost_ends_test.cc message_codec_test.cc
+  TESTS   catch_up_test.cc sealing/failovers_test.cc retired_replicas_test.cc health/health_test.cc
+          balancing/balance_test.cc read_rounds_test.cc sealing/lost_ends_test.cc
+          message_codec_test.cc
           direct_append_test.cc rollover_test.cc segment_node_test.cc segment_protocol_test.cc
-          tail_copier_test.cc testing/producer_scenario.cc testing/test_nodes.cc
+          sealing/tail_copier_test.cc testing/producer_scenario.cc testing/test_nodes.cc
           lag_limit_test.cc flow_control_test.cc balancing/balancing_test.cc
           repair/repair_test.cc repair/planner_test.cc
   TEST_DEPS walrus::testing

@@ -10,13 +10,13 @@
 #include <optional>
 
 #include "walrus/cluster/metadata/cluster_state.h"
-#include "walrus/cluster/segments/balance.h"
+#include "walrus/cluster/segments/balancing/balance.h"
 #include "walrus/cluster/segments/balancing/follower_balancer.h"
-#include "walrus/cluster/segments/failovers.h"
 #include "walrus/cluster/segments/health/cluster_health.h"
 #include "walrus/cluster/segments/output.h"
 #include "walrus/cluster/segments/repair_planner.h"
-#include "walrus/cluster/segments/seal_coordinator.h"
+#include "walrus/cluster/segments/sealing/failovers.h"
+#include "walrus/cluster/segments/sealing/seal_coordinator.h"
 
 namespace walrus::cluster {
 

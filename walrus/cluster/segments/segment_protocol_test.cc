@@ -4,7 +4,7 @@
 #include "walrus/cluster/metadata/test_cluster_state.h"
 #include "walrus/cluster/segments/replica.h"
 #include "walrus/cluster/segments/retention.h"
-#include "walrus/cluster/segments/seal_coordinator.h"
+#include "walrus/cluster/segments/sealing/seal_coordinator.h"
 #include "walrus/cluster/segments/segment_leader.h"
 
 namespace walrus::cluster {

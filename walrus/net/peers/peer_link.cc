@@ -14,7 +14,7 @@ constexpr std::uint32_t kGreetingFrameBytes = kMaxGreetingBytes + kPeerHeaderByt
 constexpr std::uint32_t kUnhurried = 16;
 // The longest pause while nobody listens there.  To ask costs next to nothing, and who starts there
 // on an empty disk is to hear whom we look for before it has served anybody
-// (cluster/member/claims.h).
+// (cluster/member/joining/claims.h).
 constexpr std::uint64_t kNobodyThereMs = 100;
 // Frames up to this size, such as probes and read requests, may use the queue's reserve.
 constexpr std::size_t kSmallFrameBytes = 512;

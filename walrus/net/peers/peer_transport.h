@@ -76,7 +76,8 @@ struct PeerTransportOptions {
     DnsOptions dns = {};
     std::uint64_t connect_timeout_ms = 1000;  // It starts when the name is resolved.
     std::uint64_t greeting_timeout_ms = 2000;
-    // Who begins on an empty disk counts on being dialed that often (cluster/member/claims.h).
+    // Who begins on an empty disk counts on being dialed that often
+    // (cluster/member/joining/claims.h).
     std::uint64_t retry_min_ms = 50;
     std::uint64_t retry_max_ms = 500;
     std::uint64_t ping_ms = 500;

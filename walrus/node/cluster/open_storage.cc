@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "walrus/base/log.h"
-#include "walrus/cluster/member/claims.h"
+#include "walrus/cluster/member/joining/claims.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/net/asio_loop.h"
 #include "walrus/node/cluster/peer_options.h"

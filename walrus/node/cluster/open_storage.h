@@ -10,7 +10,7 @@ namespace walrus::node {
 
 // Goes on as the member that the directory holds, joins the cluster that the configuration names,
 // or begins one.  Who begins on an empty disk and can be reached from other machines first listens
-// for a cluster that misses it (cluster/member/claims.h).  Errors are those of
+// for a cluster that misses it (cluster/member/joining/claims.h).  Errors are those of
 // ClusterStorage::open(); kAlreadyExists also: a cluster takes this server for a node that it is
 // not.
 Result<std::unique_ptr<ClusterStorage>> open_storage(StorageParts parts);

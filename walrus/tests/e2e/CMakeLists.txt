@@ -4,7 +4,7 @@ if(NOT WALRUS_BUILD_TESTS OR NOT TARGET walrusd)
 endif()
 
 pkg_check_modules(rdkafka_cpp REQUIRED IMPORTED_TARGET rdkafka++ rdkafka)
-walrus_test(walrus_rdkafka_test LABEL system SOURCES rdkafka_test.cc
+walrus_test(walrus_rdkafka_test LABEL system SOURCES librdkafka/rdkafka_test.cc
             DEPS walrus::base PkgConfig::rdkafka_cpp)
 target_compile_definitions(walrus_rdkafka_test PRIVATE WALRUSD_PROGRAM="$<TARGET_FILE:walrusd>")
 add_dependencies(walrus_rdkafka_test walrusd)
@@ -33,7 +33,6 @@ set(programs
   cluster_refusal_test
   cluster_test
   cluster_tls_test
-  cluster_version_test
   compacted_topics_test
   configs_test
   containers_test
@@ -63,19 +62,20 @@ set(programs
   quota_throttling_test
   racks_test
   sick_broker_test
-  released_features_test
-  released_test
-  released_transactions_test
-  released_version4_test
-  released_version5_test
   resource_limits_test
-  rolling_upgrade_test
   sanitizer_report_test
   times_test
   transaction_rules_test
   transactions_test
   walrusd_test
   watching_test
+  ../upgrade/cluster_version_test
+  ../upgrade/released_features_test
+  ../upgrade/released_test
+  ../upgrade/released_transactions_test
+  ../upgrade/released_version4_test
+  ../upgrade/released_version5_test
+  ../upgrade/rolling_upgrade_test
 )
 # These tests make the event loops work together, so scripts/check.sh also runs them with TSan.
 set(threaded_programs client_tls_test cluster_test data_directories_test event_loops_test
@@ -89,9 +89,10 @@ set(timeout 600)
 if(WALRUS_SANITIZE)
   set(timeout 1200)
 endif()
-foreach(name IN LISTS programs)
+foreach(path IN LISTS programs)
+  get_filename_component(name ${path} NAME)
   add_test(NAME e2e.${name}
-           COMMAND ${WALRUS_SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py)
+           COMMAND ${WALRUS_SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${path}.py)
   set_tests_properties(e2e.${name} PROPERTIES LABELS "system;e2e" TIMEOUT ${timeout}
                        SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}")
   if(name IN_LIST threaded_programs)

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "walrus/cluster/metadata/test_cluster_state.h"
-#include "walrus/cluster/segments/balance.h"
+#include "walrus/cluster/segments/balancing/balance.h"
 #include "walrus/cluster/segments/balancing/disk_balancer.h"
 #include "walrus/cluster/segments/balancing/follower_balancer.h"
 

@@ -19,7 +19,7 @@
 
 #include "walrus/cluster/segments/repair/throttle.h"
 #include "walrus/cluster/segments/replica.h"
-#include "walrus/cluster/segments/tail_copier.h"
+#include "walrus/cluster/segments/sealing/tail_copier.h"
 
 namespace walrus::cluster {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "walrus/cluster/segments/tail_copier.h"
+#include "walrus/cluster/segments/sealing/tail_copier.h"
 
 namespace walrus::cluster {
 namespace {

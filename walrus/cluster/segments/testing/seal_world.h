@@ -11,7 +11,7 @@
 #include "walrus/base/bytes.h"
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/segments/replica.h"
-#include "walrus/cluster/segments/seal_coordinator.h"
+#include "walrus/cluster/segments/sealing/seal_coordinator.h"
 #include "walrus/cluster/segments/segment_leader.h"
 #include "walrus/cluster/segments/testing/seal_search.h"
 #include "walrus/records/chain_hash.h"

@@ -10,7 +10,7 @@
 
 #include "walrus/base/result.h"
 #include "walrus/broker/topics/cluster_configs.h"
-#include "walrus/cluster/member/first_member.h"
+#include "walrus/cluster/member/joining/first_member.h"
 #include "walrus/node/cluster/upgrade/lone_node.h"
 #include "walrus/node/storage.h"
 

@@ -8,7 +8,7 @@ VERSION = 6
 HELLO, WELCOME, REFUSAL, MESSAGE, PING, PONG, QUESTION, ANSWER = range(1, 9)
 # Reasons of a refusal.
 OTHER_VERSION, OTHER_CLUSTER = 1, 2
-# Kinds of an answer to who wants to join (walrus/cluster/member/join_message.h).
+# Kinds of an answer to who wants to join (walrus/cluster/member/joining/join_message.h).
 MAKE_DISK = 3
 
 

@@ -1,0 +1,103 @@
+#include "walrus/cluster/segments/sealing/failovers.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "walrus/cluster/metadata/segment_list.h"
+#include "walrus/cluster/metadata/test_cluster_state.h"
+#include "walrus/cluster/segments/testing/test_nodes.h"
+
+namespace walrus::cluster {
+namespace {
+
+class ManyPartitions : public ::testing::Test {
+protected:
+    ManyPartitions() {
+        nodes_.set_cluster_version(kClusterVersion3);
+        nodes_.watch_proposals = [this](const std::vector<CommandBody>& proposals) {
+            proposed_ += proposals.size();
+            largest_burst_ = std::max(largest_burst_, proposals.size());
+        };
+    }
+
+    void create(std::size_t count, std::uint32_t replicas) {
+        NextSegment next = TestState::next_on(3);
+        TopicConfig config;
+        if (replicas == 1) {
+            next.replicas = {copy_on(3)};
+            config = {.replication_factor = 1, .ack_quorum = 1, .min_ack = 1};
+        }
+        for (std::size_t i = 0; i < count; ++i)
+            nodes_.apply(CreateTopic{std::to_string(nodes_.state().applied_index()), config, next});
+        nodes_.settle();
+    }
+    std::ptrdiff_t led_by_others() const {
+        return std::ranges::count_if(nodes_.state().data().topics, [](const auto& entry) {
+            const Segment& last = entry.second.last();
+            return last.state == SegmentState::kOpen && last.leader.node != 3;
+        });
+    }
+
+    TestNodes nodes_{3};
+    std::size_t proposed_ = 0;
+    std::size_t largest_burst_ = 0;
+};
+
+TEST_F(ManyPartitions, FailOverAWindowAtATimeWithTwoCommandsEach) {
+    create(1000, 3);
+    nodes_.stop(3);
+    nodes_.run(12);
+    EXPECT_EQ(led_by_others(), 1000);
+    EXPECT_LE(proposed_, 2002U);
+    EXPECT_LE(largest_burst_, 260U);
+}
+
+TEST_F(ManyPartitions, ThatCannotFailOverDoNotHoldUpTheOthers) {
+    create(1000, 1);
+    create(10, 3);
+    nodes_.stop(3);
+    nodes_.run(12);
+    EXPECT_EQ(led_by_others(), 10);
+    proposed_ = 0;
+    nodes_.run(450);
+    EXPECT_EQ(proposed_, 0U) << "seals that wait for a broker must not fill the metadata log";
+    nodes_.start(3);
+    nodes_.run(3);
+    EXPECT_TRUE(nodes_.node(1).controller().stuck().empty());
+}
+
+TEST_F(ManyPartitions, AreHandedOverAWindowAtATime) {
+    create(1000, 3);
+    nodes_.apply(SetNodeState{3, NodeState::kDraining, nodes_.state().node(3)->version});
+    nodes_.settle();
+    EXPECT_EQ(led_by_others(), 1000);
+    EXPECT_LE(largest_burst_, 256U);
+}
+
+TEST(EmptySegments, OfAnEarlierClusterVersionAreRemovedAndReadsSkipTheGaps) {
+    TestNodes nodes(3);
+    const TopicId id = nodes.create_topic(1);
+    const auto roll_over = [&] {
+        nodes.node(nodes.last(id).leader.node).transfer(id, kNobody);
+        nodes.run(2);
+    };
+    for (const char* record : {"a", "b", "c"}) {
+        nodes.append(id, record);
+        for (int i = 0; i < 3; ++i) roll_over();
+    }
+    ASSERT_EQ(nodes.state().topic(id)->segments.size(), 10U);
+    nodes.set_cluster_version(kClusterVersion3);
+    nodes.run(200);
+    const Topic& topic = *nodes.state().topic(id);
+    EXPECT_EQ(topic.segments.size(), 4U);
+    EXPECT_EQ(nodes.read_all(id), (std::vector<std::string>{"a", "b", "c"}));
+    for (std::uint64_t offset = 0; offset <= 3; ++offset)
+        EXPECT_EQ(segment_containing(topic, Offset{offset})->number, 1 + 3 * offset);
+    EXPECT_TRUE(ClusterState::restore(as_bytes(nodes.state().snapshot())));
+}
+
+}  // namespace
+}  // namespace walrus::cluster
