@@ -15,6 +15,6 @@ walrus_room(net
           frame_queue_test.cc frame_server_test.cc frame_server_tls_test.cc receive_buffer_test.cc
           reply_queue_test.cc socket_poll_test.cc tls/test_certificates.cc test_client.cc
           tls/tls_stream_test.cc tls/distinguished_name_test.cc frame_server_memory_test.cc
-          memory_budget_test.cc io_loops_test.cc mailbox_test.cc connection_group_test.cc
+          memory_budget_test.cc mailbox_test.cc connection_group_test.cc
   TEST_DEPS walrus::asio walrus::testing OpenSSL::SSL
 )

@@ -10,8 +10,8 @@ namespace walrus::net {
 void FrameQueue::push(std::string piece) {
     if (piece.empty()) return;
     bytes_ += piece.size();
-    const bool packs = !std::exchange(is_sealed_, false) && piece.size() <= kSmallBytes &&
-                       !pieces_.empty() && !pieces_.back().own.empty() &&
+    const bool packs = piece.size() <= kSmallBytes && !pieces_.empty() &&
+                       !pieces_.back().own.empty() &&
                        pieces_.back().own.size() + piece.size() <= kPackedBytes;
     if (packs)
         pieces_.back().own += piece;

@@ -23,8 +23,6 @@ public:
     std::uint64_t bytes() const { return bytes_; }
     // The first pieces, as far as `pieces` reaches; valid until the queue changes.
     std::size_t gather(std::span<Bytes> pieces) const;
-    // Keeps the gathered pieces valid while further frames are added.
-    void seal() { is_sealed_ = true; }
     // So many bytes of what was gathered are sent.
     void consume(std::uint64_t bytes);
     void clear();
@@ -42,7 +40,6 @@ private:
     std::deque<Piece> pieces_;  // Invariant: none is empty.
     std::size_t sent_ = 0;      // Of the first piece.
     std::uint64_t bytes_ = 0;
-    bool is_sealed_ = false;  // Nothing may be packed into the last piece.
 };
 
 }  // namespace walrus::net

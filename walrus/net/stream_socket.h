@@ -24,6 +24,8 @@ public:
 
     explicit operator bool() const { return fd_ >= 0; }
     int fd() const { return fd_; }
+    // Returns the descriptor, which the caller then has to close.
+    int release() { return std::exchange(fd_, -1); }
 
     std::size_t read_some(MutableBytes space, std::error_code& error) const;
     // At most kPieces.

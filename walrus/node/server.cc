@@ -111,7 +111,7 @@ private:
     const std::unique_ptr<env::Env> disk_ =
         broker::make_timed_env(env::posix_env(), system_clock(), sync_times_);
     // Each stands on those above it.
-    std::unique_ptr<net::IoLoops> io_loops_;  // Null with a single event loop.
+    std::optional<net::IoLoops> io_loops_;
     std::vector<net::ServerLoop> other_loops_;
     std::unique_ptr<ClusterStorage> storage_;
     std::optional<broker::Expiry> expiry_;
@@ -144,12 +144,10 @@ Status NodeServer::open() {
     admin_source_.started_ms = loop_.now_ms();
     memory_.start();
     const std::uint32_t loops = config_.loops != 0 ? config_.loops : default_loops(usable_cores());
-    if (loops > 1) io_loops_ = std::make_unique<net::IoLoops>(loop_, loops - 1);
-    for (std::uint32_t i = 0; i + 1 < loops; ++i) {
-        net::AsioLoop& other = io_loops_->asio_loop(i);
+    io_loops_.emplace(loops - 1);
+    for (net::AsioLoop* const other : io_loops_->loops())
         other_loops_.push_back(
-            {&other, std::make_shared<net::MemoryBudget>(other, *memory_.budget())});
-    }
+            {other, std::make_shared<net::MemoryBudget>(*other, *memory_.budget())});
     log(LogLevel::kInfo, fmt::format("the number of event loops is {}", loops));
     WALRUS_RETURN_IF_ERROR(open_doors());
     WALRUS_RETURN_IF_ERROR(open_admin());
@@ -368,10 +366,11 @@ StorageParts NodeServer::storage_parts() {
     StorageParts parts{.config = config_, .loop = loop_, .disk = *disk_, .random = random_};
     parts.memory = memory_.fixed();
     parts.read_cache = memory_.read_cache();
-    parts.io_loops = io_loops_.get();
-    const auto other_loops =
-        static_cast<std::uint32_t>(io_loops_ == nullptr ? 0 : io_loops_->loops().size());
-    parts.default_shards = default_shards(other_loops + 1, memory_.size().bytes);
+    parts.shard_loops = io_loops_->loops();
+    const auto other_loops = static_cast<std::uint32_t>(parts.shard_loops.size());
+    parts.shards = config_.shards != 0 ? config_.shards
+                                       : default_shards(other_loops + 1, memory_.size().bytes);
+    parts.shard_loops.resize(parts.shards > 1 ? std::min(parts.shards, other_loops) : 0);
     if (ports_.client.port != 0) {
         // What listens on every address of this machine is found where the other nodes find it.
         const bool is_any = ports_.client.host == "0.0.0.0" || ports_.client.host == "::";
@@ -388,7 +387,7 @@ StorageParts NodeServer::storage_parts() {
         if (kafka_ != nullptr) kafka_->groups().forget_members();
     };
     // The other loops see changed ACLs, users and quotas only after the main loop has read them.
-    if (io_loops_ != nullptr) parts.metadata_applied = [this] { guard_.catch_up(); };
+    if (other_loops > 0) parts.metadata_applied = [this] { guard_.catch_up(); };
     parts.failed = events_.failed;
     parts.only_checks = only_checks_;
     return parts;

@@ -11,7 +11,6 @@
 #include "walrus/base/result.h"
 #include "walrus/env/env.h"
 #include "walrus/net/asio_loop.h"
-#include "walrus/net/io_loops.h"
 #include "walrus/node/config/config.h"
 #include "walrus/node/memory/memory_plan.h"
 #include "walrus/wal/options.h"
@@ -26,8 +25,8 @@ struct StorageParts {
     Random& random;
     FixedMemory memory = {};
     wal::ReadCache* read_cache = nullptr;
-    net::IoLoops* io_loops = nullptr;  // It is null with a single event loop.
-    std::uint32_t default_shards = 0;  // It applies if the setting shards is 0.
+    std::uint32_t shards = 0;                      // As member::ShardOptions::count.
+    std::vector<net::AsioLoop*> shard_loops = {};  // The further loops that run shards.
     // Where clients find this node, "host:port"; "": nowhere.
     std::string text_address = {};
     std::string kafka_address = {};

@@ -1,6 +1,7 @@
 // What the parts of one PeerTransport share.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -27,6 +28,9 @@ struct PeerContext {
     PeerId self = 0;
     std::string address = {};
     TransportHandlers handlers = {};
+    // Reports that the first connection to a peer has opened, with its numeric address, if the peer
+    // accepts connections of further loops.  An empty address reports its end.
+    std::function<void(PeerId, const std::string&)> on_link = {};
     PeerStats stats = {};
     Seldom told_insecure = {};  // Whom TLS keeps out, and why.
 };

@@ -10,6 +10,11 @@
 // kOffersControlConnection, the dialer opens a second connection with a ControlHello, which has the
 // payload of a Hello.  Releases without that feature send an empty Welcome and ignore its payload.
 //
+// If the listener also offers kOffersLoopConnections, the dialer's event loop N (from 1 on) may
+// open two more connections in the same way: one for data, whose ControlHello has the channel 2N,
+// and one for control frames, with the channel 2N + 1.  That number is called the connection's
+// slot.
+//
 // Hello and Question begin with the magic number and the version; these two, the frame's layout
 // and the Refusal are the same in all versions, so that nodes of different versions understand why
 // they do not understand each other.
@@ -46,10 +51,11 @@ enum class PeerFrameKind : std::uint8_t {
 };
 
 inline constexpr char kOffersControlConnection = 0x01;
+inline constexpr char kOffersLoopConnections = 0x02;
 
 struct PeerFrame {
     PeerFrameKind kind = {};
-    std::uint8_t channel = 0;  // Of a message; else 0.
+    std::uint8_t channel = 0;  // Of a message, or the slot of a ControlHello; else 0.
     std::string_view payload = {};
     // Of a large frame that has come: its payload again, with an owner and a checksum.
     Payload kept = {};

@@ -62,12 +62,15 @@ void PeerLink::on_dialed(Result<asio::ip::tcp::socket> socket) {
     is_nobody_there_ = !socket && socket.error().code == Errc::kNotFound;
     if (is_nobody_there_) tell_lost();
     if (!socket) return retry(socket.error().message);
+    asio::error_code ignored;
+    const asio::ip::tcp::endpoint remote = socket->remote_endpoint(ignored);
+    numeric_address_ = "[" + remote.address().to_string() + "]:" + std::to_string(remote.port());
     state_ = State::kGreeting;
     greeted_ms_ = context_->loop.now_ms();
     wire_ = std::make_shared<PeerWire>(context_, *std::move(socket), TlsSide::kDialer,
                                        kGreetingFrameBytes);
     wire_->start(*this);
-    wire_->send(is_control() ? PeerFrameKind::kControlHello : PeerFrameKind::kHello, 0,
+    wire_->send(slot_ ? PeerFrameKind::kControlHello : PeerFrameKind::kHello, slot_.value_or(0),
                 encode_hello({.cluster = context_->cluster,
                               .from = context_->self,
                               .incarnation = context_->incarnation,
@@ -77,14 +80,13 @@ void PeerLink::on_dialed(Result<asio::ip::tcp::socket> socket) {
 
 void PeerLink::on_frame(const PeerFrame& frame) {
     const auto self = shared_from_this();
-    const bool is_open = state_ == State::kOpen;
     switch (frame.kind) {
         case PeerFrameKind::kWelcome:
-            if (!is_open) return on_welcome(frame.payload);
+            if (!is_open()) return on_welcome(frame.payload);
             break;
         case PeerFrameKind::kRefusal: return on_refusal(frame.payload);
         case PeerFrameKind::kPing:
-            if (is_open && wire_->unsent_bytes() < context_->options.max_unsent_bytes)
+            if (is_open() && wire_->unsent_bytes() < context_->options.max_unsent_bytes)
                 return wire_->send(PeerFrameKind::kPong, 0, std::string(frame.payload));
             return;
         case PeerFrameKind::kPong: return on_pong(frame.payload);
@@ -106,21 +108,26 @@ void PeerLink::on_welcome(std::string_view features) {
     told_refusal_.reset();
     told_insecure_.clear();
     told_unreachable_ = false;
-    if (is_control()) return;
-    wire_->allow_transfers();
-    if (!features.empty() && (features.front() & kOffersControlConnection) != 0) {
-        control_ = std::make_shared<PeerLink>(context_, peer_, Traffic::kControl);
-        control_->set_address(address_);
-    }
+    if (slot_ && *slot_ > 0 && *slot_ % 2 == 0) open_control(static_cast<std::uint8_t>(*slot_ + 1));
+    if (slot_) return;
+    const char offers = features.empty() ? '\0' : features.front();
+    if ((offers & kOffersControlConnection) != 0) open_control(0);
+    if ((offers & kOffersLoopConnections) != 0 && context_->on_link)
+        context_->on_link(peer_, numeric_address_);
     ++context_->stats.connects;
     log(LogLevel::kInfo, "peer: connected to broker " + std::to_string(peer_) + " at " + address_);
     tell({.kind = PeerEvent::Kind::kConnected, .peer = peer_});
 }
 
+void PeerLink::open_control(std::uint8_t slot) {
+    control_ = std::make_shared<PeerLink>(context_, peer_, slot);
+    control_->set_address(address_);
+}
+
 void PeerLink::on_refusal(std::string_view payload) {
     const auto refusal = decode_refusal(payload);
     if (!refusal) return retry(refusal.error().message);
-    if (is_control()) return retry(refusal_name(refusal->reason));
+    if (slot_) return retry(refusal_name(refusal->reason));
     ++context_->stats.refusals;
     const std::string message = explain_refusal(*refusal, context_->self, peer_, address_);
     const bool is_harmless = refusal->reason == PeerRefusalReason::kNotReady;
@@ -139,7 +146,7 @@ void PeerLink::on_refusal(std::string_view payload) {
 void PeerLink::on_insecure(std::string_view why) {
     const auto self = shared_from_this();
     ++context_->stats.refusals;
-    if (why != told_insecure_)
+    if (why != told_insecure_ && !slot_)
         log(LogLevel::kError, "peer: cannot communicate with broker " + std::to_string(peer_) +
                                   " at " + address_ + ": " + std::string(why));
     told_insecure_ = why;
@@ -149,8 +156,8 @@ void PeerLink::on_insecure(std::string_view why) {
 }
 
 void PeerLink::retry(std::string_view why) {
-    if (is_control())
-        log(LogLevel::kDebug, "peer: no control connection to broker " + std::to_string(peer_) +
+    if (slot_)
+        log(LogLevel::kDebug, "peer: no further connection to broker " + std::to_string(peer_) +
                                   ": " + std::string(why) + "; retrying");
     else if (state_ == State::kOpen)
         log(LogLevel::kWarn, "peer: lost the connection to broker " + std::to_string(peer_) +
@@ -162,7 +169,7 @@ void PeerLink::retry(std::string_view why) {
     const bool was_open = state_ == State::kOpen;
     const bool was_stable = context_->loop.now_ms() - opened_ms_ >= options.retry_max_ms;
     disconnect();
-    may_be_lost_ |= was_open && !is_control();
+    may_be_lost_ |= was_open && !slot_;
     // At once, for then the answer tells whether the peer's process is still there.
     if (was_open && was_stable) return dial_after(0);
     const std::uint64_t grown = options.retry_min_ms << std::min<std::uint32_t>(failures_++, 20);
@@ -187,8 +194,9 @@ void PeerLink::disconnect() {
     if (dial_ != nullptr) std::exchange(dial_, nullptr)->cancel();
     if (wire_ != nullptr) std::exchange(wire_, nullptr)->close();
     if (control_ != nullptr) std::exchange(control_, nullptr)->close();
-    if (state_ == State::kOpen && !is_control()) {
+    if (state_ == State::kOpen && !slot_) {
         ++context_->stats.disconnects;
+        if (context_->on_link) context_->on_link(peer_, {});
         tell({.kind = PeerEvent::Kind::kDisconnected, .peer = peer_});
     }
     told_full_ = false;

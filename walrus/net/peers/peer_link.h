@@ -3,8 +3,8 @@
 //   waiting -> dialing -> greeting -> open
 //      ^----------+----------+---------+   after a pause that grows with the failures in a row
 //
-// While the data link to a peer is open, it owns a second link for control frames.  Only the data
-// link reports events, because the control link says nothing new about the peer.
+// While a data link is open, it owns a second link for control frames.  Only the first link to a
+// peer reports events, because the further ones say nothing new about the peer.
 #pragma once
 
 #include <cstdint>
@@ -22,10 +22,9 @@ namespace walrus::net {
 // On the loop.
 class PeerLink final : public PeerWireUser, public std::enable_shared_from_this<PeerLink> {
 public:
-    enum class Traffic : std::uint8_t { kData, kControl };
-
-    PeerLink(PeerContextPtr context, PeerId peer, Traffic traffic = Traffic::kData)
-        : context_(std::move(context)), peer_(peer), traffic_(traffic) {}
+    // A further link has a slot (peer_frame.h).
+    PeerLink(PeerContextPtr context, PeerId peer, std::optional<std::uint8_t> slot = std::nullopt)
+        : context_(std::move(context)), peer_(peer), slot_(slot) {}
 
     // Dials there, at once; a connection to elsewhere goes.
     void set_address(const std::string& address);
@@ -39,6 +38,7 @@ public:
     // The peer has just shown that it is there: no use in waiting.
     void hurry();
 
+    bool is_open() const { return state_ == State::kOpen; }
     PeerStatus status() const;
 
     void on_frame(const PeerFrame& frame) override;
@@ -47,6 +47,7 @@ public:
 
 private:
     enum class State : std::uint8_t { kWaiting, kDialing, kGreeting, kOpen, kClosed };
+    enum class Traffic : std::uint8_t { kData, kControl };
 
     void dial();
     void on_dialed(Result<asio::ip::tcp::socket> socket);
@@ -58,7 +59,7 @@ private:
     void tell_lost();
     void disconnect();
     void tell(PeerEvent event);
-    bool is_control() const { return traffic_ == Traffic::kControl; }
+    void open_control(std::uint8_t slot);
     // Queues a message, or counts it as dropped.
     void enqueue(std::uint8_t channel, std::span<const Payload> front, std::string rest,
                  Traffic traffic);
@@ -66,10 +67,11 @@ private:
 
     const PeerContextPtr context_;
     const PeerId peer_;
-    const Traffic traffic_;
+    const std::optional<std::uint8_t> slot_;
     std::shared_ptr<PeerLink> control_;
     std::uint64_t reserve_used_bytes_ = 0;  // Since the queue was last below its limit.
     std::string address_;
+    std::string numeric_address_;  // The connection leads there.
     State state_ = State::kWaiting;
     std::shared_ptr<PeerDial> dial_;
     std::shared_ptr<PeerWire> wire_;

@@ -8,6 +8,8 @@
 #include "walrus/base/assert.h"
 #include "walrus/base/log.h"
 #include "walrus/net/listener.h"
+#include "walrus/net/loop_mesh.h"
+#include "walrus/net/peers/loop_peers.h"
 #include "walrus/net/peers/peer_context.h"
 #include "walrus/net/peers/peer_link.h"
 #include "walrus/net/peers/peer_question.h"
@@ -23,6 +25,11 @@ public:
               PeerContext{.loop = loop, .random = random, .options = std::move(options)})) {
         context_->incarnation = random.next();
         context_->resolver = std::make_unique<Resolver>(loop, context_->options.dns);
+        for (std::size_t index = 0; index < context_->options.loops.size(); ++index)
+            loop_peers_.push_back(std::make_shared<LoopPeers>(*context_, index));
+        context_->on_link = [this](PeerId peer, const std::string& address) {
+            for (const auto& each : loop_peers_) each->post_address(*context_, peer, address);
+        };
     }
     ~Transporter() override;
 
@@ -38,7 +45,8 @@ public:
     std::int64_t tls_expires_s() const override {
         return context_->tls == nullptr ? 0 : context_->tls->expires_s();
     }
-    const PeerStats& stats() const override { return context_->stats; }
+    std::vector<LoopPeers*> loop_peers() const override;
+    PeerStats stats() const override;
     std::vector<PeerStatus> peers() const override;
 
     void set_handlers(TransportHandlers handlers) override;
@@ -59,9 +67,9 @@ private:
         std::shared_ptr<PeerLink> link = {};
         std::shared_ptr<PeerVisitor> visitor = {};  // Its messages come here.
         std::shared_ptr<PeerVisitor> held = {};     // Waits until `visitor` is known to be dead.
-        // The control connection of the same process.  It can outlive `visitor`, so that the last
-        // frames of a process that exits are still read.
-        std::shared_ptr<PeerVisitor> control = {};
+        // The further connections of the same process on this loop, by their slots.  They can
+        // outlive `visitor`, so that the last frames of a process that exits are still read.
+        std::map<std::uint8_t, std::shared_ptr<PeerVisitor>> further = {};
     };
 
     void on_hello(PeerVisitor& visitor) override;
@@ -71,7 +79,9 @@ private:
     void admit(asio::ip::tcp::socket socket, std::string from);
     std::optional<PeerRefusalReason> objection(const PeerHello& hello) const;
     void let_in(const std::shared_ptr<PeerVisitor>& visitor);
-    void on_control_hello(PeerVisitor& visitor);
+    void on_further_hello(PeerVisitor& visitor, std::uint8_t slot);
+    // Closes the further connections that `peer` has opened, on all loops.
+    void close_further(PeerId id, Peer& peer);
     void refuse(PeerVisitor& visitor, PeerRefusalReason reason);
     PeerLink& link_of(PeerId peer);
     void tell(PeerEvent::Kind kind, PeerId peer);
@@ -83,6 +93,7 @@ private:
     const PeerContextPtr context_;
     std::shared_ptr<Listener> listener_;
     std::map<PeerId, Peer> peers_;
+    std::vector<std::shared_ptr<LoopPeers>> loop_peers_;
     std::set<PeerId> removed_;
     std::vector<std::uint64_t> former_clusters_;
     std::set<std::shared_ptr<PeerVisitor>> visitors_;
@@ -118,11 +129,14 @@ Status Transporter::renew_tls() {
     auto tls = TlsContext::load("peer TLS", TlsRole::kPeer, context_->options.tls);
     if (!tls) return tls.error();
     context_->tls = *std::move(tls);
+    for (const auto& each : loop_peers_) each->post_tls(context_->tls);
     return {};
 }
 
 Transporter::~Transporter() {
     context_->options.on_event = nullptr;
+    context_->on_link = nullptr;
+    for (const auto& each : loop_peers_) run_and_wait(each->loop(), [&] { each->close(); });
     context_->loop.cancel(sweep_timer_);
     if (listener_ != nullptr) listener_->close();
     const auto peers = std::exchange(peers_, {});
@@ -170,12 +184,17 @@ void Transporter::remove_peer(PeerId peer) {
     removed_.insert(peer);
     const auto found = peers_.find(peer);
     if (found == peers_.end()) return;
-    const Peer entry = std::move(found->second);
+    Peer entry = std::move(found->second);
     peers_.erase(found);
     if (entry.link != nullptr) entry.link->close();
     if (entry.visitor != nullptr) entry.visitor->close();
     if (entry.held != nullptr) entry.held->close();
-    if (entry.control != nullptr) entry.control->close();
+    close_further(peer, entry);
+}
+
+void Transporter::close_further(PeerId id, Peer& peer) {
+    for (const auto& [slot, visitor] : std::exchange(peer.further, {})) visitor->close();
+    for (const auto& each : loop_peers_) each->post_close_accepted(id);
 }
 
 void Transporter::send_shared(PeerId to, std::uint8_t channel, std::span<const Payload> front,
@@ -204,6 +223,19 @@ void Transporter::ask(const std::string& address, std::string question, std::uin
         std::make_shared<PeerQuestion>(context_, address, std::move(question), std::move(done));
     questions_.push_back(asked);
     asked->start(timeout_ms);
+}
+
+std::vector<LoopPeers*> Transporter::loop_peers() const {
+    std::vector<LoopPeers*> all;
+    all.reserve(loop_peers_.size());
+    for (const auto& each : loop_peers_) all.push_back(each.get());
+    return all;
+}
+
+PeerStats Transporter::stats() const {
+    PeerStats sum = context_->stats;
+    for (const auto& each : loop_peers_) sum.add(each->stats());
+    return sum;
 }
 
 std::vector<PeerStatus> Transporter::peers() const {
@@ -248,20 +280,23 @@ std::optional<PeerRefusalReason> Transporter::objection(const PeerHello& hello) 
     return std::nullopt;
 }
 
-// Accepts a control connection only from the process whose data connection was accepted, so that
+// Accepts a further connection only from the process whose first connection was accepted, so that
 // a second process with the same node id cannot bypass the probe.
-void Transporter::on_control_hello(PeerVisitor& visitor) {
+void Transporter::on_further_hello(PeerVisitor& visitor, std::uint8_t slot) {
     const auto found = peers_.find(visitor.hello().from);
     const bool is_accepted = found != peers_.end() && found->second.visitor != nullptr &&
                              found->second.visitor->hello() == visitor.hello();
     if (!is_accepted) return visitor.refuse(PeerRefusalReason::kNotReady);
-    if (const auto former = std::exchange(found->second.control, visitor.shared_from_this()))
+    if (slot > 0 && !loop_peers_.empty())
+        return loop_peers_[(found->first + slot / 2U) % loop_peers_.size()]->post_accepted(visitor,
+                                                                                           slot);
+    if (const auto former = std::exchange(found->second.further[slot], visitor.shared_from_this()))
         former->close();
     visitor.welcome();
 }
 
 void Transporter::on_hello(PeerVisitor& visitor) {
-    if (visitor.is_control()) return on_control_hello(visitor);
+    if (const auto slot = visitor.slot()) return on_further_hello(visitor, *slot);
     if (visitor.hello().to == context_->self &&
         std::ranges::count(former_clusters_, visitor.hello().cluster) > 0)
         return refuse(visitor, PeerRefusalReason::kRemoved);
@@ -302,7 +337,7 @@ void Transporter::let_in(const std::shared_ptr<PeerVisitor>& visitor) {
     Peer& peer = peers_[hello.from];
     peer.held = nullptr;
     if (peer.visitor != nullptr) std::exchange(peer.visitor, nullptr)->close();
-    if (peer.control != nullptr) std::exchange(peer.control, nullptr)->close();
+    close_further(hello.from, peer);
     peer.visitor = visitor;
     visitor->welcome();
     std::erase_if(told_, [&](const auto& told) { return told.first == hello.from; });
@@ -347,7 +382,7 @@ void Transporter::on_gone(PeerVisitor& visitor) {
     if (found == peers_.end()) return;
     Peer& peer = found->second;
     if (peer.held == self) peer.held = nullptr;
-    if (peer.control == self) peer.control = nullptr;
+    std::erase_if(peer.further, [&](const auto& entry) { return entry.second == self; });
     if (peer.visitor != self) return;
     peer.visitor = nullptr;
     tell(PeerEvent::Kind::kGone, found->first);
@@ -382,6 +417,14 @@ void Transporter::sweep() {
 }
 
 }  // namespace
+
+void PeerStats::add(const PeerStats& other) {
+    using S = PeerStats;
+    for (const auto field : {&S::sent_frames, &S::sent_bytes, &S::received_frames,
+                             &S::received_bytes, &S::dropped_unconnected, &S::dropped_full,
+                             &S::connects, &S::disconnects, &S::refusals, &S::bad_input})
+        this->*field += other.*field;
+}
 
 Result<std::unique_ptr<PeerTransport>> PeerTransport::listen(AsioLoop& loop, Random& random,
                                                              PeerTransportOptions options) {

@@ -4,6 +4,7 @@
 // the one that the peer dials.  So there is no question of who dials, no connection that both
 // want to replace, and a way that is cut in one direction stays usable in the other.  Frames of
 // send_control() use a second connection, so that they pass the socket buffers that hold data.
+// Further event loops have connections of their own (loop_peers.h).
 //
 // Who a node is a member with is the metadata log's decision: a peer of the same cluster is let in
 // unless it was removed, also when it is not known here yet, and the address that it tells is where
@@ -24,7 +25,7 @@
 
 namespace walrus::net {
 
-class IoLoops;
+class LoopPeers;
 
 struct PeerEvent {
     enum class Kind : std::uint8_t {
@@ -91,10 +92,8 @@ struct PeerTransportOptions {
     // On the loop, not from inside of a call.
     std::function<void(const PeerEvent&)> on_event = {};
 
-    // Other loops that read and write the data connections.  They must outlive the transport.
-    IoLoops* io_loops = nullptr;
-    // Less traffic than this, or a quarter of it with TLS, stays on the main loop.
-    std::uint64_t min_transfer_bytes = 128 << 10;
+    // Further loops that get connections of their own.  They must run until the transport is gone.
+    std::vector<AsioLoop*> loops = {};
 };
 
 // Counted since the start.
@@ -109,6 +108,8 @@ struct PeerStats {
     std::uint64_t disconnects = 0;  // Of these.
     std::uint64_t refusals = 0;     // Said and heard, those of TLS too.
     std::uint64_t bad_input = 0;    // Connections that were closed for what came.
+
+    void add(const PeerStats& other);
 };
 
 struct PeerStatus {
@@ -122,8 +123,8 @@ struct PeerStatus {
     std::uint64_t since_pong_ms = UINT64_MAX;  // Since the peer last responded to a ping.
 };
 
-// Everything on the loop.  The destructor closes what is open, without waiting; callbacks of ask()
-// never run then.
+// Everything on the loop.  The destructor closes what is open, and waits only for the further
+// loops; callbacks of ask() never run then.
 class PeerTransport : public Transport {
 public:
     // Listens from now on; refuses everybody until it has an identity and handlers.  kBusy: the
@@ -145,7 +146,10 @@ public:
     // When this node's certificate ends, in seconds since 1970; 0: there is none.
     virtual std::int64_t tls_expires_s() const = 0;
 
-    virtual const PeerStats& stats() const = 0;
+    // Returns the connections of each of PeerTransportOptions::loops.
+    virtual std::vector<LoopPeers*> loop_peers() const = 0;
+    // The counts of the further loops can be as old as `ping_ms`.
+    virtual PeerStats stats() const = 0;
     virtual std::vector<PeerStatus> peers() const = 0;
 };
 

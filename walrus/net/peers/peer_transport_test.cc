@@ -567,7 +567,7 @@ TEST_F(PeerTransportTest, OnlyTheAcceptedProcessMayOpenAControlConnection) {
     };
     SocketClient data(port(1));
     data.send(hello_frame(2, 1, 7));
-    EXPECT_EQ(receive(data), std::pair(PeerFrameKind::kWelcome, std::string("\x01")));
+    EXPECT_EQ(receive(data), std::pair(PeerFrameKind::kWelcome, std::string("\x03")));
     SocketClient other(port(1));
     other.send(control_hello(8));
     EXPECT_EQ(receive_refusal(other), PeerRefusalReason::kNotReady);

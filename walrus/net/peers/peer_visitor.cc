@@ -43,8 +43,8 @@ void PeerVisitor::on_frame(const PeerFrame& frame) {
 
 void PeerVisitor::on_greeting(const PeerFrame& frame) {
     if (frame.kind == PeerFrameKind::kQuestion) return on_question(frame.payload);
-    is_control_ = frame.kind == PeerFrameKind::kControlHello;
-    if (frame.kind != PeerFrameKind::kHello && !is_control_) return bad_input();
+    if (frame.kind == PeerFrameKind::kControlHello) slot_ = frame.channel;
+    if (frame.kind != PeerFrameKind::kHello && !slot_) return bad_input();
     auto hello = decode_hello(frame.payload);
     if (!hello && hello.error().code == Errc::kUnsupported)
         return refuse(PeerRefusalReason::kOtherVersion);
@@ -109,8 +109,21 @@ void PeerVisitor::welcome() {
     state_ = State::kPeer;
     since_ms_ = context_->loop.now_ms();
     wire_->set_limit(context_->options.max_frame_bytes);
-    if (!is_control_) wire_->allow_transfers();
-    wire_->send(PeerFrameKind::kWelcome, 0, std::string(1, kOffersControlConnection));
+    wire_->send(PeerFrameKind::kWelcome, 0,
+                std::string(1, kOffersControlConnection | kOffersLoopConnections));
+}
+
+std::unique_ptr<DetachedWire> PeerVisitor::detach() {
+    std::unique_ptr<DetachedWire> detached = wire_->detach();
+    close();
+    return detached;
+}
+
+void PeerVisitor::resume(PeerHello hello, std::uint8_t slot, std::unique_ptr<TlsStream> tls) {
+    hello_ = std::move(hello);
+    slot_ = slot;
+    wire_->start(*this, std::move(tls));
+    welcome();
 }
 
 void PeerVisitor::hold() {
@@ -142,7 +155,7 @@ void PeerVisitor::end() {
 
 void PeerVisitor::on_broken(std::string_view why) {
     const auto self = shared_from_this();
-    if (state_ == State::kPeer && !is_control_)
+    if (state_ == State::kPeer && !slot_)
         log(LogLevel::kInfo, "peer: broker " + std::to_string(hello_.from) + " at " +
                                  from_address_ + " disconnected: " + std::string(why));
     close();

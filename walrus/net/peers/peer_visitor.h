@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -36,6 +37,10 @@ public:
                 std::string from_address);
 
     void start() { wire_->start(*this); }
+    // Continues a further connection that another loop has accepted with `hello`, and welcomes it.
+    void resume(PeerHello hello, std::uint8_t slot, std::unique_ptr<TlsStream> tls);
+    // Closes this visitor, and returns its connection for resume(), or null if that has ended.
+    std::unique_ptr<DetachedWire> detach();
     void welcome();
     // Until the host has decided.
     void hold();
@@ -48,8 +53,8 @@ public:
     const PeerHello& hello() const { return hello_; }
     const std::string& from_address() const { return from_address_; }
     bool is_stranger() const { return state_ != State::kPeer; }
-    // Returns true if this is a peer's second connection, which carries its control frames.
-    bool is_control() const { return is_control_; }
+    // Returns nothing for a peer's first connection.
+    std::optional<std::uint8_t> slot() const { return slot_; }
     std::uint64_t since_ms() const { return since_ms_; }
 
     void on_frame(const PeerFrame& frame) override;
@@ -73,7 +78,7 @@ private:
     const std::shared_ptr<PeerWire> wire_;
     State state_ = State::kStranger;
     PeerHello hello_;
-    bool is_control_ = false;
+    std::optional<std::uint8_t> slot_;
     std::uint64_t since_ms_ = 0;  // When it came into this state.
 };
 

@@ -31,8 +31,9 @@ PeerWire::PeerWire(PeerContextPtr context, asio::ip::tcp::socket socket, TlsSide
       socket_(std::move(socket)),
       in_(blocks_, LengthOrder::kLittleEndian, max_frame_bytes) {}
 
-void PeerWire::start(PeerWireUser& user) {
+void PeerWire::start(PeerWireUser& user, std::unique_ptr<TlsStream> tls) {
     user_ = &user;
+    tls_ = std::move(tls);
     last_sign_ms_ = context_->loop.now_ms();
     asio::error_code error;
     socket_->non_blocking(true, error);
@@ -40,7 +41,7 @@ void PeerWire::start(PeerWireUser& user) {
     // The kernel's own opinion of a dead peer, behind ours.
     const auto dead_ms = static_cast<unsigned>(4 * context_->options.silence_ms);
     ::setsockopt(socket_->native_handle(), IPPROTO_TCP, TCP_USER_TIMEOUT, &dead_ms, sizeof dead_ms);
-    if (context_->tls != nullptr) {
+    if (context_->tls != nullptr && tls_ == nullptr) {
         tls_ = std::make_unique<TlsStream>(*context_->tls, socket_->native_handle(), side_);
         flush_later();  // The dialer speaks first.
     }
@@ -57,12 +58,7 @@ void PeerWire::wait_readable() {
 }
 
 void PeerWire::on_readable() {
-    if (transfer_) {
-        transfer_->has_postponed_read = true;
-        return;
-    }
     if (is_draining_) return drain();
-    if (is_worth_a_transfer(std::exchange(last_read_bytes_, 0))) return start_read_transfer();
     if (!shake_hands()) {
         if (socket_) wait_readable();
         return;
@@ -115,7 +111,6 @@ bool PeerWire::read_some() {
         return false;
     }
     in_.commit(bytes);
-    last_read_bytes_ += bytes;
     context_->stats.received_bytes += bytes;
     last_sign_ms_ = context_->loop.now_ms();
     take_frames();
@@ -208,8 +203,7 @@ void PeerWire::flush_later() {
 }
 
 void PeerWire::flush() {
-    if (transfer_ || is_draining_ || !shake_hands()) return;
-    if (is_worth_a_transfer(out_.bytes())) return start_write_transfer();
+    if (is_draining_ || !shake_hands()) return;
     std::array<Bytes, kPieces> pieces;
     while (!out_.empty()) {
         const std::size_t count = out_.gather(pieces);
@@ -225,8 +219,6 @@ void PeerWire::flush() {
 }
 
 std::size_t PeerWire::write_some(std::span<const Bytes> pieces, asio::error_code& error) {
-    // The limit also applies to TLS, so a repeated write never offers fewer bytes than the first.
-    pieces = pieces.first(std::min(pieces.size(), kPieces));
     if (tls_ != nullptr) return tls_->write_some(pieces, error);
     std::array<asio::const_buffer, kPieces> buffers;
     for (std::size_t i = 0; i < pieces.size(); ++i)
@@ -268,9 +260,21 @@ void PeerWire::broken(std::string_view why) {
     if (user != nullptr) user->on_broken(reason);
 }
 
+std::unique_ptr<DetachedWire> PeerWire::detach() {
+    if (!socket_) return nullptr;
+    asio::error_code error;
+    const asio::ip::tcp protocol = socket_->local_endpoint(error).protocol();
+    StreamSocket released(socket_->release(error));
+    std::unique_ptr<DetachedWire> detached;
+    if (released)
+        detached = std::make_unique<DetachedWire>(
+            DetachedWire{std::move(released), protocol, std::move(tls_)});
+    close();
+    return detached;
+}
+
 void PeerWire::close() {
     if (!socket_) return;
-    transfer_.reset();
     user_ = nullptr;
     asio::error_code error;
     // After a normal close the kernel keeps sending, and old heartbeats would pass for new ones.
@@ -288,7 +292,7 @@ void PeerWire::close() {
 // A dead peer's kernel takes nothing, a stopped process's takes until its buffer is full; so only
 // one that takes and leaves more to be taken is alive by that.
 void PeerWire::sweep(std::uint64_t now_ms) {
-    if (!socket_ || transfer_) return;
+    if (!socket_) return;
     in_.forget_large();
     int in_kernel = 0;
     if (::ioctl(socket_->native_handle(), SIOCOUTQ, &in_kernel) != 0) return;

@@ -14,10 +14,10 @@
 #include <vector>
 
 #include "walrus/net/frame_queue.h"
-#include "walrus/net/io_loops.h"
 #include "walrus/net/peers/peer_context.h"
 #include "walrus/net/peers/peer_frame.h"
 #include "walrus/net/receive_buffer.h"
+#include "walrus/net/stream_socket.h"
 #include "walrus/net/tls/tls_stream.h"
 
 namespace walrus::net {
@@ -34,6 +34,13 @@ public:
     virtual void on_insecure(std::string_view why) = 0;
 };
 
+// An accepted connection on its way from the main loop to another one.
+struct DetachedWire {
+    StreamSocket socket;
+    asio::ip::tcp protocol;
+    std::unique_ptr<TlsStream> tls = {};  // It is null without TLS.
+};
+
 // On the loop.  asio may keep it longer than its owner, but then it is closed.
 class PeerWire final : public std::enable_shared_from_this<PeerWire> {
 public:
@@ -41,11 +48,13 @@ public:
     PeerWire(PeerContextPtr context, asio::ip::tcp::socket socket, TlsSide side,
              std::uint32_t max_frame_bytes);
 
-    // `user` is called until close(), never from inside of send().
-    void start(PeerWireUser& user);
+    // `user` is called until close(), never from inside of send().  `tls` continues the session of
+    // a detached connection.
+    void start(PeerWireUser& user, std::unique_ptr<TlsStream> tls = nullptr);
+    // Closes the wire, but keeps its connection open.  Bytes that are buffered are discarded.
+    // Returns null if the connection has already ended.
+    std::unique_ptr<DetachedWire> detach();
     void set_limit(std::uint32_t max_frame_bytes) { in_.set_limit(max_frame_bytes); }
-    // Lets other event loops do large reads and writes.  The limit must not change afterwards.
-    void allow_transfers() { io_loops_ = context_->options.io_loops; }
     // Goes out at the end of this turn of the loop, with what else was sent in it.  `front` comes
     // before `payload`.
     void send(PeerFrameKind kind, std::uint8_t channel, std::string payload,
@@ -61,25 +70,6 @@ public:
     std::uint64_t last_sign_ms() const { return last_sign_ms_; }
 
 private:
-    // A read or write on another loop.  It has the socket, the TLS state and `in_` to itself.
-    struct Transfer {
-        std::size_t bytes = 0;
-        asio::error_code error;
-        std::vector<PeerFrame> frames;  // The frames that were read.  Each owns its payload.
-        bool has_postponed_read = false;
-        IoJob job;  // It is destroyed first, which waits for the other loop.
-    };
-
-    template <class Stream>
-    friend std::size_t write_available(Stream&, std::span<Bytes>, std::error_code&);
-
-    bool is_worth_a_transfer(std::uint64_t bytes) const;
-    void start_read_transfer();
-    // Runs on the other loop.  It leaves an invalid frame in `in_` for take_frames() to report.
-    void read_frames(Transfer& transfer);
-    void finish_read_transfer();
-    void start_write_transfer();
-    void finish_write_transfer();
     // Reads from the socket, through TLS if that is used.
     std::size_t receive(MutableBytes space, asio::error_code& error);
 
@@ -118,11 +108,8 @@ private:
     bool flush_is_due_ = false;
     bool waits_writable_ = false;
     std::uint64_t last_sign_ms_ = 0;
-    std::uint64_t written_bytes_ = 0;    // Without TLS.
-    std::uint64_t taken_bytes_ = 0;      // Of those, by the peer's kernel, at the last sweep.
-    std::uint64_t last_read_bytes_ = 0;  // The size of the last read predicts the next one.
-    IoLoops* io_loops_ = nullptr;
-    std::unique_ptr<Transfer> transfer_;
+    std::uint64_t written_bytes_ = 0;  // Without TLS.
+    std::uint64_t taken_bytes_ = 0;    // Of those, by the peer's kernel, at the last sweep.
 };
 
 }  // namespace walrus::net

@@ -25,10 +25,12 @@ struct PeerClaim {
     PeerId node = 0;           // Whom it looks for.
 };
 
+// The text of `frame` lives until this returns; Payload::part() keeps some.
+using FrameReceiver = std::function<void(PeerId from, std::uint8_t channel, const Payload& frame)>;
+
 // What a node does with what comes in.
 struct TransportHandlers {
-    // The text of `frame` lives until this returns; Payload::part() keeps some.
-    std::function<void(PeerId from, std::uint8_t channel, const Payload& frame)> receive;
+    FrameReceiver receive;
     // The peer was connected and is not any more, and nobody listens where it was: its process has
     // ended.  A hint, and often none comes: a machine that lost its power says nothing.
     std::function<void(PeerId peer)> lost;
@@ -39,16 +41,9 @@ struct TransportHandlers {
     std::function<void(const PeerClaim& claim)> claimed;
 };
 
-class Transport {
+class FrameSender {
 public:
-    virtual ~Transport() = default;
-
-    // Before anything else.
-    virtual void set_handlers(TransportHandlers handlers) = 0;
-    // Where a peer is: "host:port".  Another address replaces the former one.
-    virtual void set_peer(PeerId peer, const std::string& address) = 0;
-    // Its connections go; what comes from it is thrown away.
-    virtual void remove_peer(PeerId peer) = 0;
+    virtual ~FrameSender() = default;
 
     // Frames of one channel and peer come in order or not at all, unless a connection breaks.
     // Dropped when the peer is not known, not connected, or has too much unsent.
@@ -65,6 +60,16 @@ public:
     virtual void send_control(PeerId to, std::uint8_t channel, std::string frame) {
         send(to, channel, std::move(frame));
     }
+};
+
+class Transport : public FrameSender {
+public:
+    // Before anything else.
+    virtual void set_handlers(TransportHandlers handlers) = 0;
+    // Where a peer is: "host:port".  Another address replaces the former one.
+    virtual void set_peer(PeerId peer, const std::string& address) = 0;
+    // Its connections go; what comes from it is thrown away.
+    virtual void remove_peer(PeerId peer) = 0;
 
     // One question to whoever listens at `address`, before this node belongs to a cluster.
     // kTimeout: no answer; kUnsupported: it speaks another version; kIo: nobody is there;

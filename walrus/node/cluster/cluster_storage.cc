@@ -103,7 +103,7 @@ Status ClusterStorage::listen() {
     net::PeerTransportOptions options = transport_options(config_);
     if (parts_.only_checks) options.port = 0;  // Whoever has it may keep it.
     options.max_unsent_bytes = parts_.memory.peer_queue_bytes;
-    options.io_loops = parts_.io_loops;
+    options.loops = parts_.shard_loops;
     options.on_event = [this](const net::PeerEvent& event) { on_peer_event(event); };
     auto transport = net::PeerTransport::listen(parts_.loop, parts_.random, options);
     const bool is_taken = !transport && transport.error().code == Errc::kBusy;
@@ -132,6 +132,7 @@ member::MemberOptions ClusterStorage::make_options() {
     member::MemberOptions options = member_options(parts_, transport_->address());
     options.run_elsewhere = [this](std::function<void()> work) { workers_.run(std::move(work)); };
     options.is_new = begins_ && !holds_lone_data(config_, parts_.disk);
+    options.shards.peers = transport_->loop_peers();
     options.latest_ms = &broker::latest_ms;
     options.stamp_of = &broker::stamp_of;
     return options;

@@ -37,7 +37,7 @@ void add_health_metrics(Exposition& out, const member::HealthReporter& health) {
 }
 
 void add_peer_metrics(Exposition& out, const net::PeerTransport& transport) {
-    const net::PeerStats& peers = transport.stats();
+    const net::PeerStats peers = transport.stats();
     out.one("walrus_peer_sent_frames_total", kCounter, "Number of messages sent to other brokers.",
             peers.sent_frames);
     out.one("walrus_peer_received_frames_total", kCounter,

@@ -36,8 +36,8 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
     member::MemberOptions options;
     options.directory = config.cluster_dir();
     options.id = config.node_id;
-    options.shards.count = config.shards != 0 ? config.shards : parts.default_shards;
-    if (parts.io_loops != nullptr) options.shards.loops = parts.io_loops->loops();
+    options.shards.count = parts.shards;
+    options.shards.loops.assign(parts.shard_loops.begin(), parts.shard_loops.end());
     const std::vector<std::string> directories = config.node_dirs();
     for (std::size_t i = 1; i < directories.size(); ++i)
         options.shards.extra_directories.push_back(directories[i] + "/cluster");

@@ -14,6 +14,10 @@
 #include "walrus/cluster/member/partition_host.h"
 #include "walrus/net/mailbox.h"
 
+namespace walrus::net {
+class LoopPeers;
+}  // namespace walrus::net
+
 namespace walrus::member {
 
 struct ShardOptions {
@@ -25,6 +29,8 @@ struct ShardOptions {
     std::vector<std::string> extra_directories = {};
     // The loops that run the shards, in turn.  If there are none, the main loop runs them.
     std::vector<net::Loop*> loops = {};
+    // The peer connections of each of `loops`.  Without them, all frames pass the main loop.
+    std::vector<net::LoopPeers*> peers = {};
     bool loops_have_threads = true;  // False if one thread runs all loops, as in a simulation.
 };
 
