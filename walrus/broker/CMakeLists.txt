@@ -33,7 +33,8 @@ walrus_room(broker
           partition/partition_trim.cc partition/placed_batches.cc proposer.cc text/put_queue.cc
           partition/reader.cc text/records.cc text/shared_cursor.cc partition/time_index.cc
           partition/time_search.cc timed_env.cc topics/topic_config_table.cc topics/topic_names.cc
-          topics/topic_uuids.cc topics/topics.cc transactions/transaction.cc
+          topics/topic_uuids.cc topics/data_directories.cc topics/topics.cc
+          transactions/transaction.cc
           transactions/forced_abort.cc transactions/pending_offsets.cc
           transactions/transactional_ids.cc transactions/open_transaction_index.cc
           transactions/transactional_id_removal.cc

@@ -210,6 +210,15 @@ public:
     // The first of its assigned nodes leads it when this is answered.  kAlreadyExists: it did, or
     // none is assigned.
     virtual void elect_preferred(const TopicPartition& place, StatusCallback done) = 0;
+
+    virtual ReplicaDirectory directory_of(std::string_view topic, std::int32_t partition) const = 0;
+    virtual std::vector<std::uint32_t> offline_directories() const = 0;
+    // Makes `directory` take this broker's replicas of the partition, present and future.  The
+    // request is durable when `done` reports success, and the move continues in the background.
+    // kNotFound: there is no such partition.  kIo: one of the two directories is offline.  kBusy:
+    // the broker is starting.  kUnsupported: the cluster version is below 5.
+    virtual void move_to_directory(const TopicPartition& place, std::uint32_t directory,
+                                   StatusCallback done) = 0;
 };
 
 // What the cluster's version and origin allow an OffsetStore to do.

@@ -86,6 +86,10 @@ public:
     void assign(const TopicPartition& place, std::vector<BrokerId> nodes,
                 StatusCallback done) override;
     void elect_preferred(const TopicPartition& place, StatusCallback done) override;
+    ReplicaDirectory directory_of(std::string_view topic, std::int32_t partition) const override;
+    std::vector<std::uint32_t> offline_directories() const override;
+    void move_to_directory(const TopicPartition& place, std::uint32_t directory,
+                           StatusCallback done) override;
 
     // --- RecordService ---
     void put(std::string_view topic, Bytes value, StatusCallback done) override {

@@ -98,8 +98,16 @@ struct PartitionInfo {
     std::vector<SegmentInfo> segments = {};         // Of a cluster, and of describe() alone.
     std::optional<Offset> last_stable_offset = {};  // The leader knows it.
     Offset compacted_end = {};
-    std::uint32_t directory = 0;     // The index of the data directory of this broker's replicas.
     std::uint64_t stored_bytes = 0;  // In this broker's replicas, including the open segment.
+};
+
+// Where this broker stores a partition.  Data directories are named by their index in log.dirs.
+struct ReplicaDirectory {
+    std::optional<std::uint32_t> current = 0;  // It is empty if that directory is offline.
+    std::optional<std::uint32_t> future = {};  // The replicas are moving there.
+    // The move still has to copy this much.  They are empty until the move has begun.
+    std::optional<std::uint64_t> remaining_bytes = {};
+    std::optional<std::uint64_t> remaining_records = {};
 };
 
 struct TopicDescription {

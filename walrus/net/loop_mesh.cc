@@ -12,9 +12,10 @@ void run_and_wait(Loop& loop, const std::function<void()>& work) {
 }
 
 LoopMesh::LoopMesh(std::vector<Loop*> loops) : loops_(std::move(loops)) {
-    for (Loop* const from : loops_)
-        for (Loop* const to : loops_)
-            mailboxes_.push_back(from == to ? nullptr : std::make_shared<Mailbox>(*from, *to));
+    for (std::size_t from = 0; from < loops_.size(); ++from)
+        for (std::size_t to = 0; to < loops_.size(); ++to)
+            mailboxes_.push_back(
+                from == to ? nullptr : std::make_shared<Mailbox>(*loops_[from], *loops_[to]));
 }
 
 void LoopMesh::close(std::uint32_t loop) const {

@@ -446,7 +446,11 @@ void NodeServer::finish_startup() {
 }
 
 const DiskWatch& NodeServer::look_at_disk() {
-    const std::string directory = fullest_of(config_.node_dirs());
+    std::vector<std::string> online = config_.node_dirs();
+    const std::vector<std::uint32_t> offline =
+        storage_->cluster_member().directory_status().offline;
+    for (auto at = offline.rbegin(); at != offline.rend(); ++at) online.erase(online.begin() + *at);
+    const std::string directory = fullest_of(online);
     disk_watch_.set_directory(directory);
     disk_watch_.look(storage_->space(), disk_space(directory));
     return disk_watch_;

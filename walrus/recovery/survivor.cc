@@ -7,8 +7,8 @@
 
 #include "walrus/base/clock.h"
 #include "walrus/base/random.h"
+#include "walrus/cluster/member/disks/store_layout.h"
 #include "walrus/cluster/member/settings.h"
-#include "walrus/cluster/member/shards/shard_layout.h"
 #include "walrus/cluster/metadata/snapshot_codec.h"
 #include "walrus/env/whole_file.h"
 #include "walrus/wal/format.h"
@@ -63,8 +63,7 @@ Result<Survivor> Survivor::open(env::Env& env, const BrokerDirectories& director
     member::MemberOptions& options = survivor.options_;
     options.directory = directories.main;
     options.id = survivor.file_.node;
-    options.shards.count = 1;  // No store is added.
-    options.shards.extra_directories = directories.extra;
+    options.extra_directories = directories.extra;
     options.threading = wal::Threading::kInline;
     options.sort_percent = 0;
     options.env = &env;
@@ -98,7 +97,7 @@ Result<Inventory> Survivor::take_inventory() const {
             Errc::kInvalidArgument,
             fmt::format("a recovery of broker {} was interrupted; repeat that command first",
                         options_.id)};
-    const Result<member::ShardLayout> layout = member::plan_shards(options_, file_);
+    const auto layout = member::find_stores(options_, file_);
     if (!layout)
         return Error{layout.error().code,
                      fmt::format("{} (pass each of extra_data_dirs as --extra-data-dir)",
@@ -107,12 +106,18 @@ Result<Inventory> Survivor::take_inventory() const {
                         .nonce = options_.random->next(),
                         .wall_ms = options_.clock->wall_ms()};
     WALRUS_RETURN_IF_ERROR(read_metadata(inventory));
-    const auto disk =
-        read_replicas(member::replica_store_options(options_, file_.cluster).directory, inventory);
-    if (!disk) return disk.error();
-    inventory.broker = {options_.id, *disk};
-    for (const member::StoreDirectory& store : layout->stores)
-        if (const auto read = read_replicas(store.path, inventory); !read) return read.error();
+    for (const member::StorePlace& store : *layout) {
+        if (store.state == member::StorePlace::State::kOffline)
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("cannot recover broker {}: one of its extra data directories "
+                                     "is empty or unreadable; mount its disk, or start that broker "
+                                     "once with --forget-offline-data-dirs",
+                                     options_.id)};
+        if (!store.is_online()) continue;
+        const auto disk = read_replicas(store.path, inventory);
+        if (!disk) return disk.error();
+        if (&store == &layout->front()) inventory.broker = {options_.id, *disk};
+    }
     return inventory;
 }
 
@@ -156,7 +161,9 @@ Result<cluster::DiskId> Survivor::read_replicas(const std::string& directory,
     const auto add = [&](const cluster::SegmentKey& key, cluster::Epoch promised,
                          const cluster::Mark& end) {
         inventory.highest_epoch = std::max(inventory.highest_epoch, promised);
-        if (end.length > 0) inventory.replicas[key] = end;
+        // An interrupted move between data directories leaves a replica in two stores.
+        if (end.length > 0 && end.length > inventory.replicas[key].length)
+            inventory.replicas[key] = end;
     };
     for (const auto& replica : (*store)->take_retired())
         add(replica.key, replica.promised, replica.end);

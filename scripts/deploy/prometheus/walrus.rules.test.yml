@@ -43,6 +43,7 @@ tests:
       - {series: 'walrus_disk_full{job="walrus", instance="a"}', values: '0x60'}
       - {series: 'walrus_fsync_errors_total{job="walrus", instance="a"}', values: '0x10 1x50'}
       - {series: 'walrus_damaged_copies{job="walrus", instance="a"}', values: '0x2 7x58'}
+      - {series: 'walrus_offline_data_dirs{job="walrus", instance="a"}', values: '0x10 1x50'}
       - series: 'walrus_peer_certificate_expiry_timestamp_seconds{job="walrus", instance="a"}'
         values: '1209600x60'
       - series: 'walrus_client_certificate_expiry_timestamp_seconds{job="walrus", instance="a"}'
@@ -53,6 +54,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="WalrusDiskFails"}', value: 1}
           - {labels: '{alertname="WalrusDamagedCopy"}', value: 1}
+          - {labels: '{alertname="WalrusDataDirOffline"}', value: 1}
           - {labels: '{alertname="WalrusCertificateEnds"}', value: 1}
           - {labels: '{alertname="WalrusClientCertificateEnds"}', value: 1}
 

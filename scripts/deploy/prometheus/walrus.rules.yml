@@ -88,6 +88,13 @@ groups:
           summary: "Broker {{ $labels.instance }} has {{ $value }} corrupt segment replicas"
           description: "A corrupt replica is replaced from an intact replica, so check that all brokers are up. The server log names the files. Check the disk."
 
+      - alert: WalrusDataDirOffline
+        expr: walrus_offline_data_dirs > 0
+        labels: {severity: page}
+        annotations:
+          summary: "Broker {{ $labels.instance }} has {{ $value }} offline data directories"
+          description: "A disk has failed or is not mounted. The server log names it. Repair or replace the disk, and restart the broker."
+
       - alert: WalrusDiskFails
         expr: increase(walrus_fsync_errors_total[10m]) > 0 and walrus_disk_full == 0
         labels: {severity: page}

@@ -132,7 +132,9 @@ void Compaction::take(const Batches& batches, const AbortSearch::Aborted& aborte
 // One at a time: none overtakes, and clients' appends never queue behind many.
 void Compaction::write_on() {
     if (unwritten_.empty()) return core_.later(while_running([this] { read_on(); }));
-    if (core_.member->out_of_space()) return end(Error{Errc::kNoSpace, "the disk is full"});
+    const cluster::Topic* const output = core_.topic(companion_);
+    if (output != nullptr && core_.member->out_of_space(*output))
+        return end(Error{Errc::kNoSpace, "the disk is full"});
     core_.member->append(companion_, unwritten_.front(),
                          while_running([this](const cluster::AppendDone& done) {
                              if (done.outcome == cluster::AppendOutcome::kBusy)

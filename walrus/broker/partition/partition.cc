@@ -130,7 +130,7 @@ PartitionInfo ClusterPartition::describe() const {
 
 // The other copies may be enough; where they are not, it would wait for space here.
 Status ClusterPartition::space(const cluster::Topic& found) const {
-    if (!core_.member->out_of_space() || !core_.leads(found)) return {};
+    if (!core_.member->out_of_space(found) || !core_.leads(found)) return {};
     const cluster::Segment& segment = found.last();
     if (segment.replicas.size() > segment.ack_quorum) return {};
     return Error{Errc::kNoSpace, "the disk of the partition's leader is full"};

@@ -10,12 +10,6 @@ RemotePartition::RemotePartition(Core& core, PartitionPlace place, ShardClient& 
     follow_offsets(std::move(offsets));
 }
 
-PartitionInfo RemotePartition::info() const {
-    PartitionInfo info = ClusterPartition::info();
-    info.directory = shard_.directory();
-    return info;
-}
-
 // The offsets precede the reply, so the caller can read whatever the reply tells it about.
 template <class Reply, class Work>
 void RemotePartition::ask(std::function<void(Reply)> done, Work work) {

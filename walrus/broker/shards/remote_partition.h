@@ -16,7 +16,6 @@ public:
     RemotePartition(Core& core, PartitionPlace place, ShardClient& shard,
                     std::shared_ptr<const SharedOffsets> offsets);
 
-    PartitionInfo info() const override;
     void append_kept(Bytes batch, const KeepBytes& keep, AppendOptions options,
                      AppendCallback done) override;
     void append_checked(cluster::Batch batch, AppendDone done) override;

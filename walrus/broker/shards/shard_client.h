@@ -25,7 +25,6 @@ public:
                              reply = callbacks_.wrap(std::move(done))] { work(broker, reply); });
     }
 
-    std::uint32_t directory() const { return link_.directory; }
     const std::shared_ptr<ShardAccess>& access() const { return access_; }
     const ShardCounters& counters() const { return *counters_; }
     // Waits for the shard, and responds to all pending appends.

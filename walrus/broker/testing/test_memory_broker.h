@@ -336,6 +336,15 @@ public:
     void elect_preferred(const TopicPartition& /*place*/, StatusCallback done) override {
         done(Error{Errc::kAlreadyExists, "the preferred node leads it"});
     }
+    ReplicaDirectory directory_of(std::string_view /*topic*/,
+                                  std::int32_t /*partition*/) const override {
+        return {};
+    }
+    std::vector<std::uint32_t> offline_directories() const override { return {}; }
+    void move_to_directory(const TopicPartition& /*place*/, std::uint32_t /*directory*/,
+                           StatusCallback done) override {
+        done({});
+    }
 
     std::size_t max_topics = 100;
     mutable std::size_t describe_calls = 0;

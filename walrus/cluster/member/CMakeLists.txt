@@ -1,7 +1,8 @@
 walrus_room(cluster_member
   HEADERS batch_limit.h joining/claims.h joining/first_member.h member.h partition_host.h trace.h
           shards/shard_link.h health/health_reporter.h scrub/scrub_types.h
-          member_file.h min_in_sync_restorer.h settings.h shards/shard_layout.h voter_selection.h
+          member_file.h min_in_sync_restorer.h settings.h disks/store_layout.h
+          disks/replica_location.h voter_selection.h
   SOURCES joining/admission.cc calls.cc joining/claims.cc departure.cc joining/first_member.cc
           joining/join_message.cc joining/joining.cc
           member.cc member_file.cc member_impl.cc member_peers.cc operation_codec.cc operators.cc
@@ -10,8 +11,9 @@ walrus_room(cluster_member
           health/health_reporter.cc trace.cc version_upgrade.cc voter_selection.cc
           scrub/replica_scrub.cc scrub/scrubber.cc min_in_sync_restorer.cc
           snapshots/snapshot_taker.cc snapshots/snapshot_transfer.cc partition_host.cc
-          shards/shard.cc shards/shard_layout.cc shards/shard_set.cc shards/storage_status.cc
-          shards/shard_map.cc
+          shards/shard.cc shards/shard_set.cc shards/storage_status.cc
+          shards/frame_router.cc shards/shard_map.cc disks/replica_mover.cc
+          disks/replica_placement.cc disks/shard_stores.cc disks/store_host.cc disks/store_layout.cc
   DEPS    walrus::base walrus::cluster_segments walrus::env walrus::net walrus::net_peers
           walrus::raft walrus::raft_storage
           walrus::cluster_store walrus::wal
@@ -24,7 +26,7 @@ if(WALRUS_BUILD_TESTS)
                       scrub/scrubber_test.cc
                       replica_limit_test.cc test_members.cc trace_test.cc version_upgrade_test.cc
                       snapshots/metadata_log_test.cc voter_selection_test.cc jobs_test.cc
-                      shards/shard_map_test.cc
+                      shards/shard_map_test.cc disks/disks_test.cc
                       calls_test.cc
               DEPS walrus::cluster_member walrus::testing)
   walrus_test(walrus_cluster_threads_test LABEL unit SOURCES test_members.cc threads_test.cc

@@ -13,7 +13,7 @@ ClusterMember::ClusterMember(std::unique_ptr<Impl> impl) : impl_(std::move(impl)
                .segments = impl_->segments_.get(),
                .wake = impl_->wake_.get(),
                .trace = &impl_->trace_});
-    if (impl_->shards_ != nullptr) impl_->shards_->serve(*this);
+    impl_->shards_->serve(*this, *impl_->segments_);
 }
 
 ClusterMember::~ClusterMember() = default;
@@ -36,7 +36,7 @@ Result<std::unique_ptr<ClusterMember>> ClusterMember::open(const MemberOptions& 
 
 void ClusterMember::step_aside(std::uint64_t timeout_ms, std::function<void(Status)> done) {
     impl_->segments_->expect_restart();
-    if (impl_->shards_ != nullptr) impl_->shards_->expect_restart();
+    impl_->shards_->expect_restart();
     impl_->departure_->begin(impl_->loop_.now_ms() + timeout_ms, std::move(done));
 }
 
@@ -51,11 +51,11 @@ bool ClusterMember::is_running() const {
 // --- shards ---
 
 std::uint32_t ClusterMember::shard_count() const {
-    return impl_->shards_ == nullptr ? 0 : impl_->shards_->size();
+    return impl_->shards_->size();
 }
 
 std::uint32_t ClusterMember::shard_of(cluster::TopicId topic) const {
-    return impl_->shards_ == nullptr ? 0 : impl_->shards_->shard_of(topic);
+    return impl_->shards_->shard_of(topic);
 }
 
 ShardLink ClusterMember::shard_link(std::uint32_t number) {
@@ -66,6 +66,25 @@ void ClusterMember::read(cluster::TopicId topic, Offset from, std::uint64_t max_
                          ReadCallback done) {
     if (shard_of(topic) != 0) return impl_->shards_->read(topic, from, max_bytes, std::move(done));
     impl_->segments_->read(topic, from, max_bytes, std::move(done));
+}
+
+// --- data directories ---
+
+ReplicaLocation ClusterMember::locate(cluster::TopicId topic) const {
+    return impl_->placement_->locate(topic);
+}
+
+DirectoryStatus ClusterMember::directory_status() const {
+    return impl_->placement_->status();
+}
+
+void ClusterMember::move_replicas(const cluster::Topic& partition, std::uint32_t directory,
+                                  std::function<void(Status)> done) {
+    ReplicaPlacement& placement = *impl_->placement_;
+    Status moved = placement.move(impl_->state_, partition, directory);
+    if (!moved || placement.is_recorded()) return done(std::move(moved));
+    impl_->awaiting_placement_.emplace(placement.version(), std::move(done));
+    (*impl_->wake_)();
 }
 
 // --- metadata ---
@@ -179,8 +198,8 @@ ClusterMember::MetadataFacts ClusterMember::metadata_facts() const {
     return facts;
 }
 
-bool ClusterMember::out_of_space() const {
-    return impl_->raft_->out_of_space() || impl_->segments_->out_of_space();
+bool ClusterMember::is_metadata_log_full() const {
+    return impl_->raft_->out_of_space();
 }
 
 cluster::RepairRate ClusterMember::repair_rate() const {
@@ -193,8 +212,7 @@ Status ClusterMember::space() const {
 }
 
 Status ClusterMember::check_replica_capacity(cluster::Durability durability) const {
-    if (impl_->shards_ != nullptr)
-        WALRUS_RETURN_IF_ERROR(impl_->shards_->check_capacity(durability));
+    WALRUS_RETURN_IF_ERROR(impl_->shards_->check_capacity(durability));
     return impl_->segments_->check_capacity(durability);
 }
 

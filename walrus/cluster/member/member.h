@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "walrus/base/result.h"
+#include "walrus/cluster/member/disks/replica_location.h"
 #include "walrus/cluster/member/partition_host.h"
 #include "walrus/cluster/member/scrub/scrub_types.h"
 #include "walrus/cluster/member/shards/shard_link.h"
@@ -42,6 +43,10 @@ class HealthReporter;
 
 struct MemberOptions {
     std::string directory;  // Of this node's part of the cluster alone.
+    // Further directories for replicas.  They are numbered from 1, and `directory` is number 0.
+    std::vector<std::string> extra_directories = {};
+    // The stores that cannot be found are forgotten for good, and empty directories get new ones.
+    bool forgets_offline_stores = false;
     cluster::NodeId id = cluster::kNobody;
     // How others and clients reach it; registered with the cluster at every start.
     std::string peer_address;  // "host:port", of the transport.
@@ -161,7 +166,6 @@ public:
     bool is_unreachable(cluster::NodeId node) const override;
     bool is_lagging(cluster::NodeId leader, cluster::NodeId follower) const override;
     bool knew_at_start(cluster::NodeId node) const override;
-    bool out_of_space() const override;
     void propose(cluster::CommandBody body, ProposeCallback done) override;
     void read_barrier(std::function<void(Status)> done) override;
     void call(cluster::NodeId to, std::string request, std::uint64_t timeout_ms,
@@ -175,6 +179,15 @@ public:
     // Returns the number of the partition's shard, which is 0 for the main shard.
     std::uint32_t shard_of(cluster::TopicId topic) const;
     ShardLink shard_link(std::uint32_t number);
+
+    // --- data directories, by their numbers in MemberOptions ---
+    ReplicaLocation locate(cluster::TopicId topic) const;
+    DirectoryStatus directory_status() const;
+    // Starts moving this broker's replicas of the partition.  `done` runs once the request is
+    // durable.  kIo: one of the two directories is offline.  kBusy: the broker is still starting.
+    // kUnsupported: the cluster version is below 5.
+    void move_replicas(const cluster::Topic& partition, std::uint32_t directory,
+                       std::function<void(Status)> done);
 
     // --- metadata ---
     MemberIdentity identity() const;
@@ -217,7 +230,7 @@ public:
         std::uint64_t snapshots_taken = 0;  // Since this broker started.
     };
     MetadataFacts metadata_facts() const;
-    // kNoSpace, with the cause, while the metadata log or any shard waits for disk space.
+    // kNoSpace, with the cause, while the metadata log or any store waits for disk space.
     Status space() const;
     using PartitionHost::check_replica_capacity;
     // kNoSpace: this broker has reached its limit of segment replicas in that durability class.
@@ -225,7 +238,7 @@ public:
     replica_store::ReplicaUsage replica_usage() const;
     // By the names of their classes, and "meta", that of the metadata.
     std::vector<std::pair<std::string, wal::Stats>> logs() const;
-    std::size_t wal_count() const;     // Counts the WALs of all shards, but not the metadata log.
+    std::size_t wal_count() const;     // Counts the WALs of all stores, but not the metadata log.
     std::uint64_t cold_reads() const;  // Reads of records that went to the disk.
     // This node's copies that cannot be read whole, and are not replaced yet.
     std::size_t damaged_copies() const;
@@ -236,6 +249,7 @@ public:
 private:
     class Impl;
     bool is_running() const override;
+    bool is_metadata_log_full() const override;
     explicit ClusterMember(std::unique_ptr<Impl> impl);
     std::unique_ptr<Impl> impl_;
 };

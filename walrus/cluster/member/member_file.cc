@@ -11,7 +11,8 @@ constexpr std::string_view kMagic = "WMBR";
 constexpr std::uint8_t kFileVersionOfClusterVersion1 = 4;
 constexpr std::uint8_t kFileVersionWithoutShards = 5;
 constexpr std::uint8_t kFileVersionWithShards = 6;
-constexpr std::uint8_t kFileVersion = 7;
+constexpr std::uint8_t kFileVersionWithRecoveries = 7;
+constexpr std::uint8_t kFileVersion = 8;
 constexpr const char* kFileName = "member";
 
 Error damaged(const std::string& cause) {
@@ -24,11 +25,16 @@ constexpr MemberPhase last_of(MemberPhase) {
     return MemberPhase::kRecovering;
 }
 template <class Io>
+void fields(Io& io, wire::Like<Io, StoredPlacement>& v) {
+    io(v.partition, v.store, v.former);
+}
+template <class Io>
 void fields(Io& io, wire::Like<Io, MemberFile>& v) {
     io(v.phase, v.drained, v.cluster, v.node, v.peers);
     if (io.version() >= kFileVersionWithoutShards) io(v.cluster_version);
     if (io.version() >= kFileVersionWithShards) io(v.shard_disks);
-    if (io.version() >= kFileVersion) io(v.recoveries);
+    if (io.version() >= kFileVersionWithRecoveries) io(v.recoveries);
+    if (io.version() >= kFileVersion) io(v.placement);
 }
 
 std::vector<std::uint64_t> MemberFile::former_clusters() const {
@@ -42,7 +48,8 @@ std::string encode(const MemberFile& file) {
     const bool is_old = file.cluster_version == cluster::kClusterVersion1;
     std::uint8_t version = is_old ? kFileVersionOfClusterVersion1 : kFileVersionWithoutShards;
     if (!file.shard_disks.empty()) version = kFileVersionWithShards;
-    if (!file.recoveries.empty()) version = kFileVersion;
+    if (!file.recoveries.empty()) version = kFileVersionWithRecoveries;
+    if (file.placement) version = kFileVersion;
     std::string out = std::string(kMagic) + wire::encode(version, file);
     put(out, crc32c(as_bytes(out)));
     return out;

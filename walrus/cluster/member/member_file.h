@@ -3,13 +3,15 @@
 //   "WMBR" version u8 | phase u8 | drained u8 | cluster u64 | node u64 | peers u32 |
 //   peers x (node u64 | address length u32 | address) | cluster version u32 |
 //   shards u32 | shards x (disk id u64) | recoveries u32 | recoveries x (cluster u64) |
-//   CRC-32C of all before u32
+//   has placement u8 | partitions u32 | partitions x (id u64 | store u32 | former stores u32 |
+//   former stores x (store u32 | last segment u64)) | CRC-32C of all before u32
 //
 // Versions 1 to 4 have no cluster version.  Version 4 is written for cluster version 1, so that the
 // broker can be rolled back, and version 5 for any higher one.  Version 6 adds the list of
-// shards and version 7 that of recoveries.  Each is written only if its list is not empty.  A build
-// that does not know the file's version does not open the directory.  Little-endian.  The file is
-// replaced as a whole: temporary name, sync, rename, sync of the directory.
+// shards and version 7 that of recoveries.  Each is written only if its list is not empty.  Version
+// 8 adds the placement, and is written only by a broker that records one.  A build that does not
+// know the file's version does not open the directory.  Little-endian.  The file is replaced as a
+// whole: temporary name, sync, rename, sync of the directory.
 #pragma once
 
 #include <cstdint>
@@ -32,6 +34,16 @@ enum class MemberPhase : std::uint8_t {
     kRecovering,  // A recovery from a lost majority has begun, and has to be completed.
 };
 
+// The stores that may have replicas of a partition.  Store 0 is `replicas`, and N is in `shard-N`.
+struct StoredPlacement {
+    cluster::TopicId partition = 0;
+    std::uint32_t store = 0;  // It takes the new replicas.
+    // Each store that did so earlier, with the last segment that it may have.
+    std::map<std::uint32_t, cluster::SegmentNumber> former = {};
+
+    bool operator==(const StoredPlacement&) const = default;
+};
+
 struct MemberFile {
     MemberPhase phase = MemberPhase::kMade;
     bool drained = false;       // Only for a stop: the next start ends it.
@@ -40,10 +52,13 @@ struct MemberFile {
     std::map<cluster::NodeId, std::string> peers = {};  // "host:port", of the transport.
     // Only a build that supports this cluster version may open the directory.
     cluster::ClusterVersion cluster_version = cluster::kClusterVersion1;
-    // The disk id of the store of each shard, from shard 1 on.
+    // The disk id of each store from store 1 on, or 0 if an operator has had the store forgotten.
     std::vector<cluster::DiskId> shard_disks = {};
     // The cluster's new number after each recovery from a lost majority.
     std::vector<std::uint64_t> recoveries = {};
+    // A broker with several stores records this from cluster version 5 on.  A partition that is not
+    // listed has replicas only in store 0.
+    std::optional<std::vector<StoredPlacement>> placement = {};
     bool of_older_build = false;  // Not stored.  An older build may open it.
 
     // Returns the number by which the brokers recognise each other.

@@ -51,7 +51,7 @@ ClusterMember::Impl::~Impl() {
     wake_->abandon();
     loop_.cancel(timer_);
     stop_listening();
-    if (driver_) driver_->stop();
+    if (segments_ != nullptr) segments_->stop_driving();
     jobs_.stop();  // They use the stores.
     shards_.reset();
 }
@@ -82,9 +82,6 @@ Status ClusterMember::Impl::open(MemberFile file) {
             },
         .claimed = [this](const net::PeerClaim& claim) { claimed(claim); },
     });
-    driver_.emplace(loop_, *segments_, [this] { turn(); });
-    // A job that ran in place would wait for the WAL that its own thread has to write.
-    if (options_.run_elsewhere) driver_->start();
     start_timer();
     (*wake_)();
     return {};
@@ -102,34 +99,39 @@ Status ClusterMember::Impl::open_hosts() {
     if (!raft_host) return std::move(raft_host).error();
     raft_ = *std::move(raft_host);
 
-    const Result<ShardLayout> layout = plan_shards(options_, file_);
-    if (!layout) return layout.error();
-    replica_store::Options store_options = replica_store_options(options_, file_.cluster);
-    store_options.on_progress = wake;
-    auto store = replica_store::ReplicaStore::open(std::move(store_options));
-    if (!store) return std::move(store).error();
-    SegmentHostOptions segments{
-        .node = segment_options(options_, layout->shards.size() + 1),
-        .send = [this](SegmentFrame frame) { send_frame(transport_, std::move(frame)); },
-        .wake = wake,
-        .trace = &trace_};
-    segments.node.boot = boot_;
-    if (!layout->shards.empty())
-        segments.node.owns = [this](cluster::TopicId id) { return shards_->shard_of(id) == 0; };
-    segments_ =
-        std::make_unique<SegmentHost>(std::move(segments), *std::move(store), state_, jobs_);
-    if (!layout->shards.empty()) WALRUS_RETURN_IF_ERROR(open_shards(*layout));
-    segments_->start(segments_->disk());
+    Result<StoreParts> stores = open_disks();
+    if (!stores) return std::move(stores).error();
+    make_shards();
+    shards_->open(*stores);
+    SegmentHostOptions segments = shards_->host_options(0);
+    segments.trace = &trace_;
+    segments_ = std::make_unique<SegmentHost>(
+        std::move(segments), StoreContext{options_, loop_, jobs_, state_, [this] { turn(); }, wake},
+        *std::move(stores), *placement_);
+    segments_->start();
     return {};
 }
 
-Status ClusterMember::Impl::open_shards(const ShardLayout& layout) {
-    shards_ = std::make_unique<ShardSet>(ShardSet::Parts{
+Result<StoreParts> ClusterMember::Impl::open_disks() {
+    const MemberFile before = file_;
+    Result<OpenedStores> stores = open_stores(options_, file_, [wake = wake_] { (*wake)(); });
+    if (!stores) return std::move(stores).error();
+    placement_.emplace(options_, file_, *stores);
+    placement_->metadata_replaced(state_);
+    file_.placement = placement_->to_record();
+    if (file_ != before)
+        WALRUS_RETURN_IF_ERROR(write_member_file(*options_.env, options_.directory, file_));
+    placement_->set_recorded(placement_->version());
+    return std::move(stores->parts);
+}
+
+void ClusterMember::Impl::make_shards() {
+    shards_.emplace(ShardSet::Parts{
         .options = options_,
         .loop = loop_,
         .transport = transport_,
         .state = state_,
-        .segments = *segments_,
+        .placement = *placement_,
         .raft = *raft_,
         .wake = *wake_,
         .boot = boot_,
@@ -137,22 +139,28 @@ Status ClusterMember::Impl::open_shards(const ShardLayout& layout) {
             [this](cluster::CommandBody body) {
                 proposals_->propose_once(raft_->raft(), std::move(body));
             },
+        .receive =
+            [this](net::PeerId from, const Payload& frame) {
+                if (!running()) return;
+                if (const Status status = segments_->receive(from, frame); !status)
+                    log_bad_frame(from, status.error());
+                (*wake_)();
+            },
         .on_bad_frame = [this](net::PeerId from,
                                const Error& error) { log_bad_frame(from, error); },
         .fail = [this](const Error& error) { fail(error); },
     });
-    return shards_->open(layout, file_);
 }
 
 StorageStatus ClusterMember::Impl::storage_status() const {
     StorageStatus status = status_of(*segments_);
-    if (shards_ != nullptr) shards_->add_status(status);
+    shards_->add_status(status);
     return status;
 }
 
 void ClusterMember::Impl::make_scrubber() {
     const auto ask_shard = [this](const ScrubRequest& request, ScrubCallback done) {
-        if (shards_ != nullptr && shards_->shard_of(request.key.topic) != 0)
+        if (shards_->shard_of(request.key.topic) != 0)
             return shards_->scrub(request, std::move(done));
         segments_->scrub(request, std::move(done));
     };
@@ -234,12 +242,12 @@ Status ClusterMember::Impl::close() {
     wake_->abandon();
     loop_.cancel(timer_);
     stop_listening();
-    if (driver_) driver_->stop();
+    if (segments_ != nullptr) segments_->stop_driving();
     jobs_.stop();
     scrubber_->close();
     const Status raft = raft_->close();
     const Status segments = segments_->close();
-    if (shards_ != nullptr) WALRUS_RETURN_IF_ERROR(shards_->close());
+    WALRUS_RETURN_IF_ERROR(shards_->close());
     return raft ? segments : raft;
 }
 
@@ -257,7 +265,7 @@ void ClusterMember::Impl::tick() {
     ++ticks_;
     const std::uint64_t now = loop_.now_ms();
     const std::uint64_t wall_ms = calendar_.at(loop_.wall_ms(), now);
-    const bool is_responsive = shards_ == nullptr || shards_->tick(wall_ms);
+    const bool is_responsive = shards_->tick(wall_ms);
     if (!running()) return;
     // Below cluster version 5, a broker can report a stalled shard only by falling silent.
     if (is_responsive || state_.cluster_version() >= cluster::kClusterVersion5) tick_cores(wall_ms);
@@ -284,24 +292,24 @@ void ClusterMember::Impl::tick() {
         register_self();
     }
     turn();
-    const bool had_space = std::exchange(has_space_, !segments_->out_of_space());
-    if (had_space && !has_space_) watcher_.space_is_gone();
+    if (segments_->take_space_loss()) watcher_.space_is_gone();
 }
 
 void ClusterMember::Impl::tick_cores(std::uint64_t wall_ms) {
     const cluster::SegmentNode& node = segments_->node();
     raft_->tick();
     segments_->watch_disk(node.health().wants_disk_probes());
-    ShardHealth sum{segments_->disk_status(), node.replica_rollovers()};
-    if (!raft_->out_of_space())
-        sum.disk.stalled_ticks = std::max(sum.disk.stalled_ticks, raft_->raft().stalled_ticks());
-    const std::string* const slowest = shards_ == nullptr ? nullptr : shards_->add_health(sum);
+    ShardHealth sum = health_of(*segments_);
+    if (!raft_->out_of_space() && raft_->raft().stalled_ticks() >= sum.disk.stalled_ticks) {
+        sum.disk.stalled_ticks = raft_->raft().stalled_ticks();
+        sum.slowest_directory = options_.directory;
+    }
+    shards_->add_health(sum);
     segments_->set_broker_disk_status(sum.disk);
     segments_->set_voters(raft_->raft().conf().voters);
     segments_->tick(wall_ms);
     raft_->raft().set_unhealthy(node.health().unfit_controllers());
-    health_reporter_->tick(slowest != nullptr ? *slowest : options_.directory,
-                           sum.replica_rollovers);
+    health_reporter_->tick(sum.slowest_directory, sum.replica_rollovers);
 }
 
 // --- the turn ---
@@ -315,20 +323,17 @@ void ClusterMember::Impl::turn() {
     effects.clear();
     spare_effects_ = std::move(owned);
     if (!running()) return;
-    driver_->after_work();
     if (options_.threading != wal::Threading::kInline) return;
     // A full disk is tried again at the next tick.
     const bool raft_waits = raft_->unsynced() && !raft_->out_of_space() && !raft_is_delayed_;
-    if (raft_waits || (segments_->unsynced() && !segments_->out_of_space() && !store_is_delayed_))
-        (*wake_)();
+    if (raft_waits || segments_->wants_flush()) (*wake_)();
 }
 
 Status ClusterMember::Impl::work(SegmentEffects& effects) {
     if (options_.threading == wal::Threading::kInline) {
         raft_is_delayed_ = raft_->unsynced() && !options_.may_flush(options_.directory);
-        store_is_delayed_ = segments_->unsynced() && !options_.may_flush(segments_->directory());
         if (raft_->unsynced() && !raft_is_delayed_) WALRUS_RETURN_IF_ERROR(raft_->flush());
-        if (segments_->unsynced() && !store_is_delayed_) WALRUS_RETURN_IF_ERROR(segments_->flush());
+        segments_->flush();
     }
     if (proposals_->make(raft_->raft())) (*wake_)();
     do {
@@ -344,6 +349,7 @@ Status ClusterMember::Impl::work(SegmentEffects& effects) {
         effects.between_shards.clear();
     } while (raft_->raft().has_ready());
     notice_nodes();
+    notice_disks();
     return {};
 }
 
@@ -358,7 +364,7 @@ void ClusterMember::Impl::notice_leader() {
     health_reporter_->on_controller(raft.leader(), raft.term());
     leader_ = raft.leader();
     leader_term_ = raft.term();
-    if (shards_ != nullptr) shards_->send_facts();
+    shards_->send_facts();
     controller_changed_ = true;
     if (leader_ != raft::kNobody && proposals_->make_all_again()) (*wake_)();
 }
@@ -366,7 +372,7 @@ void ClusterMember::Impl::notice_leader() {
 // The order is that of causes: who asked finds the watchers informed.
 void ClusterMember::Impl::tell(SegmentEffects& effects) {
     if (std::exchange(announced_index_, state_.applied_index()) != state_.applied_index()) {
-        if (shards_ != nullptr) shards_->hand_over_metadata();
+        shards_->hand_over_metadata();
         watcher_.metadata_applied();
     }
     if (std::exchange(state_replaced_, false)) watcher_.state_replaced();
@@ -388,8 +394,8 @@ void ClusterMember::Impl::fail(const Error& error) {
     if (!running()) return;
     failed_ = true;
     loop_.cancel(timer_);
-    driver_->pause();
-    if (shards_ != nullptr) shards_->disconnect();
+    segments_->pause_driving();
+    shards_->disconnect();
     log(LogLevel::kError,
         "broker " + std::to_string(options_.id) + " cannot continue: " + error.to_string());
     watcher_.failed(error);
@@ -397,11 +403,10 @@ void ClusterMember::Impl::fail(const Error& error) {
 
 void ClusterMember::Impl::receive(net::PeerId from, std::uint8_t channel, const Payload& frame) {
     if (!running()) return;
-    if (channel == kSegmentsChannel && shards_ != nullptr && !shards_->route(from, frame)) return;
+    if (channel == kSegmentsChannel) return shards_->receive(from, frame);
     Status status;
     switch (channel) {
         case kRaftChannel: status = raft_->receive(from, frame.text()); break;
-        case kSegmentsChannel: status = segments_->receive(from, frame); break;
         case kCallsChannel: status = calls_->receive(from, frame.text()); break;
         case kOperatorsChannel: status = operator_calls_->receive(from, frame.text()); break;
         default: status = Error{Errc::kCorruption, "unknown channel " + std::to_string(channel)};
@@ -420,7 +425,7 @@ void ClusterMember::Impl::lost(net::PeerId peer) {
     if (!running()) return;
     raft_->lost(peer);
     segments_->node_lost(peer);
-    if (shards_ != nullptr) shards_->send_facts();
+    shards_->send_facts();
     (*wake_)();
 }
 
@@ -432,17 +437,14 @@ void ClusterMember::Impl::claimed(const net::PeerClaim& claim) {
 
 // --- metadata ---
 
-std::unique_lock<std::shared_mutex> ClusterMember::Impl::lock_metadata() {
-    return shards_ != nullptr ? shards_->lock_metadata() : std::unique_lock<std::shared_mutex>();
-}
-
 void ClusterMember::Impl::apply(const raft::Entry& command) {
     cluster::CommandBody body;
     const cluster::CommandResult result = [&] {
-        const auto lock = lock_metadata();
+        const auto lock = shards_->lock_metadata();
         return state_.apply(command.index, as_bytes(command.data.text()), &body);
     }();
-    if (shards_ != nullptr) shards_->metadata_changed(body, result);
+    placement_->metadata_changed(state_, body, result);
+    shards_->metadata_changed(body, result);
     if (result.topic != 0) {
         changed_topics_.insert(result.topic);
     } else {
@@ -457,14 +459,15 @@ void ClusterMember::Impl::apply(const raft::Entry& command) {
 }
 
 cluster::ClusterState ClusterMember::Impl::replace_state(cluster::ClusterState state) {
+    if (!segments_) return std::exchange(state_, std::move(state));  // The member is being opened.
     {
-        const auto lock = lock_metadata();
+        const auto lock = shards_->lock_metadata();
         std::swap(state_, state);
     }
-    if (!segments_) return state;  // The member is being opened.
     nodes_changed_ = state_replaced_ = true;
     next_to_announce_ = 0;
-    if (shards_ != nullptr) shards_->metadata_replaced();
+    placement_->metadata_replaced(state_);
+    shards_->metadata_replaced();
     segments_->metadata_replaced();
     return state;
 }

@@ -30,7 +30,6 @@
 #include "walrus/cluster/member/shards/shard_set.h"
 #include "walrus/cluster/member/version_upgrade.h"
 #include "walrus/cluster/member/wake.h"
-#include "walrus/cluster/member/wal_driver.h"
 #include "walrus/cluster/segments/repair/rate_meter.h"
 
 namespace walrus::member {
@@ -53,8 +52,9 @@ private:
 
     bool running() const { return !closed_ && !failed_; }
     Status open_hosts();
-    std::unique_lock<std::shared_mutex> lock_metadata();
-    Status open_shards(const ShardLayout& layout);
+    // Opens the stores, and makes the placement of their replicas durable.
+    Result<StoreParts> open_disks();
+    void make_shards();
     // Returns the sum over all shards.  That of another shard can be two ticks old.
     StorageStatus storage_status() const;
     void make_parts();
@@ -90,6 +90,8 @@ private:
     void notice_nodes();
     void drop_departed();
     void write_file();
+    // Moves partitions off failed disks, and starts recording a changed placement.
+    void notice_disks();
 
     const std::unique_ptr<env::Env> disk_;  // It is options_.env.
     const MemberOptions options_;
@@ -105,9 +107,9 @@ private:
     const std::shared_ptr<Wake> wake_;
     Jobs jobs_;
     std::unique_ptr<RaftHost> raft_;
+    std::optional<ReplicaPlacement> placement_;
     std::unique_ptr<SegmentHost> segments_;
-    std::optional<WalDriver> driver_;
-    std::unique_ptr<ShardSet> shards_;  // Null if the main shard is the only one.
+    std::optional<ShardSet> shards_;
     std::optional<Calls> calls_;
     std::optional<Proposals> proposals_;
     std::optional<Admission> admission_;
@@ -135,6 +137,8 @@ private:
     bool file_busy_ = false;
     bool file_failed_ = false;  // The last attempt to write the file failed.
     bool file_stale_ = false;
+    // These callbacks wait until the member file has recorded that version of the placement.
+    std::multimap<std::uint64_t, std::function<void(Status)>> awaiting_placement_;
 
     // To be told at the end of the turn.
     std::set<cluster::TopicId> changed_topics_;
@@ -143,11 +147,7 @@ private:
     cluster::Index announced_index_ = 0;  // The applied index that the watcher has heard of.
     bool controller_changed_ = false;
     std::vector<std::function<void()>> answers_;
-    // MemberOptions::may_flush has held back the last flush of the metadata log, or of the
-    // replicas.
-    bool raft_is_delayed_ = false;
-    bool store_is_delayed_ = false;
-    bool has_space_ = true;                          // When last looked at.
+    bool raft_is_delayed_ = false;  // MemberOptions::may_flush has held back its last flush.
     std::unique_ptr<SegmentEffects> spare_effects_;  // Memory for the next turn.
 
     std::set<net::PeerId> accused_;  // Peers whose bad frames were logged.

@@ -1,4 +1,4 @@
-// How a member keeps its transport and its member file in line with the brokers in the metadata.
+// How a member keeps its transport and its member file in line with the metadata.
 #include <utility>
 
 #include "walrus/base/log.h"
@@ -52,22 +52,43 @@ void ClusterMember::Impl::drop_departed() {
     }
 }
 
+void ClusterMember::Impl::notice_disks() {
+    constexpr std::uint64_t kRetryTicks = 40;
+    if (!running()) return;
+    // An older release cannot open a member file with a placement.
+    if (state_.cluster_version() >= cluster::kClusterVersion5) placement_->start_recording();
+    if (registered_) placement_->leave_offline_stores(state_);
+    if (placement_->is_recorded() || file_busy_ || (file_failed_ && ticks_ % kRetryTicks != 0))
+        return;
+    file_stale_ = true;
+    write_file();
+}
+
 void ClusterMember::Impl::write_file() {
     if (file_busy_ || !std::exchange(file_stale_, false)) return;
     file_busy_ = true;
-    jobs_.run([env = options_.env, directory = options_.directory,
-               file = file_] { return write_member_file(*env, directory, file); },
-              [this](const Status& written) {
-                  file_busy_ = false;
-                  file_failed_ = !written;
-                  if (written) {
-                      nodes_changed_ |= file_stale_;
-                      return;
-                  }
-                  // The metadata has the addresses too: the next change tries it again.
-                  file_stale_ = true;
-                  log(LogLevel::kWarn, "member: " + written.error().to_string());
-              });
+    const std::uint64_t version = placement_->version();
+    file_.placement = placement_->to_record();
+    jobs_.run(
+        [env = options_.env, directory = options_.directory, file = file_] {
+            return write_member_file(*env, directory, file);
+        },
+        [this, version](const Status& written) {
+            file_busy_ = false;
+            file_failed_ = !written;
+            while (!awaiting_placement_.empty() && awaiting_placement_.begin()->first <= version)
+                answers_.emplace_back(std::bind_front(
+                    awaiting_placement_.extract(awaiting_placement_.begin()).mapped(), written));
+            if (written) {
+                placement_->set_recorded(version);
+                (*wake_)();
+                nodes_changed_ |= file_stale_;
+                return;
+            }
+            // The metadata has the addresses too: the next change tries it again.
+            file_stale_ = true;
+            log(LogLevel::kWarn, "member: " + written.error().to_string());
+        });
 }
 
 }  // namespace walrus::member

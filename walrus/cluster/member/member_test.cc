@@ -79,10 +79,10 @@ TEST_F(MemberTest, ALeaderWhoseDiskIsFullTakesOnlySoMuch) {
         if (outcome == cluster::AppendOutcome::kCommitted) ++taken;
     }
     EXPECT_EQ(outcome, cluster::AppendOutcome::kBusy) << taken;
-    EXPECT_TRUE(leader.out_of_space());
+    EXPECT_FALSE(leader.space());
 
     node.disk->set_capacity(~std::uint64_t{0});
-    EXPECT_TRUE(members_.run_until([&] { return !leader.out_of_space(); }));
+    EXPECT_TRUE(members_.run_until([&] { return leader.space().has_value(); }));
     EXPECT_TRUE(members_.append(topic, "last"));
     EXPECT_EQ(members_.read_all(leader.identity().node, topic).size(), taken + 2);
 }

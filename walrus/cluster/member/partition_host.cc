@@ -69,10 +69,11 @@ std::vector<TimedStretch> PartitionHost::times(cluster::TopicId topic) const {
 }
 
 Status PartitionHost::check_replica_capacity(const cluster::Topic& topic) const {
-    const SegmentHost& segments = *parts_.segments;
-    Status capacity = segments.check_capacity(topic.last().durability);
-    if (capacity || segments.store().has_replica({topic.id, topic.last().number})) return {};
-    return capacity;
+    return parts_.segments->check_capacity(topic);
+}
+
+bool PartitionHost::out_of_space(const cluster::Topic& partition) const {
+    return is_metadata_log_full() || parts_.segments->out_of_space(partition);
 }
 
 }  // namespace walrus::member

@@ -137,8 +137,8 @@ public:
                       ReadCallback done) = 0;
     // What this node's own copies know of times, from the topic's start on.
     std::vector<TimedStretch> times(cluster::TopicId topic) const;
-    // Returns true while this shard or the metadata log waits for disk space.
-    virtual bool out_of_space() const = 0;
+    // Returns true while the partition's store or the metadata log waits for disk space.
+    bool out_of_space(const cluster::Topic& partition) const;
     // kNoSpace: an append would start a segment replica, and the limit of replicas is reached.
     Status check_replica_capacity(const cluster::Topic& topic) const;
     Trace& trace() const { return *parts_.trace; }
@@ -157,6 +157,7 @@ protected:
 private:
     // Returns false after a failure and after closing.
     virtual bool is_running() const = 0;
+    virtual bool is_metadata_log_full() const = 0;
 
     Parts parts_;
 };

@@ -1,7 +1,5 @@
 #include "walrus/cluster/member/segment_host.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -13,8 +11,6 @@
 namespace walrus::member {
 namespace {
 
-constexpr std::uint64_t kMaintainTicks = 50;
-
 const std::vector<cluster::Batch>* batches_of(const cluster::Message& message) {
     if (const auto* append = std::get_if<cluster::AppendRequest>(&message.body)) {
         return &append->batches;
@@ -23,46 +19,91 @@ const std::vector<cluster::Batch>* batches_of(const cluster::Message& message) {
     return read != nullptr ? &read->batches : nullptr;
 }
 
-std::string_view limit_setting(const replica_store::ReplicaUsage& usage) {
-    return usage.is_limited_by_wal ? "the cluster version to 3, or ring_size_bytes"
-                                   : "max_segment_replicas";
+StoreContext with_submit_hook(StoreContext context,
+                              std::function<void(const cluster::DiskWrite&)> on_submit) {
+    context.on_submit = std::move(on_submit);
+    return context;
 }
 
 }  // namespace
 
-void send_frame(net::Transport& transport, SegmentFrame frame) {
+void send_frame(net::FrameSender& transport, SegmentFrame frame) {
     if (frame.is_control)
         return transport.send_control(frame.to, kSegmentsChannel, std::move(frame.rest));
     transport.send_shared(frame.to, kSegmentsChannel, frame.front, std::move(frame.rest));
 }
 
-SegmentHost::SegmentHost(SegmentHostOptions options,
-                         std::unique_ptr<replica_store::ReplicaStore> store,
-                         const cluster::ClusterState& state, Jobs& jobs)
-    : options_(std::move(options)), state_(state), jobs_(jobs), store_(std::move(store)) {}
+SegmentHost::SegmentHost(SegmentHostOptions options, StoreContext context, StoreParts parts,
+                         ReplicaPlacement& placement)
+    : options_(std::move(options)),
+      member_(context.options),
+      state_(context.state),
+      jobs_(context.jobs),
+      wake_(context.wake),
+      placement_(placement),
+      stores_(with_submit_hook(std::move(context),
+                               [this](const cluster::DiskWrite& write) { trace_write(write); }),
+              std::move(parts), placement) {}
 
-void SegmentHost::start(cluster::DiskId disk) {
+void SegmentHost::start() {
     cluster::SegmentNodeOptions node = options_.node;
-    node.disk = disk;
-    node.leader.max_batch_bytes = max_batch_bytes(store_->options().ring_size_bytes);
-    node_ = std::make_unique<cluster::SegmentNode>(node, state_, store_->take_restored(),
-                                                   store_->take_retired());
+    node.disk = disk();
+    node.leader.max_batch_bytes = max_batch_bytes(member_.ring_size_bytes);
+    if (placement_.has_several_stores())
+        node.is_lost = [this](const cluster::SegmentKey& key) { return stores_.is_lost(key); };
+    ShardStores::Restored restored = stores_.restore();
+    node_ = std::make_unique<cluster::SegmentNode>(node, state_, std::move(restored.active),
+                                                   restored.retired);
+    const std::uint64_t rate = member_.repair.rate_bytes_per_second;
+    const std::uint64_t shards = std::max(member_.shards.count, 1U);
+    mover_.emplace(ReplicaMover::Parts{
+        .state = state_,
+        .node = *node_,
+        .stores = stores_,
+        .placement = placement_,
+        .jobs = jobs_,
+        .wake = wake_,
+        .on_read_error = [this](const cluster::SegmentKey& key,
+                                const Error& error) { note_damage(store_of(key), key, error); },
+        .bytes_per_tick = rate == 0 ? 0 : rate / shards * member_.tick_ms / 1000 + 1});
     metadata_replaced();
+    // A job that ran in place would wait for the WAL that its own thread has to write.
+    if (!member_.run_elsewhere) return;
+    for (StoreHost* const host : stores_.online()) host->driver().start();
+}
+
+void SegmentHost::pause_driving() {
+    for (StoreHost* const host : stores_.online()) host->driver().pause();
+}
+
+void SegmentHost::stop_driving() {
+    for (StoreHost* const host : stores_.online()) host->driver().stop();
+}
+
+Status SegmentHost::close() {
+    Status first;
+    for (StoreHost* const host : stores_.online()) {
+        const Status closed = host->store().close(replica_store::trusted_by(*node_));
+        if (first) first = closed;
+    }
+    return first;
 }
 
 void SegmentHost::tick(std::uint64_t wall_ms) {
     ++ticks_;
-    if (state_.cluster_version() >= cluster::kClusterVersion3) store_->allow_version3();
-    if (store_->out_of_space() || store_->deferred_bytes() > 0) store_->retry();
-    if (ticks_ % kMaintainTicks == 0) watch_capacity();
     node_->tick(wall_ms);
-    write_checkpoint();
+    for (StoreHost* const host : stores_.online()) host->tick(*node_);
+    if (placement_.has_several_stores()) mover_->tick();
 }
 
 void SegmentHost::watch_disk(bool wants_probes) {
-    const std::uint32_t probe_ticks = probe_.tick(wants_probes && store_->is_first_part());
-    disk_status_ = {.stalled_ticks = std::max(store_->tick_stall(), probe_ticks),
-                    .is_full = out_of_space() || logged_capacity_ == Capacity::kExhausted};
+    disk_status_ = {};
+    for (StoreHost* const host : stores_.online()) {
+        const cluster::DiskStatus status = host->watch(wants_probes);
+        if (status.stalled_ticks > disk_status_.stalled_ticks) slowest_ = host;
+        disk_status_ = {std::max(disk_status_.stalled_ticks, status.stalled_ticks),
+                        disk_status_.is_full || status.is_full};
+    }
 }
 
 Status SegmentHost::receive(net::PeerId from, const Payload& frame) {
@@ -75,7 +116,7 @@ Status SegmentHost::receive(net::PeerId from, const Payload& frame) {
     const std::vector<cluster::Batch>* batches = batches_of(*message);
     const auto fits = [&](const cluster::Batch& batch) {
         return batch.data.size() + batch.preamble.size() <=
-               max_batch_bytes(store_->options().ring_size_bytes);
+               max_batch_bytes(member_.ring_size_bytes);
     };
     if (batches != nullptr && !std::ranges::all_of(*batches, fits)) {
         return Error{Errc::kTooLarge,
@@ -95,17 +136,13 @@ void SegmentHost::step(cluster::Message message) {
 
 Status SegmentHost::work(SegmentEffects& effects) {
     do {
-        WALRUS_RETURN_IF_ERROR(report_durable());
+        stores_.take_done(
+            [this](const replica_store::Done& done) { report_durable(done); },
+            [this](const replica_store::Done& done) { mover_->on_durable(done.ticket); });
         while (node_->has_output()) take_output(effects);
-        write_held();
-        store_->drive();
-        sync_promises();
-        WALRUS_RETURN_IF_ERROR(store_->status());
-    } while (node_->has_output() || store_->has_done());
-    if (ticks_ - maintained_tick_ >= kMaintainTicks) {
-        maintained_tick_ = ticks_;
-        WALRUS_RETURN_IF_ERROR(maintain());
-    }
+        stores_.submit();
+        WALRUS_RETURN_IF_ERROR(check_stores());
+    } while (node_->has_output() || stores_.has_done());
     give_up_confirms(effects);
     note_readable(effects);
     return {};
@@ -128,9 +165,12 @@ void SegmentHost::take_output(SegmentEffects& effects) {
     cluster::Output& output = *owned;
     node_->take_output(output);
     // A write of the same output may revive a retired replica, or remove it.
-    for (const cluster::SegmentKey& key : output.retired) store_->retire(key);
+    for (const cluster::SegmentKey& key : output.retired) store_of(key).retire(key);
     // The disk first: it works while the messages are made.
-    for (cluster::DiskWrite& each : output.writes) write(std::move(each));
+    for (cluster::DiskWrite& each : output.writes) {
+        mover_->before_write(each.key);
+        stores_.write(std::move(each));
+    }
     send(output.messages);
     touched_.insert(touched_.end(), output.readable.begin(), output.readable.end());
     for (const cluster::DiskRead& read : output.reads) read_for_peer(read);
@@ -153,47 +193,48 @@ void SegmentHost::send(const std::vector<cluster::Message>& messages) {
 
 // --- disk ---
 
-void SegmentHost::write(cluster::DiskWrite write) {
-    held_bytes_ += replica_store::cost_bytes(write);
-    held_.push_back(std::move(write));
-    write_held();
+void SegmentHost::report_durable(const replica_store::Done& done) {
+    node_->persisted(done.key, done.ticket);
+    const cluster::Replica* const copy = node_->replica(done.key);
+    if (const auto end = traced(done.key, copy == nullptr ? 0 : copy->durable_length()))
+        options_.trace->durable(done.key.topic, options_.node.id, *end);
+    touched_.push_back(done.key);
 }
 
-void SegmentHost::write_held() {
-    const std::uint64_t most = store_->options().ring_size_bytes / 4;
-    while (!held_.empty() && written_bytes_ - store_->deferred_bytes() < most) {
-        const std::uint64_t size = replica_store::cost_bytes(held_.front());
-        trace_write(held_.front());
-        store_->write(std::move(held_.front()));
-        written_bytes_ += size;
-        held_bytes_ -= size;
-        held_.pop_front();
+Status SegmentHost::check_stores() {
+    const Result<bool> has_lost_store = stores_.drop_failed_stores();
+    if (!has_lost_store) return has_lost_store.error();
+    if (*has_lost_store) {
+        mover_->cancel();
+        node_->replicas_lost();
     }
+    full_stores_ = static_cast<std::size_t>(std::ranges::count_if(
+        stores_.online(), [](const StoreHost* host) { return host->store().out_of_space(); }));
+    return {};
 }
 
-Status SegmentHost::report_durable() {
-    for (const replica_store::Done& done : store_->take_done()) {
-        WALRUS_ASSERT(written_bytes_ >= done.cost_bytes);
-        written_bytes_ -= done.cost_bytes;
-        node_->persisted(done.key, done.ticket);
-        const cluster::Replica* const copy = node_->replica(done.key);
-        if (const auto end = traced(done.key, copy == nullptr ? 0 : copy->durable_length()))
-            options_.trace->durable(done.key.topic, options_.node.id, *end);
-        touched_.push_back(done.key);
-    }
-    return store_->status();
+void SegmentHost::flush() {
+    for (StoreHost* const host : stores_.online()) host->flush();
+}
+
+bool SegmentHost::wants_flush() const {
+    return std::ranges::any_of(stores_.online(), &StoreHost::wants_flush);
 }
 
 // --- the limit on replicas ---
 
 Status SegmentHost::check_capacity(cluster::Durability durability) const {
-    if (store_->has_capacity(durability, replica_store::ReplicaOrigin::kOwnRequest)) return {};
-    const replica_store::ReplicaUsage usage = store_->usage();
-    return Error{Errc::kNoSpace,
-                 fmt::format("broker {} cannot start another segment: it stores {} segment "
-                             "replicas, and the limit is {}; delete topics, shorten retention, or "
-                             "raise {}",
-                             options_.node.id, usage.replicas, usage.limit, limit_setting(usage))};
+    for (const StoreHost* const host : stores_.online())
+        WALRUS_RETURN_IF_ERROR(host->check_capacity(durability));
+    return {};
+}
+
+Status SegmentHost::check_capacity(const cluster::Topic& partition) const {
+    const cluster::Segment& last = partition.last();
+    if (check_capacity(last.durability)) return {};
+    const StoreHost& host = last_host(partition);
+    if (host.store().has_replica({partition.id, last.number})) return {};
+    return host.check_capacity(last.durability);
 }
 
 bool SegmentHost::exceeds_capacity(const cluster::Message& message) const {
@@ -202,40 +243,11 @@ bool SegmentHost::exceeds_capacity(const cluster::Message& message) const {
     const auto* append = std::get_if<cluster::AppendRequest>(&message.body);
     if (!is_repair && (append == nullptr || append->batches.empty())) return false;
     const cluster::SegmentKey& key = *key_of(message);
-    if (store_->has_replica(key)) return false;
+    const replica_store::ReplicaStore& store = store_of(key);
+    if (store.has_replica(key)) return false;
     const cluster::Segment* segment = state_.segment(key);
     const auto origin = is_repair ? ReplicaOrigin::kOwnRequest : ReplicaOrigin::kOtherLeader;
-    return segment != nullptr && !store_->has_capacity(segment->durability, origin);
-}
-
-void SegmentHost::watch_capacity() {
-    const replica_store::ReplicaUsage usage = store_->usage();
-    Capacity now = Capacity::kAvailable;
-    if (usage.replicas >= usage.limit / 5 * 4) now = Capacity::kLow;
-    if (usage.replicas >= usage.limit || store_->deferred_bytes() > 0) now = Capacity::kExhausted;
-    if (std::exchange(logged_capacity_, now) != now && store_->is_first_part()) {
-        if (now == Capacity::kAvailable) {
-            log(LogLevel::kInfo, fmt::format("this broker stores {} of at most {} segment replicas",
-                                             usage.replicas, usage.limit));
-        } else {
-            log(now == Capacity::kLow ? LogLevel::kWarn : LogLevel::kError,
-                fmt::format("this broker stores {} of at most {} segment replicas; at the limit it "
-                            "rejects new partitions and writes that start a segment; delete "
-                            "topics, shorten retention, or raise {}",
-                            usage.replicas, usage.limit, limit_setting(usage)));
-        }
-    }
-    if (now != Capacity::kExhausted || !usage.is_limited_by_wal || out_of_space()) return;
-    // Each failover fences the empty open segments, which would use up the reserve.  A sealed
-    // segment rejects appends by itself, so its fence is no longer needed.
-    for (const cluster::SegmentKey& key : store_->empty_replicas()) {
-        const cluster::Segment* segment = state_.segment(key);
-        if (segment == nullptr || segment->state != cluster::SegmentState::kSealed) continue;
-        if (segment->length > 0 || !held_.empty() || store_->waits_for_room()) continue;
-        store_->write({.key = key, .ticket = 0, .operation = cluster::RemoveCopy{}});
-    }
-    // Nothing waits for these writes, so nothing else would flush them.  work() reports a failure.
-    if (store_->options().threading == wal::Threading::kInline) static_cast<void>(store_->flush());
+    return segment != nullptr && !store.has_capacity(segment->durability, origin);
 }
 
 // --- for who looks ---
@@ -262,37 +274,11 @@ void SegmentHost::trace_copy(const cluster::Message& message) const {
         options_.trace->durable(reply->key.topic, message.from, *end);
 }
 
-// --- promises ---
+// --- corruption ---
 
-// Whoever waits for one was promised more than the class of its log does.
-void SegmentHost::sync_promises() {
-    if (store_->options().threading == wal::Threading::kInline) return;  // flush() does it.
-    const auto sync = store_->next_sync();
-    if (!sync) return;
-    jobs_.run([sync = *sync] { return sync.run(); },
-              [this, sync = *sync](const Status& synced) {
-                  sync.end(synced);
-                  // Without space it is tried again with the next tick.
-                  if (synced || synced.error().code != Errc::kNoSpace) options_.wake();
-              });
-}
-
-Status SegmentHost::flush() {
-    const Status flushed = store_->flush();
-    if (!flushed && flushed.error().code == Errc::kNoSpace) return {};
-    return flushed;
-}
-
-Status SegmentHost::maintain() {
-    if (store_->options().threading == wal::Threading::kInline) return store_->maintain();
-    const replica_store::Garbage garbage = store_->take_garbage();
-    if (garbage.empty()) return {};
-    jobs_.run([store = store_.get(), garbage] { return store->drop(garbage); },
-              [this](const replica_store::Dropped& result) { store_->dropped(result); });
-    return {};
-}
-
-void SegmentHost::note_damage(const cluster::SegmentKey& key, const Error& error) {
+void SegmentHost::note_damage(const replica_store::ReplicaStore& store,
+                              const cluster::SegmentKey& key, const Error& error) {
+    if (&store != &store_of(key)) return;  // The replica has moved, or its store has failed.
     const cluster::Replica* copy = node_->replica(key);
     if (!replica_store::is_damage(error) || !node_->stored_end(key)) return;
     if (copy != nullptr && copy->damaged()) return;
@@ -305,26 +291,20 @@ void SegmentHost::note_damage(const cluster::SegmentKey& key, const Error& error
     node_->found_damaged(key);
 }
 
-void SegmentHost::write_checkpoint() {
-    auto next = store_->next_checkpoint(replica_store::trusted_by(*node_));
-    if (!next) return;
-    const auto checkpoint = std::make_shared<const replica_store::Checkpoint>(*std::move(next));
-    jobs_.run([store = store_.get(), checkpoint] { return store->write_checkpoint(*checkpoint); },
-              [this, checkpoint](const Status& written) {
-                  store_->checkpoint_written(*checkpoint, written);
-              });
-}
-
 // --- callers ---
 
 void SegmentHost::append(cluster::TopicId topic, cluster::Batch batch, AppendCallback done) {
-    if (holds_too_much()) return done({0, topic, cluster::AppendOutcome::kBusy, {}});
+    // While the other replicas acknowledge, the writes that wait for space must not fill the
+    // memory.
+    const cluster::Topic* const partition = full_stores_ > 0 ? state_.topic(topic) : nullptr;
+    if (partition != nullptr && last_host(*partition).holds_too_much())
+        return done({0, topic, cluster::AppendOutcome::kBusy, {}});
     node_->append(appends_.add(std::move(done)), topic, std::move(batch));
 }
 
 std::optional<Offset> SegmentHost::append_now(cluster::TopicId topic, const cluster::Batch& batch) {
     const std::optional<cluster::DirectAppend> direct = node_->plan_direct(topic, batch);
-    if (!direct || !store_->write_now(*direct, batch)) return {};
+    if (!direct || !store_of(direct->key).write_now(*direct, batch)) return {};
     node_->appended(*direct, batch);
     if (options_.trace != nullptr && options_.trace->is_on()) {
         options_.trace->staged(topic, direct->offset + batch.records);

@@ -1,4 +1,4 @@
-// SegmentHost: the records of a node, SegmentNode with its store, driven on the loop.
+// SegmentHost: the records of a node, SegmentNode with its stores, driven on the loop.
 //
 // The order of effects is that of cluster/segments/segment_node.h.
 #pragma once
@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "walrus/base/ring_queue.h"
 #include "walrus/base/ticket_table.h"
-#include "walrus/cluster/member/health/disk_probe.h"
+#include "walrus/cluster/member/disks/replica_mover.h"
+#include "walrus/cluster/member/disks/shard_stores.h"
 #include "walrus/cluster/member/jobs.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/cluster/member/trace.h"
@@ -29,15 +29,14 @@ struct SegmentFrame {
     std::vector<Payload> front = {};
     std::string rest = {};
 };
-void send_frame(net::Transport& transport, SegmentFrame frame);
+void send_frame(net::FrameSender& transport, SegmentFrame frame);
 
 struct SegmentHostOptions {
-    cluster::SegmentNodeOptions node;  // `disk` is given to start().
+    cluster::SegmentNodeOptions node;  // The host fills in `disk` and `is_lost`.
     // So long a confirmation is waited for; who is cut off never gets it.
     std::uint64_t confirm_ticks = 40;
     std::function<void(SegmentFrame)> send;
-    std::function<void()> wake;  // A job has left something for work().
-    Trace* trace = nullptr;      // It outlives the host.
+    Trace* trace = nullptr;  // It outlives the host.
 };
 
 // What work() leaves to its caller.
@@ -66,16 +65,20 @@ struct SegmentEffects {
 class SegmentHost {
 public:
     // All references outlive the host.
-    SegmentHost(SegmentHostOptions options, std::unique_ptr<replica_store::ReplicaStore> store,
-                const cluster::ClusterState& state, Jobs& jobs);
-    // Matches the stored replicas with the metadata.  Until then, only disk() and store() may be
-    // used.  `disk` is the broker's disk id, which all of its shards share.
-    void start(cluster::DiskId disk);
+    SegmentHost(SegmentHostOptions options, StoreContext context, StoreParts parts,
+                ReplicaPlacement& placement);
+    // Matches the stored replicas with the metadata.  Until then, only disk() may be used.
+    void start();
+    // These two forward to the WalDriver of each store.
+    void pause_driving();
+    void stop_driving();
 
     void tick(std::uint64_t wall_ms);
-    // Measures this shard's disk for disk_status().  Call it once per tick.
+    // Measures this shard's disks for disk_status().  Call it once per tick.
     void watch_disk(bool wants_probes);
     cluster::DiskStatus disk_status() const { return disk_status_; }
+    // Returns the directory of the store with the longest stall.
+    const std::string& slowest_store() const { return slowest_->store().options().directory; }
     void set_broker_disk_status(cluster::DiskStatus worst) { node_->set_disk_status(worst); }
     void set_voters(const std::vector<cluster::NodeId>& voters) { node_->set_voters(voters); }
     void set_conditions(const cluster::BrokerConditions& all) { node_->set_conditions(all); }
@@ -105,79 +108,74 @@ public:
     // Verifies a piece of a replica on the disk, and starts its repair if it is corrupt.
     void scrub(const ScrubRequest& request, ScrubCallback done);
 
-    cluster::DiskId disk() const { return store_->disk(); }
+    // Returns the broker's disk id, which stands for all of its stores.
+    cluster::DiskId disk() const { return stores_.at(0).store().disk(); }
     const cluster::SegmentNode& node() const { return *node_; }
-    const replica_store::ReplicaStore& store() const { return *store_; }
-    replica_store::ReplicaStore& store() { return *store_; }
-    bool out_of_space() const { return store_->out_of_space(); }
-    // kNoSpace: the limit of segment replicas is reached in that durability class.
+    const ShardStores& stores() const { return stores_; }
+    // Returns true while the store of the partition's last segment waits for disk space.
+    bool out_of_space(const cluster::Topic& partition) const {
+        return full_stores_ > 0 && last_host(partition).store().out_of_space();
+    }
+    // Returns true if a store has run out of space since the last call.
+    bool take_space_loss() {
+        return std::exchange(reported_full_stores_, full_stores_) < full_stores_;
+    }
+    // kNoSpace: some store has reached the limit of segment replicas in that durability class.
     Status check_capacity(cluster::Durability durability) const;
+    // kNoSpace: an append would start a segment replica in a store that has reached the limit.
+    Status check_capacity(const cluster::Topic& partition) const;
     std::uint64_t cold_reads() const { return cold_reads_; }
 
-    // ReplicaStore::start_driving() and so on; work() drives it.
-    bool start_driving() { return store_->start_driving(); }
-    void stop_driving() { store_->stop_driving(); }
-    int event_fd() const { return store_->event_fd(); }
-    bool waits_for_room() const { return store_->waits_for_room(); }
-
-    // Something waits for the disk, with Threading::kInline for flush().
-    const std::string& directory() const { return store_->options().directory; }
-    bool unsynced() const { return written_bytes_ > store_->deferred_bytes(); }
-    // A full disk is no error.
-    Status flush();
-    Status close() { return store_->close(replica_store::trusted_by(*node_)); }
+    // These two forward to the StoreHost of each store.
+    void flush();
+    bool wants_flush() const;
+    Status close();
 
 private:
     void take_output(SegmentEffects& effects);
     void send(const std::vector<cluster::Message>& messages);
-    void write(cluster::DiskWrite write);
-    void write_held();
-    Status report_durable();
+    void report_durable(const replica_store::Done& done);
+    // Notices failed stores.  An error means that the broker cannot continue.
+    Status check_stores();
+    const StoreHost& last_host(const cluster::Topic& partition) const {
+        return stores_.host_of({partition.id, partition.last().number});
+    }
+    replica_store::ReplicaStore& store_of(const cluster::SegmentKey& key) const {
+        return stores_.host_of(key).store();
+    }
     // The offset of a length of a segment; nothing: the segment is gone, or nobody looks.
     std::optional<Offset> traced(const cluster::SegmentKey& key, std::uint64_t length) const;
     void trace_write(const cluster::DiskWrite& write) const;
     void trace_copy(const cluster::Message& message) const;
     // Returns true if the message would start a replica for which there is no capacity.
     bool exceeds_capacity(const cluster::Message& message) const;
-    // Logs how close the limit of replicas is.  At the limit it frees the empty sealed replicas.
-    void watch_capacity();
-    void sync_promises();
-    Status maintain();
     void read_for_peer(const cluster::DiskRead& request);
-    void write_checkpoint();
     void answer(const std::vector<cluster::AppendDone>& dones, SegmentEffects& effects);
     void answer(const std::vector<cluster::ReadDone>& dones, SegmentEffects& effects);
     void give_up_confirms(SegmentEffects& effects);
-    // What a read met; the node repairs it.
-    void note_damage(const cluster::SegmentKey& key, const Error& error);
+    // Has the replica repaired if a read of `store` has found it corrupt.
+    void note_damage(const replica_store::ReplicaStore& store, const cluster::SegmentKey& key,
+                     const Error& error);
     void note_readable(SegmentEffects& effects);
     // Of this node's copy.  A copy learns late what is committed; its leader knows at once.
     std::uint64_t readable_length(const cluster::SegmentKey& key) const;
-    // While the other copies acknowledge, what waits here for space must not fill the memory.
-    bool holds_too_much() const {
-        return store_->out_of_space() &&
-               held_bytes_ > store_->options().ring_size_bytes / store_->part_count();
-    }
 
     const SegmentHostOptions options_;
+    const MemberOptions& member_;
     const cluster::ClusterState& state_;
     Jobs& jobs_;
-    const std::unique_ptr<replica_store::ReplicaStore> store_;
-    DiskProbe probe_{*store_->options().env, store_->options().directory, jobs_};
+    const std::function<void()> wake_;
+    ReplicaPlacement& placement_;
+    ShardStores stores_;
     cluster::DiskStatus disk_status_;
+    const StoreHost* slowest_ = &stores_.at(0);
+    std::size_t full_stores_ = 0;
+    std::size_t reported_full_stores_ = 0;
     std::unique_ptr<cluster::Output> spare_output_;  // Memory for the next output.
     std::unique_ptr<cluster::SegmentNode> node_;
+    std::optional<ReplicaMover> mover_;
     std::uint64_t ticks_ = 0;
-    std::uint64_t maintained_tick_ = 0;
-
-    // The store may wait for the disk when it gets more than its ring holds, and the loop must not:
-    // beyond a part of the ring, writes wait here.
-    RingQueue<cluster::DiskWrite> held_;
-    std::uint64_t held_bytes_ = 0;
-    std::uint64_t written_bytes_ = 0;  // What writes cost that the store has and are not durable.
     std::uint64_t cold_reads_ = 0;
-    enum class Capacity : std::uint8_t { kAvailable, kLow, kExhausted };
-    Capacity logged_capacity_ = Capacity::kAvailable;
 
     TicketTable<AppendCallback> appends_;
     std::uint64_t last_confirm_ = 0;

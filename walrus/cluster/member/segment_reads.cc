@@ -71,23 +71,23 @@ void SegmentHost::read(cluster::TopicId id, Offset from, std::uint64_t max_bytes
     const Offset base = segment->base;
     const Offset end = base + readable_length(key);
     if (from >= end) return done(not_here(from));
-    auto plan = store_->plan(key, from.value - base.value, max_bytes);
+    replica_store::ReplicaStore* const store = &store_of(key);
+    auto plan = store->plan(key, from.value - base.value, max_bytes);
     if (!plan) return done(not_here(from));
     plan->containing = true;
-    auto answer = [this, key, base, end,
+    auto answer = [this, store, key, base, end,
                    done = std::move(done)](Result<replica_store::Found> found) {
         if (!found) {
-            note_damage(key, found.error());
+            note_damage(*store, key, found.error());
             return done(std::move(found).error());
         }
-        store_->note_end(key, found->next);
+        store->note_end(key, found->next);
         done(placed(*std::move(found), base, end, key.segment));
     };
-    auto recent = store_->read_recent(*plan);
+    auto recent = store->read_recent(*plan);
     if (recent || recent.error().code != Errc::kBusy) return answer(std::move(recent));
     ++cold_reads_;
-    jobs_.run([store = store_.get(), plan = *std::move(plan)] { return store->read(plan); },
-              std::move(answer));
+    jobs_.run([store, plan = *std::move(plan)] { return store->read(plan); }, std::move(answer));
 }
 
 std::vector<TimedStretch> SegmentHost::times(cluster::TopicId id) const {
@@ -96,7 +96,7 @@ std::vector<TimedStretch> SegmentHost::times(cluster::TopicId id) const {
     if (topic == nullptr) return times;
     for (const auto& [number, segment] : topic->segments) {
         const cluster::SegmentKey key{id, number};
-        const std::optional<replica_store::CopyIndex> index = store_->index(key);
+        const std::optional<replica_store::CopyIndex> index = store_of(key).index(key);
         const std::uint64_t readable = readable_length(key);
         if (!index || readable == 0) continue;
         replica_store::Place next{.length = readable, .bytes = node_->stored_end(key)->bytes};

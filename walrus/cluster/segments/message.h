@@ -187,7 +187,8 @@ struct LaggingFollowers {
 };
 
 // The controller asks a leader to start a new segment, in which broker `to` replaces the follower
-// `from`.  It is sent from cluster version 4 on.
+// `from`.  Any broker can send it without the two, to keep the followers.  It is sent from cluster
+// version 4 on.
 struct MoveFollower {
     SegmentKey key = {};
     NodeId from = kNobody;

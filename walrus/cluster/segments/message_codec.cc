@@ -38,10 +38,8 @@ std::optional<MessageRoute> route_of(std::type_identity<std::variant<Bodies...>>
                                      std::size_t index, const SegmentKey& key) {
     static constexpr std::array kHasKey = {kIsAboutSegment<Bodies>...};
     static constexpr std::array kIsFenceReply = {std::is_same_v<Bodies, FenceReply>...};
-    static constexpr std::array kIsOtherReply = {
-        (std::is_same_v<Bodies, AppendReply> || std::is_same_v<Bodies, ReadReply>)...};
     if (index >= kHasKey.size() || !kHasKey[index]) return std::nullopt;
-    return MessageRoute{key, kIsFenceReply[index], kIsOtherReply[index]};
+    return MessageRoute{key, kIsFenceReply[index]};
 }
 
 }  // namespace

@@ -26,7 +26,6 @@ Result<Message> decode_message(const Payload& frame);
 struct MessageRoute {
     SegmentKey key = {};
     bool is_fence_reply = false;
-    bool is_append_or_read_reply = false;
 };
 // Returns nothing if the message is not about a segment, or is too short.
 std::optional<MessageRoute> peek_route(Bytes bytes);

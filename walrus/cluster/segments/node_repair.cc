@@ -100,8 +100,13 @@ void SegmentNode::find_incomplete_copies() {
     constexpr std::size_t kReplicasPerTick = 500;
     if (!next_to_check_) return;
     auto at = replicas_.lower_bound(*next_to_check_);
-    for (std::size_t i = 0; i < kReplicasPerTick && at != replicas_.end(); ++i, ++at)
-        if (is_incomplete(at->first, at->second)) incomplete_.insert(at->first);
+    for (std::size_t i = 0; i < kReplicasPerTick && at != replicas_.end(); ++i, ++at) {
+        auto& [key, replica] = *at;
+        if (is_incomplete(key, replica)) incomplete_.insert(key);
+        // The first report to the leader may have been lost.
+        const Segment* const segment = replica.failed() ? state_.segment(key) : nullptr;
+        if (segment != nullptr && is_lost(key)) fail_lost_copy(replica, *segment);
+    }
     next_to_check_ = at == replicas_.end() ? std::nullopt : std::optional(at->first);
 }
 
@@ -111,10 +116,20 @@ void SegmentNode::heal_copies() {
     if (!next_to_heal_) return;
     auto at = incomplete_.lower_bound(*next_to_heal_);
     std::size_t left = incomplete_.size() / options_.heal_ticks + kMinPerTick;
+    std::size_t dropped = 0;
     for (; left > 0 && at != incomplete_.end(); --left) {
         const Replica* copy = replica(*at);
         if (copy == nullptr || !is_incomplete(*at, *copy)) {
             at = incomplete_.erase(at);
+            continue;
+        }
+        // The controller then counts the segment as under-replicated, and has it copied.
+        const Segment& segment = *state_.segment(*at);
+        if (is_lost(*at) && !copies_.contains(*at) && can_drop_lost(segment)) {
+            if (++dropped <= kMinPerTick)
+                out_.proposals.emplace_back(ChangeReplicas{
+                    .key = *at, .expect_version = segment.version, .remove = {self_}});
+            ++at;
             continue;
         }
         report_lost_end(*at);

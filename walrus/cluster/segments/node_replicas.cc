@@ -31,12 +31,18 @@ Replica* SegmentNode::find_replica(const SegmentKey& key) {
 
 void SegmentNode::update_copy(TopicId topic, const Segment& segment) {
     const SegmentKey key{topic, segment.number};
-    if (const RetiredReplicas::Entry* retired = retired_.find(key)) {
+    const bool was_lost = is_lost(key);
+    if (const RetiredReplicas::Entry* retired = was_lost ? nullptr : retired_.find(key)) {
         // While a restarted broker applies old metadata again, the segment is not sealed yet.
         const bool is_early = segment.state != SegmentState::kSealed && !is_up_to_date();
         if (is_early || (holds_all_of(*retired, segment) && is_member(segment))) return;
     }
     Replica* replica = find_replica(key);
+    if (replica != nullptr && replica->failed() && was_lost) {
+        if (segment.state != SegmentState::kSealed) return fail_lost_copy(*replica, segment);
+        forget_copy(key);
+        replica = find_replica(key);
+    }
     if (replica == nullptr) return;
     const std::uint64_t before = replica->readable_length();
     replica->update(segment, out_);
@@ -50,7 +56,11 @@ void SegmentNode::create_copy(TopicId topic, const Segment& segment) {
     // The stream of writes goes on behind a removal that is under way.
     if (const auto gone = removing_.find(key); gone != removing_.end())
         restored.last_ticket = gone->second;
-    if (const RetiredReplicas::Entry* retired = retired_.find(key)) {
+    const bool was_lost = is_lost(key);
+    const bool is_new = was_lost || (retired_.find(key) == nullptr && !restored_.contains(key));
+    if (was_lost) {
+        retired_.erase(topic, key.segment, key.segment + 1);
+    } else if (const RetiredReplicas::Entry* retired = retired_.find(key)) {
         restored = {.promised = retired->promised,
                     .trusted = retired->end,
                     .last_ticket = retired->last_ticket,
@@ -64,7 +74,9 @@ void SegmentNode::create_copy(TopicId topic, const Segment& segment) {
         // Nothing was ever stored here under this disk, so nothing was promised either.
         restored.promised = Epoch{};
     }
+    restored.must_store_promise = segment.state == SegmentState::kSealed && is_new;
     const auto [at, fresh] = replicas_.try_emplace(key, topic, segment, self_, std::move(restored));
+    if (was_lost && segment.state != SegmentState::kSealed) fail_lost_copy(at->second, segment);
     at->second.update(segment, out_);
     if (at->second.readable_length() > 0) out_.readable.push_back(key);
 }
@@ -129,6 +141,10 @@ void SegmentNode::write_removal(const SegmentKey& key, std::uint64_t last_ticket
 void SegmentNode::remove_copy(const SegmentKey& key) {
     const Replica* copy = replica(key);
     write_removal(key, copy != nullptr ? copy->last_ticket() : 0);
+    forget_copy(key);
+}
+
+void SegmentNode::forget_copy(const SegmentKey& key) {
     replica_cache_.forget(key.topic);
     replicas_.erase(key);
     damaged_.erase(key);

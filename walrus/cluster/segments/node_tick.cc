@@ -254,6 +254,12 @@ void SegmentNode::transfer(TopicId id, NodeId to) {
     settle();
 }
 
+void SegmentNode::request_rollover(TopicId id) {
+    if (const Topic* const topic = state_.topic(id))
+        send(topic->last().leader.node, MoveFollower{.key = {id, topic->last().number}});
+    settle();
+}
+
 void SegmentNode::handle(NodeId, const HandOver& body) {
     const auto found = reigns_.find(body.key.topic);
     const Topic* topic = state_.topic(body.key.topic);
@@ -334,7 +340,7 @@ void SegmentNode::propose_rollover(const Reign& reign, const Topic& topic) {
     // that did are left: others must be found, or made.
     const bool no_end =
         ticks_ - std::max(reign.stopped_at, reign.link_delay_at) >= options_.drain_ticks;
-    if (no_end || lacks_quorum(state_.data(), topic.last()))
+    if (no_end || lacks_quorum(state_.data(), topic.last()) || leader.has_too_many_failed())
         out_.proposals.emplace_back(BeginSeal{reign.key, leader.epoch()});
 }
 

@@ -121,7 +121,7 @@ struct Output {
     std::vector<SegmentKey> retired = {};
     // Replicas of which the metadata has made more records readable.
     std::vector<SegmentKey> readable = {};
-    // Messages of this broker to itself that pass between the main shard and another shard.
+    // Messages to this broker that pass between the main shard and another shard.
     std::vector<Message> between_shards = {};
 
     bool empty() const {

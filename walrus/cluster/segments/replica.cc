@@ -31,7 +31,8 @@ Replica::Replica(TopicId topic, const Segment& segment, ReplicaId self, Restored
       ticket_(restored.last_ticket),
       persisted_(restored.last_ticket),
       lossy_(restored.lossy),
-      knows_producers_(restored.knows_producers) {
+      knows_producers_(restored.knows_producers),
+      must_store_promise_(restored.must_store_promise) {
     if (trusted_.length == 0) trusted_.chain = chain_start(key_, sealed_end(segment));
     end_ = tail_.empty() ? trusted_ : tail_.back().end;
     restored_length_ = durable_ = end_.length;
@@ -81,6 +82,7 @@ void Replica::write(decltype(DiskWrite::operation) operation, Output& out) {
 
 void Replica::promise(Epoch epoch, Output& out) {
     promised_ = epoch;
+    must_store_promise_ = false;
     write(PromiseEpoch{epoch}, out);
 }
 
@@ -114,7 +116,8 @@ AppendStatus Replica::admit(const AppendRequest& request) const {
 void Replica::on(NodeId from, AppendRequest request, Output& out) {
     const AppendStatus status = admit(request);
     if (status != AppendStatus::kOk) return answer(from, request.epoch, status, 0, out);
-    if (request.epoch > promised_) promise(request.epoch, out);
+    if (request.epoch > promised_ || (must_store_promise_ && !request.batches.empty()))
+        promise(std::max(request.epoch, promised_), out);
 
     const std::optional<Mark> here = mark_at(request.first);
     const bool known = here.has_value();

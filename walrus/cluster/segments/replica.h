@@ -44,6 +44,9 @@ struct RestoredReplica {
     bool lossy = false;
     // False if the replica was retired: `producers` is empty, and only the batches can tell them.
     bool knows_producers = true;
+    // The replica is new, and its segment is sealed.  It may replace one that had promised. Without
+    // a stored promise, it would accept the former leader after a restart with old metadata.
+    bool must_store_promise = false;
 };
 
 // A retired replica that the store found when the broker started.  A replica is retired once it
@@ -168,6 +171,7 @@ private:
     std::vector<Waiting> waiting_;  // By ticket.
     bool lossy_ = false;
     bool knows_producers_ = true;
+    bool must_store_promise_ = false;
     bool corrupt_ = false;
     bool failed_ = false;
     bool damaged_ = false;

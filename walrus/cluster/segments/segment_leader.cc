@@ -234,8 +234,8 @@ void SegmentLeader::on(NodeId from, const AppendReply& reply, Output& out) {
     switch (reply.status) {
         case AppendStatus::kFenced:
         case AppendStatus::kSealed: return abandon(out);
-        case AppendStatus::kCorrupt:
-        case AppendStatus::kFailed: peer.lost = true; return;
+        case AppendStatus::kFailed: peer.has_failed = true; [[fallthrough]];
+        case AppendStatus::kCorrupt: peer.lost = true; return;
         case AppendStatus::kUnknown: return;  // It will hear of the segment; tick() probes it.
         case AppendStatus::kGap:
             if (peer.presence != Presence::kPresent) return on_catch_up(peer, reply, out);
@@ -410,9 +410,13 @@ SealedContent SegmentLeader::content() const {
 std::vector<ReplicaId> SegmentLeader::holders() const {
     std::vector<ReplicaId> holders;
     for (const Peer& peer : peers_) {
-        if (peer.durable >= committed_.length) holders.push_back(peer.id);
+        if (peer.durable >= committed_.length && !peer.has_failed) holders.push_back(peer.id);
     }
     return holders;
+}
+
+bool SegmentLeader::has_too_many_failed() const {
+    return std::ranges::count(peers_, false, &Peer::has_failed) < segment_.ack_quorum;
 }
 
 bool SegmentLeader::all_hold_it() const {
@@ -436,8 +440,8 @@ void SegmentLeader::append_state(std::string& out) const {
     writer(key_, end_, committed_, admitting_, full_, fenced_, just_took_over(),
            producers_.encode(), rounds_.round());
     for (const Peer& peer : peers_) {
-        writer(peer.id, peer.durable, peer.next, peer.told, peer.gap_at, peer.idle_ticks,
-               peer.lost);
+        writer(peer.id, peer.durable, peer.next, peer.told, peer.gap_at, peer.idle_ticks, peer.lost,
+               peer.has_failed);
         writer(static_cast<std::uint8_t>(peer.presence), peer.piece_end, peer.is_probed,
                peer.is_reading);
     }

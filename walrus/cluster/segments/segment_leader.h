@@ -119,6 +119,8 @@ public:
     std::vector<ReplicaId> holders() const;
     // Every copy that is not lost has everything.
     bool all_hold_it() const;
+    // Returns true if fewer replicas than the ack quorum have a working disk.
+    bool has_too_many_failed() const;
     // The reign is over: what is not acknowledged has an unknown outcome.
     void abandon(Output& out);
     bool fenced() const { return fenced_; }
@@ -156,6 +158,7 @@ private:
         std::uint64_t gap_at = ~std::uint64_t{0};  // A gap that is being closed.
         std::uint32_t idle_ticks = 0;              // Without progress while something is open.
         bool lost = false;                         // It has failed, or is on another chain.
+        bool has_failed = false;                   // Its disk may have lost what was durable.
         Presence presence = Presence::kPresent;
         BootId boot = 0;
         bool has_restarted = false;  // It has not responded since `boot` changed.

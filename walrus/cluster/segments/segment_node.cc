@@ -56,6 +56,7 @@ void SegmentNode::node_lost(NodeId node) {
 
 void SegmentNode::step(Message message) {
     if (message.to != options_.id) return;
+    if (!options_.is_main_shard && message.from != options_.id) route_to_shards(message);
     std::visit([&](auto& body) { handle(message.from, std::move(body)); }, message.body);
     settle();
 }

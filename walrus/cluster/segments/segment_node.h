@@ -68,6 +68,9 @@ struct SegmentNodeOptions {
     // A broker with several shards has one SegmentNode for each.  This function returns true for
     // the partitions of this one.  It is null if there is only one shard.
     std::function<bool(TopicId)> owns = {};
+    // Returns true if the store lacks this replica, and a disk that is offline may have it.  Such a
+    // replica has lost its promises.  The function is null if no disk can go offline.
+    std::function<bool(const SegmentKey&)> is_lost = {};
     bool is_main_shard = true;  // Only the main shard sends heartbeats and can be the controller.
 };
 
@@ -98,6 +101,9 @@ public:
     void tick(std::uint64_t wall_ms);
     void persisted(const SegmentKey& key, std::uint64_t ticket);
     void write_failed(const SegmentKey& key);
+    // SegmentNodeOptions::is_lost has become true for further replicas, whose writes are discarded.
+    // The driver must have taken all output before.
+    void replicas_lost();
     // Something of this copy that was durable can no longer be read from the disk.
     void found_damaged(const SegmentKey& key);
     void read_done(DiskReadDone done);
@@ -113,6 +119,8 @@ public:
 
     // Leader only: rolls over to a segment that `to` leads, or whoever's turn it is.
     void transfer(TopicId topic, NodeId to);
+    // Asks the leader, on any broker, to start a new segment with the same leader and followers.
+    void request_rollover(TopicId id);
     // This broker is draining because it stops, and is expected back.  Its successors keep it as a
     // follower where they can.
     void expect_restart() { is_restarting_ = true; }
@@ -121,6 +129,9 @@ public:
     RepairStats repair_stats() const;
     void share_repair_rates(RepairShares shares) { repair_shares_ = shares; }
     bool owns(TopicId topic) const { return !options_.owns || options_.owns(topic); }
+
+    // Returns true once the metadata has everything that was agreed on before this run.
+    bool is_up_to_date() const;
 
     bool has_output() const { return !out_.empty() || !unsent_.empty(); }
     Output take_output();
@@ -192,7 +203,7 @@ private:
     void nodes_changed();
     // Steps what this node says to itself until it has nothing more to say.
     void settle();
-    // Passes a message of this broker to itself to another shard, if that shard needs it.  Returns
+    // Passes a message to another shard of this broker, if that shard needs it.  Returns
     // false if this shard does not need it as well.
     bool route_to_shards(const Message& message);
     void send(NodeId to, MessageBody body);
@@ -209,7 +220,6 @@ private:
     TopicId next_known_partition(TopicId first) const;
     // Does what follows once the partition's replicas have seen the metadata.
     void finish_update(TopicId id);
-    bool is_up_to_date() const;
     void update_reign(const Topic& topic);
     void begin_reign(Reign& reign, ProducerTable producers);
     // Lets the segment's leader expire idle producers, if the cluster version allows that.
@@ -227,6 +237,8 @@ private:
     bool is_unwanted(const SegmentKey& key) const;
     void write_removal(const SegmentKey& key, std::uint64_t last_ticket);
     void remove_copy(const SegmentKey& key);
+    // Forgets a replica without writing anything.
+    void forget_copy(const SegmentKey& key);
     bool may_drop_copies() const;
     void drop_copies(TopicId topic);
     // Removes unwanted retired replicas: all of them, or only those at the partition's start.
@@ -278,6 +290,14 @@ private:
     void find_incomplete_copies();
     void heal_copies();
     void report_lost_end(const SegmentKey& key);
+
+    // node_lost_disk.cc
+    bool is_lost(const SegmentKey& key) const { return options_.is_lost && options_.is_lost(key); }
+    // Fails a lost replica of an unsealed segment, and tells the leader, which then rolls over.
+    void fail_lost_copy(Replica& replica, const Segment& segment);
+    // Returns true if a lost replica of a sealed segment should leave the metadata.  Otherwise, it
+    // is copied again in place.
+    bool can_drop_lost(const Segment& segment) const;
 
     // node_damage.cc
     void heal_damaged();

@@ -1,5 +1,6 @@
 #include "walrus/net/peers/loop_peers.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "walrus/base/assert.h"
@@ -9,9 +10,11 @@
 namespace walrus::net {
 namespace {
 
-// The loops share the memory for unsent frames.
+// The loops share the memory for unsent frames.  Each keeps enough for a few large ones.
 PeerTransportOptions options_of_one_loop(PeerTransportOptions options) {
-    options.max_unsent_bytes /= options.loops.size();
+    constexpr std::uint64_t kEnoughBytes = 8 << 20;
+    options.max_unsent_bytes = std::max(options.max_unsent_bytes / options.loops.size(),
+                                        std::min(options.max_unsent_bytes, kEnoughBytes));
     options.reserve_bytes /= options.loops.size();
     options.on_event = nullptr;
     return options;

@@ -110,6 +110,13 @@ std::string MemberAdmin::metrics(const ClusterFacts& facts) const {
             "Number of corrupt segment replicas on this broker that have not been replaced yet.",
             member_.damaged_copies());
     out.alias("walrus_damaged_copies");
+    const member::DirectoryStatus directories = member_.directory_status();
+    out.one("walrus_offline_data_dirs", kGauge,
+            "Number of data directories of this broker that have failed or are missing.",
+            directories.offline.size());
+    out.one("walrus_data_dir_moves", kGauge,
+            "Number of partitions that this broker is moving between its data directories.",
+            directories.moving_partitions);
     add_repair_metrics(out, member_, facts);
     add_scrub_metrics(out, member_.scrub_status());
     out.one("walrus_cluster_version", kGauge,

@@ -43,7 +43,7 @@ Result<bool> listen_for_claims(const StorageParts& parts) {
 
 // An empty data_dir beside a used extra directory is a disk that is lost or not mounted.
 Status expect_no_shards(const StorageParts& parts, const member::MemberOptions& options) {
-    for (const std::string& directory : options.shards.extra_directories) {
+    for (const std::string& directory : options.extra_directories) {
         const auto names = parts.disk.list(directory);
         if (!names || names->empty()) continue;
         return Error{Errc::kInvalidArgument,

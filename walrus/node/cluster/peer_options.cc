@@ -40,7 +40,8 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
     options.shards.loops.assign(parts.shard_loops.begin(), parts.shard_loops.end());
     const std::vector<std::string> directories = config.node_dirs();
     for (std::size_t i = 1; i < directories.size(); ++i)
-        options.shards.extra_directories.push_back(directories[i] + "/cluster");
+        options.extra_directories.push_back(directories[i] + "/cluster");
+    options.forgets_offline_stores = config.forget_offline_data_dirs;
     options.peer_address = peer_address;
     options.text_address = parts.text_address;
     options.kafka_address = parts.kafka_address;

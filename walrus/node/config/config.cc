@@ -96,6 +96,15 @@ Result<ResolvedConfig> resolve_config(std::span<const Given> given) {
     Config& config = resolved.config;
     if (!config.client_tls_files.authority.empty() && !resolved.origins.contains("client_tls_auth"))
         config.client_tls_auth = net::ClientProof::kAsked;
+    // In a file it would stay, and the next disk that is not mounted would be forgotten too.
+    if (config.forget_offline_data_dirs) {
+        const std::string& origin = resolved.origins["forget_offline_data_dirs"];
+        if (!origin.starts_with("--") && !origin.starts_with("WALRUS_"))
+            problems.push_back(
+                fmt::format("{}: forget_offline_data_dirs: a config file cannot set this; pass "
+                            "--forget-offline-data-dirs for one start",
+                            origin));
+    }
     if (problems.empty()) problems = problems_of(config);
     if (problems.empty()) return resolved;
     return Error{Errc::kInvalidArgument, fmt::format("{}", fmt::join(problems, "\n"))};

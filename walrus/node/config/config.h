@@ -33,6 +33,7 @@ struct Config {
     std::uint32_t node_id = 1;
     std::string data_dir = "./data";
     std::vector<std::string> extra_data_dirs = {};
+    bool forget_offline_data_dirs = false;
 
     std::string client_host = "127.0.0.1";
     Port client_port = 8080;

@@ -457,16 +457,21 @@ std::vector<Setting> storage_settings() {
         number<&C::shards, 0, 64>(
             "shards",
             "Number of shards over which the partitions are spread. Each shard runs on one event "
-            "loop, and the shards of a data directory share its WAL. With 0, each loop except the "
-            "first gets a shard if there are three or more loops. With 1, the first loop owns the "
-            "partitions of data_dir and all new partitions."),
+            "loop, and all shards share the WAL of each data directory. With 0, each loop except "
+            "the first gets a shard if there are three or more loops. With 1, the first loop owns "
+            "all partitions."),
         {.name = "extra_data_dirs",
          .value_name = "DIR",
-         .help = "Further data directories, usually one per disk. The shards are spread over these "
+         .help = "Further data directories, usually one per disk. Partitions are spread over these "
                  "and data_dir. Repeat the flag, or separate them with commas (Kafka: log.dirs).",
          .is_list = true,
          .set = set_extra_data_dirs,
          .show = show_list<&C::extra_data_dirs>},
+        on_off<&C::forget_offline_data_dirs>(
+            "forget_offline_data_dirs",
+            "Forget each data directory that is missing at this start, and use empty directories "
+            "as new ones. Records that no other broker has are lost for good. Pass it for one "
+            "start, after replacing or removing a disk. A config file cannot set it."),
     };
 }
 

@@ -1,7 +1,8 @@
 walrus_room(node_kafka
   HEADERS listener.h service.h users.h
   SOURCES access_requests.cc cluster_requests.cc config_requests.cc consumer_group_requests.cc
-          errors.cc group_requests.cc kept_configs.cc layout_requests.cc listener.cc
+          errors.cc group_requests.cc kept_configs.cc layout_requests.cc log_dir_requests.cc
+          listener.cc
           offset_requests.cc placement_requests.cc quota_throttle.cc sasl.cc topic_requests.cc
           transaction_requests.cc user_requests.cc users.cc
           groups/group_admin_requests.cc groups/reply_builder.cc producing/end_txn_guard.cc

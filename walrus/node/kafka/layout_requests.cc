@@ -1,4 +1,4 @@
-// DescribeTopicPartitions, DescribeQuorum, AlterReplicaLogDirs.
+// DescribeTopicPartitions, DescribeQuorum.
 #include <algorithm>
 #include <set>
 
@@ -99,31 +99,6 @@ void handle(const Context& context, DescribeQuorumRequest request, Call call) {
         response.nodes.push_back(
             {id, {{"PEER", address.substr(0, colon), static_cast<std::uint16_t>(port)}}});
     }
-    call.answer(response);
-}
-
-// A replica cannot move between directories, so this succeeds only if it is there already.
-void handle(const Context& context, AlterReplicaLogDirsRequest request, Call call) {
-    const bool may = call.asker.may(Operation::kAlter, Resource::kCluster);
-    const broker::BrokerId self = context.broker.cluster().self;
-    const auto outcome = [&](const std::string& path, const broker::Partition* partition) {
-        if (!may) return ErrorCode::kClusterAuthorizationFailed;
-        const std::vector<std::string>& directories = context.options.data_directories;
-        if (std::ranges::count(directories, path) == 0) return ErrorCode::kLogDirNotFound;
-        const bool is_here =
-            partition != nullptr && std::ranges::count(partition->info().replicas, self) > 0;
-        if (!is_here) return ErrorCode::kReplicaNotAvailable;
-        return directories.at(partition->info().directory) == path ? ErrorCode::kNone
-                                                                   : ErrorCode::kPolicyViolation;
-    };
-    AlterReplicaLogDirsResponse response;
-    for (const WantedLogDir& directory : request.directories)
-        for (const TopicPartitions& topic : directory.topics) {
-            response.topics.push_back({topic.name});
-            for (const std::int32_t index : topic.partitions)
-                response.topics.back().partitions.push_back(
-                    {index, outcome(directory.path, context.broker.find(topic.name, index))});
-        }
     call.answer(response);
 }
 

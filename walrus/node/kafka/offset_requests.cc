@@ -1,8 +1,5 @@
-// ListOffsets, OffsetForLeaderEpoch, DeleteRecords, DescribeLogDirs: where a partition begins and
-// ends, and what it takes.
+// ListOffsets, OffsetForLeaderEpoch and DeleteRecords: where a partition begins and ends.
 #include <algorithm>
-#include <filesystem>
-#include <system_error>
 
 #include "walrus/node/kafka/errors.h"
 #include "walrus/node/kafka/requests.h"
@@ -265,47 +262,6 @@ void handle(const Context& context, DeleteRecordsRequest request, Call call) {
             delete_before(*partition, keep, {answer, t, p});
         }
     }
-}
-
-namespace {
-
-// What this node has a copy of; a topic of which it has none is left out.
-void add_sizes(const broker::Broker& broker, broker::BrokerId self, const LogDirTopic& asked,
-               std::vector<DescribedLogDir>& directories) {
-    for (const std::int32_t index : asked.partitions) {
-        const broker::Partition* const partition = broker.find(asked.name, index);
-        if (partition == nullptr) continue;
-        const broker::PartitionInfo info = partition->info();
-        if (info.stored_bytes == 0 && std::ranges::count(info.replicas, self) == 0) continue;
-        std::vector<DescribedLogDirTopic>& topics = directories.at(info.directory).topics;
-        if (topics.empty() || topics.back().name != asked.name)
-            topics.push_back({.name = asked.name});
-        topics.back().partitions.push_back(
-            {.index = index, .size_bytes = static_cast<std::int64_t>(info.stored_bytes)});
-    }
-}
-
-}  // namespace
-
-void handle(const Context& context, DescribeLogDirsRequest request, Call call) {
-    if (!call.asker.may(Operation::kDescribe, Resource::kCluster))
-        return call.answer(
-            DescribeLogDirsResponse{.error = ErrorCode::kClusterAuthorizationFailed});
-    DescribeLogDirsResponse response;
-    for (const std::string& path : context.options.data_directories) {
-        DescribedLogDir& directory = response.directories.emplace_back();
-        directory.path = path;
-        std::error_code error;
-        const std::filesystem::space_info space = std::filesystem::space(path, error);
-        if (error) continue;
-        directory.total_bytes = static_cast<std::int64_t>(space.capacity);
-        directory.usable_bytes = static_cast<std::int64_t>(space.available);
-    }
-    if (!request.topics) request.topics = all_partitions(context.broker);
-    const broker::BrokerId self = context.broker.cluster().self;
-    for (const LogDirTopic& topic : *request.topics)
-        add_sizes(context.broker, self, topic, response.directories);
-    call.answer(response);
 }
 
 }  // namespace walrus::node::kafka

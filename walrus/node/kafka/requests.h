@@ -23,7 +23,6 @@ void answer_unsupported_api_versions(Call call);
 void handle(const Context& context, wire::ListOffsetsRequest request, Call call);
 void handle(const Context& context, wire::OffsetForLeaderEpochRequest request, Call call);
 void handle(const Context& context, wire::DeleteRecordsRequest request, Call call);
-void handle(const Context& context, wire::DescribeLogDirsRequest request, Call call);
 
 // topic_requests.cc
 void handle(const Context& context, wire::CreateTopicsRequest request, Call call);
@@ -39,6 +38,9 @@ void handle(const Context& context, wire::ListConfigResourcesRequest request, Ca
 // layout_requests.cc
 void handle(const Context& context, wire::DescribeTopicPartitionsRequest request, Call call);
 void handle(const Context& context, wire::DescribeQuorumRequest request, Call call);
+
+// log_dir_requests.cc
+void handle(const Context& context, wire::DescribeLogDirsRequest request, Call call);
 void handle(const Context& context, wire::AlterReplicaLogDirsRequest request, Call call);
 
 // access_requests.cc

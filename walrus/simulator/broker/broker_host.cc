@@ -4,9 +4,19 @@
 #include <optional>
 #include <utility>
 
+#include "walrus/cluster/member/member_file.h"
 #include "walrus/cluster/segments/health/cluster_health.h"
 
 namespace walrus::broker_sim {
+namespace {
+
+constexpr std::string_view kSecondDisk = "second-disk";
+
+bool is_on_second_disk(const testing::SimOperation& operation) {
+    return operation.path.starts_with(kSecondDisk);
+}
+
+}  // namespace
 
 BrokerHost::BrokerHost(SimContext& context, PeerNetwork& network, NodeId id,
                        BrokerSettings settings, std::function<void(BrokerHost&)> after_work)
@@ -41,7 +51,7 @@ BrokerHost::BrokerHost(SimContext& context, PeerNetwork& network, NodeId id,
     options.shards.loops_have_threads = false;
     for (int i = 0; i < 2 && settings_.is_sharded; ++i)
         options.shards.loops.push_back(&shard_loops_.emplace_back(context, [] {}));
-    if (settings_.is_sharded) options.shards.extra_directories = {"second-disk"};
+    if (settings_.is_sharded) options.extra_directories = {std::string(kSecondDisk)};
     settings_.broker.clock = options.clock;
     settings_.broker.failed = [this](const Error& error) { on_failure(error); };
     settings_.broker.coordinator_changed = [this] {
@@ -78,6 +88,7 @@ Status BrokerHost::start() {
         return member.error();
     }
     member_ = *std::move(member);
+    settings_.member.forgets_offline_stores = false;
     broker_->start(*member_);
     groups_ = std::make_unique<broker::GroupCoordinator>(loop_, random_, broker_->offsets(),
                                                          settings_.groups);
@@ -144,6 +155,7 @@ void BrokerHost::crash(testing::CrashKind kind) {
     destroy_process();
     disk_ = std::move(survivor);
     settings_.member.env = disk_.get();
+    if (has_failed_disk_) disk_->fail_when(is_on_second_disk, Errc::kIo);
     if (kind == testing::CrashKind::kKill) network_.report_exit(id_);
 }
 
@@ -151,6 +163,38 @@ void BrokerHost::cut_power_during_write() {
     if (!is_running_) return;
     disk_->cut_after(disk_->operation_count() + context_.between(0, 8));
     unless_ended(200, [this] { crash(testing::CrashKind::kPower); });
+}
+
+bool BrokerHost::fail_second_disk() {
+    const auto file = member::read_member_file(*disk_, settings_.member.directory);
+    if (!is_running_ || has_failed_disk_ || !file || !*file || !(*file)->placement) return false;
+    context_.trace("the second disk of broker {} fails", id_);
+    has_failed_disk_ = true;
+    disk_->fail_when(is_on_second_disk, Errc::kIo);
+    return true;
+}
+
+void BrokerHost::repair_second_disk(bool replaces) {
+    context_.trace("the second disk of broker {} is {}", id_, replaces ? "replaced" : "repaired");
+    has_failed_disk_ = false;
+    crash(testing::CrashKind::kKill);
+    disk_->clear_faults();
+    if (!replaces) return;
+    settings_.member.forgets_offline_stores = true;
+    for (const std::string& path : disk_->files())
+        if (path.starts_with(kSecondDisk)) disk_->remove_file(path);
+}
+
+void BrokerHost::move_replicas(std::uint64_t choice) {
+    if (!is_running_ || !settings_.is_sharded) return;
+    loop_.post([this, choice] {
+        const std::vector<std::string> topics = broker_->topic_names();
+        if (topics.empty()) return;
+        broker_->move_to_directory({topics[choice / 2 % topics.size()], 0}, choice % 2,
+                                   [this](const Status& status) {
+                                       if (status) context_.count("moves between disks");
+                                   });
+    });
 }
 
 void BrokerHost::shut_down() {
@@ -191,7 +235,7 @@ void BrokerHost::close() {
     context_.trace("broker {} shuts down", id_);
     broker_->close();
     const Status closed = member_->close();
-    if (!closed && !disk_->dead())
+    if (!closed && !disk_->dead() && !has_failed_disk_)
         context_.fail("broker-failed", "broker {} did not close: {}", id_,
                       closed.error().to_string());
     crash(testing::CrashKind::kKill);

@@ -50,6 +50,15 @@ public:
     // Begins a graceful shutdown, which hands over all leadership before the process ends.
     void shut_down();
 
+    // Makes every operation on the second disk fail, also after a restart.  Returns false, and does
+    // nothing, if the broker could not continue without that disk.
+    bool fail_second_disk();
+    // Ends the process, and lets the disk work again.  `replaces` empties it, and the next start
+    // then forgets its store.
+    void repair_second_disk(bool replaces);
+    // Asks the broker to move one of its partitions to one of its disks.
+    void move_replicas(std::uint64_t choice);
+
     NodeId id() const { return id_; }
     bool is_running() const { return is_running_; }
     // Like walrusd, a fenced broker closes the connections of its clients and accepts no new ones.
@@ -103,6 +112,7 @@ private:
     std::map<std::uint64_t, std::function<void()>> jobs_;  // They have not begun yet.
     std::uint64_t last_job_ = 0;
     bool is_running_ = false;
+    bool has_failed_disk_ = false;
     std::uint64_t incarnation_ = 0;
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 namespace walrus::broker_sim {
 
@@ -61,6 +62,7 @@ FaultInjector::FaultInjector(BrokerCluster& cluster, const FaultOptions& options
         fault.broker = 1 + random.below(cluster.size());
         fault.hits_controller = random.chance(1, 2);
         fault.choice = random.next();
+        fault.fails_disk = options.seed % 2 == 0 && (fault.choice >> 16) % 3 == 0;
         if (oldest_version_ < cluster::kMaxClusterVersion && random.chance(1, 2))
             fault.kind = random.chance(3, 4) ? Kind::kUpgrade : Kind::kRollback;
         const std::uint32_t number = planned_++;
@@ -89,6 +91,8 @@ void FaultInjector::inject(const Fault& fault) {
     const std::string_view name = kFaultNames.at(static_cast<std::size_t>(fault.kind));
     context_.count(name);
     context_.trace("FAULT {}: broker {}, {} ms", name, target.id(), fault.duration_ms);
+    target.move_replicas(fault.choice >> 8);
+    if (fault.fails_disk && target.fail_second_disk()) repair_disk_after(fault, target);
     switch (fault.kind) {
         case Kind::kKill: target.crash(testing::CrashKind::kKill); break;
         case Kind::kPowerCut: target.crash(testing::CrashKind::kPower); break;
@@ -148,6 +152,18 @@ void FaultInjector::inject_lasting_fault(const Fault& fault, BrokerHost& target)
         if (kind == Kind::kLimitedLink) return network.uplink(target.id()).set_rate(0);
         if (kind == Kind::kDiskStall) return target.disk_delay().set(0);
         network.links().heal();
+    });
+}
+
+// Two lost disks could hold the only replicas of a record, so at most one is replaced.
+void FaultInjector::repair_disk_after(const Fault& fault, BrokerHost& target) {
+    const bool replaces = (fault.choice >> 5) % 2 == 0 && !std::exchange(has_replaced_disk_, true);
+    context_.count(replaces ? "replaced disks" : "failed disks");
+    ++unrepaired_;
+    context_.after_ms(500 + 2 * fault.duration_ms, [this, &target, replaces] {
+        --unrepaired_;
+        target.repair_second_disk(replaces);
+        restart_after(target, 100);
     });
 }
 

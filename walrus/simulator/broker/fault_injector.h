@@ -39,10 +39,12 @@ private:
         NodeId broker = cluster::kNobody;
         bool hits_controller = false;  // The controller replaces `broker` if there is one.
         std::uint64_t choice = 0;      // Decides the remaining details.
+        bool fails_disk = false;       // The broker's second disk fails as well, if it has one.
     };
 
     void inject(const Fault& fault);
     void inject_lasting_fault(const Fault& fault, BrokerHost& target);
+    void repair_disk_after(const Fault& fault, BrokerHost& target);
     // Asks a broker to move the controller, or the leadership of a partition, to `target`.
     void transfer(const Fault& fault, BrokerHost& target);
     // Restarts the broker with the build that supports cluster versions up to `version`.
@@ -58,6 +60,7 @@ private:
     std::uint32_t planned_ = 0;
     std::uint32_t unrepaired_ = 0;                      // Faults that have not ended yet.
     std::map<NodeId, cluster::ClusterVersion> builds_;  // The build of each broker's next start.
+    bool has_replaced_disk_ = false;
 };
 
 }  // namespace walrus::broker_sim

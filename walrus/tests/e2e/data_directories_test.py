@@ -1,9 +1,10 @@
 #!/usr/bin/python3
-"""A broker spreads its shards over several data directories, and starts only with all of them.
+"""A broker spreads its partitions over several data directories, and survives the loss of one.
 
-data_directories_test.py --make ARCHIVE stores a sharded data directory as a fixture.
+data_directories_test.py --make ARCHIVE stores a directory with an unfinished move as a fixture.
 """
 
+import fcntl
 import os
 import re
 import shutil
@@ -21,8 +22,12 @@ from lib.waiting import until
 from lib.walrusd_process import ANY_PORTS, Walrusd, clean_environment, run_walrusd
 
 ARCHIVES = sorted(Path(__file__).parents[1].glob("released/*/shards.txz"))
+MOVING = sorted(Path(__file__).parents[1].glob("released/*/moving.txz"))
 TOPICS = [f"t{number}" for number in range(8)]
+ALTER_REPLICA_LOG_DIRS = 34
 DESCRIBE_LOG_DIRS = 35
+REPLICA_NOT_AVAILABLE = 9
+LOG_DIR_NOT_FOUND = 57
 KAFKA_STORAGE_ERROR = 56
 
 
@@ -51,22 +56,69 @@ def expect_records(server, topics):
                   lambda topic=topic: f"in {topic}".encode() in client.fetch(topic, 0)[1])
 
 
-def topics_by_directory(server):
+def log_dirs(server):
+    """Returns the error and the replicas (topic, size, is_future) of each directory."""
     with Wire(server.kafka) as client:
         answer = Answer(client.ask(DESCRIBE_LOG_DIRS, 1, struct.pack(">i", -1))[4:])
 
     def topic():
-        return (answer.text(), answer.list(lambda: [answer.take(each) for each in "iqqb"]))[0]
+        name, partitions = answer.text(), answer.list(lambda: [answer.take(c) for c in "iqqb"])
+        return name, partitions[0][1], bool(partitions[0][3])
 
-    return dict(answer.list(lambda: (answer.take("h"), answer.text(), answer.list(topic))[1:]))
+    def directory():
+        error, path = answer.take("h"), answer.text()
+        return path, (error, answer.list(topic))
+
+    return dict(answer.list(directory))
+
+
+def topics_by_directory(server):
+    return {path: [each[0] for each in topics] for path, (_, topics) in log_dirs(server).items()}
+
+
+def move(server, topic, directory):
+    """Asks for partition 0 to be moved, and returns the error code."""
+    def text(value):
+        return struct.pack(">h", len(value)) + value.encode()
+
+    one = struct.pack(">i", 1)
+    with Wire(server.kafka) as client:
+        response = client.ask(ALTER_REPLICA_LOG_DIRS, 1,
+                              one + text(directory) + one + text(topic) + one + bytes(4))
+    return struct.unpack(">h", response[-2:])[0]
+
+
+def await_moves(server):
+    until("the end of the moves", lambda: "\nwalrus_data_dir_moves 0\n" in server.get("/metrics"))
+
+
+LARGE = b"x" * 50_000
+
+
+def fill(server, topic, count=100):
+    with Wire(server.kafka) as client:
+        for _ in range(count):
+            assert client.produce(topic, batch(LARGE))[0] == 0
+
+
+def expect_filled(server, topic, count=100):
+    with Wire(server.kafka) as client:
+        for offset in range(1, count + 1):
+            until(f"offset {offset}", lambda at=offset: LARGE in client.fetch(topic, at)[1])
 
 
 def make(archive):
-    """Needs a WALRUSD of a release that gives each shard its own store."""
+    """The fixture has a second directory data/extra, to which the topic t0 is moving."""
     with closing(start()) as server:
+        write(server, TOPICS[:1])
+        fill(server, TOPICS[0])
+        extra = server.data_dir / "extra"
+        restart(server, f"--extra-data-dirs={extra}", "--repair-rate-bytes=1000000")
+        write(server, TOPICS[1:])
+        assert move(server, TOPICS[0], f"{extra}/node_1") == 0
+        until("a partial copy", lambda: any(
+            future and size > 0 for _, size, future in log_dirs(server)[f"{extra}/node_1"][1]))
         write(server, ["old"])
-        restart(server, "--shards=2")
-        write(server, TOPICS)
         server.kill()
         subprocess.run(["tar", "--owner=0", "--group=0", "--sparse", "-cJf", archive, "-C",
                         server.directory, "data"], check=True)
@@ -97,12 +149,52 @@ class TwoDirectories(unittest.TestCase):
             expect_records(self.server, ["old", *TOPICS])
             self.assertEqual(topics_by_directory(self.server), placed)
 
-    def test_a_missing_shard_prevents_the_start_and_is_not_created_again(self):
+    def test_a_partition_moves_at_the_repair_rate_and_its_former_disk_can_be_removed(self):
+        restart(self.server, self.flag, "--loops=3", "--repair-rate-bytes=100000")
+        first, second = f"{self.server.data_dir}/node_1", f"{self.extra}/node_1"
+        topic, *others = topics_by_directory(self.server)[second]
+        expect_records(self.server, [topic])
+        fill(self.server, topic)
+        self.assertEqual(move(self.server, topic, "/nowhere"), LOG_DIR_NOT_FOUND)
+        self.assertEqual(move(self.server, "unknown", first), REPLICA_NOT_AVAILABLE)
+        self.assertEqual(move(self.server, topic, first), 0)
+        listed = {path: [future for name, _, future in replicas if name == topic]
+                  for path, (_, replicas) in log_dirs(self.server).items()}
+        self.assertEqual(listed, {first: [True], second: [False]})
+        restart(self.server, self.flag, "--loops=4", "--shards=3")
+        expect_records(self.server, TOPICS)
+        for each in others:
+            self.assertEqual(move(self.server, each, first), 0)
+        await_moves(self.server)
+        self.assertEqual(topics_by_directory(self.server)[second], [])
+        restart(self.server, "--forget-offline-data-dirs")
+        restart(self.server)
+        expect_records(self.server, TOPICS)
+        expect_filled(self.server, topic)
+
+    def test_an_unmounted_disk_is_offline_and_is_not_created_again(self):
+        placed = topics_by_directory(self.server)
         self.assertEqual(self.server.end(), 0)
         self.expect_refusal("there is no shard-1")
         self.second.rename(self.extra / "unmounted")
-        self.expect_refusal("there is no shard-1", self.flag)
+        restart(self.server, self.flag)
+        self.assertEqual(log_dirs(self.server)[f"{self.extra}/node_1"], (KAFKA_STORAGE_ERROR, []))
+        expect_records(self.server, placed[f"{self.server.data_dir}/node_1"])
+        write(self.server, ["new"])
         self.assertFalse(self.second.exists())
+        self.assertEqual(self.server.end(), 0)
+        (self.extra / "unmounted").rename(self.second)
+        restart(self.server, self.flag)
+        expect_records(self.server, ["new", *TOPICS])
+
+    def test_a_config_file_cannot_forget_directories_at_every_start(self):
+        config = self.extra / "walrus.toml"
+        config.write_text("forget_offline_data_dirs = true\n")
+        self.expect_refusal("a config file cannot set this", "--check-config", f"--config={config}")
+
+    def test_another_brokers_shard_prevents_the_start(self):
+        self.assertEqual(self.server.end(), 0)
+        shutil.rmtree(self.second)
         shutil.copytree(self.first / "replicas", self.second / "replicas")
         self.expect_refusal("holds another shard's data", self.flag)
 
@@ -154,6 +246,46 @@ class OneFullDisk(unittest.TestCase):
                 self.assertIn(value, client.fetch(full, offset)[1])
 
 
+class OneFailedDisk(unittest.TestCase):
+    def mount(self):
+        if subprocess.run(["mount", "-o", "loop", self.image, self.disk]).returncode:
+            self.skipTest("SKIPPED: a failing disk needs the permission to mount")
+
+    def shut_down_file_system(self):
+        """Makes all further I/O fail, as ext4 does after an error of its device."""
+        ext4_ioc_shutdown, without_flush = 0x8004587D, 2
+        descriptor = os.open(self.disk, os.O_RDONLY)
+        fcntl.ioctl(descriptor, ext4_ioc_shutdown, struct.pack("I", without_flush))
+        os.close(descriptor)
+
+    def test_the_broker_continues_and_serves_the_disk_again_after_a_restart(self):
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.image, self.disk = root / "image", root / "disk"
+        self.disk.mkdir()
+        subprocess.run(["mkfs.ext4", "-q", self.image, "512M"], check=True, capture_output=True)
+        self.mount()
+        self.addCleanup(subprocess.run, ["umount", "--lazy", self.disk], check=False)
+        flags = (f"--extra-data-dirs={self.disk}", "--loops=3")
+        server = self.enterContext(closing(start(*flags)))
+        write(server, TOPICS)
+        placed = topics_by_directory(server)
+        lost, other = (placed[f"{path}/node_1"][0] for path in (self.disk, server.data_dir))
+        fill(server, lost)
+        self.shut_down_file_system()
+        with Wire(server.kafka) as client:
+            self.assertNotEqual(client.produce(lost, batch(b"unacknowledged"))[0], 0)
+        self.assertIn("\nwalrus_offline_data_dirs 1\n", server.get("/metrics"))
+        self.assertEqual(move(server, other, f"{self.disk}/node_1"), KAFKA_STORAGE_ERROR)
+        fill(server, other)
+        write(server, ["new", "newer"])
+        self.assertEqual(server.end(), 0)
+        subprocess.run(["umount", self.disk], check=True)
+        self.mount()
+        restart(server, *flags)
+        expect_records(server, ["new", "newer", *TOPICS])
+        expect_filled(server, lost)
+
+
 class Defaults(unittest.TestCase):
     def test_each_further_loop_gets_a_shard_and_no_wal_of_its_own(self):
         with closing(start()) as server:
@@ -175,6 +307,16 @@ class Released(unittest.TestCase):
                 for flags in (["--loops=4", "--shards=3"], ["--shards=1"]):
                     restart(server, *flags)
                     expect_records(server, ["old", "new", *TOPICS])
+
+    def test_a_stored_move_between_directories_is_finished(self):
+        self.assertTrue(MOVING)
+        for archive in MOVING:
+            with closing(start("--check-config", found=archive, wait=False)) as server:
+                restart(server, f"--extra-data-dirs={server.data_dir}/extra")
+                expect_records(server, ["old", *TOPICS])
+                await_moves(server)
+                self.assertIn(TOPICS[0], list(topics_by_directory(server).values())[1])
+                expect_filled(server, TOPICS[0])
 
 
 if __name__ == "__main__":

@@ -11,7 +11,6 @@ Shard::Shard(const MemberOptions& options, net::Loop& loop, net::Mailbox& to_sha
       to_main_(to_main),
       main_(main),
       callbacks_(to_shard),
-      frames_(to_main, main.send_frames),
       trace_(*options.clock),
       wake_(Wake::make(loop, [this] { work(); })),
       jobs_(loop, options.run_elsewhere) {
@@ -22,25 +21,21 @@ Shard::~Shard() {
     stop();
 }
 
-void Shard::open(std::unique_ptr<replica_store::ReplicaStore> store,
-                 cluster::SegmentNodeOptions node) {
-    const cluster::LeaderId self{node.id, node.boot};
-    node.is_main_shard = false;
-    node.owns = [this](cluster::TopicId id) { return !foreign_.contains(id); };
+void Shard::open(SegmentHostOptions options, StoreParts parts, ReplicaPlacement& placement) {
+    const cluster::LeaderId self{options.node.id, options.node.boot};
+    options.node.is_main_shard = false;
+    options.node.owns = [this](cluster::TopicId id) { return !foreign_.contains(id); };
+    options.trace = &trace_;
     segments_ = std::make_unique<SegmentHost>(
-        SegmentHostOptions{.node = std::move(node),
-                           .send = [this](SegmentFrame frame) { frames_.send(std::move(frame)); },
-                           .wake = waker(),
-                           .trace = &trace_},
-        std::move(store), state_, jobs_);
+        std::move(options),
+        StoreContext{options_, loop_, jobs_, state_, [this] { work(); }, waker()}, std::move(parts),
+        placement);
     set_parts({self, &state_, segments_.get(), wake_.get(), &trace_});
 }
 
-void Shard::start(ShardUpdate metadata, cluster::DiskId disk) {
+void Shard::start(ShardUpdate metadata) {
     load_metadata(std::move(metadata));
-    segments_->start(disk);
-    driver_.emplace(loop_, *segments_, [this] { work(); });
-    if (options_.run_elsewhere) driver_->start();
+    segments_->start();
     is_running_ = true;
     (*wake_)();
 }
@@ -48,7 +43,7 @@ void Shard::start(ShardUpdate metadata, cluster::DiskId disk) {
 void Shard::stop() {
     is_running_ = false;
     wake_->abandon();
-    if (driver_) driver_->stop();
+    if (segments_ != nullptr) segments_->stop_driving();
     jobs_.stop();
 }
 
@@ -67,8 +62,7 @@ void Shard::tick(std::uint64_t wall_ms, cluster::RepairShares shares) {
     segments_->watch_disk(facts_.wants_disk_probes);
     segments_->tick(wall_ms);
     work();
-    const bool had_space = std::exchange(has_space_, !segments_->out_of_space());
-    if (had_space && !has_space_ && watcher_ != nullptr) watcher_->space_is_gone();
+    if (segments_->take_space_loss() && watcher_ != nullptr) watcher_->space_is_gone();
 }
 
 void Shard::set_facts(ClusterFacts facts) {
@@ -110,15 +104,11 @@ void Shard::update_metadata(std::vector<ShardUpdate>& updates) {
     if (has_effects) work();  // The next message must find the partitions up to date.
 }
 
-void Shard::receive(const std::vector<ReceivedFrame>& frames) {
+void Shard::receive(net::PeerId from, const Payload& frame) {
     if (!is_running_) return;
-    for (const ReceivedFrame& frame : frames) {
-        const Status status = segments_->receive(frame.from, frame.bytes);
-        if (status) continue;
-        to_main_.send([&main = main_, from = frame.from, error = status.error()] {
-            main.on_bad_frame(from, error);
-        });
-    }
+    if (const Status status = segments_->receive(from, frame); !status)
+        to_main_.send(
+            [&main = main_, from, error = status.error()] { main.on_bad_frame(from, error); });
     (*wake_)();
 }
 
@@ -132,13 +122,10 @@ void Shard::step(cluster::Message message) {
 
 void Shard::work() {
     if (!is_running_) return;
-    const bool flushes = options_.threading == wal::Threading::kInline &&
-                         (!segments_->unsynced() || options_.may_flush(segments_->directory()));
-    Status status = flushes && segments_->unsynced() ? segments_->flush() : Status();
-    if (status) status = segments_->work(effects_);
-    if (!status) {
+    segments_->flush();
+    if (const Status status = segments_->work(effects_); !status) {
         is_running_ = false;
-        driver_->pause();
+        segments_->pause_driving();
         return to_main_.send([&main = main_, error = status.error()] { main.fail(error); });
     }
     send_to_main(effects_);
@@ -149,8 +136,7 @@ void Shard::work() {
     for (const cluster::SegmentKey& key : effects_.readable)
         if (watcher_ != nullptr) watcher_->readable(key);
     effects_.clear();
-    driver_->after_work();
-    if (flushes && segments_->unsynced() && !segments_->out_of_space()) (*wake_)();
+    if (segments_->wants_flush()) (*wake_)();
 }
 
 void Shard::send_to_main(SegmentEffects& effects) {
@@ -188,10 +174,6 @@ bool Shard::is_lagging(cluster::NodeId leader, cluster::NodeId follower) const {
 
 bool Shard::knew_at_start(cluster::NodeId node) const {
     return std::ranges::count(facts_.known_at_start, node) > 0;
-}
-
-bool Shard::out_of_space() const {
-    return facts_.is_metadata_log_full || segments_->out_of_space();
 }
 
 void Shard::propose(cluster::CommandBody body, ProposeCallback done) {

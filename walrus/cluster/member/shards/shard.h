@@ -2,14 +2,12 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
 
 #include "walrus/cluster/member/shards/storage_status.h"
 #include "walrus/cluster/member/wake.h"
-#include "walrus/cluster/member/wal_driver.h"
 #include "walrus/cluster/metadata/partial_state.h"
 #include "walrus/cluster/metadata/placement.h"
 
@@ -35,16 +33,10 @@ struct ShardUpdate {
     cluster::SegmentKey changed = {};  // The partition and segment that the command named, or 0.
 };
 
-struct ReceivedFrame {
-    net::PeerId from = 0;
-    Payload bytes = {};
-};
-
 // The functions that a shard's messages call on the main loop.
 struct MainLoopServices {
     PartitionHost* host = nullptr;
     std::function<LockedNotes()> lock_notes = {};  // Unlike the rest, it is called on any loop.
-    std::function<void(std::vector<SegmentFrame>&)> send_frames = {};
     std::function<void(cluster::Message)> step = {};
     std::function<void(cluster::CommandBody)> propose_once = {};
     std::function<void(net::PeerId, const Error&)> on_bad_frame = {};
@@ -66,20 +58,21 @@ public:
     std::function<void()> waker() const {
         return [wake = wake_] { (*wake)(); };
     }
-    void open(std::unique_ptr<replica_store::ReplicaStore> store, cluster::SegmentNodeOptions node);
-    // Starts with the whole of the shard's metadata, under the broker's disk id.
-    void start(ShardUpdate metadata, cluster::DiskId disk);
+    void open(SegmentHostOptions options, StoreParts parts, ReplicaPlacement& placement);
+    // Starts with the whole of the shard's metadata.
+    void start(ShardUpdate metadata);
     void set_watcher(std::unique_ptr<MemberWatcher> watcher) { watcher_ = std::move(watcher); }
     // Makes everything durable and stops.
     Status close();
     SegmentHost& segments() { return *segments_; }
+
+    void receive(net::PeerId from, const Payload& frame);
 
     // --- messages of the main loop ---
     void tick(std::uint64_t wall_ms, cluster::RepairShares shares);
     void set_facts(ClusterFacts facts);
     void update_metadata(std::vector<ShardUpdate>& updates);
     void replace_metadata(ShardUpdate metadata);
-    void receive(const std::vector<ReceivedFrame>& frames);
     void step(cluster::Message message);
 
     // --- PartitionHost ---
@@ -89,7 +82,6 @@ public:
     bool is_unreachable(cluster::NodeId node) const override;
     bool is_lagging(cluster::NodeId leader, cluster::NodeId follower) const override;
     bool knew_at_start(cluster::NodeId node) const override;
-    bool out_of_space() const override;
     void propose(cluster::CommandBody body, ProposeCallback done) override;
     void read_barrier(std::function<void(Status)> done) override;
     void call(cluster::NodeId to, std::string request, std::uint64_t timeout_ms,
@@ -99,6 +91,7 @@ public:
 
 private:
     bool is_running() const override { return is_running_; }
+    bool is_metadata_log_full() const override { return facts_.is_metadata_log_full; }
     void load_metadata(ShardUpdate metadata);
     // Carries out the effects of all input so far, and then notifies the callers and the watcher.
     void work();
@@ -112,7 +105,6 @@ private:
     const MainLoopServices& main_;
     std::unique_ptr<MemberWatcher> watcher_;  // It outlives the callbacks in the members below.
     net::RemoteCallbacks callbacks_;
-    net::BatchSender<SegmentFrame> frames_;
     cluster::ClusterState state_;
     std::set<cluster::TopicId> foreign_;
     ClusterFacts facts_;
@@ -120,11 +112,9 @@ private:
     const std::shared_ptr<Wake> wake_;
     Jobs jobs_;
     std::unique_ptr<SegmentHost> segments_;
-    std::optional<WalDriver> driver_;
     SegmentEffects effects_;
     std::set<cluster::TopicId> changed_;  // The watcher has not been notified of these yet.
     bool is_running_ = false;
-    bool has_space_ = true;
 };
 
 }  // namespace walrus::member

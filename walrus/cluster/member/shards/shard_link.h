@@ -1,14 +1,13 @@
 // How a broker's partitions are divided into shards, and how the layer above reaches a shard.
 //
-// A shard has its own partitions and a copy of their metadata, and runs on one event loop.  The
-// shards of a data directory share its WALs.  The main shard is number 0 and runs on the main loop,
-// beside Raft and the controller.
+// A shard has its own partitions and a copy of their metadata, and runs on one event loop.  All
+// shards share the WALs of each data directory.  The main shard is number 0 and runs on the main
+// loop, beside Raft and the controller.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <string>
 #include <vector>
 
 #include "walrus/cluster/member/partition_host.h"
@@ -21,12 +20,9 @@ class LoopPeers;
 namespace walrus::member {
 
 struct ShardOptions {
-    // The partitions are spread over this many shards, and at least one for each directory.  If
-    // that results in one shard, the main shard takes its place.  With 1, no directory gets a new
-    // store.
+    // The partitions are spread over this many shards.  With fewer than two, the main shard owns
+    // them all.
     std::uint32_t count = 0;
-    // Directories for shards, in addition to the member's own directory.
-    std::vector<std::string> extra_directories = {};
     // The loops that run the shards, in turn.  If there are none, the main loop runs them.
     std::vector<net::Loop*> loops = {};
     // The peer connections of each of `loops`.  Without them, all frames pass the main loop.
@@ -41,7 +37,6 @@ struct ShardLink {
     // A message reaches the shard after all metadata that the main loop had applied when sending.
     net::Mailbox& to_shard;
     net::Mailbox& to_main;
-    std::uint32_t directory = 0;  // 0 is the member's own directory, and the extra ones follow.
     // On `loop`: the shard notifies the watcher from now on, and destroys it on `loop`.
     std::function<void(std::unique_ptr<MemberWatcher>)> set_watcher = {};
     // On the main loop: delivers the messages to the shard, runs a function on `loop`, and delivers

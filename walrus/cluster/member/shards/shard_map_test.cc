@@ -9,25 +9,21 @@
 namespace walrus::member {
 namespace {
 
-void expect_even_disks(const cluster::ClusterState& state, cluster::NodeId self,
-                       const std::vector<std::uint32_t>& directories) {
-    std::vector<ShardPlace> shards;
-    shards.reserve(directories.size());
-    for (const std::uint32_t each : directories) shards.push_back({each, each});
+void expect_even_shards(const cluster::ClusterState& state, cluster::NodeId self,
+                        std::uint32_t shards) {
     ShardMap map(self, shards);
-    std::vector<int> replicas(std::ranges::max(directories) + 1);
-    std::vector<int> leaders(replicas.size());
+    std::vector<int> replicas(shards);
+    std::vector<int> leaders(shards);
     for (const auto& [id, partition] : state.data().topics) {
         map.add(state, partition);
-        const std::uint32_t disk = directories.at(map.shard_of(id) - 1);
-        if (partition.last().has_replica(self)) ++replicas[disk];
-        if (partition.last().leader.node == self) ++leaders[disk];
+        if (partition.last().has_replica(self)) ++replicas.at(map.shard_of(id) - 1);
+        if (partition.last().leader.node == self) ++leaders.at(map.shard_of(id) - 1);
     }
     EXPECT_LE(std::ranges::max(replicas) - std::ranges::min(replicas), 2);
     EXPECT_LE(std::ranges::max(leaders) - std::ranges::min(leaders), 1);
 }
 
-TEST(ShardMapTest, DisksAreUsedEvenlyWithAnyNumberOfBrokers) {
+TEST(ShardMapTest, ShardsAreUsedEvenlyWithAnyNumberOfBrokers) {
     for (cluster::NodeId brokers = 1; brokers <= 9; ++brokers) {
         for (std::uint32_t factor = 1; factor <= 3; ++factor) {
             SCOPED_TRACE(::testing::Message() << brokers << " brokers, factor " << factor);
@@ -37,16 +33,15 @@ TEST(ShardMapTest, DisksAreUsedEvenlyWithAnyNumberOfBrokers) {
                 test.run(cluster::CreateTopic{
                     std::to_string(i), config,
                     *cluster::place_segment(test.state.data(), {.config = config, .spread = i})});
-            expect_even_disks(test.state, 1, {0, 1});
-            expect_even_disks(test.state, brokers, {0, 1, 2});
-            expect_even_disks(test.state, brokers, {0, 1, 0});
+            expect_even_shards(test.state, 1, 2);
+            expect_even_shards(test.state, brokers, 3);
         }
     }
 }
 
-TEST(ShardMapTest, StoredPartitionsStayAndNewOnesFillTheEmptiestDisk) {
+TEST(ShardMapTest, PinnedPartitionsStayAndNewOnesFillTheEmptiestShard) {
     cluster::TestState test;
-    ShardMap map(1, {{0, 0}, {1, 1}});
+    ShardMap map(1, 2);
     const auto create = [&](const std::string& name) {
         const cluster::TopicId id = test.create(name);
         map.add(test.state, *test.state.topic(id));
@@ -59,35 +54,31 @@ TEST(ShardMapTest, StoredPartitionsStayAndNewOnesFillTheEmptiestDisk) {
     for (const char* name : {"e", "f"}) EXPECT_EQ(create(name), 1U);
 }
 
-TEST(ShardMapTest, StoredPartitionsAreSpreadOverTheShardsOfTheirStore) {
+TEST(ShardMapTest, StoredPartitionsAreSpreadOverTheShards) {
     cluster::TestState test(3);
-    ShardMap map(1, {{0, 0}, {1, 1}, {0, 0}, {1, 1}, {0, 0}, {2, 0, false}});
+    ShardMap map(1, 3);
     const cluster::TopicConfig config{3, 1, 1};
     for (std::uint64_t i = 0; i < 54; ++i)
         test.run(cluster::CreateTopic{
             std::to_string(i), config,
             *cluster::place_segment(test.state.data(), {.config = config, .spread = i})});
-    std::vector<int> replicas(7);
-    std::vector<int> leaders(7);
+    std::vector<int> replicas(4);
+    std::vector<int> leaders(4);
     for (const auto& [id, partition] : test.state.data().topics) {
-        EXPECT_TRUE(map.add_stored(test.state, id, 0));
-        EXPECT_FALSE(map.add_stored(test.state, id, 1));
+        map.add_stored(test.state, id);
         ++replicas.at(map.shard_of(id));
         if (partition.last().leader.node == 1) ++leaders.at(map.shard_of(id));
     }
-    EXPECT_EQ(replicas, (std::vector{0, 18, 0, 18, 0, 18, 0}));
-    EXPECT_EQ(leaders, (std::vector{0, 6, 0, 6, 0, 6, 0}));
-    // The metadata does not have this partition yet.
-    EXPECT_TRUE(map.add_stored(test.state, 1000, 2));
-    EXPECT_EQ(map.shard_of(1000), 6U);
+    EXPECT_EQ(replicas, (std::vector{0, 18, 18, 18}));
+    EXPECT_EQ(leaders, (std::vector{0, 6, 6, 6}));
 }
 
 TEST(ShardMapTest, AnyRegularChoiceOfLeadersAfterARestartUsesAllShards) {
     const cluster::TestState test;
     for (std::uint32_t shards = 2; shards <= 8; ++shards) {
-        ShardMap map(1, std::vector<ShardPlace>(shards));
+        ShardMap map(1, shards);
         const cluster::TopicId end = 1000 + 600 * shards;
-        for (cluster::TopicId id = 1000; id < end; ++id) map.add_stored(test.state, id, 0);
+        for (cluster::TopicId id = 1000; id < end; ++id) map.add_stored(test.state, id);
         for (std::uint32_t brokers = 2; brokers <= 6; ++brokers) {
             std::vector<std::uint32_t> leaders(shards);
             for (cluster::TopicId id = 1000; id < end; id += brokers)

@@ -6,7 +6,6 @@
 
 #include "walrus/base/log.h"
 #include "walrus/cluster/member/settings.h"
-#include "walrus/cluster/segments/message_codec.h"
 
 namespace walrus::member {
 namespace {
@@ -17,6 +16,10 @@ constexpr std::uint64_t kStalledTicks = 40;
 std::uint32_t is_repairing(const cluster::RepairTraffic& before,
                            const cluster::RepairTraffic& now) {
     return now.running > 0 || now.queued > 0 || now.bytes != before.bytes ? 1 : 0;
+}
+
+std::uint32_t further_shards(const ShardOptions& options) {
+    return options.count > 1 ? options.count : 0;
 }
 
 }  // namespace
@@ -53,32 +56,22 @@ struct ShardSet::Handle {
     net::RemoteCallbacks callbacks{*to_main};
     net::BatchSender<ShardUpdate> updates{*to_shard,
                                           [this](auto& items) { shard->update_metadata(items); }};
-    net::BatchSender<ReceivedFrame> frames{*to_shard,
-                                           [this](auto& items) { shard->receive(items); }};
     std::uint32_t number = 0;
-    ShardPlace place;
-    std::string directory;     // The directory of its store.
-    bool opens_store = false;  // It is the first shard of a store other than the main shard's.
-    // The shard's loop uses these while the main loop waits for it.
-    Status result;
-    std::unique_ptr<replica_store::ReplicaStore> store;  // It is held here until the shard opens.
+    Status result;  // The shard's loop sets it while the main loop waits.
 
     StorageStatus status;
     cluster::RepairStats earlier_repair;
     std::uint64_t unanswered_ticks = 0;
 };
 
-ShardSet::ShardSet(Parts parts) : parts_(std::move(parts)) {
+ShardSet::ShardSet(Parts parts)
+    : parts_(std::move(parts)), map_(parts_.options.id, further_shards(parts_.options.shards)) {
     services_.lock_notes = [this] {
         return LockedNotes{parts_.state, std::shared_lock(metadata_mutex_)};
     };
-    services_.send_frames = [this](std::vector<SegmentFrame>& frames) {
-        if (!is_connected_) return;
-        for (SegmentFrame& frame : frames) send_frame(parts_.transport, std::move(frame));
-    };
     services_.step = [this](cluster::Message message) {
         if (!is_connected_) return;
-        parts_.segments.step(std::move(message));
+        segments_->step(std::move(message));
         parts_.wake();
     };
     services_.propose_once = [this](cluster::CommandBody body) {
@@ -88,6 +81,23 @@ ShardSet::ShardSet(Parts parts) : parts_(std::move(parts)) {
     };
     services_.on_bad_frame = parts_.on_bad_frame;
     services_.fail = parts_.fail;
+
+    const ShardOptions& options = parts_.options.shards;
+    std::vector<net::Loop*> loops = {&parts_.loop};
+    std::vector<net::LoopPeers*> peers = {nullptr};
+    for (std::uint32_t i = 0; i < further_shards(options); ++i) {
+        const bool has_loops = !options.loops.empty();
+        loops.push_back(has_loops ? options.loops[i % options.loops.size()] : &parts_.loop);
+        peers.push_back(options.peers.empty() ? nullptr : options.peers[i % options.peers.size()]);
+        shards_.push_back(std::make_unique<Handle>(parts_.loop, *loops.back(),
+                                                   has_loops && options.loops_have_threads));
+        shards_.back()->number = size();
+    }
+    router_.emplace(std::move(loops), std::move(peers), parts_.transport, map_,
+                    [this](std::uint32_t number, net::PeerId from, const Payload& frame) {
+                        if (number == 0) return parts_.receive(from, frame);
+                        shards_[number - 1]->shard->receive(from, frame);
+                    });
 }
 
 ShardSet::~ShardSet() {
@@ -95,10 +105,12 @@ ShardSet::~ShardSet() {
         each->to_shard->close_sender();
         each->to_main->close_receiver();
     }
+    router_->close(0);
+    // A loop can receive for several shards, so all stop receiving before any is destroyed.
+    run_on_all([this](Handle& each) { router_->close(each.number); });
     run_on_all([](Handle& each) {
         each.to_shard->close_receiver();
         each.to_main->close_sender();
-        each.store.reset();
         each.shard.reset();
     });
 }
@@ -113,96 +125,69 @@ void ShardSet::run_on_all(const std::function<void(Handle&)>& work) {
 
 // --- starting and stopping ---
 
-Status ShardSet::open(const ShardLayout& layout, MemberFile& file) {
-    const ShardOptions& options = parts_.options.shards;
-    map_ = ShardMap(file.node, layout.shards);
-    std::set<std::uint32_t> opened = {0};
-    for (const ShardPlace& place : layout.shards) {
-        const bool has_loops = !options.loops.empty();
-        net::Loop& loop = has_loops ? *options.loops[size() % options.loops.size()] : parts_.loop;
-        Handle& added = *shards_.emplace_back(
-            std::make_unique<Handle>(parts_.loop, loop, has_loops && options.loops_have_threads));
-        added.number = size();
-        added.place = place;
-        added.directory =
-            place.store == 0 ? parts_.segments.directory() : layout.stores[place.store - 1].path;
-        added.opens_store = opened.insert(place.store).second;
-    }
-    run_on_all([&](Handle& each) {
-        each.shard = std::make_unique<Shard>(parts_.options, each.loop, *each.to_shard,
-                                             *each.to_main, services_);
-        if (!each.opens_store) return;
-        replica_store::Options store = replica_store_options(parts_.options, file.cluster);
-        store.directory = each.directory;
-        store.adopted_directory.clear();
-        store.on_progress = each.shard->waker();
-        auto recovered = replica_store::ReplicaStore::open(std::move(store));
-        if (recovered)
-            each.store = *std::move(recovered);
-        else
-            each.result = std::move(recovered).error();
-    });
-    for (const auto& each : shards_) WALRUS_RETURN_IF_ERROR(each->result);
-    WALRUS_RETURN_IF_ERROR(divide_stores(file));
-    for (const auto& [id, partition] : parts_.state.data().topics)
-        map_.add(parts_.state, partition);
-    run_on_all([&](Handle& each) {
-        cluster::SegmentNodeOptions node = segment_options(parts_.options, shards_.size() + 1);
-        node.boot = parts_.boot;
-        each.shard->open(std::move(each.store), std::move(node));
-    });
-    return {};
+SegmentHostOptions ShardSet::host_options(std::uint32_t number) {
+    SegmentHostOptions options{
+        .node = segment_options(parts_.options, shards_.size() + 1),
+        .send = [this, number](SegmentFrame frame) { router_->send(number, std::move(frame)); }};
+    options.node.boot = parts_.boot;
+    if (number == 0 && !shards_.empty())
+        options.node.owns = [this](cluster::TopicId id) { return shard_of(id) == 0; };
+    return options;
 }
 
-Status ShardSet::divide_stores(MemberFile& file) {
-    WALRUS_RETURN_IF_ERROR(divide_store(parts_.segments.store(), 0, 0));
-    const std::size_t known = file.shard_disks.size();
-    std::map<std::uint32_t, Handle*> openers;
-    for (const auto& each : shards_)
-        if (each->opens_store) openers[each->place.store] = each.get();
-    for (const auto& [number, opener] : openers) {
-        if (number > known && !opener->store->partitions().empty())
-            return Error{Errc::kInvalidArgument,
-                         fmt::format("cannot create shard {}: {} already contains records; check "
-                                     "that data_dir and extra_data_dirs belong together",
-                                     number, opener->directory)};
-        if (number > known) file.shard_disks.push_back(opener->store->disk());
-        WALRUS_RETURN_IF_ERROR(divide_store(*opener->store, number, opener->number));
+std::vector<std::vector<cluster::TopicId>> ShardSet::assign_stored(const StoreParts& stores) {
+    std::set<cluster::TopicId> stored;
+    for (const auto& store : stores) {
+        if (store == nullptr) continue;
+        stored.merge(store->partitions());
+        for (const cluster::TopicId id : store->immovable_partitions()) map_.pin(id, 0);
     }
-    if (file.shard_disks.size() == known) return {};
-    return write_member_file(*parts_.options.env, parts_.options.directory, file);
-}
-
-Status ShardSet::divide_store(replica_store::ReplicaStore& store, std::uint32_t number,
-                              std::uint32_t opener) {
-    const std::set<cluster::TopicId> stored = store.partitions();
-    const std::set<cluster::TopicId> immovable = store.immovable_partitions();
     std::vector<std::vector<cluster::TopicId>> by_shard(size() + 1);
     for (const cluster::TopicId id : stored) {
-        const bool is_new = immovable.contains(id) ? map_.pin(id, opener)
-                                                   : map_.add_stored(parts_.state, id, number);
-        if (!is_new)
-            return Error{Errc::kCorruption,
-                         fmt::format("cannot open {}: another store of this broker also has "
-                                     "partition id {}; replace this broker",
-                                     store.options().directory, id)};
+        map_.add_stored(parts_.state, id);
         by_shard[shard_of(id)].push_back(id);
     }
-    for (const auto& each : shards_)
-        if (each->place.store == number && !each->opens_store)
-            each->store = store.split_off(by_shard[each->number], each->shard->waker());
-    return {};
+    return by_shard;
 }
 
-void ShardSet::serve(PartitionHost& host) {
+void ShardSet::open(StoreParts& stores) {
+    if (shards_.empty()) return;
+    run_on_all([this](Handle& each) {
+        each.shard = std::make_unique<Shard>(parts_.options, each.loop, *each.to_shard,
+                                             *each.to_main, services_);
+    });
+    const std::vector<std::vector<cluster::TopicId>> by_shard = assign_stored(stores);
+    for (const auto& [id, partition] : parts_.state.data().topics)
+        map_.add(parts_.state, partition);
+    std::vector<StoreParts> parts(size() + 1);
+    for (const auto& each : shards_)
+        for (const auto& store : stores)
+            parts[each->number].push_back(
+                store == nullptr ? nullptr
+                                 : store->split_off(by_shard[each->number], each->shard->waker()));
+    run_on_all([&](Handle& each) {
+        each.shard->open(host_options(each.number), std::move(parts[each.number]),
+                         parts_.placement);
+    });
+}
+
+void ShardSet::serve(PartitionHost& host, SegmentHost& segments) {
     services_.host = &host;
+    segments_ = &segments;
+    if (shards_.empty()) return;
     host.trace().on_watch([this] { send_facts(); });
     std::vector<ShardUpdate> metadata = divide_metadata();
-    run_on_all([&, disk = parts_.segments.disk()](Handle& each) {
-        each.shard->start(std::move(metadata[each.number - 1]), disk);
+    run_on_all([&](Handle& each) {
+        each.shard->start(std::move(metadata[each.number - 1]));
         each.status = status_of(each.shard->segments());
+        router_->start(each.number);
     });
     send_facts();
+}
+
+void ShardSet::disconnect() {
+    is_connected_ = false;
+    router_->stop_sending();
 }
 
 Status ShardSet::close() {
@@ -222,7 +207,6 @@ ShardLink ShardSet::link(std::uint32_t number) {
             .host = *each.shard,
             .to_shard = *each.to_shard,
             .to_main = *each.to_main,
-            .directory = each.place.directory,
             .set_watcher =
                 [&each](std::unique_ptr<MemberWatcher> watcher) {
                     each.shard->set_watcher(std::move(watcher));
@@ -243,10 +227,10 @@ void ShardSet::expect_restart() {
 
 ClusterFacts ShardSet::facts() const {
     const PartitionHost& host = *services_.host;
-    const cluster::ClusterHealth& health = parts_.segments.node().health();
+    const cluster::ClusterHealth& health = segments_->node().health();
     ClusterFacts facts{.controller = host.controller(),
                        .voters = host.voters(),
-                       .lagging = parts_.segments.node().absent_followers().reports(),
+                       .lagging = segments_->node().absent_followers().reports(),
                        .conditions = health.conditions(),
                        .wants_disk_probes = health.wants_disk_probes(),
                        .is_metadata_log_full = parts_.raft.out_of_space(),
@@ -259,35 +243,38 @@ ClusterFacts ShardSet::facts() const {
 }
 
 void ShardSet::send_facts() {
+    if (shards_.empty()) return;
     const ClusterFacts now = facts();
     for (const auto& each : shards_)
         each->to_shard->send([&shard = *each->shard, now] { shard.set_facts(now); });
 }
 
 bool ShardSet::tick(std::uint64_t wall_ms) {
+    if (shards_.empty()) return true;
     cluster::RepairShares shares{0, 0};
     const auto count = [&](cluster::RepairStats& before, const cluster::RepairStats& now) {
         shares.receiving += is_repairing(before.received, now.received);
         shares.sending += is_repairing(before.sent, now.sent);
         before = now;
     };
-    count(main_repair_, parts_.segments.node().repair_stats());
+    count(main_repair_, segments_->node().repair_stats());
     for (const auto& each : shards_) {
         each->to_main->receive();  // The reply to a tick does not wake this loop.
         count(each->earlier_repair, each->status.repair);
     }
     shares = {std::max(shares.receiving, 1U), std::max(shares.sending, 1U)};
-    parts_.segments.share_repair_rates(shares);
+    segments_->share_repair_rates(shares);
     const ClusterFacts now = facts();
     bool is_responsive = true;
     for (const auto& each : shards_) {
         const std::uint64_t missed = each->unanswered_ticks++;
         is_responsive = is_responsive && missed < kStalledTicks;
+        router_->set_stalled(each->number, missed >= kStalledTicks);
         if (missed == kStalledTicks)
             log(LogLevel::kWarn,
                 fmt::format(
-                    "shard {} has not responded for {} ms; check the CPU load and the disk of {}",
-                    each->number, missed * parts_.options.tick_ms, each->directory));
+                    "shard {} has not responded for {} ms; check the CPU load and the disks",
+                    each->number, missed * parts_.options.tick_ms));
         if (missed > 0) continue;
         each->to_shard->send(
             [&handle = *each, now, wall_ms, shares, sent_ms = parts_.loop.now_ms()] {
@@ -304,8 +291,7 @@ bool ShardSet::tick(std::uint64_t wall_ms) {
     return is_responsive;
 }
 
-const std::string* ShardSet::add_health(ShardHealth& sum) const {
-    const std::string* slowest = nullptr;
+void ShardSet::add_health(ShardHealth& sum) const {
     for (const auto& each : shards_) {
         const ShardHealth& health = each->status.health;
         sum.replica_rollovers += health.replica_rollovers;
@@ -315,9 +301,8 @@ const std::string* ShardSet::add_health(ShardHealth& sum) const {
         const auto stalled = static_cast<std::uint32_t>(health.disk.stalled_ticks + missed);
         if (stalled <= sum.disk.stalled_ticks) continue;
         sum.disk.stalled_ticks = stalled;
-        slowest = &each->directory;
+        sum.slowest_directory = health.slowest_directory;
     }
-    return slowest;
 }
 
 void ShardSet::add_status(StorageStatus& sum) const {
@@ -350,6 +335,7 @@ std::vector<ShardUpdate> ShardSet::divide_metadata() {
 }
 
 void ShardSet::metadata_replaced() {
+    if (shards_.empty()) return;
     map_.remove_deleted(parts_.state);
     std::vector<ShardUpdate> all = divide_metadata();
     for (const auto& each : shards_)
@@ -361,6 +347,7 @@ void ShardSet::metadata_replaced() {
 
 void ShardSet::metadata_changed(const cluster::CommandBody& command,
                                 const cluster::CommandResult& result) {
+    if (shards_.empty()) return;
     const cluster::ClusterState& state = parts_.state;
     for (const cluster::PartitionUpdate& each : changed_partitions(state, command, result))
         send_partition(each, each.id == result.topic ? cluster::SegmentKey{each.id, result.segment}
@@ -395,17 +382,6 @@ void ShardSet::send_partition(const cluster::PartitionUpdate& partition,
 }
 
 // --- segments ---
-
-bool ShardSet::route(net::PeerId from, const Payload& frame) {
-    const auto route = cluster::peek_route(as_bytes(frame.text()));
-    const std::uint32_t number = route ? shard_of(route->key.topic) : 0;
-    if (number == 0 || route->is_fence_reply) return true;
-    Handle& owner = *shards_[number - 1];
-    // Peers repeat their messages, which must not pile up before a stalled shard.
-    if (owner.unanswered_ticks < kStalledTicks) owner.frames.send({from, frame.part(frame.text())});
-    return route->is_append_or_read_reply &&
-           parts_.segments.node().controller().coordinator(route->key) != nullptr;
-}
 
 void ShardSet::step(cluster::Message message) {
     const cluster::TopicId id = key_of(message)->topic;

@@ -41,15 +41,23 @@ void StorageStatus::add(const StorageStatus& other) {
     cold_reads += other.cold_reads;
 }
 
+ShardHealth health_of(const SegmentHost& segments) {
+    return {segments.disk_status(), segments.node().replica_rollovers(), segments.slowest_store()};
+}
+
 StorageStatus status_of(const SegmentHost& segments) {
-    StorageStatus status{.space = segments.store().space(),
-                         .usage = segments.store().usage(),
-                         .corrupt_replicas = segments.node().damaged_copies(),
+    StorageStatus status{.corrupt_replicas = segments.node().damaged_copies(),
                          .repair = segments.node().repair_stats(),
-                         .cold_reads = segments.cold_reads()};
-    status.health = {segments.disk_status(), segments.node().replica_rollovers()};
-    if (segments.store().is_first_part()) status.wals = segments.store().log_stats();
-    status.wal_count = status.wals.size();
+                         .cold_reads = segments.cold_reads(),
+                         .health = health_of(segments)};
+    for (const StoreHost* const host : segments.stores().online())
+        status.add({.space = host->store().space(), .usage = host->store().usage()});
+    // The counters of a failed store are still included, so that the sums never fall.
+    for (const StoreHost* const host : segments.stores().opened()) {
+        if (!host->store().is_first_part()) continue;
+        const auto wals = host->store().log_stats();
+        status.add({.wals = wals, .wal_count = wals.size()});
+    }
     using enum cluster::Durability;
     for (const cluster::Durability each : {kProcess, kOsInterval, kDisk})
         status.capacity.at(static_cast<std::size_t>(each)) = segments.check_capacity(each);

@@ -15,11 +15,12 @@ namespace walrus::member {
 struct ShardHealth {
     cluster::DiskStatus disk = {};
     std::uint64_t replica_rollovers = 0;
+    std::string slowest_directory = {};
 };
 
 struct StorageStatus {
     Status space = {};
-    replica_store::ReplicaUsage usage = {};  // A sum has that of the fullest shard.
+    replica_store::ReplicaUsage usage = {};  // A sum has that of the fullest store.
     // Holds SegmentHost::check_capacity() for each durability class.  It is not summed.
     std::array<Status, 3> capacity = {};
     std::size_t corrupt_replicas = 0;
@@ -32,6 +33,7 @@ struct StorageStatus {
     void add(const StorageStatus& other);
 };
 
+ShardHealth health_of(const SegmentHost& segments);
 StorageStatus status_of(const SegmentHost& segments);
 
 }  // namespace walrus::member

@@ -77,6 +77,18 @@ TEST(Repair, CopiesManySmallSegmentsOnceEachWithoutWaitingForTicks) {
     EXPECT_FALSE(nodes.state().topic(topic)->first().has_replica(3));
 }
 
+// After a restart with old metadata, only this promise would reject the former leader.
+TEST(Repair, ACopyStoresThePromiseOfItsSegment) {
+    RepairCluster nodes;
+    const TopicId topic = nodes.fill("t", 1);
+    nodes.lose_third_broker();
+    nodes.start(kNewBroker);
+    nodes.run(1);
+    ASSERT_EQ(nodes.repaired(topic), 1U);
+    EXPECT_EQ(nodes.disk(kNewBroker).copies.at({topic, 1}).promised,
+              nodes.state().segment({topic, 1})->epoch);
+}
+
 TEST(Repair, ABrokerThatIsAskedForEverythingCopiesAFewSegmentsAtATime) {
     RepairCluster nodes({.concurrency = 2, .piece_bytes = kRecordBytes});
     const TopicId topic = nodes.fill("t", 20);
