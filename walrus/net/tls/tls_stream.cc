@@ -79,6 +79,11 @@ bool is_about_certificates(int alert) {
            alert == SSL_AD_CERTIFICATE_REQUIRED;
 }
 
+// SSL_get_error() needs an empty queue.  Clearing it is slow, even if it is empty.
+void clear_errors() {
+    if (ERR_peek_error() != 0) ERR_clear_error();
+}
+
 bool may_try_again(int error) {
     return error == EAGAIN || error == EWOULDBLOCK || error == EINTR;
 }
@@ -135,7 +140,7 @@ void TlsStream::shake_hands(std::error_code& error) {
 }
 
 std::size_t TlsStream::read_some(MutableBytes space, std::error_code& error) {
-    ERR_clear_error();
+    clear_errors();
     std::size_t bytes = 0;
     const int outcome = SSL_read_ex(ssl_.get(), space.data(), space.size(), &bytes);
     if (outcome == 1) ++records_;
@@ -161,7 +166,7 @@ std::size_t TlsStream::write_some(std::span<const Bytes> pieces, std::error_code
 
 std::size_t TlsStream::write_record(Bytes record, std::error_code& error) {
     if (records_ >= records_per_key_) renew_keys();
-    ERR_clear_error();
+    clear_errors();
     std::size_t bytes = 0;
     if (socket_.has_more) SSL_clear_mode(ssl_.get(), SSL_MODE_RELEASE_BUFFERS);
     const int outcome = SSL_write_ex(ssl_.get(), record.data(), record.size(), &bytes);

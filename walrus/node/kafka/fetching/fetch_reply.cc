@@ -38,6 +38,27 @@ void FetchReply::end_topic() {
 }
 
 void FetchReply::add(FetchPart& part, bool is_read_committed) {
+    if (part.size_bytes > 0 || part.error != ErrorCode::kNone || !part.aborted.empty() ||
+        part.preferred_replica >= 0)
+        return encode(part, is_read_committed);
+    IdleEncoding& idle = part.idle;
+    const IdleEncoding::Key key{{part.log_start_offset, part.high_watermark,
+                                 part.last_stable_offset.value_or(part.high_watermark)},
+                                part.index,
+                                version_,
+                                is_read_committed};
+    if (idle.key == key) {
+        bytes_.append(idle.bytes.data(), idle.size);
+        return;
+    }
+    const std::size_t begin = bytes_.size();
+    encode(part, is_read_committed);
+    WALRUS_ASSERT(bytes_.size() - begin <= idle.bytes.size());
+    idle.key = key;
+    idle.size = static_cast<std::uint8_t>(bytes_.copy(idle.bytes.data(), idle.bytes.size(), begin));
+}
+
+void FetchReply::encode(FetchPart& part, bool is_read_committed) {
     Writer out = writer();
     FetchPartitionResponse head{
         .index = part.index,

@@ -1,6 +1,7 @@
 // The bytes of a Fetch response around records that lie elsewhere.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -12,6 +13,23 @@
 #include "walrus/records/transaction_ledger.h"
 
 namespace walrus::node::kafka {
+
+// The encoding of a partition without records.  A client without a session gets it in every
+// response, for as long as the partition is idle.
+struct IdleEncoding {
+    struct Key {
+        std::array<std::int64_t, 3> offsets = {};
+        std::int32_t index = 0;
+        std::int16_t version = -1;
+        bool is_read_committed = false;
+
+        bool operator==(const Key&) const = default;
+    };
+
+    Key key = {};
+    std::array<char, 47> bytes = {};
+    std::uint8_t size = 0;
+};
 
 // One partition's part of an answer: what is said about it, and its records.
 struct FetchPart {
@@ -25,6 +43,7 @@ struct FetchPart {
     std::optional<std::int64_t> last_stable_offset = {};  // Nothing: the high watermark.
     std::vector<records::AbortedRange> aborted = {};
     std::int32_t preferred_replica = -1;  // The broker from which the consumer should read instead.
+    IdleEncoding idle = {};               // FetchReply keeps it up to date.
 };
 
 // Makes the same bytes as encode_response() of a whole FetchResponse.  Records are not copied,
@@ -55,6 +74,8 @@ private:
 
     protocol::kafka::Writer writer() { return {bytes_, version_, is_flexible_}; }
     void end_topic();
+    // Does the work of add(), without the IdleEncoding.
+    void encode(FetchPart& part, bool is_read_committed);
 
     std::int16_t version_ = 0;
     std::int32_t throttle_time_ms_ = 0;
