@@ -111,7 +111,7 @@ private:
     const std::unique_ptr<env::Env> disk_ =
         broker::make_timed_env(env::posix_env(), system_clock(), sync_times_);
     // Each stands on those above it.
-    std::optional<net::IoLoops> io_loops_;
+    std::optional<net::IoLoops> io_loops_;  // It is empty if only the config is checked.
     std::vector<net::ServerLoop> other_loops_;
     std::unique_ptr<ClusterStorage> storage_;
     std::optional<broker::Expiry> expiry_;
@@ -366,7 +366,7 @@ StorageParts NodeServer::storage_parts() {
     StorageParts parts{.config = config_, .loop = loop_, .disk = *disk_, .random = random_};
     parts.memory = memory_.fixed();
     parts.read_cache = memory_.read_cache();
-    parts.shard_loops = io_loops_->loops();
+    if (io_loops_) parts.shard_loops = io_loops_->loops();
     const auto other_loops = static_cast<std::uint32_t>(parts.shard_loops.size());
     parts.shards = config_.shards != 0 ? config_.shards
                                        : default_shards(other_loops + 1, memory_.size().bytes);

@@ -95,6 +95,10 @@ struct MemberOptions {
     ShardOptions shards = {};
     ScrubOptions scrub = {};
 
+    // Returns the free bytes on the disk of a directory.  It may block, and any thread may call it.
+    std::function<std::uint64_t(const std::string& directory)> free_bytes = [](const std::string&) {
+        return UINT64_MAX;
+    };
     // Blocking reads run here and come back by themselves; null: in place.
     std::function<void(std::function<void()>)> run_elsewhere;
     // The seams; null means the real one.  They outlive the member.

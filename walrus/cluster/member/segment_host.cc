@@ -57,6 +57,7 @@ void SegmentHost::start() {
     const std::uint64_t rate = member_.repair.rate_bytes_per_second;
     const std::uint64_t shards = std::max(member_.shards.count, 1U);
     mover_.emplace(ReplicaMover::Parts{
+        .options = member_,
         .state = state_,
         .node = *node_,
         .stores = stores_,
@@ -97,9 +98,11 @@ void SegmentHost::tick(std::uint64_t wall_ms) {
 }
 
 void SegmentHost::watch_disk(bool wants_probes) {
+    constexpr std::uint64_t kExtraDiskProbeTicks = 200;
     disk_status_ = {};
     for (StoreHost* const host : stores_.online()) {
-        const cluster::DiskStatus status = host->watch(wants_probes);
+        const bool is_due = host != &stores_.at(0) && (ticks_ + 1) % kExtraDiskProbeTicks == 0;
+        const cluster::DiskStatus status = host->watch(wants_probes || is_due);
         if (status.stalled_ticks > disk_status_.stalled_ticks) slowest_ = host;
         disk_status_ = {std::max(disk_status_.stalled_ticks, status.stalled_ticks),
                         disk_status_.is_full || status.is_full};

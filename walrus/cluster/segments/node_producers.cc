@@ -1,4 +1,5 @@
 // How a new leader gets the producer table of the segments before its own.
+#include <algorithm>
 #include <ranges>
 #include <utility>
 
@@ -23,6 +24,12 @@ void SegmentNode::load_producers(Reign& reign, const Topic& topic) {
     const Replica* own = find_replica(key);
     if (own != nullptr && own->complete() && own->knows_producers())
         return begin_reign(reign, own->producers());
+    // An unclean seal has accepted the loss of the only replica's disk, which had the table too.
+    const bool is_gone =
+        source->replicas.size() == 1 && is_member(*source) && is_lost(key) &&
+        std::any_of(topic.segments.upper_bound(source->number), topic.segments.end(),
+                    [](const auto& later) { return later.second.lost_records > 0; });
+    if (is_gone) return begin_reign(reign, {});
     // The requests back off, so none is spent on a broker that is down while another one is up.
     const ReplicaId* holder = nullptr;
     for (std::size_t left = source->replicas.size() + 1; left > 0; --left) {

@@ -56,7 +56,12 @@ void SegmentNode::node_lost(NodeId node) {
 
 void SegmentNode::step(Message message) {
     if (message.to != options_.id) return;
-    if (!options_.is_main_shard && message.from != options_.id) route_to_shards(message);
+    if (!options_.is_main_shard && message.from != options_.id) {
+        // The message was routed before its partition had an owner.  The sender repeats it.
+        if (const SegmentKey* const key = key_of(message); key != nullptr && !owns(key->topic))
+            return;
+        route_to_shards(message);
+    }
     std::visit([&](auto& body) { handle(message.from, std::move(body)); }, message.body);
     settle();
 }

@@ -31,6 +31,19 @@ TEST(SegmentNode, AnAppendIsCommittedOnTheQuorumAndReadableOnEveryCopy) {
     EXPECT_EQ(outcome(nodes, 99), AppendOutcome::kNotLeader);
 }
 
+// Every shard has the metadata of compaction output, also if another shard owns it.
+TEST(SegmentNode, AShardIgnoresARequestToCopyAnotherShardsSegment) {
+    TestNodes nodes(3);
+    const TopicId topic = nodes.create_topic(1, {.limits = {.max_records = 1}});
+    nodes.append(topic, "a");
+    nodes.start(4);
+    nodes.run();
+    SegmentNode shard({.id = 4, .owns = [](TopicId) { return false; }, .is_main_shard = false},
+                      nodes.state(), {});
+    shard.step({1, 4, CopyRequest{{topic, 1}}});
+    EXPECT_FALSE(shard.has_output());
+}
+
 TEST(SegmentNode, ASlowFollowerCatchesUpFromTheLeadersWindow) {
     TestNodes nodes(3);
     const TopicId topic = nodes.create_topic(1);

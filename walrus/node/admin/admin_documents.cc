@@ -1,6 +1,7 @@
 #include "walrus/node/admin/admin_documents.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <memory>
@@ -295,6 +296,13 @@ std::string error_json(std::string_view message) {
 
 // What is wrong is told, and does not keep clients away.
 std::string storage_check(const AdminSource& source) {
+    std::vector<std::string> offline;
+    for (const std::uint32_t index : source.broker->offline_directories())
+        offline.push_back(source.config.config.extra_data_dirs.at(index - 1));
+    if (!offline.empty())
+        return fmt::format(
+            "offline data directories: {}; repair or replace their disks, and restart the broker",
+            fmt::join(offline, ", "));
     const std::uint64_t errors = source.syncs == nullptr ? 0 : source.syncs->totals().errors;
     if (errors == 0) return "ok: recovered";
     return fmt::format(

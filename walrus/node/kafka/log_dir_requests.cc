@@ -47,7 +47,7 @@ void add_sizes(const broker::Broker& broker, broker::BrokerId self, const LogDir
 ErrorCode move_error(const Status& status, bool is_replica) {
     if (status) return is_replica ? ErrorCode::kNone : ErrorCode::kReplicaNotAvailable;
     switch (status.error().code) {
-        case Errc::kNotFound:
+        case Errc::kNotFound: return ErrorCode::kUnknownTopicOrPartition;
         case Errc::kBusy: return ErrorCode::kReplicaNotAvailable;
         case Errc::kUnsupported: return ErrorCode::kPolicyViolation;
         default: return ErrorCode::kKafkaStorageError;

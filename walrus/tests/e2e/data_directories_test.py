@@ -26,7 +26,7 @@ MOVING = sorted(Path(__file__).parents[1].glob("released/*/moving.txz"))
 TOPICS = [f"t{number}" for number in range(8)]
 ALTER_REPLICA_LOG_DIRS = 34
 DESCRIBE_LOG_DIRS = 35
-REPLICA_NOT_AVAILABLE = 9
+UNKNOWN_TOPIC_OR_PARTITION = 3
 LOG_DIR_NOT_FOUND = 57
 KAFKA_STORAGE_ERROR = 56
 
@@ -156,7 +156,7 @@ class TwoDirectories(unittest.TestCase):
         expect_records(self.server, [topic])
         fill(self.server, topic)
         self.assertEqual(move(self.server, topic, "/nowhere"), LOG_DIR_NOT_FOUND)
-        self.assertEqual(move(self.server, "unknown", first), REPLICA_NOT_AVAILABLE)
+        self.assertEqual(move(self.server, "unknown", first), UNKNOWN_TOPIC_OR_PARTITION)
         self.assertEqual(move(self.server, topic, first), 0)
         listed = {path: [future for name, _, future in replicas if name == topic]
                   for path, (_, replicas) in log_dirs(self.server).items()}
@@ -180,6 +180,7 @@ class TwoDirectories(unittest.TestCase):
         restart(self.server, self.flag)
         self.assertEqual(log_dirs(self.server)[f"{self.extra}/node_1"], (KAFKA_STORAGE_ERROR, []))
         expect_records(self.server, placed[f"{self.server.data_dir}/node_1"])
+        self.assertIn(f"offline data directories: {self.extra};", self.server.get("/readyz"))
         write(self.server, ["new"])
         self.assertFalse(self.second.exists())
         self.assertEqual(self.server.end(), 0)

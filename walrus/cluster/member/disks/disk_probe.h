@@ -23,12 +23,18 @@ public:
         if (!is_writing_ && ++idle_ticks_ >= kPauseTicks && is_wanted) {
             is_writing_ = true;
             idle_ticks_ = 0;
-            // Only the duration matters.  The WAL reports a full or failing disk.
-            jobs_.run([this] { return write(); }, [this](const Status&) { is_writing_ = false; });
+            jobs_.run([this] { return write(); },
+                      [this](const Status& written) {
+                          is_writing_ = false;
+                          status_ = written;
+                      });
             return 0;
         }
         return stall_.tick(is_writing_, 0);
     }
+
+    // Returns the outcome of the last write.
+    const Status& status() const { return status_; }
 
 private:
     Status write() const {
@@ -41,6 +47,7 @@ private:
     env::Env& env_;
     const std::string path_;
     Jobs& jobs_;
+    Status status_;
     StallTimer stall_;
     std::uint64_t idle_ticks_ = 0;
     bool is_writing_ = false;

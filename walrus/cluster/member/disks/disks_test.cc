@@ -261,6 +261,42 @@ TEST_F(DisksTest, AMoveThatFillsItsDiskCanBeReversed) {
     EXPECT_EQ(members_.read_all(1, topic), written);
 }
 
+TEST_F(DisksTest, AMoveWaitsUntilItsSegmentFits) {
+    std::uint64_t free_bytes = 4 * members_.defaults().log_file_bytes;
+    members_.defaults().free_bytes = [&](const std::string&) { return free_bytes; };
+    make({1});
+    const TopicId topic = create("t", single_config(), 0);
+    Records written;
+    append(topic, written, 6);
+    ASSERT_TRUE(ask_to_move(1, topic, 1));
+    members_.run_for(90'000);
+    EXPECT_EQ(members_[1].locate(topic).directory, 0U);
+    free_bytes += 1000;
+    await_move(1, topic, 1);
+    members_.kill(1);
+}
+
+TEST_F(DisksTest, AFailedDiskGoesOfflineWithoutAnyAppend) {
+    make({1});
+    members_.run_for(1'000);
+    fail_second_disk(1);
+    EXPECT_TRUE(members_.run_until([&] { return is_second_disk_offline(1); }, 11'000));
+}
+
+TEST_F(DisksTest, AnUncleanSealMakesAnUnreplicatedPartitionWritableAgain) {
+    make({1});
+    const TopicId topic = create("t", single_config(), 1);
+    Records written;
+    append(topic, written, 6);
+    members_.kill(1);
+    empty_second_disk(1);
+    start(1);
+    ASSERT_TRUE(has_no_leader(topic));
+    members_[1].operate({.kind = OperationKind::kUncleanSeal, .topic = "t", .reason = "lost disk"},
+                        30'000, [](const auto&) {});
+    EXPECT_EQ(members_.append(topic, "after the loss"), Offset{8});
+}
+
 // The lost replica and the dead leader were the ack quorum.  The third replica lacks the record.
 TEST_F(DisksTest, ALostReplicaDoesNotHelpToSealItsSegmentTooEarly) {
     make({1, 2, 3});

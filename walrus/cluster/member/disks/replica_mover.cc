@@ -15,8 +15,8 @@ using cluster::SegmentKey;
 constexpr std::uint64_t kPieceBytes = 2 << 20;
 constexpr std::uint32_t kPlansPerTick = 256;
 constexpr std::uint32_t kTicksBetweenPasses = 5;
-// After a copy has filled a disk, the partitions of that disk get the space for about five minutes.
-constexpr std::uint64_t kFullDiskPauseTicks = 6000;
+constexpr std::uint64_t kSpareWalFiles = 4;          // A copy leaves space for so many.
+constexpr std::uint64_t kFullDiskPauseTicks = 1200;  // This is a minute by default.
 
 }  // namespace
 
@@ -39,12 +39,14 @@ bool ReplicaMover::can_take(cluster::Durability durability) const {
 
 void ReplicaMover::check_target(const Copy& copy) {
     if (parts_.placement.store_for_new_replica(copy.key.topic) != home_) return cancel();
-    const replica_store::ReplicaStore& target = parts_.stores.at(home_).store();
-    if (!target.out_of_space()) return;
+    if (parts_.stores.at(home_).store().out_of_space()) pause_for_space();
+}
+
+void ReplicaMover::pause_for_space() {
     log(LogLevel::kWarn,
-        fmt::format("pausing the moves to {}, because its disk is full; free some space, or move "
-                    "the partitions back",
-                    target.options().directory));
+        fmt::format("pausing the moves to {}, because its disk has too little free space; free "
+                    "some, or move the partitions back",
+                    parts_.stores.at(home_).store().options().directory));
     paused_until_[home_] = ticks_ + kFullDiskPauseTicks;
     cancel();
 }
@@ -118,7 +120,14 @@ void ReplicaMover::read_piece(Copy& copy) {
     const auto where = source.plan(copy.key, copy.copied.length, kPieceBytes);
     if (!where) return on_read_failure(copy.key, where.error());
     copy.is_reading = true;
-    auto read = [&source, where = *where] {
+    // A full WAL could not even record the removal of the copy, so the copy must never fill it.
+    const std::uint64_t needed_bytes = kSpareWalFiles * parts_.options.log_file_bytes +
+                                       copy.sealed_end.bytes -
+                                       std::min(copy.sealed_end.bytes, copy.copied.bytes);
+    auto read = [&source, where = *where, needed_bytes, &options = parts_.options,
+                 target = parts_.stores.at(home_).store().options().directory]()
+        -> Result<replica_store::Found> {
+        if (options.free_bytes(target) < needed_bytes) return Error{Errc::kNoSpace, target};
         Result<replica_store::Found> found = source.read(where);
         if (!found) return found;
         for (cluster::Batch& batch : found->batches)
@@ -177,6 +186,7 @@ void ReplicaMover::cancel() {
 }
 
 void ReplicaMover::on_read_failure(SegmentKey key, const Error& error) {
+    if (error.code == Errc::kNoSpace) return pause_for_space();
     cancel();
     // A corrupt replica is rebuilt from another broker, in the partition's home.
     if (replica_store::is_damage(error)) return parts_.on_read_error(key, error);

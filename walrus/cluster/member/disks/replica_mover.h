@@ -21,6 +21,7 @@ class ReplicaMover {
 public:
     // All references must outlive the mover.
     struct Parts {
+        const MemberOptions& options;
         const cluster::ClusterState& state;
         cluster::SegmentNode& node;
         ShardStores& stores;
@@ -57,6 +58,8 @@ private:
     bool can_take(cluster::Durability durability) const;
     // Cancels the copy if its partition has got another home, or if the target disk is full.
     void check_target(const Copy& copy);
+    // Cancels the copy, and lets no other copy to `home_` start for a while.
+    void pause_for_space();
     // Starts the next read, the next copy or the plan of the next partition, as the rate allows.
     void advance();
     // Queues the partition's replicas that can be copied now, or finishes its move.

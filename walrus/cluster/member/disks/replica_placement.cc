@@ -243,9 +243,11 @@ bool ReplicaPlacement::fail(std::uint32_t store, const Error& error) {
             each.state = StorePlace::State::kOffline;
     ++failure_count_;
     log(LogLevel::kError,
-        fmt::format("{} is offline, and the broker continues without its replicas: {}; repair or "
-                    "replace the disk, and restart the broker",
-                    place.path, error.message));
+        fmt::format(
+            "{} is offline, and the broker continues without its replicas: {}; repair or "
+            "replace the disk, and restart the broker",
+            place.path,
+            error.code == Errc::kPoisoned ? "a write to its WAL has failed" : error.message));
     return true;
 }
 

@@ -165,6 +165,9 @@ Result<bool> ShardStores::drop_failed_stores() {
         if (!is_online(number)) continue;
         const Status status = at(number).status();
         if (!status && !placement_.fail(number, status.error())) return status.error();
+        // A disk without other writes would never go offline.  A failed probe stops no broker.
+        const Status& probe = at(number).probe_status();
+        if (!probe && probe.error().code == Errc::kIo) placement_.fail(number, probe.error());
     }
     // Another shard may have noticed the failure first.
     const std::uint32_t failures = placement_.failure_count();

@@ -36,6 +36,9 @@ public:
     // Returns the first error after which the store cannot continue.
     Status status() const { return maintenance_ ? store_->status() : maintenance_; }
 
+    // Returns the outcome of the last probe of the disk.
+    const Status& probe_status() const { return probe_.status(); }
+
     // A store may wait for its disk when it gets more than its ring holds, and the loop must not.
     // So the writes beyond a part of the ring wait here, in order.
     void write(cluster::DiskWrite write);

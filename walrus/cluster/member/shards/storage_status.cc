@@ -46,7 +46,8 @@ ShardHealth health_of(const SegmentHost& segments) {
 }
 
 StorageStatus status_of(const SegmentHost& segments) {
-    StorageStatus status{.corrupt_replicas = segments.node().damaged_copies(),
+    StorageStatus status{.usage = segments.stores().at(0).store().usage(),
+                         .corrupt_replicas = segments.node().damaged_copies(),
                          .repair = segments.node().repair_stats(),
                          .cold_reads = segments.cold_reads(),
                          .health = health_of(segments)};
