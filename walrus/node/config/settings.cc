@@ -399,6 +399,14 @@ std::vector<Setting> coordinator_settings() {
     };
 }
 
+Setting forget_offline_setting() {
+    return on_off<&C::forget_offline_data_dirs>(
+        "forget_offline_data_dirs",
+        "Forget each data directory that is missing at this start, and use empty directories "
+        "as new ones. Records that no other broker has are lost for good. Pass it for one "
+        "start, after replacing or removing a disk. A config file cannot set it.");
+}
+
 std::vector<Setting> storage_settings() {
     return {
         choice<&C::durability, &wal::parse_durability_class, &wal::durability_class_name>(
@@ -467,11 +475,7 @@ std::vector<Setting> storage_settings() {
          .is_list = true,
          .set = set_extra_data_dirs,
          .show = show_list<&C::extra_data_dirs>},
-        on_off<&C::forget_offline_data_dirs>(
-            "forget_offline_data_dirs",
-            "Forget each data directory that is missing at this start, and use empty directories "
-            "as new ones. Records that no other broker has are lost for good. Pass it for one "
-            "start, after replacing or removing a disk. A config file cannot set it."),
+        forget_offline_setting(),
     };
 }
 

@@ -106,7 +106,7 @@ void handle(const Context& context, DescribeLogDirsRequest request, Call call) {
     call.answer(response);
 }
 
-void handle(const Context& context, AlterReplicaLogDirsRequest request, Call call) {
+void handle(const Context& context, const AlterReplicaLogDirsRequest& request, Call call) {
     const bool may = call.asker.may(Operation::kAlter, Resource::kCluster);
     const broker::BrokerId self = context.broker.cluster().self;
     const std::vector<std::string>& paths = context.options.data_directories;

@@ -41,7 +41,7 @@ void handle(const Context& context, wire::DescribeQuorumRequest request, Call ca
 
 // log_dir_requests.cc
 void handle(const Context& context, wire::DescribeLogDirsRequest request, Call call);
-void handle(const Context& context, wire::AlterReplicaLogDirsRequest request, Call call);
+void handle(const Context& context, const wire::AlterReplicaLogDirsRequest& request, Call call);
 
 // access_requests.cc
 void handle(const Context& context, wire::DescribeAclsRequest request, Call call);

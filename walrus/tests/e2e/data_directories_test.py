@@ -180,7 +180,7 @@ class TwoDirectories(unittest.TestCase):
         restart(self.server, self.flag)
         self.assertEqual(log_dirs(self.server)[f"{self.extra}/node_1"], (KAFKA_STORAGE_ERROR, []))
         expect_records(self.server, placed[f"{self.server.data_dir}/node_1"])
-        self.assertIn(f"offline data directories: {self.extra};", self.server.get("/readyz"))
+        self.assertIn(f"offline data directories: {self.extra};", self.server.get("/readyz?verbose"))
         write(self.server, ["new"])
         self.assertFalse(self.second.exists())
         self.assertEqual(self.server.end(), 0)
