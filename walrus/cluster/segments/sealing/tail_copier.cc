@@ -38,8 +38,9 @@ bool TailCopier::tick(std::uint32_t ticks, Output& out) {
     return true;
 }
 
+// The reply repeats the position, and the codec rejects one from kMaxPosition on.
 std::uint64_t TailCopier::source_probe() const {
-    return (std::uint64_t{1} << 62) + reads_;
+    return kMaxPosition / 2 + reads_;
 }
 
 void TailCopier::append_state(std::string& out) const {

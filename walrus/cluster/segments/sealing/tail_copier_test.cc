@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "walrus/cluster/segments/message_codec.h"
+
 namespace walrus::cluster {
 namespace {
 
@@ -44,6 +46,9 @@ TEST(TailCopier, RequestsAPieceAgainOnlyIfALaterResponseArrivesWithoutIt) {
     for (const Message& probe : probes.messages) {
         const std::uint64_t first = std::get<ReadRequest>(probe.body).first;
         EXPECT_GT(first, 12U);
+        const Message reply{kSource, kTarget,
+                            ReadReply{.status = ReadStatus::kOutOfRange, .first = first}};
+        EXPECT_TRUE(decode_message(as_bytes(encode(reply))));
         copier.on(kSource, ReadReply{.status = ReadStatus::kOutOfRange, .first = first}, out);
         copier.on(kTarget, AppendReply{.status = AppendStatus::kGap}, out);
     }
