@@ -248,6 +248,7 @@ class OneFullDisk(unittest.TestCase):
                 self.assertIn(value, client.fetch(full, offset)[1])
 
 
+@unittest.skipUnless(shutil.which("mkfs.ext4"), "SKIPPED: a failing disk needs mkfs.ext4")
 class OneFailedDisk(unittest.TestCase):
     def mount(self):
         if subprocess.run(["mount", "-o", "loop", self.image, self.disk]).returncode:
