@@ -23,6 +23,7 @@ ROOMS = {
     "records": "",
     "net": "",
     "protocol": "",
+    "objectstore": "env",
     "raft": "",
     "cluster/metadata": "records",
     "cluster/segments": "records cluster/metadata",
@@ -33,19 +34,20 @@ ROOMS = {
     # A node of a cluster: drives the pure machines on a loop.
     "cluster/member": "env records net wal raft raft/storage cluster/metadata cluster/segments"
     " cluster/store",
-    "broker": "env records net protocol wal cluster/metadata cluster/segments cluster/member",
+    "broker": "env records net protocol wal cluster/metadata cluster/segments cluster/member"
+    " objectstore",
     # The programs' verbs on a log are the engine's own; only client/cli uses them.
     "client": "env records net protocol wal/tool recovery",
     "recovery": "env records wal raft raft/storage cluster/metadata cluster/store cluster/member"
     " broker",
     "node": "env records net protocol wal raft raft/storage cluster/metadata cluster/segments"
-    " cluster/store cluster/member broker client",
-    "testing": "env net",
+    " cluster/store cluster/member broker client objectstore",
+    "testing": "env net objectstore",
     # Tests of whole programs, and the server with deliberate defects.
     "tests": "wal cluster/metadata",
     # Whole clusters in virtual time.
     "simulator": "env net wal raft raft/storage records cluster/metadata cluster/segments"
-    " cluster/store cluster/member broker testing",
+    " cluster/store cluster/member broker testing objectstore",
 }
 MAY_INCLUDE = {
     **{
@@ -59,8 +61,8 @@ MAY_INCLUDE = {
     "compare/command": ["walrus/base", "walrus/protocol", "harness"],
     "compare/rocksdb": ["walrus/base", "harness"],
     "compare/upstream": ["walrus/base", "harness"],
-    "compare/kafka": ["walrus/base", "walrus/client", "walrus/protocol", "walrus/records",
-                      "harness"],
+    "compare/kafka": ["walrus/base", "walrus/client", "walrus/net", "walrus/protocol",
+                      "walrus/records", "harness"],
 }
 TESTING = ("walrus/testing", "walrus/simulator")
 TESTS = ("*_test.cc", "*_bench.cc", "*_fuzz.cc", "*/test_*", "*/bench_*")
@@ -76,6 +78,7 @@ LIBRARIES = {
     "asio": ("walrus/net/*", "harness/resilience/network/*"),
     "benchmark/": ("*_bench.cc", "*/bench_*"),
     "CLI/": (*MAINS, "harness/cli/*", "walrus/client/cli/*", "walrus/wal/tool/*"),
+    "curl/": ("walrus/objectstore/s3/*",),
     "fuse_lowlevel.h": ("harness/resilience/faultfs/*",),
     "fmt/": ("*",),
     "gmock/": ("*_test.cc", "walrus/testing/*", "walrus/simulator/*"),
@@ -91,13 +94,14 @@ LIBRARIES = {
     "nats/": ("compare/command/native/*",),
     "nlohmann/": (
         *(*MAINS, "*_test.cc", "harness/*", "compare/*"),
-        *("walrus/node/*", "walrus/client/*", "walrus/wal/tool/*"),
+        *("walrus/node/*", "walrus/client/*", "walrus/wal/tool/*", "walrus/objectstore/s3/*"),
     ),
     "openssl/": (
-        *("walrus/client/connection_settings.cc", "walrus/client/system_certificates*"),
+        "walrus/client/connection_settings.cc",
         *("harness/report/*", "walrus/net/*", "walrus/protocol/*", "compare/kafka/properties/*"),
-        "walrus/node/kafka/sasl_test.cc",
+        *("walrus/node/kafka/sasl_test.cc", "walrus/objectstore/s3/*"),
     ),
+    "pugixml": ("walrus/objectstore/s3/*",),
     "rocksdb/": ("compare/rocksdb/*",),
     "snappy": ("walrus/records/*",),
     "toml++/": ("harness/scenario/*", "walrus/node/*"),

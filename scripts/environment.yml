@@ -24,12 +24,14 @@ dependencies:
   - cpp-httplib
   - fmt
   - isa-l
+  - libcurl
   - libedit
   - librdkafka
   - liburing
   - lz4-c
   - nlohmann_json
   - openssl
+  - pugixml
   - re2
   - snappy
   - tomlplusplus

@@ -7,6 +7,7 @@
 #     --without-checks  omit what only the tests need; the rest is enough for walrus-harness
 #     --without-rust    omit Rust, which only the comparison with the original Rust Walrus needs
 #     --with-kafka      add Java, Maven and a Kafka broker to compare against
+#     --with-minio      add MinIO for the tests of object storage (needs micromamba)
 #     --with-nats       build a current NATS server for scenarios/known (needs Go 1.26)
 #     --with-packaging  add the tools of scripts/package.sh
 #     --list            print the apt packages, except Java, Maven and Rust, and install nothing
@@ -15,6 +16,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 with_kafka=false
+with_minio=false
 with_nats=false
 with_checks=true
 with_rust=true
@@ -27,6 +29,7 @@ for argument in "$@"; do
         --list) list=true ;;
         --with-packaging) with_packaging=true ;;
         --with-kafka) with_kafka=true ;;
+        --with-minio) with_minio=true ;;
         --with-nats) with_nats=true ;;
         --without-checks) with_checks=false ;;
         --without-rust) with_rust=false ;;
@@ -76,6 +79,8 @@ packages=(
     libzstd-dev
     libssl-dev           # net: TLS between nodes; harness/report: SHA-256
     libasio-dev          # net: sockets
+    libcurl4-openssl-dev # objectstore: the S3 API, with the next one
+    libpugixml-dev
     libre2-dev           # node/kafka: subscriptions by pattern
     libcpp-httplib-dev   # walrus-cli and the harness: HTTP
     libedit-dev          # walrus-cli: history and completion
@@ -126,6 +131,7 @@ if $with_checks; then
         kcat
         python3-confluent-kafka
         python3-kafka
+        python3-botocore     # walrus/tests/objectstore: the reference for S3 signatures
         # The example drivers in scenarios/drivers; fetch_other_servers adds the servers.
         python3-redis
         redis-tools
@@ -289,7 +295,20 @@ build_current_nats() {
     GOBIN=$PWD/build/tools CGO_ENABLED=0 go install "github.com/nats-io/nats-server/v2@$version"
 }
 
+# Installs MinIO from conda-forge into build/minio and build/tools, because Debian has no package.
+fetch_minio() {
+    [[ -x build/tools/minio ]] && return
+    echo "setup.sh: fetching MinIO"
+    micromamba create --quiet --yes --prefix "$PWD/build/minio" --override-channels \
+        --channel conda-forge minio-server >&2 &&
+        mkdir -p build/tools && ln -sf ../minio/bin/minio build/tools/minio
+}
+
 install_packages
+if $with_minio && ! fetch_minio; then
+    die "cannot install MinIO: --with-minio needs micromamba on PATH. You can also put a released
+minio into build/tools."
+fi
 if $with_nats && ! build_current_nats; then
     die "cannot build nats-server: --with-nats needs Go 1.26 or newer on PATH. You can also put a
 released nats-server into build/tools."

@@ -30,7 +30,7 @@
 #include "harness/driver/secrets.h"
 #include "harness/driver/shipped_files.h"
 #include "walrus/base/version.h"
-#include "walrus/client/system_certificates.h"
+#include "walrus/net/tls/system_certificates.h"
 
 namespace walrus::compare {
 namespace {
@@ -491,7 +491,7 @@ private:
 }  // namespace
 
 KafkaParts find_kafka_parts(const std::string& path, const std::string& cache) {
-    client::use_system_certificates();
+    net::use_system_certificates();
     const std::string downloads = cache.empty() ? "" : cache + "/walrus/kafka";
     // A download is the user's explicit choice, so it comes before the jars of the source tree.
     const bool has_download = !cache.empty() && !kafka_version(downloads + "/libs").empty();

@@ -26,7 +26,7 @@ if(WALRUS_BUILD_SERVER)
   pkg_check_modules(re2 REQUIRED IMPORTED_TARGET re2)
   # Its -pthread would not fit the headers that are compiled once for all.
   set_property(TARGET PkgConfig::re2 PROPERTY INTERFACE_COMPILE_OPTIONS "")
-  foreach(library IN ITEMS liblz4 libzstd zlib)
+  foreach(library IN ITEMS libcurl liblz4 libzstd pugixml zlib)
     pkg_check_modules(${library} REQUIRED IMPORTED_TARGET ${library})
   endforeach()
   # asio has neither a CMake package nor a .pc file.

@@ -1,6 +1,6 @@
 walrus_room(testing
   HEADERS loop_thread.h manual_loop.h memory_transport.h seed.h sim_clock.h sim_env.h sim_network.h
-          sim_schedule.h socket_client.h
+          sim_schedule.h socket_client.h memory_object_store.h
   SOURCES manual_loop.cc memory_transport.cc seed.cc sim_disk.cc sim_env.cc sim_file.cc
           sim_image.cc sim_names.cc sim_network.cc sim_node.cc sim_queue.cc sim_ring.cc
           sim_schedule.cc socket_client.cc

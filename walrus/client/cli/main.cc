@@ -2,7 +2,7 @@
 #include <cstdlib>
 
 #include "walrus/client/cli/cli.h"
-#include "walrus/client/system_certificates.h"
+#include "walrus/net/tls/system_certificates.h"
 
 namespace {
 
@@ -14,7 +14,7 @@ std::string variable(const char* name) {
 }  // namespace
 
 int main(int argc, char** argv) {
-    walrus::client::use_system_certificates();
+    walrus::net::use_system_certificates();
     const walrus::client::Environment environment{
         .text_address = variable("WALRUS_ADDR"),
         .kafka_address = variable("WALRUS_KAFKA"),

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-namespace walrus::client {
+namespace walrus::net {
 
 // Returns the host's file of CA certificates.  Returns nothing if OpenSSL's own default file or
 // directory exists, or if the host has none of the usual files.  `exists` tests a path.
@@ -18,4 +18,4 @@ std::optional<std::string> find_system_ca_file(
 // this function before the program starts a thread.
 void use_system_certificates();
 
-}  // namespace walrus::client
+}  // namespace walrus::net

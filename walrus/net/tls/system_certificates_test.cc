@@ -1,11 +1,11 @@
-#include "walrus/client/system_certificates.h"
+#include "walrus/net/tls/system_certificates.h"
 
 #include <gtest/gtest.h>
 #include <openssl/x509.h>
 
 #include <set>
 
-namespace walrus::client {
+namespace walrus::net {
 namespace {
 
 std::optional<std::string> ca_file_on_host_with(const std::set<std::string>& paths) {
@@ -25,4 +25,4 @@ TEST(SystemCertificates, TheOpenSslOfTheHostKeepsItsDefaults) {
 }
 
 }  // namespace
-}  // namespace walrus::client
+}  // namespace walrus::net

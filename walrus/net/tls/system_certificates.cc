@@ -1,11 +1,11 @@
-#include "walrus/client/system_certificates.h"
+#include "walrus/net/tls/system_certificates.h"
 
 #include <openssl/x509.h>
 #include <unistd.h>
 
 #include <cstdlib>
 
-namespace walrus::client {
+namespace walrus::net {
 
 std::optional<std::string> find_system_ca_file(
     const std::function<bool(const std::string&)>& exists) {
@@ -28,4 +28,4 @@ void use_system_certificates() {
     if (file) ::setenv(X509_get_default_cert_file_env(), file->c_str(), 0);
 }
 
-}  // namespace walrus::client
+}  // namespace walrus::net

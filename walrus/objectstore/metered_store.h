@@ -1,0 +1,63 @@
+// MeteredStore: counts the calls of another ObjectStore.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+
+#include "walrus/objectstore/object_store.h"
+
+namespace walrus::objectstore {
+
+// A call counts once, however often the store repeats its request.
+class MeteredStore final : public ObjectStore {
+public:
+    enum Operation : std::uint8_t { kPut, kGet, kList, kDelete, kOperations };
+    static constexpr std::array<std::string_view, kOperations> kOperationNames = {"put", "get",
+                                                                                  "list", "delete"};
+    struct Counters {
+        std::atomic<std::uint64_t> calls = 0;
+        std::atomic<std::uint64_t> errors = 0;
+        std::atomic<std::uint64_t> bytes = 0;  // Only successful calls count.
+    };
+
+    // `store` must outlive this object.
+    explicit MeteredStore(ObjectStore& store) : store_(store) {}
+
+    const Counters& counters(std::size_t operation) const { return counters_.at(operation); }
+
+    Status put(const std::string& key, std::string_view bytes) override {
+        return count(kPut, store_.put(key, bytes), bytes.size());
+    }
+    Status put_if_absent(const std::string& key, std::string_view bytes) override {
+        return count(kPut, store_.put_if_absent(key, bytes), bytes.size());
+    }
+    Result<std::string> get(const std::string& key, std::optional<ByteRange> range) override {
+        Result<std::string> bytes = store_.get(key, range);
+        const std::size_t size_bytes = bytes ? bytes->size() : 0;
+        return count(kGet, std::move(bytes), size_bytes);
+    }
+    Result<Listing> list(const std::string& folder, const std::string& after) override {
+        return count(kList, store_.list(folder, after), 0);
+    }
+    Status remove(const std::vector<std::string>& keys) override {
+        return count(kDelete, store_.remove(keys), 0);
+    }
+    const std::string& url() const override { return store_.url(); }
+    void cancel() override { store_.cancel(); }
+
+private:
+    template <class T>
+    Result<T> count(Operation operation, Result<T> result, std::uint64_t bytes) {
+        Counters& counters = counters_.at(operation);
+        ++counters.calls;
+        if (result) counters.bytes += bytes;
+        if (!result && result.error().code != Errc::kAlreadyExists) ++counters.errors;
+        return result;
+    }
+
+    ObjectStore& store_;
+    std::array<Counters, kOperations> counters_;
+};
+
+}  // namespace walrus::objectstore

@@ -1,0 +1,35 @@
+// AwsConfig: the AWS environment variables, and the profile in the shared configuration files.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "walrus/objectstore/options.h"
+#include "walrus/objectstore/s3/http_client.h"
+
+namespace walrus::objectstore::s3 {
+
+// Thread-safe.  Each call reads the files again, so rotated keys take effect.
+class AwsConfig {
+public:
+    AwsConfig(Environment environment, env::Env& disk)
+        : environment_(std::move(environment)), disk_(disk) {}
+
+    // Returns the value of an environment variable, or "".
+    std::string variable(std::string_view name) const;
+    std::string profile_name() const;
+    // Returns the keys of the profile.  The credentials file overrides the config file.
+    Fields profile() const;
+    // Returns the content of a token file without the surrounding white space.
+    Result<std::string> read_token(const std::string& path) const;
+
+private:
+    // Adds the keys of one section of the file that `name` or else `default_file` selects.
+    void read_section(std::string_view name, std::string_view default_file,
+                      const std::string& section, Fields& keys) const;
+
+    const Environment environment_;
+    env::Env& disk_;
+};
+
+}  // namespace walrus::objectstore::s3

@@ -1,0 +1,63 @@
+// HttpClient: blocking HTTP requests through libcurl, with reused connections and deadlines.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "walrus/base/mutex.h"
+#include "walrus/base/result.h"
+
+namespace walrus::objectstore::s3 {
+
+using Fields = std::map<std::string, std::string>;  // Header names are in lower case.
+
+struct HttpRequest {
+    std::string method = "GET";
+    std::string url = {};
+    Fields headers = {};
+    std::string_view body = {};
+    std::uint64_t expected_bytes = 0;  // The size of the response, if it is known.
+    // The server is a credential service beside this host.  It gets little time, and no proxy.
+    bool is_local = false;
+};
+
+struct HttpResponse {
+    long status = 0;
+    Fields headers = {};
+    std::string body = {};
+
+    bool is_success() const { return status >= 200 && status < 300; }
+};
+
+// Thread-safe.  It follows no redirects, because they would carry the credentials elsewhere.
+class HttpClient {
+public:
+    // An empty `ca_file` selects the system's certificate authorities.
+    explicit HttpClient(std::string ca_file);
+    ~HttpClient();
+    HttpClient(const HttpClient&) = delete;
+    HttpClient& operator=(const HttpClient&) = delete;
+
+    // Returns the response, whatever its status.  kTimeout, kIo: another attempt may succeed.
+    // kInvalidArgument: the TLS settings do not fit the server.  kClosed: cancel() was called.
+    Result<HttpResponse> send(const HttpRequest& request);
+    // Waits before another attempt.  Returns false, and returns early, after cancel().
+    bool pause(std::uint64_t duration_ms);
+    void cancel();
+
+private:
+    void* take_handle();
+    void configure(void* handle, const HttpRequest& request);
+
+    const std::string ca_file_;
+    std::atomic<bool> is_cancelled_ = false;
+    Mutex mutex_;
+    CondVar cancelled_;
+    std::vector<void*> idle_handles_;  // Each keeps its connection.
+};
+
+}  // namespace walrus::objectstore::s3
