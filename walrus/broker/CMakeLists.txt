@@ -21,6 +21,10 @@ walrus_room(broker
           partition/partition_appender.h partition/partition_reader.h
           partition/partition_transactions.h partition/partition_watches.h
           partition/time_search.h shards/partition_directory.h shards/shared_offsets.h
+          remote/bucket.h remote/checkpoint_format.h remote/object_format.h remote/remote_context.h
+          remote/remote_status.h remote/remote_storage.h remote/restore.h remote/uploader.h
+          remote/checkpoint_writer.h remote/cleaner.h remote/cluster_cut.h remote/object_filler.h
+          remote/tiering_plan.h
   SOURCES partition/abort_search.cc groups/assignments.cc groups/target_assignment.cc
           partition/batch_cursor.cc call_codec.cc cluster_broker.cc topics/cluster_configs.cc
           compaction/compaction.cc compaction/compaction_plan.cc compaction/compactor.cc
@@ -50,8 +54,14 @@ walrus_room(broker
           groups/offset_writer.cc groups/topic_lists.cc
           shards/remote_partition.cc shards/shard_broker.cc shards/shard_client.cc
           shards/partition_directory.cc shards/cluster_loop_broker.cc
+          remote/bucket.cc remote/checkpoint_format.cc remote/checkpoint_writer.cc
+          remote/cleaner.cc remote/cluster_cut.cc remote/extent_cache.cc remote/object_commit.cc
+          remote/object_filler.cc remote/object_format.cc remote/object_rewrite.cc
+          remote/partition_cuts.cc remote/remote_context.cc remote/remote_reader.cc
+          remote/remote_storage.cc remote/restore.cc remote/tiering_plan.cc remote/uploader.cc
+          topics/remote_configs.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
-          walrus::protocol walrus::records walrus::wal
+          walrus::objectstore walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt
   TESTS   call_codec_test.cc cluster_broker_test.cc topics/cluster_configs_test.cc
           compaction/compaction_test.cc groups/consumer_group_test.cc groups/group_image_test.cc
@@ -69,6 +79,7 @@ walrus_room(broker
           groups/large_groups_test.cc groups/offset_expiry_test.cc
           groups/migration/protocol_change_test.cc transactions/epoch_bump_test.cc
           topics/topics_test.cc shards/shards_test.cc
+          remote/object_format_test.cc remote/tiering_test.cc remote/restore_test.cc
   TEST_DEPS walrus::testing
   FUZZERS call_fuzz.cc compaction/compaction_fuzz.cc transactions/transaction_fuzz.cc
           upgrade/offset_record_fuzz.cc

@@ -73,6 +73,10 @@ public:
     virtual void fetch_committed(std::weak_ptr<const void> reader, Offset from,
                                  std::uint64_t max_bytes, FetchCallback done) = 0;
 
+    // Returns false if a fetch at `from` would wait for object storage.  It then starts the
+    // download, and the callbacks of watch_changes() run when that has ended.
+    virtual bool prepare_fetch(Offset from, std::uint64_t max_bytes) = 0;
+
     // Decides where a consumer in `rack` should read `from` (KIP-392).
     virtual ReadRoute route_read(Offset from, std::string_view rack) = 0;
     // Like fetch_for() or fetch_committed(), on a broker that is not the leader.  It returns only

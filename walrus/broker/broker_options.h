@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <vector>
 
 #include "walrus/base/clock.h"
@@ -10,6 +11,8 @@
 #include "walrus/broker/types.h"
 
 namespace walrus::broker {
+
+class RemoteContext;
 
 struct ClusterBrokerOptions {
     // What a topic has that says nothing else, by config name; "walrus.replication.factor" is
@@ -40,6 +43,8 @@ struct ClusterBrokerOptions {
     std::uint64_t transactional_id_bytes = 896 << 20;
     // Kafka: producer.id.expiration.ms.  It must equal the value in member::MemberOptions.
     std::uint64_t producer_id_expiration_ms = 86'400'000;
+    std::shared_ptr<RemoteContext> remote = {};    // It is null without an object store.
+    std::uint64_t remote_cache_bytes = 256 << 20;  // For the records that are downloaded from it.
 
     // This node begins or ends to coordinate groups: their members in memory are to be forgotten.
     std::function<void()> coordinator_changed = {};

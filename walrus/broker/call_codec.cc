@@ -1,6 +1,7 @@
 #include "walrus/broker/call_codec.h"
 
 #include "walrus/base/wire.h"
+#include "walrus/cluster/metadata/metadata_fields.h"
 
 // wire.h finds these by the namespaces of what they describe.
 namespace walrus {
@@ -71,14 +72,30 @@ template <class Io>
 void fields(Io& io, Like<Io, HighWatermarksAnswer>& answer) {
     io(answer.offsets);
 }
+template <class Io>
+void fields(Io& io, Like<Io, PartitionCut>& cut) {
+    io(cut.topic, cut.segment, cut.stable, cut.end, cut.aborted);
+}
+template <class Io>
+void fields(Io& io, Like<Io, CutCall>& call) {
+    io(call.partitions);
+}
+template <class Io>
+void fields(Io& io, Like<Io, UploadCall>& call) {
+    io(call.goals);
+}
+template <class Io>
+void fields(Io& io, Like<Io, CutAnswer>& answer) {
+    io(answer.error, answer.cuts);
+}
 
 namespace {
 
 constexpr std::uint8_t kVersion = 1;
 
-enum class AnswerKind : std::uint8_t { kAppend, kGet, kRead, kHighWatermarks };
+enum class AnswerKind : std::uint8_t { kAppend, kGet, kRead, kHighWatermarks, kCut };
 constexpr AnswerKind last_of(AnswerKind) {
-    return AnswerKind::kHighWatermarks;
+    return AnswerKind::kCut;
 }
 
 template <class Answer>
@@ -146,6 +163,9 @@ std::string encode_answer(const ReadAnswer& answer) {
 std::string encode_answer(const HighWatermarksAnswer& answer) {
     return encode(AnswerKind::kHighWatermarks, answer);
 }
+std::string encode_answer(const CutAnswer& answer) {
+    return encode(AnswerKind::kCut, answer);
+}
 
 Result<AppendAnswer> decode_append_answer(std::string_view bytes) {
     return decode<AppendAnswer>(AnswerKind::kAppend, bytes);
@@ -158,6 +178,9 @@ Result<ReadAnswer> decode_read_answer(std::string_view bytes) {
 }
 Result<HighWatermarksAnswer> decode_high_watermarks_answer(std::string_view bytes) {
     return decode<HighWatermarksAnswer>(AnswerKind::kHighWatermarks, bytes);
+}
+Result<CutAnswer> decode_cut_answer(std::string_view bytes) {
+    return decode<CutAnswer>(AnswerKind::kCut, bytes);
 }
 
 }  // namespace broker

@@ -67,8 +67,33 @@ struct HighWatermarksCall {
     bool operator==(const HighWatermarksCall&) const = default;
 };
 
-using Call =
-    std::variant<AppendCall, GetCall, ReadCall, MarkCall, AddPartitionsCall, HighWatermarksCall>;
+// Where a partition ends in a checkpoint.
+struct PartitionCut {
+    cluster::TopicId topic = 0;
+    cluster::SegmentNumber segment = 0;  // The leader's open segment.
+    // `aborted` has all aborted and open transactions of the offsets from here to `end`.
+    Offset stable = {};
+    Offset end = {};
+    std::vector<records::AbortedRange> aborted = {};
+
+    bool operator==(const PartitionCut&) const = default;
+};
+// Report the ends of those partitions that you lead in at least this segment, and upload their
+// records up to there.  This request and the next are sent from cluster version 6 on.
+struct CutCall {
+    std::vector<cluster::SegmentKey> partitions = {};
+
+    bool operator==(const CutCall&) const = default;
+};
+// Upload the records of these partitions up to their cuts.  The response is an empty CutAnswer.
+struct UploadCall {
+    std::vector<PartitionCut> goals = {};
+
+    bool operator==(const UploadCall&) const = default;
+};
+
+using Call = std::variant<AppendCall, GetCall, ReadCall, MarkCall, AddPartitionsCall,
+                          HighWatermarksCall, CutCall, UploadCall>;
 
 struct AppendAnswer {
     AppendOutcome outcome = AppendOutcome::kFailed;
@@ -86,6 +111,10 @@ struct ReadAnswer {
 struct HighWatermarksAnswer {
     std::map<cluster::TopicId, Offset> offsets = {};
 };
+struct CutAnswer {
+    std::optional<Error> error = {};
+    std::vector<PartitionCut> cuts = {};
+};
 
 std::string encode_call(const Call& call);
 Result<Call> decode_call(std::string_view bytes);
@@ -94,10 +123,12 @@ std::string encode_answer(const AppendAnswer& answer);
 std::string encode_answer(const GetAnswer& answer);
 std::string encode_answer(const ReadAnswer& answer);
 std::string encode_answer(const HighWatermarksAnswer& answer);
+std::string encode_answer(const CutAnswer& answer);
 // kCorruption, kUnsupported: what came is no such answer.
 Result<AppendAnswer> decode_append_answer(std::string_view bytes);
 Result<GetAnswer> decode_get_answer(std::string_view bytes);
 Result<ReadAnswer> decode_read_answer(std::string_view bytes);
 Result<HighWatermarksAnswer> decode_high_watermarks_answer(std::string_view bytes);
+Result<CutAnswer> decode_cut_answer(std::string_view bytes);
 
 }  // namespace walrus::broker

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "walrus/base/random.h"
+#include "walrus/base/test_hex.h"
 #include "walrus/testing/seed.h"
 
 namespace walrus::broker {
@@ -30,6 +31,22 @@ TEST(CallCodec, ACallHasTheseBytes) {
         34);
     EXPECT_EQ(bytes, golden);
     EXPECT_EQ(decode_call(golden).value(), Call(append_call()));
+}
+
+TEST(CallCodec, TheCallsOfACheckpointHaveTheseBytes) {
+    const CutCall cut{{{3, 4}}};
+    EXPECT_EQ(to_hex(encode_call(cut)), "01060100000003000000000000000400000000000000");
+    EXPECT_EQ(decode_call(encode_call(cut)).value(), Call(cut));
+    const std::string cuts =
+        "0100000003000000000000000400000000000000"  // one partition, its id and its segment
+        "05000000000000000800000000000000"          // the last stable offset and the end
+        "01000000090000000000000006000000000000000700000000000000";  // one aborted range
+    const UploadCall upload{{{3, 4, Offset{5}, Offset{8}, {{9, Offset{6}, Offset{7}}}}}};
+    EXPECT_EQ(to_hex(encode_call(upload)), "0107" + cuts);
+    EXPECT_EQ(decode_call(encode_call(upload)).value(), Call(upload));
+    const std::string response = encode_answer(CutAnswer{.cuts = upload.goals});
+    EXPECT_EQ(to_hex(response), "010400" + cuts);
+    EXPECT_EQ(decode_cut_answer(response)->cuts, upload.goals);
 }
 
 TEST(CallCodec, EveryCallComesBack) {

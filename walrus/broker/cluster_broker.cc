@@ -7,6 +7,8 @@
 
 #include "walrus/broker/groups/offsets_feed.h"
 #include "walrus/broker/notes.h"
+#include "walrus/broker/remote/remote_reader.h"
+#include "walrus/broker/remote/remote_storage.h"
 #include "walrus/broker/shards/shard_client.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/cluster/metadata/racks.h"
@@ -80,6 +82,11 @@ ClusterBroker::ClusterBroker(ClusterBrokerOptions options, net::Loop& loop, Clus
       records_(core_, offsets_, [this](cluster::TopicId id) { return find_partition(id); }) {
     core_.trims = &trims_;
     core_.implicit_adds = &implicit_adds_;
+    if (core_.options.remote == nullptr) return;
+    remote_storage_ = std::make_unique<RemoteStorage>(
+        core_, transactions_, [this](cluster::TopicId id) { return find_partition(id); },
+        [this] { return cluster_id(); });
+    core_.remote_storage = remote_storage_.get();
 }
 
 ClusterBroker::~ClusterBroker() {
@@ -102,6 +109,7 @@ void ClusterBroker::start(member::ClusterMember& member) {
     controller_changed();
     compactor_.wait();
     time_down_brokers();
+    if (remote_storage_ != nullptr) remote_storage_->start();
 }
 
 void ClusterBroker::close() {
@@ -110,9 +118,11 @@ void ClusterBroker::close() {
         [](cluster::NodeId, std::string_view, const std::function<void(std::string)>&) {});
     core_.member = core_.cluster_member = nullptr;
     core_.shards.clear();
+    if (remote_storage_ != nullptr) remote_storage_->close();
     compactor_.close();
     transactions_.reset();
     core_.reads.close();
+    if (core_.remote_reader != nullptr) core_.remote_reader->close();
     proposer_.close();
     records_.close();
     offsets_.close();
@@ -212,6 +222,7 @@ void ClusterBroker::metadata_applied() {
 
 void ClusterBroker::controller_changed() {
     if (core_.member == nullptr) return;
+    if (remote_storage_ != nullptr) remote_storage_->controller_changed();
     offsets_.controller_changed();
     transactions_.reset();
     if (core_.options.coordinator_changed) core_.options.coordinator_changed();

@@ -60,6 +60,8 @@ public:
     void close();
 
     OffsetStore& offsets() { return offsets_; }
+    // Returns null without an object store.
+    RemoteStorage* remote_storage() { return remote_storage_.get(); }
 
     // --- Broker ---
     std::unique_ptr<LoopBroker> attach(const std::vector<net::Loop*>& loops,
@@ -160,6 +162,7 @@ private:
     std::vector<std::shared_ptr<ClusterPartition>> retired_;  // Somebody may still be answered.
     net::TimerId retired_timer_ = 0;
     ClusterRecords records_;
+    std::unique_ptr<RemoteStorage> remote_storage_;
     // Nodes that are down, and when that was seen first.
     std::map<cluster::NodeId, std::uint64_t> down_since_ms_;
     std::uint64_t spread_ = 0;  // Says who is the first to lead the next partition that is made.

@@ -24,6 +24,8 @@ namespace walrus::broker {
 
 class ImplicitAdds;
 class ReadLeases;
+class RemoteReader;
+class RemoteStorage;
 class ShardClient;
 class TrimQueue;
 
@@ -43,12 +45,14 @@ struct Core {
     std::vector<ShardClient*> shards = {};  // From shard 1 on.
     TrimQueue* trims = nullptr;             // Of this broker.
     ImplicitAdds* implicit_adds = nullptr;
+    RemoteStorage* remote_storage = nullptr;  // Only on the main loop, with an object store.
     // Appends that partitions hold back or pass on to their leaders, and PUTs.
     WaitingRoom::Total waiting_bytes = std::make_shared<std::atomic<std::uint64_t>>();
     WaitingRoom room{options.max_waiting_bytes, waiting_bytes, loop};
     LocalReads reads = {};
     TailCache tails = {};
-    std::shared_ptr<ReadLeases> read_leases = {};  // Null until a follower read needs it.
+    std::shared_ptr<ReadLeases> read_leases = {};      // Null until a follower read needs it.
+    std::shared_ptr<RemoteReader> remote_reader = {};  // Null until a read needs it.
     ShardCounters counters = {};
 
     // When a node was heard of first that has joined since this one runs.

@@ -24,6 +24,11 @@ enum class Mutant : std::uint8_t {
     kIdsNeverExpire,           // Idle transactional ids are kept for ever.
     kNewFormatTooEarly,        // A transaction records its groups at cluster version 1.
     kFollowerIgnoresOpenTransactions,  // A follower reads past its last stable offset.
+    kCheckpointIgnoresCommits,         // Transactions commit while a checkpoint is cut.
+    kCheckpointKeepsOpenTransactions,  // A checkpoint does not abort the open transactions.
+    kCleanerIgnoresCheckpoints,        // An object is deleted although a checkpoint needs it.
+    kFailedUploadCommitted,            // An object is committed although its upload has failed.
+    kExtentLacksAborts,                // An extent's index does not list aborted transactions.
     kCount,
 };
 

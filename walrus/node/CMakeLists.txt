@@ -24,7 +24,8 @@ walrus_room(node
           memory/memory_limit.cc memory/memory_manager.cc memory/memory_plan.cc
           memory/memory_report.cc cgroups.cc usable_cores.cc
           admin/http_message.cc admin/http_router.cc config/ephemeral.cc
-          config/maintenance_settings.cc
+          config/maintenance_settings.cc config/object_store_settings.cc
+          remote/object_store_host.cc remote/object_store_report.cc
   DEPS    walrus::base walrus::broker walrus::env walrus::net walrus::node_access walrus::node_kafka
           walrus::node_text walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus

@@ -35,10 +35,12 @@
 #include "walrus/node/config/config.h"
 #include "walrus/node/config/door_settings.h"
 #include "walrus/node/config/ephemeral.h"
+#include "walrus/node/config/object_store_settings.h"
 #include "walrus/node/config/reload.h"
 #include "walrus/node/config/security_warnings.h"
 #include "walrus/node/disk_facts.h"
 #include "walrus/node/log_output.h"
+#include "walrus/node/remote/object_store_host.h"
 #include "walrus/node/server.h"
 #include "walrus/node/service_manager.h"
 #include "walrus/node/signals.h"
@@ -105,6 +107,7 @@ Exit codes:
 struct Arguments {
     std::string config_file;
     bool check_config = false;
+    bool skips_object_store = false;
     bool print_config = false;
     bool ephemeral = false;
     std::vector<Given> flags;
@@ -179,7 +182,11 @@ std::optional<int> parse_arguments(int argc, char** argv, Arguments& arguments) 
                    "named by WALRUS_CONFIG, or /etc/walrus/walrus.toml if it exists."))
         ->type_name("FILE");
     app.add_flag("--check-config", arguments.check_config,
-                 wrapped("Validate the configuration and exit with 0 if it is valid, or with 78."));
+                 wrapped("Validate the configuration, test the object store, and exit with 0 if "
+                         "both are sound, or with 78."));
+    app.add_flag("--skip-object-store-check", arguments.skips_object_store,
+                 wrapped("With --check-config, do not test the object store."))
+        ->needs("--check-config");
     app.add_flag(
         "--print-config", arguments.print_config,
         wrapped("Print the effective configuration with the source of each value, and exit."));
@@ -255,9 +262,15 @@ Result<ResolvedConfig> load_config(const Arguments& arguments, Reading reading) 
     given.insert(given.end(), arguments.flags.begin(), arguments.flags.end());
     // A node begins a cluster once.  Its file may have been told since whom to join if it is lost.
     if (reading == Reading::kAgain)
-        std::erase_if(given, [](const Given& one) { return one.name == "bootstrap"; });
-    if (arguments.temporary) return resolve_ephemeral_config(given, arguments.temporary->path());
-    return resolve_config(given);
+        std::erase_if(given, [](const Given& one) {
+            return one.name == "bootstrap" || one.name == "restore_from_object_store" ||
+                   one.name == "restore_checkpoint";
+        });
+    auto resolved = arguments.temporary
+                        ? resolve_ephemeral_config(given, arguments.temporary->path())
+                        : resolve_config(given);
+    if (resolved) resolved->config.aws_environment = aws_environment(environment());
+    return resolved;
 }
 
 // --- running ---
@@ -448,6 +461,8 @@ void Running::read_again() {
     const auto read = load_config(arguments_, Reading::kAgain);
     ResolvedConfig wanted = read ? *read : config_;
     wanted.config.bootstrap = config_.config.bootstrap;
+    wanted.config.restore_from_object_store = config_.config.restore_from_object_store;
+    wanted.config.restore_checkpoint = config_.config.restore_checkpoint;
     secure_clients(wanted.config);
     const Reload found = reload(config_, wanted);
     auto sink = make_log_sink(found.config.config, system_clock());
@@ -534,13 +549,17 @@ void explain_exhausted_resources() {
     });
 }
 
-int check_config(const ResolvedConfig& config, bool is_quiet) {
+int check_config(const ResolvedConfig& config, const Arguments& arguments) {
     net::AsioLoop loop;
     const Status status = Server::check(config, loop);
     if (!status) return complain(kBadConfig, status.error().message);
+    const Result<std::string> bucket_warning =
+        arguments.skips_object_store ? std::string() : check_object_store(config.config);
+    if (!bucket_warning) return complain(kBadConfig, bucket_warning.error().message);
+    if (!bucket_warning->empty()) complain(0, "warning: " + *bucket_warning);
     for (const SecurityWarning& warning : config_warnings(config.config))
         complain(0, "warning: " + warning.message);
-    if (!is_quiet) fmt::print("ok\n");
+    if (!arguments.print_config) fmt::print("ok\n");
     return kClean;
 }
 
@@ -562,7 +581,7 @@ int main_of(int argc, char** argv) {
     const auto resolved = load_config(arguments, Reading::kFirst);
     if (!resolved) return complain(kBadConfig, resolved.error().message);
     if (arguments.print_config) fmt::print("{}", print_config(*resolved));
-    if (arguments.check_config) return check_config(*resolved, arguments.print_config);
+    if (arguments.check_config) return check_config(*resolved, arguments);
     if (arguments.print_config) return kClean;
 
     auto sink = make_log_sink(resolved->config, system_clock());

@@ -98,8 +98,12 @@ private:
     const Config& config_;
     net::AsioLoop& loop_;
     const ServerEvents events_;
-    MemoryManager memory_{loop_, config_.memory_budget, config_.ring_size_bytes,
-                          read_memory_limits(), config_.read_cache_bytes};
+    MemoryManager memory_{loop_,
+                          config_.memory_budget,
+                          config_.ring_size_bytes,
+                          read_memory_limits(),
+                          config_.read_cache_bytes,
+                          !config_.object_store.empty()};
     Guard guard_{loop_};
     SystemRandom random_;
     std::vector<kafka::Listener> listeners_;  // Their doors are the last.
@@ -365,6 +369,7 @@ Status NodeServer::open_admin() {
 StorageParts NodeServer::storage_parts() {
     StorageParts parts{.config = config_, .loop = loop_, .disk = *disk_, .random = random_};
     parts.memory = memory_.fixed();
+    parts.object_store_memory = size_object_store_memory(memory_.size().bytes);
     parts.read_cache = memory_.read_cache();
     if (io_loops_) parts.shard_loops = io_loops_->loops();
     const auto other_loops = static_cast<std::uint32_t>(parts.shard_loops.size());

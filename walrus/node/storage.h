@@ -24,6 +24,7 @@ struct StorageParts {
     env::Env& disk;
     Random& random;
     FixedMemory memory = {};
+    ObjectStoreMemory object_store_memory = {};
     wal::ReadCache* read_cache = nullptr;
     std::uint32_t shards = 0;                      // As member::ShardOptions::count.
     std::vector<net::AsioLoop*> shard_loops = {};  // The further loops that run shards.

@@ -47,6 +47,8 @@ public:
         for (auto& [id, partition] : data_.topics) {
             for (auto& [number, segment] : partition.segments) seal(partition, segment);
             raise_leader_epoch(partition);
+            // The lost brokers may have deleted objects that this metadata still lists.
+            cluster::truncate_remote_log(data_, id, partition.first().base, index_);
             adapt_config(partition);
             report_.partitions += partition.is_companion() ? 0U : 1U;
         }
@@ -200,15 +202,12 @@ private:
             report_.cleared_assignments += partition.is_companion() ? 0U : 1U;
         }
         const auto brokers = static_cast<std::uint32_t>(survivors_.size());
-        if (config.min_ack <= brokers) return;
-        const std::uint32_t original = std::exchange(config.min_ack, brokers);
-        if (partition.is_companion()) return;  // It follows its partition.
-        ++report_.lowered_min_in_sync;
-        set_note(member::kLoweredMinInSyncNote, "lowered");
-        config.settings.try_emplace(member::kOriginalMinInSyncSetting, std::to_string(original));
-        // Settings that are at their size limit must not prevent the recovery.
-        if (cluster::fault_of(config) != nullptr)
-            config.settings.erase(member::kOriginalMinInSyncSetting);
+        if (partition.is_companion()) {
+            config.min_ack = std::min(config.min_ack, brokers);  // It follows its partition.
+        } else if (member::lower_min_in_sync(config, brokers)) {
+            ++report_.lowered_min_in_sync;
+            set_note(member::kLoweredMinInSyncNote, "lowered");
+        }
     }
 
     cluster::ClusterData& data_;

@@ -127,3 +127,36 @@ tests:
       - expr: 'count by (alertname, limit) (ALERTS{alertstate="firing"})'
         eval_time: 10m
         exp_samples: [{labels: '{alertname="WalrusNearLimit", limit="topics"}', value: 1}]
+
+  - name: a working object store, a short outage and disabled checkpoints raise no alert
+    interval: 1m
+    input_series:
+      - {series: 'walrus_object_store_failing_activities{job="walrus", instance="a"}', values: '0x49 1x10'}
+      - {series: 'walrus_object_store_corrupt_reads_total{job="walrus", instance="a"}', values: '2x60'}
+      - {series: 'walrus_object_store_upload_lag_bytes{job="walrus", instance="a"}', values: '9000000000-100000000x60'}
+      - {series: 'walrus_object_store_upload_lag_bytes{job="walrus", instance="b"}', values: '0+1000000x60'}
+      - {series: 'walrus_object_store_last_checkpoint_timestamp_seconds{job="walrus", instance="a"}', values: '0+60x60'}
+      - {series: 'walrus_object_store_checkpoint_interval_seconds{job="walrus", instance="a"}', values: '300x60'}
+      - {series: 'walrus_object_store_last_checkpoint_timestamp_seconds{job="drill", instance="c"}', values: '0x60'}
+      - {series: 'walrus_object_store_checkpoint_interval_seconds{job="drill", instance="c"}', values: '0x60'}
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertstate="firing"}) or vector(0)'
+        eval_time: 1h
+        exp_samples: [{labels: '{}', value: 0}]
+
+  - name: a long outage of the object store and a corrupt object raise alerts
+    interval: 1m
+    input_series:
+      - {series: 'walrus_object_store_failing_activities{job="walrus", instance="a"}', values: '0x5 2x55'}
+      - {series: 'walrus_object_store_corrupt_reads_total{job="walrus", instance="a"}', values: '0x55 1x5'}
+      - {series: 'walrus_object_store_upload_lag_bytes{job="walrus", instance="a"}', values: '0+100000000x60'}
+      - {series: 'walrus_object_store_last_checkpoint_timestamp_seconds{job="walrus", instance="a"}', values: '0x4 300x55'}
+      - {series: 'walrus_object_store_checkpoint_interval_seconds{job="walrus", instance="a"}', values: '300x60'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="WalrusObjectStoreFails"}', value: 1}
+          - {labels: '{alertname="WalrusObjectMissingOrCorrupt"}', value: 1}
+          - {labels: '{alertname="WalrusUploadLagGrows"}', value: 1}
+          - {labels: '{alertname="WalrusCheckpointStale"}', value: 1}

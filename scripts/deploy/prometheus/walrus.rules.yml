@@ -120,6 +120,42 @@ groups:
           summary: "The disk of broker {{ $labels.instance }} is nearly full, or will be full within a day"
           description: "Lower retention.ms or retention.bytes, or enlarge the disk."
 
+      - alert: WalrusObjectStoreFails
+        expr: walrus_object_store_failing_activities > 0
+        for: 15m
+        labels: {severity: page}
+        annotations:
+          summary: "Uploads, downloads, checkpoints or the cleanup of the object store keep failing on broker {{ $labels.instance }}"
+          description: "Reads of old records may fail, and segments that are not uploaded fill the disk. Run walrus-cli doctor against the broker, which tests the bucket and names the cause."
+
+      - alert: WalrusObjectMissingOrCorrupt
+        expr: increase(walrus_object_store_corrupt_reads_total[15m]) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "Broker {{ $labels.instance }} has found a missing or corrupt object in the object store"
+          description: "Consumers cannot read past its records. The server log names the object. Put it back, or give the records up with kafka-delete-records.sh. Check the bucket's lifecycle rules."
+
+      - alert: WalrusUploadLagGrows
+        expr: >-
+          walrus_object_store_upload_lag_bytes > 1024 * 1024 * 1024
+          and deriv(walrus_object_store_upload_lag_bytes[30m]) > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Broker {{ $labels.instance }} has a growing backlog of {{ $value | humanize1024 }}B to upload to the object store"
+          description: "These segments stay on the disk until they are uploaded. Run walrus-cli cluster object-store against the broker. Check the bandwidth to the bucket, and the topics' remote.copy.lag.ms."
+
+      # The timestamp is 0 until the first checkpoint is complete.
+      - alert: WalrusCheckpointStale
+        expr: >-
+          time() - max by (job, namespace) (walrus_object_store_last_checkpoint_timestamp_seconds)
+          > 3 * max by (job, namespace) (walrus_object_store_checkpoint_interval_seconds > 0)
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Cluster {{ $labels.job }} has no recent checkpoint in the object store"
+          description: "A restore would lose everything since the last checkpoint. Run walrus-cli cluster object-store for the cause. An offline partition blocks all checkpoints."
+
       - alert: WalrusSegmentReplicaLimit
         expr: walrus_segment_replicas / walrus_segment_replicas_limit > 0.8
         for: 5m

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "walrus/base/log.h"
+#include "walrus/broker/remote/remote_context.h"
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/cluster/metadata/partial_state.h"
 
@@ -51,6 +52,11 @@ void Compactor::begin_pass() {
 
 void Compactor::go_on() {
     running_.reset();
+    if (core_.options.remote != nullptr && core_.options.remote->holds_compaction) {
+        constexpr std::uint64_t kHoldPollMs = 50;
+        timer_ = core_.loop.after_ms(kHoldPollMs, [this] { go_on(); });
+        return;
+    }
     // It looks at all topics, so not after each of many small compactions.
     if (core_.loop.now_ms() >= sweep_at_ms_) delete_unused();
     constexpr std::size_t kPartitionsPerStep = 2'000;

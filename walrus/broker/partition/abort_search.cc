@@ -36,6 +36,7 @@ void AbortSearch::search(const records::TransactionLedger& ledger, const Batches
                          bool needs_markers, Done done) {
     const Offset from = batches.front().offset;
     const Offset to = batches.back().offset + batches.back().records;
+    if (batches.front().aborted != nullptr) return done(*batches.front().aborted);
     if (from >= ledger.known_from) return done(ledger.aborted_in(from, to));
 
     Scan scan{.seen = {}, .end = from};

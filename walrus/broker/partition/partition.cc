@@ -100,6 +100,15 @@ PartitionInfo ClusterPartition::info() const {
     describe_replicas(core_, *found, *segments_, info);
     info.log_start_offset = found->log_start_offset();
     info.compacted_end = found->compacted.end;
+    info.local_start_offset =
+        found->is_remote(info.log_start_offset) ? found->first().base : info.log_start_offset;
+    if (found->has_remote_history)
+        info.local_start_epoch = static_cast<std::int32_t>(found->first().leader_epoch);
+    if (segments_->has_remote_storage) {
+        const cluster::RemoteLog* const log = core_.state().data().remote_log(found->id);
+        info.tiered_end =
+            std::max(info.log_start_offset, log == nullptr ? Offset() : log->stable_end());
+    }
     const ReadableOffsets offsets = readable_offsets();
     info.high_watermark = info.log_end_offset = offsets.high_watermark;
     info.last_stable_offset = offsets.stable;
@@ -151,6 +160,7 @@ void ClusterPartition::changed() {
     segments_.reset();
     const cluster::Topic* const found = topic();
     const bool led = std::exchange(led_, found != nullptr && core_.leads(*found));
+    local_start_ = found == nullptr ? Offset() : found->first().base;
     reader_.note_metadata(led != led_);
     if (core_.member != nullptr) appender_.note_metadata(found, led, led_);
     publish_offsets();

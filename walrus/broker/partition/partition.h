@@ -67,6 +67,9 @@ public:
     void end_offset(OffsetCallback done) override { reader_.end_offset(std::move(done)); }
     Assignment assignment() const override;
 
+    bool prepare_fetch(Offset from, std::uint64_t max_bytes) override {
+        return from >= local_start_ || reader_.prepare_remote_fetch(from, max_bytes);
+    }
     ReadRoute route_read(Offset from, std::string_view rack) override {
         return reader_.route_read(from, rack);
     }
@@ -152,7 +155,8 @@ private:
     mutable std::optional<SegmentSummary> segments_;  // Kept until the metadata changes.
     std::shared_ptr<const SharedOffsets> reported_;
     std::shared_ptr<SharedOffsets> published_;
-    bool led_ = false;  // When last looked at.
+    bool led_ = false;    // When last looked at.
+    Offset local_start_;  // The base of the first segment, at the same time.
     PartitionAppender appender_{core_, *this};
     PartitionReader reader_{core_, *this};
     PartitionTransactions transactions_{core_, *this};

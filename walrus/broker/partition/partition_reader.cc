@@ -15,6 +15,8 @@
 #include "walrus/broker/partition/reader.h"
 #include "walrus/broker/partition/replica_selector.h"
 #include "walrus/broker/partition/time_search.h"
+#include "walrus/broker/remote/remote_reader.h"
+#include "walrus/broker/remote/tiering_plan.h"
 
 namespace walrus::broker {
 namespace {
@@ -124,6 +126,16 @@ void PartitionReader::fetch_for(std::weak_ptr<const void> reader, Offset from,
                       });
 }
 
+bool PartitionReader::prepare_remote_fetch(Offset from, std::uint64_t max_bytes) {
+    const cluster::Topic* const found = partition_.topic();
+    if (found == nullptr || !found->is_remote(from) || from < found->trimmed) return true;
+    const Result<RemoteReader*> remote = RemoteReader::of(core_);
+    return !remote ||
+           (*remote)->prepare({found->id, from, max_bytes}, [weak = std::weak_ptr(kept())] {
+               if (const auto self = weak.lock()) self->partition_.watches().notify(true);
+           });
+}
+
 // A deposed leader knows an old end offset, and OFFSET_OUT_OF_RANGE makes a consumer skip records.
 // The error is therefore sent only after the ack quorum has confirmed the end offset.
 void PartitionReader::fetch_past_end(std::weak_ptr<const void> reader, Offset from,
@@ -197,18 +209,51 @@ SearchRange PartitionReader::prepare_time_search() {
 
 void PartitionReader::offset_at(std::int64_t timestamp_ms, TimeCallback done) {
     if (const Status status = partition_.usable(); !status) return done(status.error());
-    search_time(partition_, times_, prepare_time_search(), timestamp_ms, std::move(done));
+    const Offset start = partition_.topic()->log_start_offset();
+    auto search = [self = kept(), timestamp_ms,
+                   done = std::move(done)](const Result<Offset>& from) {
+        if (!from) return done(from.error());
+        if (const Status status = self->partition_.usable(); !status) return done(status.error());
+        SearchRange range = self->prepare_time_search();
+        range.from = std::max(range.from, *from);
+        search_time(self->partition_, self->times_, range, timestamp_ms, done);
+    };
+    if (!partition_.topic()->is_remote(start)) return search(start);
+    const Result<RemoteReader*> remote = RemoteReader::of(core_);
+    if (!remote) return search(remote.error());
+    (*remote)->find_time(partition_.place().topic, start, timestamp_ms, std::move(search));
 }
 
 void PartitionReader::find_expired(ExpiryTimes times, OffsetCallback done) {
     if (const Status status = partition_.usable(); !status) return done(status.error());
-    search_expired(partition_, times_, prepare_time_search(), times, std::move(done));
+    SearchRange range = prepare_time_search();
+    const cluster::Topic& found = *partition_.topic();
+    if (found.is_remote(range.from)) {
+        range.from = [&] {
+            const member::LockedNotes main = core_.member->lock_notes();
+            const cluster::RemoteLog* const log = main.state.data().remote_log(found.id);
+            return log == nullptr ? range.from : remote_expired_end(found, *log, times);
+        }();
+        if (found.is_remote(range.from)) return done(range.from);
+    }
+    search_expired(partition_, times_, range, times, std::move(done));
 }
 
 // The segments of compacted records are gone, so only their batch knows the epoch.
 void PartitionReader::leader_epoch_at(Offset offset, EpochCallback done) {
     const cluster::Topic* const found = partition_.topic();
     if (found == nullptr) return done(kNoClientEpoch);
+    if (found->is_remote(offset)) {
+        // The first epoch of the extent needs no download, and is never above the record's.
+        const std::int32_t epoch = [&] {
+            const member::LockedNotes main = core_.member->lock_notes();
+            const cluster::RemoteLog* const log = main.state.data().remote_log(found->id);
+            const cluster::Extent* const extent = log == nullptr ? nullptr : log->find(offset);
+            return extent == nullptr ? kNoClientEpoch
+                                     : static_cast<std::int32_t>(extent->leader_epoch);
+        }();
+        return done(epoch);
+    }
     if (offset >= found->compacted.end) return done(segment_leader_epoch(*found, offset));
     if (compacted_epoch_ && compacted_epoch_->first == offset)
         return done(compacted_epoch_->second);

@@ -26,6 +26,7 @@ public:
                    FetchCallback done);
     void fetch_committed(std::weak_ptr<const void> reader, Offset from, std::uint64_t max_bytes,
                          FetchCallback done);
+    bool prepare_remote_fetch(Offset from, std::uint64_t max_bytes);
     ReadRoute route_read(Offset from, std::string_view rack);
     void fetch_as_follower(const std::weak_ptr<const void>& reader, Offset from,
                            std::uint64_t max_bytes, FollowerRead options, FetchCallback done);

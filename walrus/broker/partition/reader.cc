@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "walrus/broker/call_codec.h"
+#include "walrus/broker/remote/remote_reader.h"
 #include "walrus/cluster/metadata/segment_list.h"
 #include "walrus/records/batch_copy.h"
 #include "walrus/records/sparse_writer.h"
@@ -75,8 +76,9 @@ void try_next(const JourneyPtr& journey) {
     if (core.member == nullptr) return journey->done(broker_closed());
     if (journey->holders.empty()) {
         const cluster::Topic* const topic = core.topic(journey->reading.topic);
-        // Compaction was faster.
-        if (topic != nullptr && journey->reading.from < topic->compacted.end)
+        const Offset from = journey->reading.from;
+        // Compaction or tiering was faster.
+        if (topic != nullptr && (from < topic->compacted.end || topic->is_remote(from)))
             return read_batches(core, journey->reading, journey->done);
         return journey->done(journey->error);
     }
@@ -135,6 +137,10 @@ void read_batches(Core& core, Reading reading, member::ReadCallback done) {
         return done(Error{Errc::kNotFound, "cannot read records: the topic was deleted"});
     if (reading.from < topic->compacted.end)
         return read_compacted(core, topic->compacted, std::move(reading), std::move(done));
+    if (topic->is_remote(reading.from) && reading.from >= topic->trimmed) {
+        const Result<RemoteReader*> remote = RemoteReader::of(core);
+        return remote ? (*remote)->read(std::move(reading), std::move(done)) : done(remote.error());
+    }
     const cluster::Segment* segment = segment_at(*topic, reading.from);
     if (segment == nullptr)
         return done(Error{

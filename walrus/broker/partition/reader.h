@@ -1,4 +1,4 @@
-// Batches of a topic, from this node's copies or from another's.
+// Batches of a topic, from this node's copies, from another's, or from object storage.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +26,7 @@ void read_batches(Core& core, Reading reading, member::ReadCallback done);
 // kOutOfRange by skipping records, so this fails with kBusy instead while the offset is retained.
 void read_for_consumer(Core& core, Reading reading, member::ReadCallback done);
 
-// Such a batch is of no segment of its topic.
+// Such a batch is of no segment of its topic.  It comes from compaction output or object storage.
 inline bool is_compacted(const member::ReadBatch& batch) {
     return batch.segment == 0;
 }

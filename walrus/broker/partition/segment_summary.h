@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "walrus/cluster/metadata/metadata.h"
+#include "walrus/cluster/metadata/remote_log.h"
 
 namespace walrus::broker {
 
@@ -16,11 +16,12 @@ struct SegmentSummary {
     std::uint64_t stored_bytes = 0;  // The part of `size_bytes` that the broker `self` stores.
     // The distinct replica sets of the sealed segments that have records.
     std::vector<std::vector<cluster::ReplicaId>> replica_sets = {};
+    bool has_remote_storage = false;
 };
 
 inline SegmentSummary summarize_segments(const cluster::Topic& partition,
                                          cluster::NodeId self = cluster::kNobody) {
-    SegmentSummary summary;
+    SegmentSummary summary{.has_remote_storage = cluster::has_remote_storage(partition.config)};
     for (const auto& [number, segment] : partition.segments) {
         summary.size_bytes += segment.bytes;
         if (segment.has_replica(self)) summary.stored_bytes += segment.bytes;

@@ -2,12 +2,15 @@
 
 #include <algorithm>
 
+#include "walrus/broker/remote/remote_reader.h"
+
 namespace walrus::broker {
 namespace {
 
 ClusterBrokerOptions shard_options(const Core& main) {
     ClusterBrokerOptions options = main.options;
     options.compaction_key_bytes /= main.cluster_member->shard_count();
+    options.remote_cache_bytes /= main.cluster_member->shard_count();
     return options;
 }
 
@@ -39,6 +42,7 @@ void ShardBroker::close() {
     if (std::exchange(core_.member, nullptr) == nullptr) return;
     compactor_.close();
     core_.reads.close();
+    if (core_.remote_reader != nullptr) core_.remote_reader->close();
     for (const cluster::TopicId id : partition_ids()) partition(id).close();
     for (const auto& each : deleted_) each->close();
 }

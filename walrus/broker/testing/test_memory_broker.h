@@ -74,6 +74,7 @@ public:
         watches_.emplace(++last_watch_, std::pair(offset, std::move(readable)));
         return last_watch_;
     }
+    bool prepare_fetch(Offset, std::uint64_t) override { return true; }
     ReadRoute route_read(Offset, std::string_view) override { return {}; }
     void fetch_as_follower(std::weak_ptr<const void> reader, Offset from, std::uint64_t max_bytes,
                            FollowerRead, FetchCallback done) override {

@@ -17,7 +17,11 @@ protected:
     using Texts = std::vector<std::string>;
 
     explicit TransactionalWorld(ClusterBrokerOptions options = {},
-                                bool holds_cluster_version = false) {
+                                bool holds_cluster_version = false,
+                                std::optional<RestoreRequest> restore = {},
+                                std::uint64_t seed_offset = 0)
+        : world_(seed_ + seed_offset) {
+        world_.restore = restore;
         world_.broker_options = std::move(options);
         world_.holds_cluster_version = holds_cluster_version;
         world_.make(3);
@@ -136,7 +140,7 @@ protected:
     }
 
     const std::uint64_t seed_ = testing::test_seed();
-    World world_{seed_};
+    World world_;
     std::vector<std::int64_t> offsets_;
 
 private:

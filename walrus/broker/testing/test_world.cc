@@ -5,6 +5,8 @@
 
 #include "walrus/base/assert.h"
 #include "walrus/broker/partition/batch_cursor.h"
+#include "walrus/broker/remote/remote_context.h"
+#include "walrus/cluster/member/member_file.h"
 #include "walrus/records/record_reader.h"
 #include "walrus/testing/seed.h"
 
@@ -52,7 +54,9 @@ void World::enter(cluster::NodeId id) {
     node.options.clock = &clock_;
     node.options.random = node.random.get();
     if (id == 1) {
-        const Status made = member::ClusterMember::bootstrap(node.options);
+        member::MakeFirstContent content;
+        if (restore) content = [&](cluster::ReplicaId) { return restored_content(node); };
+        const Status made = member::make_first_member(node.options, content);
         WALRUS_ASSERT(made.has_value());
         return;
     }
@@ -64,11 +68,30 @@ void World::enter(cluster::NodeId id) {
     node.transport.reset();
 }
 
+Result<member::FirstContent> World::restored_content(Node& first) {
+    RestoreRequest request = *restore;
+    request.wall_ms = loop_.wall_ms();
+    if (request.owner != 0)
+        request.owner =
+            member::read_member_file(first.disk, first.options.directory).value()->cluster;
+    auto restored = restore_cluster(broker_options.remote->store(), request);
+    if (!restored) return restored.error();
+    return member::FirstContent{.metadata = std::move(restored->metadata)};
+}
+
 void World::start(cluster::NodeId id) {
     Node& node = nodes_.at(id);
     node.transport = network_.attach(id, node.options.peer_address);
     node.options.shards = shards;
-    node.broker = *ClusterBroker::open(broker_options, loop_);
+    ClusterBrokerOptions options = broker_options;
+    if (options.remote != nullptr) {
+        RemoteOptions remote = options.remote->options();
+        remote.run_download = remote.run_upload = [this](std::function<void()> work) {
+            loop_.after_ms(30, std::move(work));
+        };
+        options.remote = std::make_shared<RemoteContext>(options.remote->store(), remote);
+    }
+    node.broker = *ClusterBroker::open(options, loop_);
     auto opened =
         member::ClusterMember::open(node.options, loop_, *node.transport, node.broker->watcher());
     WALRUS_ASSERT(opened.has_value());

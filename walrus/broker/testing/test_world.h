@@ -10,6 +10,8 @@
 
 #include "walrus/base/random.h"
 #include "walrus/broker/cluster_broker.h"
+#include "walrus/broker/remote/restore.h"
+#include "walrus/cluster/member/joining/first_member.h"
 #include "walrus/records/record_batch_builder.h"
 #include "walrus/testing/manual_loop.h"
 #include "walrus/testing/memory_transport.h"
@@ -31,8 +33,9 @@ public:
     explicit World(std::uint64_t seed) : seed_(seed) {}
     ~World();
 
-    // These two must be set before make().
+    // These three must be set before make().  Each broker gets its own copy of a RemoteContext.
     ClusterBrokerOptions broker_options = {};
+    std::optional<RestoreRequest> restore = {};  // Any owner but 0 stands for the new cluster.
     bool holds_cluster_version = false;
     // It applies from the next start().  The environment variable WALRUS_SHARDS sets the default.
     member::ShardOptions shards = default_shards();
@@ -108,6 +111,7 @@ private:
 
     static std::string address_of(cluster::NodeId id) { return "node" + std::to_string(id); }
     void enter(cluster::NodeId id);
+    Result<member::FirstContent> restored_content(Node& first);
 
     const std::uint64_t seed_;
     testing::ManualLoop loop_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "walrus/broker/outcomes.h"
+#include "walrus/broker/remote/remote_storage.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/broker/transactions/implicit_adds.h"
 #include "walrus/records/batch_check.h"
@@ -228,6 +229,18 @@ void ClusterRecords::answer(const HighWatermarksCall& call,
             led.offsets[id] = partition->readable_offsets().high_watermark;
     }
     done(encode_answer(led));
+}
+
+void ClusterRecords::answer(const CutCall& call, const std::function<void(std::string)>& done) {
+    if (core_.remote_storage != nullptr) return core_.remote_storage->serve(call, done);
+    const std::string broker = "broker " + std::to_string(core_.self());
+    done(encode_answer(CutAnswer{
+        .error = Error{Errc::kInvalidArgument, broker + " was started without object_store"}}));
+}
+
+void ClusterRecords::answer(const UploadCall& call, const std::function<void(std::string)>& done) {
+    if (core_.remote_storage != nullptr) core_.remote_storage->serve(call);
+    done(encode_answer(CutAnswer()));
 }
 
 void ClusterRecords::answer(const GetCall& call, const std::function<void(std::string)>& done) {

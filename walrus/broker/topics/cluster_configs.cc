@@ -9,6 +9,7 @@
 #include "walrus/cluster/member/min_in_sync_restorer.h"
 #include "walrus/cluster/metadata/leader_rotation.h"
 #include "walrus/cluster/metadata/reassignment.h"
+#include "walrus/cluster/metadata/remote_log.h"
 #include "walrus/cluster/segments/rollover.h"
 
 namespace walrus::broker {
@@ -272,6 +273,9 @@ Result<cluster::TopicConfig> ClusterConfigs::of_new_topic(
     Result<cluster::TopicConfig> config = defaults(replication_factor);
     if (!config) return config;
     Draft draft{.config = *config};
+    // The metadata must know this config, so its default applies only to new topics.
+    if (const std::string* value = broker_default(cluster::kRemoteStorageConfig))
+        draft.config.settings[cluster::kRemoteStorageConfig] = *value;
     if (has_entry(changed_, kAckQuorum)) draft.ack_quorum = config->ack_quorum;
     if (has_entry(changed_, kMinInSync)) draft.min_in_sync = config->min_ack;
     for (const ConfigEntry& entry : entries) {
@@ -375,6 +379,7 @@ std::string ClusterConfigs::value_of(const cluster::TopicConfig& config,
     if (name == kAckQuorum) return std::to_string(config.ack_quorum);
     if (name == kDurability) return durability_text(config.durability);
     if (name == "walrus.reclaim.read") return config.retention.reclaim_read ? "true" : "false";
+    if (name == cluster::kRemoteStorageConfig) return "false";
     if (const std::string* value = broker_default(name)) return *value;
     return std::string(find_config_rule(name)->standard);
 }

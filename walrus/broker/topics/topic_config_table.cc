@@ -20,7 +20,6 @@ constexpr std::int64_t kMostReplicas = 16;  // cluster::kMaxReplicas
 constexpr std::string_view kStoredAsTheyCame = "the broker never recompresses batches";
 constexpr std::string_view kNoIndexOfThatKind = "Walrus does not use Kafka's index files";
 constexpr std::string_view kFixedDecompression = "every batch may decompress to 64 MiB";
-constexpr std::string_view kNoRemoteStorage = "Walrus has no tiered storage";
 
 std::vector<ConfigRule> make_rules() {
     using enum ConfigKind;
@@ -45,8 +44,8 @@ std::vector<ConfigRule> make_rules() {
         {"follower.replication.throttled.replicas", kList, ""},
         {"index.interval.bytes", kInt, "4096", kNowhere, kNoIndexOfThatKind, {}, 0, kMaxInt},
         {"leader.replication.throttled.replicas", kList, ""},
-        {"local.retention.bytes", kLong, "-2", kNowhere, kNoRemoteStorage, {}, -2},
-        {"local.retention.ms", kLong, "-2", kNowhere, kNoRemoteStorage, {}, -2},
+        {kLocalRetentionBytesConfig, kLong, "-2", kEverywhere, {}, {}, -2},
+        {kLocalRetentionMsConfig, kLong, "-2", kEverywhere, {}, {}, -2},
         {kMaxCompactionLagConfig, kLong, kNeverConfig, kEverywhere, {}, {}, 1},
         {"max.decompressed.message.bytes",
          kInt,
@@ -69,11 +68,11 @@ std::vector<ConfigRule> make_rules() {
         {kMinCompactionLagConfig, kLong, "0"},
         {"min.insync.replicas", kInt, "1", kEverywhere, {}, {}, 1, kMaxInt},
         {"preallocate", kBoolean, "false", kNowhere, "WAL files are always preallocated"},
-        {"remote.copy.lag.bytes", kLong, "-1", kNowhere, kNoRemoteStorage, {}, -1},
-        {"remote.copy.lag.ms", kLong, "0", kNowhere, kNoRemoteStorage, {}, -1},
-        {"remote.log.copy.disable", kBoolean, "false", kNowhere, kNoRemoteStorage},
-        {"remote.log.delete.on.disable", kBoolean, "false", kNowhere, kNoRemoteStorage},
-        {"remote.storage.enable", kBoolean, "false", kEverywhere, kNoRemoteStorage, {"false"}},
+        {kCopyLagBytesConfig, kLong, "-1", kEverywhere, {}, {}, -1},
+        {kCopyLagMsConfig, kLong, "0", kEverywhere, {}, {}, -1},
+        {kCopyDisableConfig, kBoolean, "false"},
+        {kDeleteOnDisableConfig, kBoolean, "false"},
+        {"remote.storage.enable", kBoolean, "false"},
         {"retention.bytes", kLong, "-1", kEverywhere, {}, {}, INT64_MIN},
         {"retention.ms", kLong, "604800000", kEverywhere, {}, {}, -1},
         {"segment.bytes", kInt, "1073741824", kEverywhere, {}, {}, 1},

@@ -49,6 +49,12 @@ inline constexpr std::string_view kTimestampBeforeConfig = "message.timestamp.be
 // Kafka 3's single limit for both directions.  It applies where the two above are not set.
 inline constexpr std::string_view kTimestampDifferenceConfig =
     "message.timestamp.difference.max.ms";
+inline constexpr std::string_view kLocalRetentionBytesConfig = "local.retention.bytes";
+inline constexpr std::string_view kLocalRetentionMsConfig = "local.retention.ms";
+inline constexpr std::string_view kCopyLagBytesConfig = "remote.copy.lag.bytes";
+inline constexpr std::string_view kCopyLagMsConfig = "remote.copy.lag.ms";
+inline constexpr std::string_view kCopyDisableConfig = "remote.log.copy.disable";
+inline constexpr std::string_view kDeleteOnDisableConfig = "remote.log.delete.on.disable";
 inline constexpr std::string_view kReplicationConfig = "walrus.replication.factor";
 // The same as Kafka's brokers have it, for topics that are yet to be made.
 inline constexpr std::string_view kDefaultReplicationConfig = "default.replication.factor";

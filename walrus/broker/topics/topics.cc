@@ -7,6 +7,7 @@
 
 #include "walrus/broker/cluster_broker.h"
 #include "walrus/broker/outcomes.h"
+#include "walrus/broker/topics/remote_configs.h"
 #include "walrus/broker/topics/start_offsets.h"
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/broker/topics/topic_names.h"
@@ -104,6 +105,7 @@ Result<cluster::TopicConfig> ClusterBroker::check_new(const TopicSpec& spec) con
     auto config = core_.configs.of_new_topic(spec.replication_factor, node_count(), stored.configs);
     if (!config) return config;
     WALRUS_RETURN_IF_ERROR(check_rotation(core_.state(), *config));
+    WALRUS_RETURN_IF_ERROR(check_remote_configs(core_, nullptr, *config));
     enable_default_timestamp_limit(*config);
     if (core_.state().cluster_version() >= cluster::kClusterVersion5)
         core_.configs.set_default_rotation(*config, spec.is_text_topic);
@@ -268,6 +270,7 @@ Status ClusterBroker::check_change(const Partitions& partitions, const std::stri
     const auto config = core_.configs.changed(first->config, asked.configs);
     if (!config) return config.error();
     WALRUS_RETURN_IF_ERROR(check_rotation(core_.state(), *config));
+    WALRUS_RETURN_IF_ERROR(check_remote_configs(core_, &first->config, *config));
     const std::uint32_t copies = config->replication_factor;
     if (copies > first->config.replication_factor && copies > node_count())
         return Error{
@@ -334,6 +337,7 @@ void ClusterBroker::configure(const std::shared_ptr<Change>& change,
                     return Error{Errc::kNotFound, "the topic was deleted during the change"};
                 auto config = core_.configs.changed(topic->config, configs);
                 if (!config) return std::move(config).error();
+                WALRUS_RETURN_IF_ERROR(check_remote_configs(core_, &topic->config, *config));
                 return cluster::CommandBody(cluster::UpdateTopic{id, topic->version, *config});
             },
             [change](const Result<cluster::CommandResult>& result) {

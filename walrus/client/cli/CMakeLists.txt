@@ -7,7 +7,7 @@ add_library(walrus_client_cli STATIC
   doctor.cc groups.cc health.cc json_text.cc line_source.cc cluster/may_stop.cc offsets.cc print.cc
   produce.cc quotas.cc record_text.cc repl/line_editor.cc repl/repl.cc repl/repl_session.cc
   round_trip.cc server_time.cc shared_cursors.cc start_position.cc text_verbs.cc topics.cc
-  cluster/trace.cc cluster/scrub.cc cluster/recover.cc
+  cluster/trace.cc cluster/scrub.cc cluster/recover.cc cluster/object_store.cc
   users.cc wal.cc)
 walrus_target(walrus_client_cli COLD)
 target_link_libraries(walrus_client_cli

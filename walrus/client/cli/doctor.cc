@@ -190,6 +190,7 @@ private:
         if (is_ready) check_corruption(brokers);
         check_racks(brokers);
         check_cluster_version();
+        check_object_store();
         check_version(*address);
         check_clock(ready->date, before_ms, after_ms);
     }
@@ -317,6 +318,39 @@ private:
         const auto version = read_cluster_version(context_);
         if (version && field_text(*version, "state") != "current")
             add("upgrade", Verdict::kWarning, explain_cluster_version(*version), *version);
+    }
+
+    // Reports what has failed, and lets the broker write, read, list and delete a test object.
+    void check_object_store() {
+        const auto shown = context_.get("/v1/object-store");
+        const Json status = Json::parse(shown ? shown->body : "", nullptr, false);
+        if (!status.is_object() || !status.contains("url")) return;
+        const auto tested = context_.post("/v1/object-store/check");
+        Json test = Json::parse(tested ? tested->body : "", nullptr, false);
+        const std::string url = field_text(status, "url");
+        if (!tested || tested->status != 200 || !test.is_object())
+            add("bucket", Verdict::kWarning,
+                fmt::format("cannot test {}, which may not be responding: {}", url,
+                            (tested ? response_error(*tested) : tested.error()).message));
+        else if (!test.value("error", "").empty())
+            add("bucket", Verdict::kFailure, test["error"]);
+        else if (!test.value("warning", "").empty())
+            add("bucket", Verdict::kWarning, test["warning"]);
+        else
+            add("bucket", Verdict::kOk,
+                fmt::format("{} accepts {}", url,
+                            status.value("read_only", false)
+                                ? "listings; this broker never writes to it"
+                                : "writes, reads, listings and deletions"),
+                status);
+        const Json failures = status.value("failures", Json::object());
+        for (const auto& [activity, message] : failures.items())
+            add("bucket", Verdict::kWarning,
+                fmt::format("the last {} has failed: {}", activity,
+                            field_text(failures, activity.c_str())));
+        const std::string progress = status.value("checkpoint_progress", "");
+        if (failures.empty() && progress.starts_with("failed"))
+            add("bucket", Verdict::kWarning, "the last checkpoint has " + progress);
     }
 
     void check_disk(const Json& disk) {

@@ -2,7 +2,7 @@ walrus_room(cluster_member
   HEADERS batch_limit.h joining/claims.h joining/first_member.h member.h partition_host.h trace.h
           shards/shard_link.h health/health_reporter.h scrub/scrub_types.h
           member_file.h min_in_sync_restorer.h settings.h disks/store_layout.h
-          disks/replica_location.h voter_selection.h
+          disks/replica_location.h voter_selection.h jobs.h
   SOURCES joining/admission.cc calls.cc joining/claims.cc departure.cc joining/first_member.cc
           joining/join_message.cc joining/joining.cc
           member.cc member_file.cc member_impl.cc member_peers.cc operation_codec.cc operators.cc

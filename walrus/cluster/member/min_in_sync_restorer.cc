@@ -7,6 +7,15 @@
 
 namespace walrus::member {
 
+bool lower_min_in_sync(cluster::TopicConfig& config, std::uint32_t brokers) {
+    if (config.min_ack <= brokers) return false;
+    const std::uint32_t original = std::exchange(config.min_ack, brokers);
+    config.settings.try_emplace(kOriginalMinInSyncSetting, std::to_string(original));
+    // Settings that are at their size limit must not prevent a recovery.
+    if (cluster::fault_of(config) != nullptr) config.settings.erase(kOriginalMinInSyncSetting);
+    return true;
+}
+
 std::vector<cluster::CommandBody> MinInSyncRestorer::next_commands(
     const cluster::ClusterState& state) {
     constexpr std::size_t kPartitionsPerSlice = 100;

@@ -12,6 +12,10 @@ inline constexpr const char* kOriginalMinInSyncSetting = "/min-in-sync";
 // A metadata entry that exists while some partition may have that key.
 inline constexpr const char* kLoweredMinInSyncNote = "cluster/lowered-min-in-sync";
 
+// Lets so many brokers accept writes, and remembers the original value.  Returns false if they
+// suffice anyway.  Otherwise the caller must also set kLoweredMinInSyncNote.
+bool lower_min_in_sync(cluster::TopicConfig& config, std::uint32_t brokers);
+
 class MinInSyncRestorer {
 public:
     // Checks the next slice of partitions, and returns the commands for the controller to propose.

@@ -37,6 +37,14 @@ const cluster::ProducerTable* PartitionHost::producers(cluster::TopicId topic) c
     return leader == nullptr ? nullptr : &leader->producers();
 }
 
+std::optional<Offset> PartitionHost::committed_end(cluster::TopicId topic) const {
+    const cluster::SegmentLeader* const leader = parts_.segments->node().leader(topic);
+    const cluster::Segment* const led =
+        leader == nullptr ? nullptr : state().segment(leader->key());
+    if (led == nullptr) return std::nullopt;
+    return led->base + leader->high_watermark();
+}
+
 const records::TransactionLedger* PartitionHost::replica_transactions(
     cluster::TopicId topic) const {
     const cluster::Replica* const replica = parts_.segments->last_replica(topic);

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <shared_mutex>
 #include <string>
@@ -25,6 +26,8 @@ struct ReadBatch {
     std::uint32_t records = 0;
     cluster::SegmentNumber segment = 0;
     Payload data = {};
+    // The first batch of a read from object storage lists the aborted transactions of that read.
+    std::shared_ptr<const std::vector<records::AbortedRange>> aborted = {};
 };
 
 // No record in [from, to) of a topic has a later time.
@@ -65,7 +68,8 @@ using ReadCallback = std::function<void(Result<std::vector<ReadBatch>>)>;
 using CallCallback = std::function<void(Result<std::string>)>;
 
 // The metadata of the main shard, which other loops may read while they hold the lock.  They must
-// use only note() and applied_index(), and release the lock soon, because the main loop waits.
+// use only note(), applied_index() and data().remote_log(), and release the lock soon, because the
+// main loop waits.
 struct LockedNotes {
     const cluster::ClusterState& state;
     std::shared_lock<std::shared_mutex> lock = {};
@@ -119,6 +123,8 @@ public:
     // Behind the last batch that was appended, committed or not.  Null: this node does not lead the
     // topic, or not yet.  Valid until the next call.
     const cluster::ProducerTable* producers(cluster::TopicId topic) const;
+    // Returns the end of what this broker has acknowledged, under the same condition.
+    std::optional<Offset> committed_end(cluster::TopicId topic) const;
     // Returns the transactions as of readable_end(), from this broker's replica of the last
     // segment. Returns null if that replica has no records yet.  Valid until the next call.
     const records::TransactionLedger* replica_transactions(cluster::TopicId topic) const;

@@ -30,6 +30,10 @@ CommandResult apply_body(ClusterData& data, Index index, const TrimTopics& comma
 CommandResult apply_body(ClusterData& data, Index index, const SetNotes& command);
 CommandResult apply_body(ClusterData& data, Index index, const Settle& command);
 CommandResult apply_body(ClusterData& data, Index index, const SetCompacted& command);
+CommandResult apply_body(ClusterData& data, Index index, const ReserveObject& command);
+CommandResult apply_body(ClusterData& data, Index index, const CommitObject& command);
+CommandResult apply_body(ClusterData& data, Index index, const ForgetObjects& command);
+CommandResult apply_body(ClusterData& data, Index index, const OffloadSegments& command);
 
 inline CommandResult rejected(Outcome outcome) {
     return {.outcome = outcome};
@@ -41,6 +45,9 @@ Topic* find_topic(ClusterData& data, TopicId id);
 Offset offset_limit(const Topic& topic);
 // Stores the offsets that a transaction commits, except those of deleted partitions.
 void settle_offsets(ClusterData& data, Index index, const std::vector<CursorCommit>& commits);
+// Releases the extents below the log start offset.  Call it after that offset may have risen.
+void prune_remote_log(ClusterData& data, Topic& topic, Index index);
+void delete_remote_log(ClusterData& data, TopicId topic, Index index);
 // It meets the topic's sealed segments.
 bool can_begin(const Topic& topic, const Compacted& compacted);
 // kApplied: the segment may open after `base`, with the ack quorum in `ack_quorum`.

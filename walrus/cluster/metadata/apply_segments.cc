@@ -67,7 +67,8 @@ void seal(Segment& segment, const SealedContent& content, std::uint64_t wall_ms,
 
 // Copies that promise less than the disk may lose what had been read and deleted.  Its offsets are
 // given out again then, and what they name is not deleted.
-void keep_what_follows(Topic& topic) {
+void keep_what_follows(ClusterData& data, Topic& topic, Index index) {
+    truncate_remote_log(data, topic.id, topic.last().end(), index);
     topic.trimmed = std::min(topic.trimmed, topic.last().end());
 }
 
@@ -137,7 +138,7 @@ CommandResult apply_body(ClusterData& data, Index index, const SealAndOpen& comm
 
     seal(segment, command.content, command.next.wall_ms, index);
     segment.replicas = command.holders;
-    keep_what_follows(*target.topic);
+    keep_what_follows(data, *target.topic, index);
     open_next(data, *target.topic, command.next, index, target.result);
     return target.result;
 }
@@ -174,7 +175,7 @@ CommandResult apply_body(ClusterData& data, Index index, const Seal& command) {
 
     seal(segment, command.content, command.wall_ms, index);
     segment.replicas = command.holders;
-    keep_what_follows(*target.topic);
+    keep_what_follows(data, *target.topic, index);
     if (command.next) open_next(data, *target.topic, *command.next, index, target.result);
     return target.result;
 }
@@ -205,7 +206,7 @@ CommandResult apply_body(ClusterData& data, Index index, const UncleanSeal& comm
     segment.replicas = command.holders;
     // An acknowledged offset must never name another record.
     segment.lost_records = end - command.content.length;
-    keep_what_follows(*target.topic);
+    keep_what_follows(data, *target.topic, index);
     return target.result;
 }
 

@@ -123,6 +123,13 @@ CommandResult apply_body(ClusterData& data, Index index, const UpdateTopic& comm
     } else if (topic->version != command.expect_version) {
         result.outcome = Outcome::kStaleVersion;
     } else {
+        // The broker turns remote storage off only with remote.log.delete.on.disable.
+        if (topic->has_remote_history && has_remote_storage(topic->config) &&
+            !has_remote_storage(command.config)) {
+            topic->trimmed = topic->first().base;
+            topic->compacted = {};
+            prune_remote_log(data, *topic, index);
+        }
         topic->config = command.config;
         topic->version = index;
         update_companion(data, index, *topic);
@@ -130,7 +137,7 @@ CommandResult apply_body(ClusterData& data, Index index, const UpdateTopic& comm
     return result;
 }
 
-CommandResult apply_body(ClusterData& data, Index, const DeleteTopic& command) {
+CommandResult apply_body(ClusterData& data, Index index, const DeleteTopic& command) {
     Topic* topic = find_topic(data, command.topic);
     if (topic == nullptr) return rejected(Outcome::kNotFound);
     CommandResult result{.topic = topic->id};
@@ -138,13 +145,14 @@ CommandResult apply_body(ClusterData& data, Index, const DeleteTopic& command) {
         result.outcome = Outcome::kStaleVersion;
     } else {
         data.group_index.remove_partition(*topic);
+        delete_remote_log(data, topic->id, index);
         data.topic_ids.erase(topic->name);
         data.topics.erase(command.topic);
     }
     return result;
 }
 
-CommandResult apply_body(ClusterData& data, Index, const DropSegments& command) {
+CommandResult apply_body(ClusterData& data, Index index, const DropSegments& command) {
     Topic* topic = find_topic(data, command.topic);
     if (topic == nullptr) return rejected(Outcome::kNotFound);
     CommandResult result{.topic = topic->id, .segment = command.first_kept};
@@ -153,6 +161,7 @@ CommandResult apply_body(ClusterData& data, Index, const DropSegments& command) 
         result.outcome = Outcome::kWrongState;
         return result;
     }
+    const Offset local_start = topic->first().base;
     auto& segments = topic->segments;
     segments.erase(segments.begin(), segments.lower_bound(command.first_kept));
     if (version_state(data).current >= kClusterVersion3) {
@@ -161,12 +170,15 @@ CommandResult apply_body(ClusterData& data, Index, const DropSegments& command) 
             [&](const auto& entry) { return entry.first != last && has_no_offsets(entry.second); });
     }
     // Retention has taken what is younger.
-    if (topic->first().base > topic->compacted.end) topic->compacted = {};
+    if (topic->first().base > local_start) topic->has_remote_history = false;
+    if (topic->first().base > topic->compacted.end && !topic->has_remote_history)
+        topic->compacted = {};
+    prune_remote_log(data, *topic, index);
     result.epoch = topic->first().epoch;
     return result;
 }
 
-CommandResult apply_body(ClusterData& data, Index, const TrimTopics& command) {
+CommandResult apply_body(ClusterData& data, Index index, const TrimTopics& command) {
     if (command.trims.empty() || command.trims.size() > kMaxTrimsPerCommand) {
         return rejected(Outcome::kInvalid);
     }
@@ -179,6 +191,9 @@ CommandResult apply_body(ClusterData& data, Index, const TrimTopics& command) {
             result.items.push_back(Outcome::kOutOfRange);
         } else {
             topic->trimmed = std::max(topic->trimmed, trim.log_start);
+            if (topic->has_remote_history && topic->trimmed >= topic->compacted.end)
+                topic->compacted = {};
+            prune_remote_log(data, *topic, index);
             result.items.push_back(Outcome::kApplied);
         }
     }
@@ -186,7 +201,8 @@ CommandResult apply_body(ClusterData& data, Index, const TrimTopics& command) {
 }
 
 bool can_begin(const Topic& topic, const Compacted& compacted) {
-    return compacted.base < compacted.end && compacted.end >= topic.first().base &&
+    return compacted.base < compacted.end &&
+           (compacted.end >= topic.first().base || topic.has_remote_history) &&
            compacted.end <= topic.last().base && compacted.tombstones.size() <= kMaxTombstoneAges;
 }
 
@@ -207,6 +223,7 @@ CommandResult apply_body(ClusterData& data, Index index, const SetCompacted& com
 
     topic->trimmed = topic->log_start_offset();  // What was deleted meanwhile stays so.
     topic->compacted = next;
+    prune_remote_log(data, *topic, index);
     update_companion(data, index, *topic);
     return {.topic = topic->id};
 }

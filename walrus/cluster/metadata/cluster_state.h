@@ -51,6 +51,9 @@ struct ClusterData {
     SnapshotMap<std::string, NamedProducer> producers;
     DedupTable dedup;
     SnapshotMap<std::string, KeptNote> notes;
+    SnapshotMap<TopicId, RemoteLog> remote_logs;
+    SnapshotMap<ObjectId, StoredObject> objects;
+    ObjectTotals object_totals;                             // Follows from `objects`.
     std::map<std::string, TopicId, std::less<>> topic_ids;  // By name; follows from `topics`.
     std::uint64_t notes_bytes = 0;                          // Follows from `notes`.
     // Two parts of `notes_bytes`.  count_note() in note_budget.h maintains all three.
@@ -59,12 +62,22 @@ struct ClusterData {
     std::map<NodeId, std::string> racks;  // Follows from `notes`; see racks.h.
     GroupIndex group_index;               // Follows from `topics`.
 
+    // Returns null if no record of the partition is in object storage.
+    const RemoteLog* remote_log(TopicId topic) const {
+        const auto found = remote_logs.find(topic);
+        return found == remote_logs.end() ? nullptr : &found->second;
+    }
+
     bool operator==(const ClusterData&) const = default;
 };
 
 // What is wrong with the state, or nothing.  Holds after every command; a snapshot that fails it is
 // refused.
 std::optional<std::string> fault_of(const ClusterData& data);
+
+// Takes the offsets from `end` on out of the partition's remote log, because they will be assigned
+// or uploaded again.  `index` is that of the command that does so.
+void truncate_remote_log(ClusterData& data, TopicId topic, Offset end, Index index);
 
 struct StateUpdate;
 

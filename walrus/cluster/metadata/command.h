@@ -14,6 +14,7 @@
 
 #include "walrus/cluster/metadata/command_result.h"
 #include "walrus/cluster/metadata/metadata.h"
+#include "walrus/cluster/metadata/remote_log.h"
 
 namespace walrus::cluster {
 
@@ -153,7 +154,7 @@ struct ChangeReplicas {
     bool operator==(const ChangeReplicas&) const = default;
 };
 
-// Retention: drops the sealed segments below `first_kept`.
+// Retention: drops the sealed segments below `first_kept`, and with them the remote history.
 struct DropSegments {
     TopicId topic = 0;
     SegmentNumber first_kept = 0;
@@ -303,11 +304,66 @@ struct SetCompacted {
     bool operator==(const SetCompacted&) const = default;
 };
 
+// Reserves the object whose id has this generation and the index of the command.  This command and
+// the next three need cluster version 6.
+struct ReserveObject {
+    std::uint32_t generation = 0;
+
+    bool operator==(const ReserveObject&) const = default;
+};
+
+// Adjacent extents that replace the partition's remote log from their base on.
+struct RemoteAppend {
+    TopicId topic = 0;
+    // The partition had these two when the uploader began to read it.
+    SegmentNumber last_segment = 0;
+    TopicId compaction_output = 0;
+    std::vector<Extent> extents = {};
+
+    bool operator==(const RemoteAppend&) const = default;
+};
+
+// An existing extent whose bytes were copied to `position` of the new object.
+struct ExtentMove {
+    TopicId topic = 0;
+    Extent extent = {};
+    std::uint32_t position = 0;
+
+    bool operator==(const ExtentMove&) const = default;
+};
+
+// Ends the reservation of an object, with either appends or moves.  Those that no longer fit their
+// partition are skipped.  An object without extents is released, which also revokes a reservation.
+struct CommitObject {
+    ObjectId object = 0;
+    std::uint32_t size_bytes = 0;
+    std::vector<RemoteAppend> appends = {};
+    std::vector<ExtentMove> moves = {};
+
+    bool operator==(const CommitObject&) const = default;
+};
+
+// Removes released objects from the metadata, after they were deleted from the bucket.
+struct ForgetObjects {
+    std::vector<ObjectId> objects = {};
+
+    bool operator==(const ForgetObjects&) const = default;
+};
+
+// Deletes the local segments below `first_kept`, provided that stable extents cover them.
+struct OffloadSegments {
+    TopicId topic = 0;
+    SegmentNumber first_kept = 0;
+
+    bool operator==(const OffloadSegments&) const = default;
+};
+
 using CommandBody =
     std::variant<UpsertNode, SetNodeState, CreateTopic, UpdateTopic, DeleteTopic, SealAndOpen,
                  BeginSeal, Seal, UncleanSeal, OpenSegment, ChangeReplicas, DropSegments,
                  AcquireCursor, CommitCursors, DeleteCursor, InitProducer, ExpireProducers,
-                 TrimTopics, SetNotes, Settle, SetCompacted, ChangeOffsets>;
+                 TrimTopics, SetNotes, Settle, SetCompacted, ChangeOffsets, ReserveObject,
+                 CommitObject, ForgetObjects, OffloadSegments>;
 // The first so many of them.
 inline constexpr std::size_t kCommandsOfVersion1 = 17;
 inline constexpr std::size_t kCommandsOfVersion2 = 18;

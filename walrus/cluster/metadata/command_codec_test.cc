@@ -47,6 +47,10 @@ std::vector<CommandBody> one_of_each() {
         Settle{"guard", 4, {{"a", "b"}}, {{3, "g", 0, Offset{6}}}},
         SetCompacted{3, 4, {5, Offset{6}, Offset{7}, {{Offset{7}, 8}}}},
         ChangeOffsets{{{"g", 2, {{3, Offset{4}, {5, 6, "m"}, 7}}, {8}, "group/g"}}},
+        ReserveObject{2},
+        CommitObject{3, 4, {{5, 6, 7, {Extent{Offset{8}, Offset{9}, 3}}}}, {{5, Extent{}, 10}}},
+        ForgetObjects{{3, 4}},
+        OffloadSegments{3, 4},
     };
 }
 

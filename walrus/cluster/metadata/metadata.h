@@ -188,15 +188,23 @@ struct Topic {
     SnapshotMap<std::string, Cursor> cursors = {};
     // What is below it is deleted for readers, also where its segment is still there.
     Offset trimmed = {};
-    // Invariant: with a companion, first().base <= compacted.end <= last().base.
+    // Invariant: with a companion, compacted.end <= last().base.  Without remote history, also
+    // first().base <= compacted.end.
     Compacted compacted = {};
+    // The offsets from `trimmed` or compacted.end up to first().base are only in the remote log.
+    bool has_remote_history = false;
 
     const Segment& first() const { return segments.begin()->second; }
     const Segment& last() const { return segments.rbegin()->second; }
     Segment& last() { return segments.rbegin()->second; }
     const Segment* segment(SegmentNumber number) const;
     Offset log_start_offset() const {
-        return std::max(trimmed, compacted.companion != 0 ? compacted.base : first().base);
+        if (compacted.companion != 0) return std::max(trimmed, compacted.base);
+        return has_remote_history ? trimmed : std::max(trimmed, first().base);
+    }
+    // Returns true if only object storage has this offset, provided that it is not deleted.
+    bool is_remote(Offset offset) const {
+        return has_remote_history && offset >= compacted.end && offset < first().base;
     }
     bool is_companion() const { return name.starts_with(kCompanionPrefix); }
 

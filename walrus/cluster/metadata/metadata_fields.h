@@ -1,8 +1,17 @@
-// The stored fields of the metadata, in their order (wire.h).  Private to the codecs.
+// The stored fields of the metadata, in their order (wire.h).  Only codecs include it.
 #pragma once
 
 #include "walrus/base/wire.h"
 #include "walrus/cluster/metadata/command.h"
+
+namespace walrus::records {
+
+template <class Io>
+void fields(Io& io, wire::Like<Io, AbortedRange>& v) {
+    io(v.producer, v.first, v.marker);
+}
+
+}  // namespace walrus::records
 
 namespace walrus::cluster {
 
@@ -79,6 +88,20 @@ void fields(Io& io, Like<Io, Topic>& v) {
     io(v.id, v.name, v.config, v.version, v.segments, v.cursors);
     if (io.version() >= 2) io(v.trimmed);
     if (io.version() >= 4) io(v.compacted);
+    if (io.version() >= 6) io(v.has_remote_history);
+}
+template <class Io>
+void fields(Io& io, Like<Io, Extent>& v) {
+    io(v.base, v.end, v.object, v.position, v.batch_bytes, v.index_bytes, v.leader_epoch);
+    io(v.latest_ms, v.uploaded_ms, v.is_stable);
+}
+template <class Io>
+void fields(Io& io, Like<Io, RemoteLog>& v) {
+    io(v.extents, v.compaction_output, v.compacted_end, v.aborted);
+}
+template <class Io>
+void fields(Io& io, Like<Io, StoredObject>& v) {
+    io(v.size_bytes, v.live_bytes, v.released);
 }
 template <class Io>
 void fields(Io& io, Like<Io, NamedProducer>& v) {
@@ -207,6 +230,30 @@ void fields(Io& io, Like<Io, Settle>& v) {
 template <class Io>
 void fields(Io& io, Like<Io, SetCompacted>& v) {
     io(v.topic, v.expect_companion, v.compacted);
+}
+template <class Io>
+void fields(Io& io, Like<Io, ReserveObject>& v) {
+    io(v.generation);
+}
+template <class Io>
+void fields(Io& io, Like<Io, RemoteAppend>& v) {
+    io(v.topic, v.last_segment, v.compaction_output, v.extents);
+}
+template <class Io>
+void fields(Io& io, Like<Io, ExtentMove>& v) {
+    io(v.topic, v.extent, v.position);
+}
+template <class Io>
+void fields(Io& io, Like<Io, CommitObject>& v) {
+    io(v.object, v.size_bytes, v.appends, v.moves);
+}
+template <class Io>
+void fields(Io& io, Like<Io, ForgetObjects>& v) {
+    io(v.objects);
+}
+template <class Io>
+void fields(Io& io, Like<Io, OffloadSegments>& v) {
+    io(v.topic, v.first_kept);
 }
 
 template <class Io>

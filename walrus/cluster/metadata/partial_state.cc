@@ -21,7 +21,8 @@ PartitionUpdate without_segments(const Topic& partition) {
                                .config = partition.config,
                                .version = partition.version,
                                .trimmed = partition.trimmed,
-                               .compacted = partition.compacted},
+                               .compacted = partition.compacted,
+                               .has_remote_history = partition.has_remote_history},
             .first_segment = partition.first().number,
             .segment_count = partition.segments.size()};
 }

@@ -1,5 +1,6 @@
 // A partial state is a ClusterState that holds only what one shard of a broker needs: the brokers,
 // some of the partitions, and the metadata entries other than those of groups and transactions.
+// It has no remote logs.
 //
 // It applies no commands, because their outcomes depend on the rest of the state.  Instead, the
 // owner of the complete state sends it the effects of each command as a StateUpdate.

@@ -90,6 +90,7 @@ private:
         writer(value);
     }
     void one(const Topic& topic) { fields(*this, topic); }
+    void one(const RemoteLog& log) { fields(*this, log); }
     template <class Key, class Value>
     void one(const SnapshotMap<Key, Value>& map) {
         defer(map, Keys::kEncoded);

@@ -37,19 +37,21 @@ void fields(Io& io, Like<Io, ClusterData>& v) {
     io(v.applied_index, v.history_hash, v.next_topic, v.next_producer);
     io(v.nodes, v.topics, v.producers, v.dedup);
     if (io.version() >= 3) io(v.notes);
+    if (io.version() >= 6) io(v.remote_logs, v.objects);
 }
 
 namespace {
 
 // Returns the format version in which both encoders write `data`.
 std::uint8_t version_to_write(const ClusterData& data) {
-    const bool is_extended = version_state(data).current >= kClusterVersion3;
-    return is_extended ? kExtendedSnapshotVersion : kSnapshotVersion;
+    const ClusterVersion version = version_state(data).current;
+    if (version >= kClusterVersion6) return kRemoteSnapshotVersion;
+    return version >= kClusterVersion3 ? kExtendedSnapshotVersion : kSnapshotVersion;
 }
 
 Result<ClusterData> decode_stored_fields(const SnapshotSource& source) {
     StreamDecoder io(source);
-    if (io.version() < 1 || io.version() > kExtendedSnapshotVersion) io.fail();
+    if (io.version() < 1 || io.version() > kRemoteSnapshotVersion) io.fail();
     ClusterData data;
     fields(io, data);
     if (io.finish()) return data;
@@ -93,6 +95,10 @@ Result<ClusterData> decode_snapshot(const SnapshotSource& source) {
     for (const auto& [name, note] : data->notes) {
         count_note(*data, name, note.text);
         index_rack(*data, name, note.text);
+    }
+    for (const auto& [id, object] : data->objects) {
+        data->object_totals.size_bytes += object.size_bytes;
+        data->object_totals.released += object.released != 0 ? 1 : 0;
     }
     if (const auto fault = fault_of(*data)) {
         return Error{Errc::kCorruption, "cluster snapshot: " + *fault};

@@ -17,6 +17,8 @@ namespace walrus::cluster {
 inline constexpr std::uint8_t kSnapshotVersion = 4;
 // What is written from cluster version 3.
 inline constexpr std::uint8_t kExtendedSnapshotVersion = 5;
+// What is written from cluster version 6.
+inline constexpr std::uint8_t kRemoteSnapshotVersion = 6;
 
 std::string encode(const ClusterData& data);
 // kCorruption: not a snapshot of a known version, or a state that no commands lead to.

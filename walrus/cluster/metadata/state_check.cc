@@ -1,6 +1,7 @@
 // What holds of every state that commands can lead to.
 #include <algorithm>
 #include <string>
+#include <unordered_map>
 
 #include "walrus/cluster/metadata/apply.h"
 
@@ -63,6 +64,41 @@ Fault check_segments(const Topic& topic, Index applied) {
     return {};
 }
 
+Fault check_remote_log(const Topic& topic, const RemoteLog* log) {
+    if (log == nullptr) return topic.has_remote_history ? Fault("no remote log") : Fault();
+    if (log->extents.empty()) return "empty remote log";
+    const Extent* before = nullptr;
+    for (const auto& [base, extent] : log->extents) {
+        if (base != extent.base.value || extent.base >= extent.end ||
+            extent.end.value >= kMaxPosition || extent.batch_bytes == 0)
+            return "impossible extent";
+        if (before != nullptr && before->end != extent.base) return "extents do not meet";
+        if (before != nullptr && extent.is_stable && !before->is_stable)
+            return "a stable extent follows an unstable one";
+        before = &extent;
+    }
+    if (!topic.has_remote_history) return {};
+    const bool covers = log->extents.begin()->second.base <= topic.log_start_offset() &&
+                        log->stable_end() >= topic.first().base;
+    return covers ? Fault() : Fault("the remote log lacks a part of the remote history");
+}
+
+Fault check_objects(const ClusterData& data) {
+    std::unordered_map<ObjectId, std::uint64_t> live_bytes;
+    for (const auto& [id, log] : data.remote_logs) {
+        if (!data.topics.contains(id)) return "a remote log has no partition";
+        for (const auto& [base, extent] : log.extents)
+            live_bytes[extent.object] += extent.size_bytes();
+    }
+    for (const auto& [id, object] : data.objects) {
+        const auto counted = live_bytes.extract(id);
+        if (object.live_bytes != (counted ? counted.mapped() : 0) ||
+            (object.released != 0 && object.live_bytes != 0))
+            return "object " + std::to_string(id) + " is impossible";
+    }
+    return live_bytes.empty() ? Fault() : Fault("an extent has no object");
+}
+
 Fault check_topic(const Topic& topic, const ClusterData& data) {
     if (topic.id == 0 || topic.id >= data.next_topic) return "topic id was not given out";
     if (topic.name.empty() || topic.name.size() > kMaxNameBytes) return "name";
@@ -73,6 +109,7 @@ Fault check_topic(const Topic& topic, const ClusterData& data) {
     if (topic.trimmed > offset_limit(topic)) return "log start past the end";
     if (topic.compacted != Compacted() && !can_begin(topic, topic.compacted))
         return "what is compacted does not meet the segments";
+    if (Fault fault = check_remote_log(topic, data.remote_log(topic.id))) return fault;
     for (const auto& [consumer, cursor] : topic.cursors) {
         const bool sound = cursor.generation >= 1 && cursor.generation <= data.applied_index;
         const bool bounded = consumer.size() <= kMaxNameBytes &&
@@ -107,6 +144,7 @@ std::optional<std::string> fault_of(const ClusterData& data) {
                            note.version >= 1 && note.version <= data.applied_index;
         if (!sound) return "note " + name;
     }
+    if (Fault fault = check_objects(data)) return fault;
     const auto& remembered = data.dedup.entries();
     if (!remembered.empty() && remembered.rbegin()->first > data.applied_index) {
         return "a result from the future";

@@ -50,6 +50,7 @@ private:
         }
     }
     void one(Topic& topic) { fields(*this, topic); }
+    void one(RemoteLog& log) { fields(*this, log); }
     template <class Key, class Value>
     void one(SnapshotMap<Key, Value>& map) {
         std::uint32_t size = 0;

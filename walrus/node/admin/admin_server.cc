@@ -482,6 +482,9 @@ void HttpServer::route_operations() {
     router_.post("/v1/cluster/version/hold", by_verb("version-hold"));
     router_.post("/v1/cluster/version/release", by_verb("version-release"));
     router_.post("/v1/repair", by_verb("repair"));
+    router_.get("/v1/object-store", by_verb("object-store"));
+    router_.post("/v1/object-store/check", by_verb("object-store-check"));
+    router_.post("/v1/object-store/checkpoint", by_verb("object-store-checkpoint"));
 }
 
 void HttpServer::operate(const OperationRequest& request, HttpResponse& response) {

@@ -48,6 +48,7 @@ ClusterStorage::ClusterStorage(StorageParts parts, bool begins)
 
 ClusterStorage::~ClusterStorage() {
     parts_.loop.cancel(linger_);
+    if (object_store_ != nullptr) object_store_->cancel();
     workers_.stop();
     member_.reset();
 }
@@ -57,6 +58,11 @@ ClusterStorage::~ClusterStorage() {
 Status ClusterStorage::open() {
     WALRUS_RETURN_IF_ERROR(listen());
     const member::MemberOptions options = make_options();
+    if (!config_.object_store.empty()) {
+        auto host = ObjectStoreHost::open(config_, parts_.object_store_memory);
+        if (!host) return host.error();
+        object_store_ = *std::move(host);
+    }
     WALRUS_RETURN_IF_ERROR(make_member());
     const auto identity = member::ClusterMember::identify(options);
     if (!identity) return identity.error();
@@ -68,6 +74,8 @@ Status ClusterStorage::open() {
     for_broker.metadata_applied = parts_.metadata_applied;
     for_broker.compaction_key_bytes = parts_.memory.compaction_key_bytes;
     for_broker.failed = parts_.failed;
+    if (object_store_ != nullptr) for_broker.remote = object_store_->context();
+    for_broker.remote_cache_bytes = parts_.object_store_memory.cache_bytes;
     auto broker = broker::ClusterBroker::open(std::move(for_broker), parts_.loop);
     if (!broker) return broker.error();
     broker_ = *std::move(broker);
@@ -79,7 +87,11 @@ Status ClusterStorage::open() {
     broker_->start(*member_);
     if (member_->shard_count() > 0)
         log(LogLevel::kInfo, fmt::format("the number of shards is {}", member_->shard_count()));
-    admin_.emplace(*broker_, *member_, *transport_);
+    admin_.emplace(*broker_, *member_, *transport_, broker_->remote_storage());
+    if (object_store_ == nullptr && !member_->state().data().objects.empty())
+        log(LogLevel::kWarn,
+            "the cluster has records in an object store, but this broker was started without "
+            "object_store; it cannot read them, and no checkpoint can be taken");
     if (const std::string why = unreachable_reason(config_); !why.empty())
         log(LogLevel::kWarn, why);
     if (!config_.join.empty() && member_->was_alone_at_start())
@@ -131,7 +143,8 @@ Status ClusterStorage::check_port() const {
 member::MemberOptions ClusterStorage::make_options() {
     member::MemberOptions options = member_options(parts_, transport_->address());
     options.run_elsewhere = [this](std::function<void()> work) { workers_.run(std::move(work)); };
-    options.is_new = begins_ && !holds_lone_data(config_, parts_.disk);
+    options.is_new =
+        begins_ && !holds_lone_data(config_, parts_.disk) && !config_.restore_from_object_store;
     options.shards.peers = transport_->loop_peers();
     options.latest_ms = &broker::latest_ms;
     options.stamp_of = &broker::stamp_of;
@@ -143,12 +156,23 @@ Status ClusterStorage::make_member() {
     const auto identity = member::ClusterMember::identify(options);
     if (!identity) return identity.error();
     if (*identity) {
+        if (config_.restore_from_object_store)
+            log(LogLevel::kWarn,
+                fmt::format("data directory {} already belongs to a cluster; ignoring "
+                            "--restore-from-object-store",
+                            options.directory));
         if (config_.bootstrap || !config_.join.empty())
             log(LogLevel::kInfo,
                 fmt::format("data directory {} already belongs to broker {} of cluster {:016x}; "
                             "ignoring --join and --bootstrap",
                             options.directory, (*identity)->node, (*identity)->cluster));
         return {};
+    }
+    if (begins_ && config_.restore_from_object_store) {
+        if (!holds_lone_data(config_, parts_.disk)) return object_store_->restore(config_, options);
+        return Error{Errc::kAlreadyExists,
+                     fmt::format("cannot restore into {}: it has records; use an empty data_dir",
+                                 config_.node_dir())};
     }
     if (begins_ && holds_lone_data(config_, parts_.disk)) {
         const auto configs = broker::configs_of(broker_options(config_));
@@ -235,8 +259,13 @@ void ClusterStorage::linger(std::uint64_t until_ms, std::function<void()> done) 
     });
 }
 
-Status ClusterStorage::close() {
+void ClusterStorage::abandon() {
+    if (object_store_ != nullptr) object_store_->cancel();
     broker_->close();
+}
+
+Status ClusterStorage::close() {
+    abandon();
     return member_->close();
 }
 

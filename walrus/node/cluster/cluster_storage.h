@@ -12,6 +12,7 @@
 #include "walrus/broker/cluster_broker.h"
 #include "walrus/broker/worker_pool.h"
 #include "walrus/node/cluster/member_admin.h"
+#include "walrus/node/remote/object_store_host.h"
 #include "walrus/node/storage.h"
 
 namespace walrus::node {
@@ -47,7 +48,7 @@ public:
     void step_aside(std::uint64_t timeout_ms, std::function<void()> handed_over,
                     std::function<void()> done);
     // Fails the pending requests, for an exit without close().
-    void abandon() { broker_->close(); }
+    void abandon();
     // Fails the pending requests, makes everything durable and stops.
     Status close();
 
@@ -65,6 +66,7 @@ private:
     const bool begins_;  // A cluster, with this start.
     broker::WorkerPool workers_;
     net::TimerId linger_ = 0;
+    std::unique_ptr<ObjectStoreHost> object_store_;  // It is null if none is configured.
     // Each stands on those above it, but the member tells the broker.
     std::unique_ptr<net::PeerTransport> transport_;
     std::optional<Error> port_taken_;  // It listens at another one.

@@ -15,6 +15,10 @@
 #include "walrus/node/admin/admin_page.h"
 #include "walrus/node/cluster/cluster_facts.h"
 
+namespace walrus::broker {
+class RemoteStorage;
+}  // namespace walrus::broker
+
 namespace walrus::node {
 
 using SharedFlag = std::shared_ptr<std::atomic<bool>>;
@@ -39,8 +43,11 @@ class MemberAdmin {
 public:
     // All of them outlive it.
     MemberAdmin(const broker::Broker& broker, member::ClusterMember& member,
-                const net::PeerTransport& transport)
-        : broker_(broker), member_(member), transport_(transport) {}
+                const net::PeerTransport& transport, broker::RemoteStorage* remote_storage)
+        : broker_(broker),
+          member_(member),
+          transport_(transport),
+          remote_storage_(remote_storage) {}
 
     const member::ClusterMember& member() const { return member_; }
     AdminPagePtr page(ClusterPage which) const;
@@ -63,6 +70,7 @@ private:
     const broker::Broker& broker_;
     member::ClusterMember& member_;
     const net::PeerTransport& transport_;
+    broker::RemoteStorage* const remote_storage_;  // It is null without an object store.
 };
 
 }  // namespace walrus::node

@@ -8,6 +8,7 @@
 #include "walrus/node/cluster/member_admin.h"
 #include "walrus/node/cluster/repair_progress.h"
 #include "walrus/node/cluster/scrub_report.h"
+#include "walrus/node/remote/object_store_report.h"
 
 namespace walrus::node {
 namespace {
@@ -133,6 +134,7 @@ std::string MemberAdmin::metrics(const ClusterFacts& facts) const {
             "Maximum number of segment replicas that this broker can hold in one durability class.",
             usage.limit);
     add_peer_metrics(out, transport_);
+    add_object_store_metrics(out, remote_storage_);
     return out.take();
 }
 

@@ -20,6 +20,7 @@
 #include "walrus/node/cluster/scrub_report.h"
 #include "walrus/node/cluster/stop_check.h"
 #include "walrus/node/cluster/version_admin.h"
+#include "walrus/node/remote/object_store_report.h"
 
 namespace walrus::node {
 namespace {
@@ -253,6 +254,8 @@ std::string MemberAdmin::nodes_json(const ClusterFacts& facts) const {
 void MemberAdmin::operate(const OperationRequest& request, JsonCallback done) {
     if (request.node.empty() && request.topic.empty() && is_version_verb(request.verb))
         return operate_on_version(member_, request.verb, done);
+    if (request.node.empty() && request.topic.empty() && is_object_store_verb(request.verb))
+        return operate_on_object_store(remote_storage_, request.verb, done);
     const auto operation = parse_operation(request);
     if (!operation) return done(operation.error());
     member_.operate(*operation, kPatienceMs,

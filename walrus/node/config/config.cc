@@ -96,14 +96,17 @@ Result<ResolvedConfig> resolve_config(std::span<const Given> given) {
     Config& config = resolved.config;
     if (!config.client_tls_files.authority.empty() && !resolved.origins.contains("client_tls_auth"))
         config.client_tls_auth = net::ClientProof::kAsked;
-    // In a file it would stay, and the next disk that is not mounted would be forgotten too.
-    if (config.forget_offline_data_dirs) {
-        const std::string& origin = resolved.origins["forget_offline_data_dirs"];
+    // In a file they would stay.  The next disk that is not mounted would then be forgotten too, or
+    // its broker would take the bucket from the running cluster.
+    for (const auto& [name, is_set] :
+         {std::pair("forget_offline_data_dirs", config.forget_offline_data_dirs),
+          std::pair("restore_from_object_store", config.restore_from_object_store)}) {
+        if (!is_set) continue;
+        const std::string& origin = resolved.origins[name];
         if (!origin.starts_with("--") && !origin.starts_with("WALRUS_"))
             problems.push_back(
-                fmt::format("{}: forget_offline_data_dirs: a config file cannot set this; pass "
-                            "--forget-offline-data-dirs for one start",
-                            origin));
+                fmt::format("{}: {}: a config file cannot set this; pass {} for one start", origin,
+                            name, flag_of(name)));
     }
     if (problems.empty()) problems = problems_of(config);
     if (problems.empty()) return resolved;

@@ -17,6 +17,7 @@
 #include "walrus/base/result.h"
 #include "walrus/broker/types.h"
 #include "walrus/net/tls/tls_context.h"
+#include "walrus/objectstore/options.h"
 #include "walrus/wal/options.h"
 
 namespace walrus::node {
@@ -123,6 +124,19 @@ struct Config {
     std::string rack;
     bool balance_replicas = true;
     bool hold_cluster_version = false;
+
+    std::string object_store;  // It is empty if there is none.
+    std::string object_store_endpoint;
+    std::string object_store_region;
+    std::string object_store_ca;
+    std::string object_store_kms_key_id;
+    objectstore::Addressing object_store_addressing = objectstore::Addressing::kAuto;
+    std::uint64_t object_store_checkpoint_interval_ms = 300'000;
+    std::uint32_t object_store_checkpoints_kept = 12;
+    bool object_store_read_only = false;
+    bool restore_from_object_store = false;
+    std::string restore_checkpoint;            // If it is empty, the newest one is restored.
+    objectstore::Environment aws_environment;  // It is not a setting, and is never shown.
 
     bool is_ephemeral = false;  // Set by --ephemeral, which is deliberately not a setting.
 

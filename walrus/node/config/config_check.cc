@@ -12,6 +12,7 @@
 #include "walrus/base/amount.h"
 #include "walrus/base/printable.h"
 #include "walrus/net/tls/tls_hello.h"
+#include "walrus/node/config/object_store_settings.h"
 #include "walrus/node/kafka/listener.h"
 
 namespace walrus::node {
@@ -166,6 +167,7 @@ std::vector<std::string> problems_of(const Config& config) {
     if (config.data_dir.empty()) problems.emplace_back("data_dir: must not be empty");
     check_extra_data_dirs(config, problems);
     check_cluster(config, problems);
+    check_object_store_settings(config, problems);
     check_peer_tls(config, problems);
     check_client_tls(config, problems);
     check_client_login(config, problems);

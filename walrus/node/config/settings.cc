@@ -9,6 +9,7 @@
 #include "walrus/node/config/config.h"
 #include "walrus/node/config/group_settings.h"
 #include "walrus/node/config/maintenance_settings.h"
+#include "walrus/node/config/object_store_settings.h"
 #include "walrus/node/config/setting_kinds.h"
 #include "walrus/node/memory/memory_limit.h"
 
@@ -564,6 +565,7 @@ std::vector<Setting> make_settings() {
     add("Consumer groups", group_settings());
     add("Transactions", coordinator_settings());
     add("Storage", storage_settings());
+    add("Object storage", object_store_settings());
     add("Cluster", cluster_settings());
     add("Cluster", maintenance_settings());
     add("TLS between brokers", peer_tls_settings());

@@ -14,19 +14,19 @@ namespace {
 enum : std::int64_t {
     kLatest = -1,
     kEarliest = -2,
-    kLatestTime = -3,      // The record with the latest time.
-    kEarliestHere = -4,    // Not on another tier; there is none.
-    kLatestThere = -5,     // On another tier.
-    kEarliestToMove = -6,  // To another tier; Kafka 4.2 has it.
+    kLatestTime = -3,  // The record with the latest time.
+    kEarliestLocal = -4,
+    kLatestTiered = -5,
+    kEarliestPendingUpload = -6,
 };
 
 // The first version that has one of them.
 std::int16_t version_of(std::int64_t timestamp) {
     switch (timestamp) {
         case kLatestTime: return 7;
-        case kEarliestHere: return 8;
-        case kLatestThere: return 9;
-        case kEarliestToMove: return 11;
+        case kEarliestLocal: return 8;
+        case kLatestTiered: return 9;
+        case kEarliestPendingUpload: return 11;
         case kCompactedEnd: return 0;
         default: return timestamp < kEarliest ? INT16_MAX : 0;
     }
@@ -133,11 +133,17 @@ void list_one(const Context& context, broker::BrokerId self, const std::string& 
         return place.is_committed_only ? partition->stable_offset(tell)
                                        : partition->end_offset(tell);
     }
-    if (asked.timestamp == kEarliest || asked.timestamp == kEarliestHere)
-        return place.report(*partition, {info.log_start_offset});
+    if (asked.timestamp == kEarliest) return place.report(*partition, {info.log_start_offset});
+    if (asked.timestamp == kEarliestLocal)
+        return place.report(*partition, {info.local_start_offset});
     if (asked.timestamp == kCompactedEnd) return place.report(*partition, {info.compacted_end});
-    if (asked.timestamp == kLatestThere || asked.timestamp == kEarliestToMove)
-        return place.refuse(ErrorCode::kNone);
+    if (asked.timestamp == kEarliestPendingUpload)
+        return info.tiered_end ? place.report(*partition, {*info.tiered_end})
+                               : place.refuse(ErrorCode::kNone);
+    if (asked.timestamp == kLatestTiered)
+        return info.tiered_end > info.log_start_offset
+                   ? place.report(*partition, {Offset{info.tiered_end->value - 1}})
+                   : place.refuse(ErrorCode::kNone);
     auto search = [kept = partition->shared_from_this(), place = place,
                    time = asked.timestamp](const Result<Offset>& limit) mutable {
         if (!limit) return place.refuse(read_error(limit.error()));
@@ -169,7 +175,8 @@ void handle(const Context& context, ListOffsetsRequest request, Call call) {
 }
 
 // An older epoch ended where the present one's log goes on: no record that a client was given is
-// ever taken back, so there is nothing that it must forget.
+// ever taken back, so there is nothing that it must forget.  A restore is the exception, and the
+// start of the local segments tells the consumers that have outlived one.
 void handle(const Context& context, OffsetForLeaderEpochRequest request, Call call) {
     const broker::BrokerId self = context.broker.cluster().self;
     OffsetForLeaderEpochResponse response;
@@ -194,7 +201,9 @@ void handle(const Context& context, OffsetForLeaderEpochRequest request, Call ca
             const bool is_known = info.client_epoch < 0 || part.leader_epoch <= info.client_epoch;
             if (end.error != ErrorCode::kNone || !is_known || part.leader_epoch < 0) continue;
             end.leader_epoch = part.leader_epoch;
-            end.end_offset = number(info.high_watermark);
+            end.end_offset =
+                number(part.leader_epoch < info.local_start_epoch ? info.local_start_offset
+                                                                  : info.high_watermark);
         }
     }
     call.answer(response);

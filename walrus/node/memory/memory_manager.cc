@@ -63,14 +63,15 @@ bool TrimSchedule::is_due(std::uint64_t peak_bytes) {
 
 MemoryManager::MemoryManager(net::Loop& loop, std::uint64_t configured_bytes,
                              std::uint64_t ring_size_bytes, const MemoryLimits& limits,
-                             std::uint64_t read_cache_bytes)
+                             std::uint64_t read_cache_bytes, bool has_object_store)
     : limits_(limits),
       size_(configured_bytes == 0 ? default_memory_budget(limits)
                                   : BudgetSize{configured_bytes, "set by memory_budget"}),
       budget_(std::make_shared<net::MemoryBudget>(loop)),
       demand_{.budget_bytes = size_.bytes,
               .ring_size_bytes = ring_size_bytes,
-              .read_cache_bytes = read_cache_bytes} {
+              .read_cache_bytes = read_cache_bytes,
+              .has_object_store = has_object_store} {
     apply_plan();
     if (plan_.read_cache_bytes >= kUsefulReadCacheBytes)
         read_cache_ = std::make_unique<wal::ReadCache>(plan_.read_cache_bytes);

@@ -31,7 +31,8 @@ class MemoryManager {
 public:
     // A `configured_bytes` of 0 selects the default budget for `limits`.
     MemoryManager(net::Loop& loop, std::uint64_t configured_bytes, std::uint64_t ring_size_bytes,
-                  const MemoryLimits& limits, std::uint64_t read_cache_bytes = UINT64_MAX);
+                  const MemoryLimits& limits, std::uint64_t read_cache_bytes = UINT64_MAX,
+                  bool has_object_store = false);
 
     // Logs the budget, and prepares the allocator.  Call this before the broker starts its threads.
     void start();

@@ -51,6 +51,12 @@ FixedMemory size_fixed_memory(std::uint64_t budget_bytes) {
         .admin_buffer_bytes = std::min(budget_bytes / 32, mebibytes(256))};
 }
 
+ObjectStoreMemory size_object_store_memory(std::uint64_t budget_bytes) {
+    return {.object_bytes = std::clamp(budget_bytes / 32, mebibytes(4), mebibytes(64)),
+            .parallel_uploads = budget_bytes < mebibytes(4096) ? 2U : 4U,
+            .cache_bytes = std::clamp(budget_bytes / 16, mebibytes(8), mebibytes(512))};
+}
+
 MemoryPlan plan_memory(const MemoryDemand& demand) {
     const std::uint64_t budget_bytes = demand.budget_bytes;
     const FixedMemory fixed = size_fixed_memory(budget_bytes);
@@ -65,6 +71,13 @@ MemoryPlan plan_memory(const MemoryDemand& demand) {
         // The event loop decompresses one batch at a time, for most codecs in small pieces.
         {"decompression", std::min(budget_bytes / 16, mebibytes(128))},
         {"admin", fixed.admin_buffer_bytes}};
+    if (demand.has_object_store) {
+        const ObjectStoreMemory remote = size_object_store_memory(budget_bytes);
+        // The controller's cleanup holds one more object while it rewrites sparse ones.
+        plan.reservations.push_back(
+            {"object_store",
+             (remote.parallel_uploads + 1) * remote.object_bytes + remote.cache_bytes});
+    }
     for (const MemoryReservation& each : plan.reservations) plan.reserved_bytes += each.bytes;
 
     const std::uint64_t left_bytes =

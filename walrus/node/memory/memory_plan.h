@@ -20,12 +20,21 @@ struct FixedMemory {
 };
 FixedMemory size_fixed_memory(std::uint64_t budget_bytes);
 
+// What a broker with an object store uses for it.
+struct ObjectStoreMemory {
+    std::uint64_t object_bytes = 64 << 20;
+    std::uint32_t parallel_uploads = 4;
+    std::uint64_t cache_bytes = 512 << 20;
+};
+ObjectStoreMemory size_object_store_memory(std::uint64_t budget_bytes);
+
 // What a plan depends on.  The last two members change while the broker runs.
 struct MemoryDemand {
     std::uint64_t budget_bytes = 0;
     std::uint64_t ring_size_bytes = 0;
     std::uint64_t read_cache_bytes = UINT64_MAX;  // The operator's maximum.
-    std::uint64_t wals = 1;                       // One for each durability class in use.
+    bool has_object_store = false;
+    std::uint64_t wals = 1;  // One for each durability class in use.
     std::uint64_t connection_bytes = 0;
 };
 

@@ -13,8 +13,9 @@ bool believes_it_is_controller(BrokerHost& host) {
 
 }  // namespace
 
-BrokerCluster::BrokerCluster(SimContext& context, std::size_t count, const BrokerSettings& settings)
-    : context_(context), network_(context), versions_(context) {
+BrokerCluster::BrokerCluster(SimContext& context, std::size_t count, const BrokerSettings& settings,
+                             BucketChecker* bucket)
+    : context_(context), network_(context), versions_(context), bucket_(bucket) {
     const auto after_work = [this](BrokerHost& host) {
         if (versions_.check_state(host) && believes_it_is_controller(host))
             highest_term_ = std::max(highest_term_, host.member().metadata_facts().term);

@@ -11,10 +11,13 @@
 
 namespace walrus::broker_sim {
 
+class BucketChecker;
+
 class BrokerCluster {
 public:
     // Creates brokers 1 to `count`, which do not run yet.
-    BrokerCluster(SimContext& context, std::size_t count, const BrokerSettings& settings);
+    BrokerCluster(SimContext& context, std::size_t count, const BrokerSettings& settings,
+                  BucketChecker* bucket = nullptr);
 
     // Forms the cluster.  Returns false, with a violation, if the brokers do not become ready.
     bool form();
@@ -24,6 +27,7 @@ public:
     SimContext& context() { return context_; }
     PeerNetwork& network() { return network_; }
     VersionChecker& versions() { return versions_; }
+    BucketChecker* bucket() { return bucket_; }  // It is null without an object store.
     std::size_t size() const { return hosts_.size(); }
     BrokerHost& host(NodeId id) { return *hosts_.at(id - 1); }
     BrokerHost& random_host() { return host(context_.between(1, size())); }
@@ -38,6 +42,7 @@ private:
     SimContext& context_;
     PeerNetwork network_;
     VersionChecker versions_;
+    BucketChecker* const bucket_;
     std::vector<std::unique_ptr<BrokerHost>> hosts_;
     std::uint64_t highest_term_ = 0;  // Of any controller so far.
 };

@@ -77,6 +77,14 @@ Status BrokerHost::format() {
 Status BrokerHost::start() {
     if (settings_.is_sharded)
         settings_.member.shards.count = static_cast<std::uint32_t>(context_.between(0, 3));
+    if (settings_.object_store != nullptr) {
+        broker::RemoteOptions remote = settings_.remote;
+        remote.run_download = remote.run_upload = [this](std::function<void()> job) {
+            loop_.after_ms(context_.between(1, context_.one_in(30) ? 1'000 : 30), std::move(job));
+        };
+        settings_.broker.remote =
+            std::make_shared<broker::RemoteContext>(*settings_.object_store, std::move(remote));
+    }
     auto broker = broker::ClusterBroker::open(settings_.broker, loop_);
     if (!broker) return broker.error();
     broker_ = *std::move(broker);

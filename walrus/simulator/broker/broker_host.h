@@ -7,6 +7,7 @@
 
 #include "walrus/broker/cluster_broker.h"
 #include "walrus/broker/groups/groups.h"
+#include "walrus/broker/remote/remote_context.h"
 #include "walrus/simulator/broker/disk_delay.h"
 #include "walrus/simulator/broker/peer_network.h"
 #include "walrus/simulator/broker/process_loop.h"
@@ -21,6 +22,8 @@ struct BrokerSettings {
     member::MemberOptions member;
     broker::ClusterBrokerOptions broker;
     broker::GroupOptions groups;
+    objectstore::ObjectStore* object_store = nullptr;
+    broker::RemoteOptions remote = {};
     // The broker has three event loops, and draws its number of shards at each start.
     bool is_sharded = false;
     // A long stall of a shard causes a failover, so none begins after the period of faults.

@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "walrus/base/log.h"
+#include "walrus/simulator/broker/bucket_checker.h"
 #include "walrus/simulator/broker/compaction_workload.h"
 #include "walrus/simulator/broker/expiry_workload.h"
 #include "walrus/simulator/broker/fault_injector.h"
@@ -43,6 +44,20 @@ BrokerSettings settings_for(const SimulationOptions& options, SimContext& contex
     if (options.workload == WorkloadKind::kExpiry && !options.gray_failure)
         ExpiryWorkload::configure(settings);
     return settings;
+}
+
+void use_object_store(BrokerSettings& settings, BucketChecker& bucket, SimContext& context) {
+    settings.object_store = &bucket.store();
+    settings.remote = {.object_bytes = context.one_in(2) ? 2'048U : 65'536U,
+                       .check_interval_ms = 300,
+                       .checkpoint_interval_ms = context.between(300, 2'000),
+                       .checkpoints_kept = static_cast<std::uint32_t>(context.between(1, 3)),
+                       .cleanup_interval_ms = 400,
+                       .reservation_timeout_ms = context.one_in(4) ? 400U : 4'000U};
+    if (context.one_in(3)) settings.broker.remote_cache_bytes = 4'096;
+    if (settings.member.max_cluster_version < cluster::kClusterVersion6) return;
+    settings.broker.topic_defaults = {{"remote.storage.enable", "true"},
+                                      {"local.retention.ms", context.one_in(2) ? "0" : "2000"}};
 }
 
 std::unique_ptr<Workload> start_workload(WorkloadKind kind, BrokerCluster& cluster) {
@@ -110,6 +125,9 @@ SimulationOptions options_for_seed(std::uint64_t seed) {
         options.first_cluster_version = 0;
         if (random.chance(1, 4)) options.brokers = 5;
     }
+    const bool writes_records = options.workload == WorkloadKind::kTransactions ||
+                                options.workload == WorkloadKind::kCompaction;
+    options.has_object_store = writes_records && !options.gray_failure && random.chance(1, 2);
     return options;
 }
 
@@ -118,10 +136,12 @@ SimulationResult simulate(const SimulationOptions& options) {
     if (options.traces)
         set_log_sink(
             [&context](LogLevel, std::string_view line) { context.trace("log: {}", line); });
-    const BrokerSettings settings = settings_for(options, context);
+    BrokerSettings settings = settings_for(options, context);
+    std::optional<BucketChecker> bucket;
+    if (options.has_object_store) use_object_store(settings, bucket.emplace(context), context);
     SimulationResult result;
     std::unique_ptr<Workload> workload;  // Brokers complete its requests when they are destroyed.
-    BrokerCluster cluster(context, options.brokers, settings);
+    BrokerCluster cluster(context, options.brokers, settings, bucket ? &*bucket : nullptr);
     const bool is_formed = cluster.form();
     if (is_formed && options.gray_failure) {
         auto clients = std::make_unique<ProgressWorkload>(cluster);
@@ -140,10 +160,12 @@ SimulationResult simulate(const SimulationOptions& options) {
                                        .only = options.only_faults});
         result.planned_faults = faults.planned();
         context.run_until([] { return false; }, kFaultPeriodMs);
+        if (bucket) bucket->end_faults();
         await_progress(context, [&] { return faults.repair(); });
         context.trace("the cluster is healthy again");
         await_progress(context, [&] { return workload->finish(); });
         await_progress(context, [&] { return compare_states(cluster); });
+        if (bucket) await_progress(context, [&] { return bucket->finish(cluster); });
     }
     if (options.traces) set_log_sink({});
     result.violation = context.violation();

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "walrus/simulator/broker/bucket_checker.h"
+
 namespace walrus::broker_sim {
 
 CheckedPartition::CheckedPartition(BrokerCluster& cluster, broker::TopicPartition partition,
@@ -20,6 +22,7 @@ CheckedPartition::CheckedPartition(BrokerCluster& cluster, broker::TopicPartitio
         write();
     });
     rescan();
+    if (cluster.bucket() != nullptr) cluster.bucket()->watch(partition_, checker_);
 }
 
 bool CheckedPartition::stop_writing() {

@@ -40,6 +40,23 @@ Status decode_records(const records::RecordBatchView& batch, FetchedRange& range
 
 }  // namespace
 
+Result<FetchedRange> committed_records(broker::FetchedBatches fetched, std::uint64_t from) {
+    FetchedRange range{from, from};
+    const std::vector<records::AbortedRange> aborted = std::move(fetched.aborted);
+    broker::BatchCursor cursor(std::move(fetched));
+    for (;;) {
+        const auto next = cursor.next();
+        if (!next) return next.error();
+        if (!*next) return range;
+        const records::RecordBatchView& batch = **next;
+        if (std::cmp_greater(batch.base_offset(), range.end))
+            return Error{Errc::kCorruption, "the batches of a response leave out offsets"};
+        range.end = static_cast<std::uint64_t>(batch.last_offset()) + 1;
+        if (!batch.is_control() && !is_aborted(batch, aborted))
+            WALRUS_RETURN_IF_ERROR(decode_records(batch, range));
+    }
+}
+
 PartitionReader::PartitionReader(BrokerCluster& cluster, const broker::TopicPartition& partition,
                                  std::uint64_t idle_ms, Consumer consumer)
     : context_(cluster.context()),
@@ -58,22 +75,11 @@ void PartitionReader::rewind() {
 
 PartitionReader::Response PartitionReader::decode(broker::FetchedBatches fetched,
                                                   std::uint64_t from) {
-    Response response{fetched.status, {from, from}, fetched.high_watermark.value};
-    if (!response.status) return response;
-    const std::vector<records::AbortedRange> aborted = std::move(fetched.aborted);
-    broker::BatchCursor cursor(std::move(fetched));
-    while (response.status) {
-        const auto next = cursor.next();
-        if (!next) return {next.error()};
-        if (!*next) break;
-        const records::RecordBatchView& batch = **next;
-        if (std::cmp_greater(batch.base_offset(), response.range.end))
-            return {Error{Errc::kCorruption, "the batches of a response leave out offsets"}};
-        response.range.end = static_cast<std::uint64_t>(batch.last_offset()) + 1;
-        if (!batch.is_control() && !is_aborted(batch, aborted))
-            response.status = decode_records(batch, response.range);
-    }
-    return response;
+    const std::uint64_t high_watermark = fetched.high_watermark.value;
+    if (!fetched.status) return {fetched.status};
+    Result<FetchedRange> range = committed_records(std::move(fetched), from);
+    if (!range) return {range.error()};
+    return {{}, *std::move(range), high_watermark};
 }
 
 void PartitionReader::serve(BrokerHost& host, std::uint64_t from, std::uint64_t max_bytes,

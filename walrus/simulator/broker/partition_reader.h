@@ -21,6 +21,9 @@ struct FetchedRange {
     std::vector<FetchedRecord> records = {};
 };
 
+// Returns what an application gets of these batches, from offset `from` on.
+Result<FetchedRange> committed_records(broker::FetchedBatches fetched, std::uint64_t from);
+
 // Fetches from offset 0 on.  It drops markers and aborted batches, as a Kafka client does.
 class PartitionReader {
 public:

@@ -1,6 +1,7 @@
 #include "walrus/simulator/broker/record_checker.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace walrus::broker_sim {
@@ -57,6 +58,37 @@ void RecordChecker::check_hidden_records() {
         if (written.was_hidden && written.transaction->is_committed)
             context_.fail("atomicity", "{}: transaction {} committed, but offset {} was left out",
                           name_, written.transaction->number, *written.offset);
+}
+
+void RecordChecker::check_restored(const FetchedRange& range, TransactionFates& fates) {
+    std::set<std::uint64_t> present;
+    for (const FetchedRecord& fetched : range.records) {
+        check_present(fetched);
+        present.insert(fetched.record.id);
+    }
+    for (const auto& [offset, id] : ids_) {
+        const Written& written = written_[id];
+        if (present.contains(id)) {
+            if (written.transaction != nullptr) fates[written.transaction.get()].has_present = true;
+            continue;
+        }
+        bool is_replaced = false;
+        bool has_older = false;
+        for (const std::uint64_t other : keys_.at(written.record.key)) {
+            const std::uint64_t at = written_[other].offset.value_or(UINT64_MAX);
+            is_replaced = is_replaced || (at > offset && at < range.end);
+            has_older = has_older || (at < offset && present.contains(other));
+        }
+        if (tombstone_retention_ms_ && offset < range.end &&
+            (is_replaced || (written.record.is_tombstone && !has_older)))
+            continue;
+        if (written.transaction != nullptr)
+            fates[written.transaction.get()].has_absent = true;
+        else if (offset < range.end)
+            context_.fail("checkpoint-record-lost",
+                          "{}: a checkpoint up to offset {} lacks offset {}", name_, range.end,
+                          offset);
+    }
 }
 
 void RecordChecker::place(Written& written, std::uint64_t offset) {

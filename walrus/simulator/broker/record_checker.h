@@ -22,6 +22,13 @@ struct TransactionOutcome {
     bool is_committed = false;
 };
 
+// Whether a restored cluster has records of a transaction, and whether it lacks some.
+struct TransactionFate {
+    bool has_present = false;
+    bool has_absent = false;
+};
+using TransactionFates = std::map<const TransactionOutcome*, TransactionFate>;
+
 // Every fetch is checked by itself, so a fetch may race with a compaction.
 class RecordChecker {
 public:
@@ -37,6 +44,9 @@ public:
     void check(const FetchedRange& range);
     // Checks that no record of a committed transaction was missing from an earlier fetch.
     void check_hidden_records();
+    // Checks the whole partition of a checkpoint, and adds what it shows of transactions to
+    // `fates`.
+    void check_restored(const FetchedRange& range, TransactionFates& fates);
     // One past the last offset that is known to hold a record.
     std::uint64_t known_end() const { return ids_.empty() ? 0 : ids_.rbegin()->first + 1; }
 

@@ -21,9 +21,10 @@ struct KnownBug {
     WorkloadKind workload;
     const char* invariant;
     std::uint32_t first_cluster_version = 0;
+    bool has_object_store = false;
 };
 
-constexpr std::array<KnownBug, 13> kKnownBugs = {{
+constexpr std::array<KnownBug, 18> kKnownBugs = {{
     {Mutant::kOldEpochAccepted, "OldEpochAccepted", kTransactions, "zombie-not-fenced"},
     {Mutant::kAbortCommitsOffsets, "AbortCommitsOffsets", kTransactions, "atomicity"},
     {Mutant::kAbortWritesCommitMarker, "AbortWritesCommitMarker", kTransactions, "dirty-read"},
@@ -39,6 +40,15 @@ constexpr std::array<KnownBug, 13> kKnownBugs = {{
     {Mutant::kNewFormatTooEarly, "NewFormatTooEarly", kTransactions, "format-too-new", 1},
     {Mutant::kFollowerIgnoresOpenTransactions, "FollowerIgnoresOpenTransactions", kTransactions,
      "dirty-read"},
+    {Mutant::kCheckpointIgnoresCommits, "CheckpointIgnoresCommits", kTransactions,
+     "checkpoint-atomicity", 0, true},
+    {Mutant::kCheckpointKeepsOpenTransactions, "CheckpointKeepsOpenTransactions", kTransactions,
+     "checkpoint-atomicity", 0, true},
+    {Mutant::kCleanerIgnoresCheckpoints, "CleanerIgnoresCheckpoints", kTransactions,
+     "checkpoint-broken", 0, true},
+    {Mutant::kFailedUploadCommitted, "FailedUploadCommitted", kTransactions, "checkpoint-broken", 0,
+     true},
+    {Mutant::kExtentLacksAborts, "ExtentLacksAborts", kTransactions, "dirty-read", 0, true},
 }};
 
 class BrokerMutant : public ::testing::TestWithParam<KnownBug> {
@@ -51,6 +61,7 @@ TEST_P(BrokerMutant, ViolatesItsInvariantInARunThatPassesWithoutIt) {
     for (std::uint64_t seed = 1; seed <= kMaxMutantSeeds; ++seed) {
         const SimulationOptions options{.seed = seed,
                                         .workload = bug.workload,
+                                        .has_object_store = bug.has_object_store,
                                         .first_cluster_version = bug.first_cluster_version};
         broker::active_mutant = bug.mutant;
         const std::string violation = simulate(options).violation.value_or("");

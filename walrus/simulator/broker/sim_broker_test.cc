@@ -61,17 +61,26 @@ protected:
 
     SimulationResult replayable_run(const SimulationOptions& options) {
         replay_command = fmt::format(
-            "WALRUS_SIM_SEEDS=1 WALRUS_SEED={} WALRUS_LOOPS={} walrus_sim_broker_test "
+            "{}WALRUS_SIM_SEEDS=1 WALRUS_SEED={} WALRUS_LOOPS={} walrus_sim_broker_test "
             "--gtest_filter='*EveryFault'",
+            test_switch("WALRUS_SIM_OBJECT_STORE") ? "WALRUS_SIM_OBJECT_STORE=1 " : "",
             options.seed, options.is_sharded ? 3 : 1);
         return simulate(options);
     }
 
     // Returns false, after reporting how to replay the seed, if the run violates an invariant.
     // With 0 `loops`, the seed decides whether the brokers are sharded.
-    bool run_seed(std::uint64_t seed, std::uint64_t loops = test_number("WALRUS_LOOPS", 0)) {
+    bool run_seed(std::uint64_t seed, std::uint64_t loops = test_number("WALRUS_LOOPS", 0),
+                  std::optional<bool> object_store = {}) {
         SimulationOptions options = options_for_seed(seed);
         if (loops != 0) options.is_sharded = loops > 1;
+        if (object_store) options.has_object_store = *object_store;
+        if (test_switch("WALRUS_SIM_OBJECT_STORE")) {
+            options.gray_failure.reset();
+            options.has_object_store = true;
+            options.workload =
+                seed % 4 == 3 ? WorkloadKind::kCompaction : WorkloadKind::kTransactions;
+        }
         options.only_faults = testing::test_numbers("WALRUS_SIM_FAULTS");
         options.traces = test_switch("WALRUS_SIM_TRACE");
         const SimulationResult result = replayable_run(options);
@@ -116,27 +125,27 @@ private:
 
 // In this run, a batch asks to join a transaction while the previous one still needs its marker.
 TEST_F(SimBroker, ABatchThatWaitsForTheCoordinatorDoesNotBlockAMarker) {
-    EXPECT_TRUE(run_seed(28, 1));
+    EXPECT_TRUE(run_seed(28, 1, false));
 }
 
 // In this run, a paused coordinator resumes, steps down, and expires all members before its reset.
 TEST_F(SimBroker, ACoordinatorThatHasJustSteppedDownDoesNotChangeAGroup) {
-    EXPECT_TRUE(run_seed(20'283'025, 1));
+    EXPECT_TRUE(run_seed(20'283'025, 1, false));
 }
 
 // In this run, a follower's replies wait behind a snapshot record, and no new entry causes a flush.
 TEST_F(SimBroker, AFollowerRepliesAfterSavingASnapshot) {
-    EXPECT_TRUE(run_seed(30'010'042, 1));
+    EXPECT_TRUE(run_seed(30'010'042, 1, false));
 }
 
 // In this run, a shard handles a tick long after it was sent.
 TEST_F(SimBroker, AStalledShardDoesNotExpireProducersEarly) {
-    EXPECT_TRUE(run_seed(48'000'479, 3));
+    EXPECT_TRUE(run_seed(48'000'479, 3, false));
 }
 
 // In this run, a follower loses power while appends wait for one of its shards.
 TEST_F(SimBroker, ACrashedBrokerAcknowledgesNothing) {
-    EXPECT_TRUE(run_seed(48'021'884, 3));
+    EXPECT_TRUE(run_seed(48'021'884, 3, false));
 }
 
 TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
@@ -172,6 +181,8 @@ TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
                                          "offsets expired",
                                          "producer ids expired",
                                          "transactional ids expired",
+                                         "checkpoints restored",
+                                         "partitions with remote history",
                                          "rollbacks accepted",
                                          "rollbacks rejected",
                                          "frames checked for an older release"})

@@ -58,6 +58,18 @@ bool TransactionChecker::check_offsets() {
     return true;
 }
 
+void TransactionChecker::check_restored(std::uint64_t offset, const TransactionFates& fates) {
+    for (auto at = with_offsets_.lower_bound(offset); at != with_offsets_.end(); ++at) {
+        const auto fate = fates.find(at->second.get());
+        if (fate == fates.end()) continue;
+        if (at->first == offset ? fate->second.has_absent : fate->second.has_present)
+            context_.fail("checkpoint-atomicity",
+                          "a checkpoint has the offsets of transaction {} of '{}', which the "
+                          "records of transaction {} contradict",
+                          offset, transactional_id_, at->first);
+    }
+}
+
 bool TransactionChecker::has_ended() {
     BrokerHost* const host = cluster_.controller();
     if (host == nullptr || host->groups().refusal() != ErrorCode::kNone) return false;

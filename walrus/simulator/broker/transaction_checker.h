@@ -37,6 +37,8 @@ public:
     // Checks the offsets that the current coordinator would return for a stable OffsetFetch.
     // Returns false if it would return an error.
     bool check_offsets();
+    // Checks that a checkpoint with this committed offset has the records of the same transactions.
+    void check_restored(std::uint64_t offset, const TransactionFates& fates);
     // Returns true if the coordinator has no unfinished transaction of this id.
     bool has_ended();
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "walrus/simulator/broker/bucket_checker.h"
 #include "walrus/simulator/broker/compaction_workload.h"
 
 namespace walrus::broker_sim {
@@ -21,6 +22,8 @@ TransactionWorkload::TransactionWorkload(BrokerCluster& cluster)
         partitions_.emplace_back(cluster, broker::TopicPartition{topic.name, index}, options);
     for (const char* name : {"billing", "shipping"})
         supervise(checkers_.emplace_back(cluster, name, topic.name), nullptr);
+    if (cluster.bucket() == nullptr) return;
+    for (TransactionChecker& checker : checkers_) cluster.bucket()->watch(checker);
 }
 
 // The producers crash instead of ending their transactions, so the coordinator must end them.

@@ -11,7 +11,7 @@
 namespace walrus::broker_sim {
 namespace {
 
-// What the releases of cluster versions 1 and 2 can read.  These numbers describe released builds,
+// What the releases of earlier cluster versions can read.  These numbers describe released builds,
 // so they never change and are not taken from the product's headers.
 namespace released {
 constexpr std::uint8_t kRaftChannel = 0;
@@ -24,9 +24,9 @@ constexpr char kSegmentCodec = 2;
 constexpr std::array<std::size_t, 4> kSegmentMessages = {13, 13, 14, 15};  // From version 1 on.
 constexpr std::size_t kCallHeaderBytes = 9;  // The kind, which is 0 for a request, and the id.
 constexpr char kCallCodec = 1;
-constexpr std::array<char, 4> kCalls = {4, 4, 4, 5};
+constexpr std::array<char, 5> kCalls = {4, 4, 4, 5, 6};
 constexpr char kCommandCodec = 4;
-constexpr std::size_t kCommands = 21;
+constexpr std::array<std::size_t, 5> kCommands = {21, 21, 22, 22, 22};
 constexpr char kSnapshotCodec = 4;
 constexpr std::array<std::string_view, 7> kEntryPrefixes = {
     "cluster/version", "cluster/transactions", "cluster/id", "group/", "transaction/",
@@ -69,13 +69,12 @@ bool VersionChecker::check_state(BrokerHost& host) {
 
 void VersionChecker::check_frame(BrokerHost& sender, std::uint8_t channel, std::string_view frame) {
     cluster_version_ = std::max(cluster_version_, sender.member().state().cluster_version());
-    if (cluster_version_ >= cluster::kClusterVersion5 || frame.empty()) return;
+    if (cluster_version_ >= cluster::kClusterVersion6 || frame.empty()) return;
     context_.count("frames checked for an older release");
     if (channel >= released::kChannels)
         reject(sender, fmt::format("a frame on channel {}", channel));
-    if (channel == released::kRaftChannel && cluster_version_ < cluster::kClusterVersion3)
-        reject(sender, too_new_in_raft_frame(frame));
-    if (channel == released::kSegmentsChannel)
+    if (channel == released::kRaftChannel) reject(sender, too_new_in_raft_frame(frame));
+    if (channel == released::kSegmentsChannel && cluster_version_ < cluster::kClusterVersion5)
         reject(sender, too_new_in_segment_frame(
                            frame, released::kSegmentMessages.at(cluster_version_ - 1)));
     if (channel == released::kCallsChannel)
@@ -126,8 +125,9 @@ std::string VersionChecker::too_new_in_command(std::string_view bytes) const {
         return fmt::format("a metadata command of version {}", int{bytes.front()});
     const auto command = cluster::decode_command(as_bytes(bytes));
     if (!command) return "a malformed metadata command";
-    if (command->body.index() >= released::kCommands)
+    if (command->body.index() >= released::kCommands.at(cluster_version_ - 1))
         return fmt::format("a metadata command with tag {}", command->body.index());
+    if (cluster_version_ >= cluster::kClusterVersion3) return "";
     if (const auto* set = std::get_if<cluster::SetNotes>(&command->body))
         return too_new_in_entries(set->notes);
     if (const auto* settle = std::get_if<cluster::Settle>(&command->body))

@@ -131,7 +131,8 @@ class Configuring(ServerCase):
         names = [line.split(" ")[0] for line in run_walrusd("--print-config").stdout.splitlines()]
         self.assertIn("data_dir", names)
         switches = ("auto_create_topics", "disable_io_uring", "bootstrap", "admin_tls_only",
-                    "hold_cluster_version", "balance_replicas", "forget_offline_data_dirs")
+                    "hold_cluster_version", "balance_replicas", "forget_offline_data_dirs",
+                    "object_store_read_only", "restore_from_object_store")
         for name in ("config", *names):
             if name in switches:
                 continue

@@ -10,6 +10,7 @@
 #include "walrus/client/cli/cluster/cluster_operate.h"
 #include "walrus/client/cli/cluster/cluster_version.h"
 #include "walrus/client/cli/cluster/may_stop.h"
+#include "walrus/client/cli/cluster/object_store.h"
 #include "walrus/client/cli/cluster/recover.h"
 #include "walrus/client/cli/cluster/scrub.h"
 #include "walrus/client/cli/print.h"
@@ -241,6 +242,7 @@ void add_cluster(CLI::App& app, Context& context) {
     add_may_stop(*noun, context);
     add_cluster_operations(*noun, context);
     add_cluster_scrub(*noun, context);
+    add_cluster_object_store(*noun, context);
     add_cluster_recover(*noun, context);
 }
 

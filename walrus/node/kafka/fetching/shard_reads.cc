@@ -89,7 +89,10 @@ std::size_t ShardReads::read_next(const std::shared_ptr<ReadCall>& call) {
     } else if (!read.is_leader) {
         return end_with(Outcome::kError, ErrorCode::kNotLeaderOrFollower);
     }
-    if (!call->wants_records && report_offsets(*call, *partition))
+    // A download does not delay the other partitions.  Its end wakes the fetch through the watch.
+    const bool reads_now = call->wants_records &&
+                           (!read.is_leader || partition->prepare_fetch(read.from, read.max_bytes));
+    if (!reads_now && report_offsets(*call, *partition))
         return end_with(Outcome::kOffsetsOnly, ErrorCode::kNone);
 
     read.granted_bytes = std::min(read.max_bytes, call->bytes_left);

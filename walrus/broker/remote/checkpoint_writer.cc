@@ -1,0 +1,235 @@
+#include "walrus/broker/remote/checkpoint_writer.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "walrus/base/crc32c.h"
+#include "walrus/base/text.h"
+#include "walrus/broker/notes.h"
+#include "walrus/broker/outcomes.h"
+#include "walrus/broker/remote/object_format.h"
+#include "walrus/broker/remote/tiering_plan.h"
+
+namespace walrus::broker {
+namespace {
+
+constexpr std::size_t kCheckpointStepEntries = 1'000;
+constexpr std::size_t kCheckpointStepBytes = 512 << 10;
+constexpr std::size_t kGoalsPerReminder = 10'000;
+constexpr std::uint64_t kUploadPollMs = 100;
+constexpr std::uint64_t kReminderMs = 1'000;
+constexpr std::uint64_t kProgressNoteMs = 5'000;
+
+// In a weak durability class, or with an unclean seal, a segment can end before a reported offset.
+bool has_lost_cut(const cluster::Topic& topic, const PartitionCut& cut) {
+    const auto at = topic.segments.lower_bound(cut.segment);
+    if (at == topic.segments.end()) return true;
+    const cluster::Segment& segment = at->second;
+    if (segment.number != cut.segment) return segment.base < cut.end;
+    return segment.state == cluster::SegmentState::kSealed &&
+           segment.base + segment.length < cut.end;
+}
+
+// A group that was at a deleted offset may have produced its results only after the cut.
+bool has_lost_unread_records(const CheckpointPartition& partition, Offset start_at_cut) {
+    return std::ranges::any_of(partition.cursors, [&](const auto& entry) {
+        return entry.second.offset >= start_at_cut && entry.second.offset < partition.start;
+    });
+}
+
+// Returns the first offset that is not decided at the cut.  A compaction beyond it can have removed
+// a record because of one that the checkpoint lacks or aborts.
+Offset undecided_start(const PartitionCut& cut) {
+    Offset start = cut.end;
+    for (const records::AbortedRange& range : cut.aborted)
+        if (range.marker >= cut.end) start = std::min(start, range.first);
+    return start;
+}
+
+void add_remote_log(CheckpointPartition& partition, const cluster::ClusterData& data,
+                    const cluster::RemoteLog& log) {
+    for (const auto& [base, extent] : log.extents)
+        if (extent.base < partition.end)
+            partition.extents.push_back({extent, data.objects.at(extent.object).size_bytes});
+    partition.compacted_end = log.compacted_end;
+    partition.aborted.insert(partition.aborted.end(), log.aborted.begin(), log.aborted.end());
+    normalize_aborted(partition.aborted);
+}
+
+}  // namespace
+
+std::optional<LastCheckpoint> last_checkpoint(const cluster::ClusterState& state) {
+    const std::vector<std::string> words = split_words(state.note(kLastCheckpointNote).text);
+    const auto name = words.size() < 2 ? std::nullopt : parse_remote_name(words[0]);
+    if (!name) return std::nullopt;
+    return LastCheckpoint{name->id, leading_number(words[1])};
+}
+
+CheckpointWriter::CheckpointWriter(Parts parts, StatusCallback done)
+    : parts_(std::move(parts)),
+      core_(parts_.core),
+      remote_(*core_.options.remote),
+      done_(std::move(done)) {}
+
+void CheckpointWriter::run(std::function<Status()> work, std::function<void()> then) {
+    parts_.jobs.run(std::move(work),
+                    while_running([this, then = std::move(then)](const Status& status) {
+                        status ? then() : end(status);
+                    }));
+}
+
+void CheckpointWriter::set_notes(std::vector<cluster::Note> notes,
+                                 std::function<void(cluster::Index)> then) {
+    auto on_result = [this, then = std::move(then)](const Result<cluster::CommandResult>& result) {
+        if (!result) return end(result.error());
+        result->applied() ? then(result->index)
+                          : end(command_error("metadata update", result->outcome));
+    };
+    core_.member->propose(cluster::SetNotes{std::move(notes)}, while_running(std::move(on_result)));
+}
+
+// The index of the first command makes the id unique.  Every extent of the checkpoint is released
+// only after that index, which is how the Cleaner knows what to keep.
+void CheckpointWriter::start() {
+    run([&store = remote_.store(), claim = parts_.claim] { return check_ownership(store, claim); },
+        [this] {
+            set_notes({{kCheckpointProgressNote, "collecting the end offsets"}},
+                      [this](cluster::Index index) {
+                          manifest_.id = cluster::make_object_id(parts_.claim.generation, index);
+                          manifest_.wall_ms = core_.loop.wall_ms();
+                          cut();
+                      });
+        });
+}
+
+void CheckpointWriter::cut() {
+    auto on_cut = [this](Result<CutEntries> entries) {
+        if (!entries) return end(entries.error());
+        pending_ = *std::move(entries);
+        partitions_ = pending_.size();
+        remind_at_ms_ = announce_at_ms_ = core_.loop.now_ms() + kReminderMs;
+        collect(0);
+    };
+    cut_ = std::make_shared<ClusterCut>(core_, parts_.transactions, while_running(on_cut));
+    cut_->start();
+}
+
+// --- partitions ---
+
+void CheckpointWriter::collect(cluster::TopicId next) {
+    const std::size_t full_bytes = manifest_.entries.size() + kCheckpointStepBytes;
+    auto at = pending_.lower_bound(next);
+    for (std::size_t i = 0; i < kCheckpointStepEntries && at != pending_.end() &&
+                            manifest_.entries.size() < full_bytes;
+         ++i) {
+        const Result<bool> is_finished = add_partition(at->second);
+        if (!is_finished) return end(is_finished.error());
+        at = *is_finished ? pending_.erase(at) : std::next(at);
+    }
+    if (at == pending_.end()) return flush([this] { end_round(); });
+    flush([this, next = at->first] { collect(next); });
+}
+
+Result<bool> CheckpointWriter::add_partition(CutEntry& entry) {
+    const PartitionCut& cut = entry.cut;
+    const cluster::Topic* const topic = core_.topic(cut.topic);
+    if (topic == nullptr) return true;
+    const cluster::ClusterData& data = core_.state().data();
+    const LedPartition view{*topic, data.remote_log(topic->id)};
+    CheckpointPartition& partition = entry.partition;
+    partition.end = cut.end;
+    partition.start = std::min(topic->log_start_offset(), cut.end);
+    const UploadGoal goal{cut.stable, cut.end};
+    if (has_lost_cut(*topic, cut))
+        return Error{Errc::kBusy, fmt::format("partition {} has lost records", topic->name)};
+    if (has_lost_unread_records(partition, entry.log_start))
+        return Error{Errc::kBusy,
+                     fmt::format("partition {} was trimmed before its upload", topic->name)};
+    if (goal.is_reached(view)) {
+        partition.aborted = cut.aborted;
+    } else if (allows_uploads(core_.configs, topic->config)) {
+        const cluster::NodeId leader = core_.leader_of(*topic);
+        if (leader != cluster::kNobody && core_.loop.now_ms() >= remind_at_ms_ &&
+            reminders_[leader].goals.size() < kGoalsPerReminder)
+            reminders_[leader].goals.push_back(
+                {.topic = cut.topic, .stable = cut.stable, .end = cut.end});
+        return false;
+    } else if (view.stable_uploaded_end() > partition.start) {
+        partition.end = view.stable_uploaded_end();
+    } else {
+        partition.start = partition.end;
+    }
+    if (partition.start < partition.end) add_remote_log(partition, data, *view.log);
+    if (partition.compacted_end > undecided_start(cut))
+        return Error{Errc::kBusy,
+                     fmt::format("partition {} was compacted before its upload", topic->name)};
+    partition.leader_epoch = topic->last().leader_epoch;
+    append_entry(manifest_.entries, std::move(partition));
+    return true;
+}
+
+// A leader learns its goals from the cut.  The reminders reach its successors.
+void CheckpointWriter::end_round() {
+    if (pending_.empty()) {
+        append_entry(manifest_.entries, CheckpointNote{kClusterIdNote, parts_.cluster_id});
+        return add_notes("");
+    }
+    const std::uint64_t now_ms = core_.loop.now_ms();
+    if (!reminders_.empty()) remind_at_ms_ = now_ms + kReminderMs;
+    for (const auto& [leader, call] : std::exchange(reminders_, {}))
+        core_.member->call(leader, encode_call(call), core_.options.call_timeout_ms,
+                           [](const Result<std::string>&) {});
+    const std::string progress =
+        fmt::format("waiting for the uploads of {} of {} partitions, such as {}", pending_.size(),
+                    partitions_, pending_.begin()->second.partition.name);
+    if (now_ms >= announce_at_ms_ && std::exchange(announced_, progress) != progress) {
+        announce_at_ms_ = now_ms + kProgressNoteMs;
+        core_.member->propose(cluster::SetNotes{{{kCheckpointProgressNote, progress}}},
+                              [](const auto&) {});
+    }
+    core_.later(while_running([this] { collect(0); }), kUploadPollMs + pending_.size() / 100);
+}
+
+// --- the rest ---
+
+void CheckpointWriter::add_notes(const std::string& next) {
+    const auto& notes = core_.state().data().notes;
+    auto at = notes.lower_bound(next);
+    for (std::size_t i = 0; i < 10 * kCheckpointStepEntries && at != notes.end(); ++i, ++at)
+        if (belongs_in_checkpoint(at->first))
+            append_entry(manifest_.entries, CheckpointNote{at->first, at->second.text});
+    if (at == notes.end()) return write_manifest();
+    flush([this, next = at->first] { add_notes(next); });
+}
+
+void CheckpointWriter::flush(std::function<void()> then) {
+    if (manifest_.entries.size() < remote_.options().object_bytes / 8)
+        return core_.later(while_running(std::move(then)));
+    const auto bytes = std::make_shared<const std::string>(std::exchange(manifest_.entries, {}));
+    const std::string key = part_key(manifest_.id, manifest_.parts.size());
+    manifest_.parts.push_back({bytes->size(), crc32c(as_bytes(*bytes))});
+    run([&store = remote_.store(), key, bytes] { return store.put(key, *bytes); }, std::move(then));
+}
+
+void CheckpointWriter::write_manifest() {
+    manifest_.next_topic = core_.state().data().next_topic;
+    manifest_.next_producer = core_.state().data().next_producer;
+    const std::string last = fmt::format("{} {}", remote_name(manifest_.id), manifest_.wall_ms);
+    auto write = [&store = remote_.store(), claim = parts_.claim,
+                  manifest = std::make_shared<const Manifest>(std::move(manifest_))]() -> Status {
+        WALRUS_RETURN_IF_ERROR(check_ownership(store, claim));
+        return store.put(manifest_key(manifest->id), encode(*manifest));
+    };
+    run(std::move(write), [this, last] {
+        set_notes({{kLastCheckpointNote, last}, {kCheckpointProgressNote, ""}},
+                  [this](cluster::Index) { end({}); });
+    });
+}
+
+void CheckpointWriter::end(const Status& status) {
+    std::exchange(done_, {})(status);
+}
+
+}  // namespace walrus::broker

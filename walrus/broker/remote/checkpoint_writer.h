@@ -1,0 +1,79 @@
+// CheckpointWriter: takes one checkpoint.
+//
+//   check the bucket -> cut -> wait for each partition's upload -> write the parts -> the manifest
+//
+// A restore sees nothing before the last step, so the writer may fail or be killed anywhere.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "walrus/broker/remote/cluster_cut.h"
+#include "walrus/broker/remote/remote_context.h"
+
+namespace walrus::broker {
+
+// The metadata entries through which every broker knows about checkpoints.
+inline constexpr const char* kLastCheckpointNote = "cluster/object-store/checkpoint";
+inline constexpr const char* kCheckpointProgressNote = "cluster/object-store/progress";
+inline constexpr const char* kCheckpointRequestNote = "cluster/object-store/request";
+
+struct LastCheckpoint {
+    CheckpointId id = 0;
+    std::uint64_t wall_ms = 0;
+};
+std::optional<LastCheckpoint> last_checkpoint(const cluster::ClusterState& state);
+
+// Used on the controller's main loop.  It stops silently when it is destroyed.
+class CheckpointWriter : public std::enable_shared_from_this<CheckpointWriter> {
+public:
+    struct Parts {
+        Core& core;
+        TransactionCoordinator& transactions;
+        member::Jobs& jobs;
+        BucketClaim claim;
+        std::string cluster_id;  // As clients see it.
+    };
+    CheckpointWriter(Parts parts, StatusCallback done);
+
+    void start();
+
+private:
+    template <class Callback>
+    auto while_running(Callback callback) {
+        return [weak = weak_from_this(), callback = std::move(callback)](auto&&... arguments) {
+            if (const auto self = weak.lock(); self != nullptr && self->done_)
+                callback(std::forward<decltype(arguments)>(arguments)...);
+        };
+    }
+    // Runs a blocking call of the store, and then `then`.
+    void run(std::function<Status()> work, std::function<void()> then);
+    void set_notes(std::vector<cluster::Note> notes, std::function<void(cluster::Index)> then);
+    void cut();
+    // Adds the pending partitions whose uploads are complete, one slice at a time.
+    void collect(cluster::TopicId next);
+    // Returns true if the partition is finished.
+    Result<bool> add_partition(CutEntry& entry);
+    void end_round();
+    void add_notes(const std::string& next);
+    // Uploads the buffered entries as a part if they are many, and then calls `then`.
+    void flush(std::function<void()> then);
+    void write_manifest();
+    void end(const Status& status);
+
+    const Parts parts_;
+    Core& core_;
+    RemoteContext& remote_;
+    StatusCallback done_;
+    Manifest manifest_;
+    std::shared_ptr<ClusterCut> cut_;
+    CutEntries pending_;
+    std::size_t partitions_ = 0;
+    std::map<cluster::NodeId, UploadCall> reminders_;  // The current round collects them.
+    std::uint64_t remind_at_ms_ = 0;
+    std::uint64_t announce_at_ms_ = 0;
+    std::string announced_;
+};
+
+}  // namespace walrus::broker

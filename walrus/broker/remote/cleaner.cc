@@ -1,0 +1,194 @@
+#include "walrus/broker/remote/cleaner.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "walrus/broker/mutants.h"
+#include "walrus/broker/remote/object_rewrite.h"
+
+namespace walrus::broker {
+namespace {
+
+constexpr std::uint64_t kPassesPerSweep = 12;
+constexpr std::size_t kObjectsPerScan = 10'000;
+constexpr std::size_t kRewritesPerPass = 64;
+
+// Deletes all but the newest `kept` checkpoints, and returns the oldest that remains, or 0.
+Result<CheckpointId> expire_checkpoints(objectstore::ObjectStore& store, const BucketClaim& claim,
+                                        std::size_t kept) {
+    // A checkpoint of a later generation would be listed only after its claim.
+    const auto names = objectstore::list_all(store, kCheckpointsFolder);
+    if (!names) return names.error();
+    WALRUS_RETURN_IF_ERROR(check_ownership(store, claim));
+    std::set<CheckpointId> remaining;
+    for (const std::string& name : *names)
+        if (const auto parsed = parse_remote_name(name);
+            parsed && parsed->kind == RemoteName::Kind::kManifest && !parsed->is_unfinished)
+            remaining.insert(parsed->id);
+    const CheckpointId newest = remaining.empty() ? 0 : *remaining.rbegin();
+    while (remaining.size() > kept) remaining.erase(remaining.begin());
+    std::vector<std::string> manifests;
+    std::vector<std::string> parts;
+    for (const std::string& name : *names) {
+        const auto parsed = parse_remote_name(name);
+        // The parts of a newer checkpoint may be waiting for their manifest.
+        if (!parsed || parsed->kind == RemoteName::Kind::kPlain || remaining.contains(parsed->id) ||
+            (parsed->id > newest && kept > 0))
+            continue;
+        (parsed->kind == RemoteName::Kind::kManifest ? manifests : parts)
+            .push_back(std::string(kCheckpointsFolder) + "/" + name);
+    }
+    if (!manifests.empty()) {
+        WALRUS_RETURN_IF_ERROR(objectstore::remove_all(store, manifests));
+        // A restore that claims the bucket after this check cannot find the deleted manifests.
+        WALRUS_RETURN_IF_ERROR(check_ownership(store, claim));
+    }
+    WALRUS_RETURN_IF_ERROR(objectstore::remove_all(store, parts));
+    return remaining.empty() ? CheckpointId{0} : *remaining.begin();
+}
+
+}  // namespace
+
+void Cleaner::tick() {
+    if (is_running_ || core_.loop.now_ms() < next_pass_ms_) return;
+    is_running_ = true;
+    const RemoteOptions& options = remote_.options();
+    const std::size_t kept = options.checkpoint_interval_ms == 0 ? 0 : options.checkpoints_kept;
+    jobs_.run([&store = remote_.store(), claim = claim_,
+               kept] { return expire_checkpoints(store, claim, kept); },
+              while_alive([this](const Result<CheckpointId>& oldest) {
+                  oldest ? on_checkpoints_expired(*oldest) : end_pass(oldest.error());
+              }));
+}
+
+void Cleaner::on_checkpoints_expired(CheckpointId oldest) {
+    // Reads that are in flight get one pass to finish.
+    horizon_ = std::exchange(previous_pass_index_, core_.state().applied_index() + 1);
+    const bool keeps_checkpoints = remote_.options().checkpoint_interval_ms != 0 &&
+                                   !mutant_on(Mutant::kCleanerIgnoresCheckpoints);
+    keeps_older_generations_ =
+        keeps_checkpoints && cluster::generation_of(oldest) != claim_.generation;
+    if (keeps_checkpoints)
+        horizon_ = keeps_older_generations_ ? 0 : std::min(horizon_, cluster::index_of(oldest));
+    earlier_reservations_ = std::exchange(reservations_, {});
+    sparse_.clear();
+    rewritten_ = {};
+    scan(0);
+}
+
+void Cleaner::scan(cluster::ObjectId next) {
+    const auto& objects = core_.state().data().objects;
+    cluster::ForgetObjects due;
+    std::vector<std::string> keys;
+    auto at = objects.lower_bound(next);
+    if (at == objects.end()) return rewrite();
+    for (std::size_t i = 0;
+         i < kObjectsPerScan && at != objects.end() && keys.size() < objectstore::kKeysPerRemoval;
+         ++i, ++at) {
+        const auto& [id, object] = *at;
+        next = id + 1;
+        if (object.is_reserved()) watch_reservation(id);
+        if (object.live_bytes > 0 && is_sparse(object) && sparse_.size() < kRewritesPerPass)
+            sparse_.push_back(id);
+        // No checkpoint can refer to an object whose upload was never committed.
+        if (object.released == 0 || (object.released >= horizon_ && object.size_bytes > 0))
+            continue;
+        due.objects.push_back(id);
+        keys.push_back(object_key(id));
+    }
+    remove(std::move(keys), [this, next, due = std::move(due)] {
+        if (due.objects.empty()) return scan(next);
+        core_.member->propose(
+            due, while_alive([this, next](const Result<cluster::CommandResult>& result) {
+                result ? scan(next) : end_pass(result.error());
+            }));
+    });
+}
+
+// The uploader of a revoked reservation can no longer commit, so a wrong suspicion loses nothing.
+void Cleaner::watch_reservation(cluster::ObjectId id) {
+    const std::uint64_t now_ms = core_.loop.now_ms();
+    const std::uint64_t seen_ms = earlier_reservations_.try_emplace(id, now_ms).first->second;
+    reservations_[id] = seen_ms;
+    if (now_ms < seen_ms + remote_.options().reservation_timeout_ms) return;
+    core_.later(while_alive([this, id] {
+        core_.member->propose(cluster::CommitObject{.object = id}, [](const auto&) {});
+    }));
+}
+
+void Cleaner::rewrite() {
+    if (sparse_.empty()) {
+        if (passes_until_sweep_ == 0) return sweep("");
+        --passes_until_sweep_;
+        return end_pass(rewritten_);
+    }
+    auto on_rewritten = [this](std::vector<cluster::ObjectId> rest, const Status& status) {
+        sparse_ = std::move(rest);
+        if (!status) rewritten_ = status;
+        core_.later(while_alive([this] { rewrite(); }));
+    };
+    rewrite_ = rewrite_objects(core_, jobs_, claim_, std::exchange(sparse_, {}),
+                               while_alive(std::move(on_rewritten)));
+}
+
+// An id enters the metadata before its upload begins, and leaves it only for good.
+bool Cleaner::is_orphan(const std::string& name) const {
+    const std::optional<RemoteName> parsed = parse_remote_name(name);
+    if (!parsed || parsed->kind != RemoteName::Kind::kPlain ||
+        core_.state().data().objects.contains(parsed->id))
+        return false;
+    const std::uint32_t generation = cluster::generation_of(parsed->id);
+    if (generation < claim_.generation) return !keeps_older_generations_;
+    return generation == claim_.generation &&
+           cluster::index_of(parsed->id) <= core_.state().applied_index();
+}
+
+void Cleaner::sweep(const std::string& after) {
+    auto on_page = [this](const Result<objectstore::Listing>& page) {
+        if (!page) return end_pass(page.error());
+        std::vector<std::string> keys;
+        for (const std::string& name : page->names)
+            if (is_orphan(name)) keys.push_back(std::string(kObjectsFolder) + "/" + name);
+        remove(std::move(keys), [this, next = page->has_more ? page->names.back() : ""] {
+            if (!next.empty()) return sweep(next);
+            sweep_probes();
+        });
+    };
+    jobs_.run([&store = remote_.store(), after] { return store.list(kObjectsFolder, after); },
+              while_alive(std::move(on_page)));
+}
+
+void Cleaner::sweep_probes() {
+    auto on_page = [this](const Result<objectstore::Listing>& page) {
+        if (!page) return end_pass(page.error());
+        std::vector<std::string> keys;
+        for (const std::string& name : std::exchange(earlier_probes_, page->names))
+            if (objectstore::is_probe_name(name) && std::ranges::binary_search(page->names, name))
+                keys.push_back("probes/" + name);
+        remove(std::move(keys), [this] {
+            passes_until_sweep_ = kPassesPerSweep - 1;
+            end_pass(rewritten_);
+        });
+    };
+    jobs_.run([&store = remote_.store()] { return store.list("probes", ""); },
+              while_alive(std::move(on_page)));
+}
+
+void Cleaner::remove(std::vector<std::string> keys, std::function<void()> then) {
+    if (keys.empty()) return core_.later(while_alive(std::move(then)));
+    jobs_.run([&store = remote_.store(),
+               keys = std::move(keys)] { return objectstore::remove_all(store, keys); },
+              while_alive([this, then = std::move(then)](const Status& status) {
+                  status ? then() : end_pass(status);
+              }));
+}
+
+void Cleaner::end_pass(const Status& status) {
+    is_running_ = false;
+    rewrite_.reset();
+    next_pass_ms_ = core_.loop.now_ms() + remote_.options().cleanup_interval_ms;
+    remote_.report("cleanup", status, core_.loop.now_ms());
+}
+
+}  // namespace walrus::broker

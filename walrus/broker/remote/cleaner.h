@@ -1,0 +1,70 @@
+// Cleaner: deletes what neither the metadata nor a retained checkpoint needs.
+//
+//   expire checkpoints -> scan the objects -> delete -> rewrite sparse objects -> sweep orphans
+//
+// Its safety rests on Raft indexes and on the order of its requests, not on clocks.  The argument
+// is in spec/object_storage.md.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "walrus/broker/core.h"
+#include "walrus/broker/remote/bucket.h"
+#include "walrus/broker/remote/remote_context.h"
+
+namespace walrus::broker {
+
+// Used on the controller's main loop, for one term.  It stops silently when it is destroyed.
+class Cleaner : public std::enable_shared_from_this<Cleaner> {
+public:
+    Cleaner(Core& core, member::Jobs& jobs, const BucketClaim& claim)
+        : core_(core), remote_(*core.options.remote), jobs_(jobs), claim_(claim) {}
+
+    // Starts a pass if one is due.
+    void tick();
+
+private:
+    template <class Callback>
+    auto while_alive(Callback callback) {
+        return [weak = weak_from_this(), callback = std::move(callback)](auto&&... arguments) {
+            if (const auto self = weak.lock())
+                callback(std::forward<decltype(arguments)>(arguments)...);
+        };
+    }
+    // `oldest` is the oldest checkpoint that remains, or 0.
+    void on_checkpoints_expired(CheckpointId oldest);
+    // Visits one slice of the object table, and deletes the objects in it that are due.
+    void scan(cluster::ObjectId next);
+    void watch_reservation(cluster::ObjectId id);
+    void rewrite();
+    // Lists one page of the bucket, and deletes the objects in it that the metadata does not know.
+    void sweep(const std::string& after);
+    // Deletes the test objects that interrupted checks have left since before the previous sweep.
+    void sweep_probes();
+    bool is_orphan(const std::string& name) const;
+    void remove(std::vector<std::string> keys, std::function<void()> then);
+    void end_pass(const Status& status);
+
+    Core& core_;
+    RemoteContext& remote_;
+    member::Jobs& jobs_;
+    const BucketClaim claim_;
+    bool is_running_ = false;
+    std::uint64_t next_pass_ms_ = 0;
+    std::uint64_t passes_until_sweep_ = 0;
+    cluster::Index previous_pass_index_ = 0;
+    cluster::Index horizon_ = 0;  // An object that was released before this index can be deleted.
+    bool keeps_older_generations_ = true;
+    // When each reservation was first seen.  The scan moves those that remain to the second map.
+    std::map<cluster::ObjectId, std::uint64_t> earlier_reservations_;
+    std::map<cluster::ObjectId, std::uint64_t> reservations_;
+    std::vector<cluster::ObjectId> sparse_;
+    std::vector<std::string> earlier_probes_;
+    std::shared_ptr<const void> rewrite_;
+    Status rewritten_;
+};
+
+}  // namespace walrus::broker

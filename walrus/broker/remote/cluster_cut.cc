@@ -1,0 +1,139 @@
+#include "walrus/broker/remote/cluster_cut.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "walrus/broker/mutants.h"
+
+namespace walrus::broker {
+namespace {
+
+// A step visits about this many partitions, or ten times as many committed offsets.
+constexpr std::size_t kCutStepCost = 1'000;
+constexpr std::size_t kPartitionsPerCutCall = 2'000;
+constexpr std::uint64_t kCutRetryMs = 10;
+// Commits wait at most this long, and a millisecond more for every 25 partitions.
+constexpr std::uint64_t kCommitHoldMs = 1'000;
+constexpr std::uint64_t kCutTimeoutMs = 5'000;
+
+std::size_t cut_cost(const cluster::Topic& topic) {
+    return 1 + topic.cursors.size() / 10;
+}
+
+}  // namespace
+
+void ClusterCut::start() {
+    check_leaders(0, 0);
+}
+
+void ClusterCut::check_leaders(cluster::TopicId next, std::size_t cost) {
+    const auto& topics = core_.state().data().topics;
+    auto at = topics.lower_bound(next);
+    for (std::size_t i = 0; i < kCutStepCost && at != topics.end(); ++i, ++at) {
+        const cluster::Topic& topic = at->second;
+        cost += cut_cost(topic);
+        if (!topic.is_companion() && core_.leader_of(topic) == cluster::kNobody)
+            return end(Error{Errc::kBusy, fmt::format("partition {} has no leader", topic.name)});
+    }
+    if (at != topics.end())
+        return core_.later(
+            while_running([this, next = at->first, cost] { check_leaders(next, cost); }));
+    const std::uint64_t hold_ms = kCommitHoldMs + cost / 25;
+    deadline_ms_ = core_.loop.now_ms() + hold_ms + kCutTimeoutMs;
+    if (mutant_on(Mutant::kCheckpointIgnoresCommits)) return copy_offsets(0);
+    is_holding_ = true;
+    await_quiet(hold_ms);
+}
+
+void ClusterCut::await_quiet(std::optional<std::uint64_t> hold_ms) {
+    const auto on_stamp = [this](ErrorCode error, std::uint64_t stamp) {
+        const bool is_quiet = error == ErrorCode::kNone;
+        if (is_quiet && stamp_ == stamp) return copy_offsets(0);
+        stamp_ = is_quiet ? std::optional(stamp) : std::nullopt;
+        if (core_.loop.now_ms() >= deadline_ms_)
+            return end(Error{Errc::kTimeout,
+                             "a committed transaction has not finished, or the transaction "
+                             "coordinator is not ready"});
+        core_.later(while_running([this] { await_quiet(std::nullopt); }), is_quiet ? 0 : 2);
+    };
+    transactions_.hold_commits(hold_ms, while_running(on_stamp));
+}
+
+void ClusterCut::copy_offsets(cluster::TopicId next) {
+    const auto& topics = core_.state().data().topics;
+    auto at = topics.lower_bound(next);
+    for (std::size_t cost = 0; cost < kCutStepCost && at != topics.end(); ++at) {
+        const cluster::Topic& topic = at->second;
+        cost += cut_cost(topic);
+        if (topic.is_companion()) continue;
+        entries_[topic.id].partition = {.id = topic.id,
+                                        .name = topic.name,
+                                        .config = topic.config,
+                                        .cursors = {topic.cursors.begin(), topic.cursors.end()}};
+        entries_[topic.id].log_start = topic.log_start_offset();
+        missing_.insert(missing_.end(), topic.id);
+    }
+    if (at == topics.end()) return ask_leaders();
+    core_.later(while_running([this, next = at->first] { copy_offsets(next); }));
+}
+
+// A leader that knows the segment of this broker's metadata has all that was acknowledged so far.
+void ClusterCut::ask_leaders() {
+    std::map<cluster::NodeId, CutCall> calls;
+    std::size_t visited = 0;
+    for (auto at = missing_.begin(); at != missing_.end() && visited < 4 * kPartitionsPerCutCall;
+         ++visited) {
+        const cluster::Topic* const topic = core_.topic(*at);
+        if (topic == nullptr) {
+            entries_.erase(*at);
+            at = missing_.erase(at);
+            continue;
+        }
+        const cluster::NodeId leader = core_.leader_of(*topic);
+        if (leader != cluster::kNobody && calls[leader].partitions.size() < kPartitionsPerCutCall)
+            calls[leader].partitions.push_back({topic->id, topic->last().number});
+        ++at;
+    }
+    if (missing_.empty()) return verify();
+    if (core_.loop.now_ms() >= deadline_ms_)
+        return end(Error{Errc::kTimeout,
+                         fmt::format("the leader of partition {} has not reported its end offset",
+                                     entries_.at(*missing_.begin()).partition.name)});
+    running_calls_ = calls.size() + 1;
+    for (const auto& [leader, call] : calls)
+        core_.member->call(
+            leader, encode_call(call), core_.options.call_timeout_ms,
+            while_running([this](const Result<std::string>& bytes) { on_cuts(bytes); }));
+    on_cuts(encode_answer(CutAnswer()));
+}
+
+void ClusterCut::on_cuts(const Result<std::string>& bytes) {
+    Result<CutAnswer> answer = bytes ? decode_cut_answer(*bytes) : bytes.error();
+    if (answer && answer->error) return end(*answer->error);
+    if (answer)
+        for (PartitionCut& cut : answer->cuts)
+            if (missing_.erase(cut.topic) > 0) entries_.at(cut.topic).cut = std::move(cut);
+    if (--running_calls_ > 0) return;
+    core_.later(while_running([this] { ask_leaders(); }), missing_.empty() ? 0 : kCutRetryMs);
+}
+
+void ClusterCut::verify() {
+    if (!std::exchange(is_holding_, false)) return end(std::move(entries_));
+    // The hold ends only afterwards, or the first released commit would void the cut.
+    const auto on_stamp = [this](ErrorCode error, std::uint64_t stamp) {
+        is_holding_ = true;
+        if (error == ErrorCode::kNone && stamp_ == stamp) return end(std::move(entries_));
+        end(Error{Errc::kBusy, "a transaction committed while the end offsets were collected"});
+    };
+    transactions_.hold_commits(std::nullopt, while_running(on_stamp));
+}
+
+void ClusterCut::end(Result<CutEntries> result) {
+    const auto done = std::exchange(done_, {});
+    if (std::exchange(is_holding_, false))
+        transactions_.hold_commits(0, [](ErrorCode, std::uint64_t) {});
+    done(std::move(result));
+}
+
+}  // namespace walrus::broker

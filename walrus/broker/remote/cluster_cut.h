@@ -1,0 +1,66 @@
+// ClusterCut: the committed offsets and the ends of all partitions, between two transaction
+// commits.
+//
+// The coordinator delays commits meanwhile.  The cut is valid if no transaction has committed
+// between its first and its last step, so its correctness does not depend on that delay.  The
+// offsets are taken before the ends, so no group is ahead of its partition.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+
+#include "walrus/broker/call_codec.h"
+#include "walrus/broker/core.h"
+#include "walrus/broker/remote/checkpoint_format.h"
+#include "walrus/broker/transactions/transaction_coordinator.h"
+
+namespace walrus::broker {
+
+struct CutEntry {
+    CheckpointPartition partition = {};  // It has the name, the config and the offsets of groups.
+    PartitionCut cut = {};
+    Offset log_start = {};  // When the offsets of the groups were taken.
+};
+using CutEntries = std::map<cluster::TopicId, CutEntry>;
+
+// Used on the controller's main loop.  It stops silently when it is destroyed.
+class ClusterCut : public std::enable_shared_from_this<ClusterCut> {
+public:
+    ClusterCut(Core& core, TransactionCoordinator& transactions,
+               std::function<void(Result<CutEntries>)> done)
+        : core_(core), transactions_(transactions), done_(std::move(done)) {}
+
+    void start();
+
+private:
+    template <class Callback>
+    auto while_running(Callback callback) {
+        return [weak = weak_from_this(), callback = std::move(callback)](const auto&... arguments) {
+            if (const auto self = weak.lock(); self != nullptr && self->done_)
+                callback(arguments...);
+        };
+    }
+    // Fails if a partition has no leader, because waiting for one would delay commits in vain.
+    void check_leaders(cluster::TopicId next, std::size_t cost);
+    // Waits until two successive stamps are equal, so that no commit is in flight.
+    void await_quiet(std::optional<std::uint64_t> hold_ms);
+    void copy_offsets(cluster::TopicId next);
+    void ask_leaders();
+    void on_cuts(const Result<std::string>& bytes);
+    void verify();
+    void end(Result<CutEntries> result);
+
+    Core& core_;
+    TransactionCoordinator& transactions_;
+    std::function<void(Result<CutEntries>)> done_;
+    std::uint64_t deadline_ms_ = 0;
+    bool is_holding_ = false;
+    std::optional<std::uint64_t> stamp_;
+    CutEntries entries_;
+    std::set<cluster::TopicId> missing_;
+    std::size_t running_calls_ = 0;
+};
+
+}  // namespace walrus::broker

@@ -1,0 +1,105 @@
+#include "walrus/broker/remote/object_filler.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "walrus/broker/mutants.h"
+#include "walrus/broker/partition/batch_cursor.h"
+#include "walrus/broker/remote/object_commit.h"
+
+namespace walrus::broker {
+
+ObjectFiller::ObjectFiller(Core& core, std::uint64_t object_bytes, NextTask next,
+                           std::function<void(FilledObject)> done)
+    : core_(core),
+      object_bytes_(object_bytes),
+      next_(std::move(next)),
+      done_(std::move(done)),
+      builder_(object_bytes) {}
+
+void ObjectFiller::start(UploadTask task) {
+    position_ = task.range.from;
+    is_stable_ = task.range.starts_stable;
+    builder_.begin_extent(task.append.topic, position_);
+    filled_.partitions.push_back(task.append.topic);
+    task_ = std::move(task);
+    read();
+}
+
+// A task starts only in the first half of an object, so that a long one gets a large extent.
+void ObjectFiller::continue_object() {
+    if (builder_.size_bytes() < object_bytes_ / 2 &&
+        builder_.extent_count() + 2 <= kExtentsPerObject) {
+        if (std::optional<UploadTask> task = next_()) return start(*std::move(task));
+    }
+    filled_.bytes = std::move(builder_).finish();
+    done_(std::move(filled_));
+}
+
+void ObjectFiller::read() {
+    constexpr std::uint64_t kUploadReadBytes = 512 << 10;
+    // The step is posted, so that reads from memory neither recurse nor hold the loop.
+    auto on_fetched = [&core = core_, weak = weak_from_this()](FetchedBatches batches) {
+        core.later([weak, batches = std::move(batches)]() mutable {
+            if (const auto self = weak.lock()) self->on_read(std::move(batches));
+        });
+    };
+    if (is_stable_)
+        task_->partition->fetch_committed(weak_from_this(), position_, kUploadReadBytes,
+                                          std::move(on_fetched));
+    else
+        task_->partition->fetch_for(weak_from_this(), position_, kUploadReadBytes,
+                                    std::move(on_fetched));
+}
+
+void ObjectFiller::on_read(FetchedBatches batches) {
+    const Offset before = position_;
+    if (const Status added = add_batches(std::move(batches)); !added) {
+        const Errc code = added.error().code;
+        if (code == Errc::kCorruption || code == Errc::kIo || code == Errc::kTimeout)
+            filled_.status =
+                Error{code, fmt::format("cannot read partition {} at offset {}: {}", task_->name,
+                                        position_.value, added.error().message)};
+        builder_.discard_extent();
+        return end_task();
+    }
+    const bool has_more = position_ < task_->range.end && builder_.size_bytes() < object_bytes_;
+    if (has_more && position_ > before) return read();
+    end_extent();
+    if (!has_more || !task_->range.takes_unstable || !std::exchange(is_stable_, false))
+        return end_task();
+    read();
+}
+
+Status ObjectFiller::add_batches(FetchedBatches batches) {
+    WALRUS_RETURN_IF_ERROR(batches.status);
+    if (!mutant_on(Mutant::kExtentLacksAborts)) builder_.add_aborted(batches.aborted);
+    BatchCursor cursor(std::move(batches));
+    while (position_ < task_->range.end && builder_.size_bytes() < object_bytes_) {
+        const auto next = cursor.next();
+        if (!next) return next.error();
+        if (!*next) break;
+        const records::RecordBatchView& batch = **next;
+        // The local replicas may be deleted after the upload, so damage must not get that far.
+        Status verified = batch.verify(records::Gaps::kTaken);
+        if (!verified && verified.error().code == Errc::kCorruption) return verified;
+        builder_.add_batch(batch);
+        position_ = Offset{static_cast<std::uint64_t>(batch.last_offset()) + 1};
+    }
+    return {};
+}
+
+void ObjectFiller::end_extent() {
+    if (builder_.is_extent_empty()) return;
+    task_->append.extents.push_back(
+        builder_.end_extent(task_->name, is_stable_, core_.loop.wall_ms()));
+}
+
+void ObjectFiller::end_task() {
+    if (!task_->append.extents.empty()) filled_.command.appends.push_back(std::move(task_->append));
+    task_.reset();
+    continue_object();
+}
+
+}  // namespace walrus::broker

@@ -1,0 +1,59 @@
+// ObjectFiller: reads partitions as a consumer would, and packs their batches into one object.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "walrus/broker/partition/partition.h"
+#include "walrus/broker/remote/object_format.h"
+#include "walrus/broker/remote/tiering_plan.h"
+
+namespace walrus::broker {
+
+struct UploadTask {
+    std::shared_ptr<ClusterPartition> partition;
+    std::string name;  // As the metadata names the partition.
+    UploadRange range;
+    cluster::RemoteAppend append;  // The filler adds the extents.
+};
+
+struct FilledObject {
+    std::string bytes = {};
+    cluster::CommitObject command = {};             // It has no appends if nothing could be read.
+    std::vector<cluster::TopicId> partitions = {};  // Those of all tasks.
+    Status status = {};                             // The last error that is no leader change.
+};
+
+// Used on the main loop, one read in each iteration.  It stops silently when it is destroyed.
+class ObjectFiller : public std::enable_shared_from_this<ObjectFiller> {
+public:
+    // Returns the next task, or nothing if no other is waiting.
+    using NextTask = std::function<std::optional<UploadTask>()>;
+
+    ObjectFiller(Core& core, std::uint64_t object_bytes, NextTask next,
+                 std::function<void(FilledObject)> done);
+
+    void start(UploadTask task);
+
+private:
+    // Takes another task if the object has much space left, and otherwise completes the object.
+    void continue_object();
+    void read();
+    void on_read(FetchedBatches batches);
+    Status add_batches(FetchedBatches batches);
+    void end_extent();
+    void end_task();
+
+    Core& core_;
+    const std::uint64_t object_bytes_;
+    const NextTask next_;
+    const std::function<void(FilledObject)> done_;
+    ObjectBuilder builder_;
+    FilledObject filled_;
+    std::optional<UploadTask> task_;
+    Offset position_;
+    bool is_stable_ = true;
+};
+
+}  // namespace walrus::broker

@@ -1,0 +1,42 @@
+// What a broker reports about its object store.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace walrus::broker {
+
+struct RemoteStatus {
+    struct Requests {
+        std::string operation = {};
+        std::uint64_t count = 0;
+        std::uint64_t errors = 0;
+        std::uint64_t bytes = 0;
+    };
+
+    std::string url = {};
+    bool is_read_only = false;
+
+    // These describe the cluster.
+    std::uint32_t generation = 0;  // It is 0 until the cluster has claimed the bucket.
+    std::uint64_t objects = 0;
+    std::uint64_t size_bytes = 0;
+    std::uint64_t released_objects = 0;  // They wait for their deletion.
+    std::uint64_t checkpoint_interval_ms = 0;
+    std::string last_checkpoint = {};  // It is empty if there is none.
+    std::uint64_t last_checkpoint_ms = 0;
+    std::uint64_t last_checkpoint_index = 0;
+    std::string checkpoint_progress = {};  // What the running attempt does, or why the last failed.
+
+    // These describe this broker.
+    std::uint64_t upload_lag_bytes = 0;
+    std::uint64_t waiting_partitions = 0;
+    std::uint64_t corrupt_reads = 0;
+    std::vector<Requests> requests = {};
+    std::map<std::string, std::string> failures = {};  // By activity.
+};
+
+}  // namespace walrus::broker

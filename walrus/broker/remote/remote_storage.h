@@ -1,0 +1,65 @@
+// RemoteStorage: runs a broker's uploads and, on the controller, the checkpoints and the cleanup.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "walrus/broker/remote/checkpoint_writer.h"
+#include "walrus/broker/remote/cleaner.h"
+#include "walrus/broker/remote/remote_status.h"
+#include "walrus/broker/remote/uploader.h"
+
+namespace walrus::broker {
+
+// Used on the main loop.  The references must outlive it, and `core` must have an object store.
+class RemoteStorage {
+public:
+    RemoteStorage(Core& core, TransactionCoordinator& transactions, FindPartition find,
+                  std::function<std::string()> cluster_id);
+
+    void start() { tick(); }
+    // Waits for the running calls of the store, so the caller should cancel those first.
+    void close();
+    void controller_changed();
+
+    // The requests of the controller.
+    void serve(const CutCall& call, std::function<void(std::string)> respond);
+    void serve(const UploadCall& call);
+
+    RemoteStatus status() const;
+    // Asks the controller for a checkpoint.  Reports an index that only the ids of checkpoints
+    // that begin later exceed.  kInvalidArgument: this cluster takes no checkpoints.
+    void request_checkpoint(std::function<void(Result<cluster::Index>)> done);
+    // Tests the bucket, and reports a warning or "".
+    void check(std::function<void(Result<std::string>)> done);
+
+private:
+    void tick();
+    bool is_read_only() const;
+    // Returns the claim if this broker may write to the bucket under it.
+    std::optional<BucketClaim> own_claim() const;
+    // Claims the first generation, or the next one after a recovery from a lost majority.
+    void claim_bucket();
+    bool is_checkpoint_due() const;
+    void on_checkpoint(const Status& status);
+    // Delays the next claim or checkpoint, for longer after each failure.
+    void back_off(const Status& status);
+
+    Core& core_;
+    RemoteContext& remote_;
+    TransactionCoordinator& transactions_;
+    const std::function<std::string()> cluster_id_;
+    Uploader uploader_;
+    member::Jobs jobs_;
+    member::Jobs checks_;
+    bool is_claiming_ = false;
+    std::shared_ptr<CheckpointWriter> checkpoint_;
+    std::shared_ptr<Cleaner> cleaner_;
+    std::uint64_t backoff_ms_ = 0;
+    std::uint64_t retry_at_ms_ = 0;
+    std::uint64_t checks_started_ = 0;
+};
+
+}  // namespace walrus::broker

@@ -1,0 +1,196 @@
+#include "walrus/broker/remote/restore.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "walrus/base/crc32c.h"
+#include "walrus/broker/remote/checkpoint_format.h"
+#include "walrus/cluster/member/min_in_sync_restorer.h"
+#include "walrus/cluster/metadata/reassignment.h"
+
+namespace walrus::broker {
+namespace {
+
+// The old cluster may have issued further ids and epochs after the checkpoint.
+constexpr std::uint32_t kRestoreSkipsEpochs = 1'000;
+constexpr std::uint64_t kRestoreSkipsPartitionIds = std::uint64_t{1} << 20;
+constexpr std::uint64_t kRestoreSkipsProducerIds = std::uint64_t{1} << 32;
+constexpr cluster::Index kRestoredIndex = 1;
+
+class MetadataBuilder {
+public:
+    MetadataBuilder(cluster::ClusterData& data, std::uint64_t wall_ms)
+        : data_(data), wall_ms_(wall_ms) {}
+
+    void add(CheckpointNote note) {
+        data_.notes[note.name] = {std::move(note.text), kRestoredIndex};
+    }
+
+    void add(CheckpointPartition partition) {
+        cluster::Topic topic{.id = partition.id,
+                             .name = std::move(partition.name),
+                             .config = std::move(partition.config),
+                             .version = kRestoredIndex,
+                             .trimmed = partition.start,
+                             .has_remote_history = partition.start < partition.end};
+        topic.config.assigned.clear();
+        cluster::set_reassignment(topic.config, {});
+        if (member::lower_min_in_sync(topic.config, 1) ||
+            topic.config.settings.contains(member::kOriginalMinInSyncSetting))
+            add(CheckpointNote{member::kLoweredMinInSyncNote, "lowered"});
+        // The controller opens the first real segment after this empty one.
+        topic.segments.emplace(
+            1, cluster::Segment{.number = 1,
+                                .epoch = cluster::Epoch{kRestoredIndex},
+                                .state = cluster::SegmentState::kSealed,
+                                .durability = topic.config.durability,
+                                .base = partition.end,
+                                .opened_ms = wall_ms_,
+                                .sealed_ms = wall_ms_,
+                                .version = kRestoredIndex,
+                                .leader_epoch = partition.leader_epoch + kRestoreSkipsEpochs});
+        for (auto& [group, cursor] : partition.cursors) {
+            if (cursor.names_record()) cursor.offset = std::min(cursor.offset, partition.end);
+            cursor.generation = kRestoredIndex;
+            cursor.owner = {};
+            // Every group is empty now, and its offsets must not expire before its members return.
+            cursor.note.commit_time_ms = wall_ms_;
+            topic.cursors.emplace(group, std::move(cursor));
+        }
+        if (topic.has_remote_history) add_remote_log(partition);
+        data_.topic_ids.emplace(topic.name, topic.id);
+        data_.topics.emplace(partition.id, std::move(topic));
+    }
+
+private:
+    void add_remote_log(CheckpointPartition& partition) {
+        cluster::RemoteLog& log = data_.remote_logs[partition.id];
+        log.compacted_end = partition.compacted_end;
+        log.aborted = std::move(partition.aborted);
+        for (auto& [extent, object_bytes] : partition.extents) {
+            extent.end = std::min(extent.end, partition.end);
+            extent.is_stable = true;
+            cluster::StoredObject& object = data_.objects[extent.object];
+            object.size_bytes = object_bytes;
+            object.live_bytes += static_cast<std::uint32_t>(extent.size_bytes());
+            log.extents.emplace(extent.base.value, extent);
+        }
+    }
+
+    cluster::ClusterData& data_;
+    const std::uint64_t wall_ms_;
+};
+
+Result<RestoredCluster> load_checkpoint(objectstore::ObjectStore& store, CheckpointId id,
+                                        std::uint64_t wall_ms) {
+    const Result<std::string> bytes = store.get(manifest_key(id), {});
+    if (!bytes) return bytes.error();
+    const Result<Manifest> manifest = decode_manifest(*bytes);
+    if (!manifest) return manifest.error();
+    if (manifest->id != id) return Error{Errc::kCorruption, "the manifest was renamed"};
+    RestoredCluster restored{.checkpoint = id, .checkpoint_ms = manifest->wall_ms};
+    cluster::ClusterData& data = restored.metadata;
+    data.applied_index = kRestoredIndex;
+    data.next_topic = manifest->next_topic + kRestoreSkipsPartitionIds;
+    data.next_producer = manifest->next_producer + kRestoreSkipsProducerIds;
+    MetadataBuilder builder(data, wall_ms);
+    for (std::size_t part = 0; part <= manifest->parts.size(); ++part) {
+        const bool is_inline = part == manifest->parts.size();
+        const Result<std::string> content =
+            is_inline ? manifest->entries : store.get(part_key(id, part), {});
+        if (!content) return content.error();
+        if (!is_inline && (content->size() != manifest->parts[part].size_bytes ||
+                           crc32c(as_bytes(*content)) != manifest->parts[part].crc))
+            return Error{Errc::kCorruption,
+                         fmt::format("{} does not match its checksum", part_key(id, part))};
+        auto entries = decode_entries(*content);
+        if (!entries) return entries.error();
+        for (CheckpointEntry& entry : *entries)
+            std::visit([&](auto& each) { builder.add(std::move(each)); }, entry);
+    }
+    const cluster::SetNotes version = cluster::set_version_state(
+        {.current = cluster::kClusterVersion6, .target = cluster::kClusterVersion6});
+    builder.add(CheckpointNote{version.notes.front().name, version.notes.front().text});
+    if (const auto fault = cluster::fault_of(data)) return Error{Errc::kCorruption, *fault};
+    return restored;
+}
+
+Result<RestoredCluster> load_requested(objectstore::ObjectStore& store,
+                                       const RestoreRequest& request) {
+    const auto ids = list_checkpoints(store);
+    if (!ids) return ids.error();
+    if (ids->empty())
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("{} has no checkpoint; check that object_store names the bucket "
+                                 "and the prefix of the old cluster",
+                                 store.url())};
+    const CheckpointId id = request.checkpoint.value_or(ids->back());
+    std::string others;
+    for (const CheckpointId each : *ids)
+        if (each != id) others += (others.empty() ? "" : ", ") + remote_name(each);
+    if (others.empty()) others = "none";
+    if (!std::ranges::binary_search(*ids, id))
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("{} has no checkpoint {}; it has these: {}", store.url(),
+                                 remote_name(id), others)};
+    Result<RestoredCluster> restored = load_checkpoint(store, id, request.wall_ms);
+    if (restored) return restored;
+    const Errc code = restored.error().code;
+    if (code != Errc::kCorruption && code != Errc::kNotFound && code != Errc::kUnsupported)
+        return restored;
+    return Error{code == Errc::kNotFound ? Errc::kCorruption : code,
+                 fmt::format("checkpoint {} of {} cannot be used: {}; choose another one with "
+                             "--restore-checkpoint (others: {})",
+                             remote_name(id), store.url(), restored.error().message, others)};
+}
+
+Result<BucketClaim> claim_next_generation(objectstore::ObjectStore& store, std::uint64_t owner,
+                                          CheckpointId checkpoint) {
+    const Result<std::uint32_t> last = last_generation(store);
+    if (!last) return last.error();
+    // An interrupted restore may have made the claim already.
+    const BucketClaim repeated{*last, owner};
+    if (*last > cluster::generation_of(checkpoint) && check_claim(store, repeated)) return repeated;
+    const BucketClaim claim{std::max(*last, cluster::generation_of(checkpoint)) + 1, owner};
+    WALRUS_RETURN_IF_ERROR(claim_generation(store, claim));
+    return claim;
+}
+
+}  // namespace
+
+Result<std::vector<CheckpointId>> list_checkpoints(objectstore::ObjectStore& store) {
+    const auto names = objectstore::list_all(store, kCheckpointsFolder);
+    if (!names) return names.error();
+    std::vector<CheckpointId> ids;
+    for (const std::string& name : *names)
+        if (const auto parsed = parse_remote_name(name);
+            parsed && parsed->kind == RemoteName::Kind::kManifest && !parsed->is_unfinished)
+            ids.push_back(parsed->id);
+    return ids;
+}
+
+Result<RestoredCluster> restore_cluster(objectstore::ObjectStore& store,
+                                        const RestoreRequest& request) {
+    Result<RestoredCluster> restored = load_requested(store, request);
+    if (!restored) return restored;
+    BucketClaim claim{cluster::generation_of(restored->checkpoint), 0};
+    if (request.owner != 0) {
+        const Result<BucketClaim> claimed =
+            claim_next_generation(store, request.owner, restored->checkpoint);
+        if (!claimed) return claimed.error();
+        claim = *claimed;
+        // Only a checkpoint that still exists after the claim is safe from the old cluster.
+        const auto ids = list_checkpoints(store);
+        if (!ids) return ids.error();
+        if (!std::ranges::binary_search(*ids, restored->checkpoint) ||
+            (!request.checkpoint && ids->back() != restored->checkpoint))
+            restored = load_requested(store, request);
+        if (!restored) return restored;
+    }
+    restored->metadata.notes[kBucketClaimNote] = {encode(claim), kRestoredIndex};
+    return restored;
+}
+
+}  // namespace walrus::broker

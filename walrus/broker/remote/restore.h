@@ -1,0 +1,38 @@
+// Turns a checkpoint in the bucket into the first metadata of a new cluster.
+//
+// No record is downloaded.  Every partition starts with remote history up to the checkpoint.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "walrus/broker/remote/bucket.h"
+
+namespace walrus::broker {
+
+struct RestoreRequest {
+    std::optional<CheckpointId> checkpoint = {};  // The newest one is the default.
+    // The number of the new cluster.  With 0, the cluster never writes to the bucket.
+    std::uint64_t owner = 0;
+    std::uint64_t wall_ms = 0;
+};
+
+struct RestoredCluster {
+    CheckpointId checkpoint = 0;
+    std::uint64_t checkpoint_ms = 0;
+    cluster::ClusterData metadata = {};
+};
+
+// These functions block.
+
+// Returns the complete checkpoints, oldest first.
+Result<std::vector<CheckpointId>> list_checkpoints(objectstore::ObjectStore& store);
+
+// Fences the cluster that has written the checkpoint, unless the restore is read-only.  A restore
+// that finds no usable checkpoint fences nothing, and an interrupted one can be repeated.
+// kInvalidArgument: there is no such checkpoint.  kCorruption, kUnsupported: it cannot be read.
+Result<RestoredCluster> restore_cluster(objectstore::ObjectStore& store,
+                                        const RestoreRequest& request);
+
+}  // namespace walrus::broker

@@ -1,0 +1,93 @@
+// Clusters of three that share a bucket in memory.
+#pragma once
+
+#include <gtest/gtest.h>
+
+#include "walrus/broker/remote/remote_storage.h"
+#include "walrus/broker/testing/test_transactions.h"
+#include "walrus/testing/memory_object_store.h"
+
+namespace walrus::broker {
+
+struct TestBucket {
+    testing::MemoryObjectStore::Objects objects;
+    testing::MemoryObjectStore store{objects};
+
+    ClusterBrokerOptions options(std::uint64_t checkpoint_interval_ms,
+                                 std::uint64_t object_bytes = 4'096) {
+        ClusterBrokerOptions all;
+        all.compaction_interval_ms = 500;
+        all.remote = std::make_shared<RemoteContext>(
+            store, RemoteOptions{.object_bytes = object_bytes,
+                                 .check_interval_ms = 200,
+                                 .checkpoint_interval_ms = checkpoint_interval_ms,
+                                 .checkpoints_kept = 2,
+                                 .cleanup_interval_ms = 500,
+                                 .reservation_timeout_ms = 5'000});
+        return all;
+    }
+    void set_down(bool is_down) {
+        using Fault = testing::MemoryObjectStore::Fault;
+        store.fault_of = [is_down](const auto&) {
+            return is_down ? Fault::kRejected : Fault::kNone;
+        };
+    }
+    std::vector<std::string> names(const std::string& folder) const {
+        std::vector<std::string> found;
+        for (const auto& [key, bytes] : objects)
+            if (key.starts_with(folder + "/")) found.push_back(key);
+        return found;
+    }
+};
+
+class RemoteCluster : public TransactionalWorld {
+public:
+    explicit RemoteCluster(ClusterBrokerOptions options, std::optional<RestoreRequest> restore = {},
+                           std::uint64_t number = 0)
+        : TransactionalWorld(std::move(options), false, restore, number) {}
+
+    using TransactionalWorld::add_group, TransactionalWorld::add_offset, TransactionalWorld::append,
+        TransactionalWorld::committed, TransactionalWorld::end, TransactionalWorld::init,
+        TransactionalWorld::led, TransactionalWorld::make, TransactionalWorld::offsets_,
+        TransactionalWorld::restart, TransactionalWorld::Texts, TransactionalWorld::world_,
+        TransactionalWorld::write;
+
+    void make_tiered(const std::string& topic, std::vector<ConfigEntry> configs = {}) {
+        configs.insert(configs.begin(), {{"remote.storage.enable", "true"},
+                                         {"local.retention.ms", "0"},
+                                         {"retention.ms", "-1"},
+                                         {"walrus.segment.records", "10"}});
+        make(topic, std::move(configs));
+    }
+    // Appends the numbers from `first` on, one in each batch, and returns them.
+    Texts fill(const std::string& topic, int count, int first = 0) {
+        Texts texts;
+        for (int i = first; i < first + count; ++i)
+            EXPECT_EQ(append(topic, {texts.emplace_back(std::to_string(i))}),
+                      AppendOutcome::kAppended);
+        return texts;
+    }
+    const cluster::ClusterData& data() { return world_.member(world_.controller()).state().data(); }
+    const cluster::Topic& topic(const std::string& name) {
+        return data().topics.at(data().topic_ids.at(name));
+    }
+    bool await_offload(const std::string& name, std::uint64_t local_start) {
+        return world_.run_until(
+            [&] { return led(name).info().local_start_offset.value >= local_start; });
+    }
+    RemoteStatus status() { return world_[world_.controller()].remote_storage()->status(); }
+    // Returns a checkpoint that began after this call, or 0 if none completes.
+    CheckpointId checkpoint() {
+        std::optional<cluster::Index> requested;
+        world_[world_.controller()].remote_storage()->request_checkpoint(
+            [&](const Result<cluster::Index>& index) { requested = index.value(); });
+        const bool is_complete = world_.run_until(
+            [&] { return requested && status().last_checkpoint_index > *requested; });
+        return is_complete ? parse_remote_name(status().last_checkpoint)->id : 0;
+    }
+
+private:
+    void TestBody() override {}  // NOLINT(readability-identifier-naming)
+};
+
+}  // namespace walrus::broker

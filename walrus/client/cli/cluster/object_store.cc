@@ -1,0 +1,138 @@
+#include "walrus/client/cli/cluster/object_store.h"
+
+#include <fmt/format.h>
+#include <poll.h>
+
+#include <algorithm>
+
+#include "walrus/base/clock.h"
+#include "walrus/base/printable.h"
+#include "walrus/client/cli/print.h"
+
+namespace walrus::client {
+namespace {
+
+constexpr const char* kObjectStorePath = "/v1/object-store";
+
+Result<Json> object_store_response(const Result<HttpAnswer>& response) {
+    if (!response) return response.error();
+    Json json = Json::parse(response->body, nullptr, false);
+    if (response->status != 200 || !json.is_object()) return response_error(*response);
+    return json;
+}
+
+std::string mebibytes_text(const Json& status, const char* field) {
+    return fmt::format("{:.1f} MiB", status.value(field, 0.0) / (1 << 20));
+}
+
+std::string last_checkpoint_text(const Json& status) {
+    const Json last = status.value("last_checkpoint", Json());
+    if (!last.is_object())
+        return status.value("checkpoint_interval_ms", 0.0) == 0 ? "none are taken" : "none yet";
+    const auto time_ms = last.value("time_ms", std::uint64_t{0});
+    return fmt::format("{}, {} s old", field_text(last, "name"),
+                       (std::max(system_clock().wall_ms(), time_ms) - time_ms) / 1000);
+}
+
+ExitCode show_object_store(const Context& context) {
+    const Result<Json> status = object_store_response(context.get(kObjectStorePath));
+    if (!status) return context.fail(status.error());
+    const Json failures = status->value("failures", Json::object());
+    const std::string progress = status->value("checkpoint_progress", "");
+    const ExitCode code =
+        failures.empty() && !progress.starts_with("failed") ? ExitCode::kOk : ExitCode::kFailure;
+    if (context.json()) {
+        print_json(context, *status);
+        return context.finish(code);
+    }
+    print_line("location:          {}{}", field_text(*status, "url"),
+               status->value("read_only", false) ? " (read-only)" : "");
+    print_line("generation:        {}", field_text(*status, "generation"));
+    print_line("objects:           {} with {}, of which {} are no longer in use",
+               field_text(*status, "objects"), mebibytes_text(*status, "size_bytes"),
+               field_text(*status, "released_objects"));
+    print_line("last checkpoint:   {}", last_checkpoint_text(*status));
+    if (!progress.empty()) print_line("next checkpoint:   {}", progress);
+    print_line("this broker's lag: {} of sealed segments, {} partitions in the upload queue",
+               mebibytes_text(*status, "upload_lag_bytes"),
+               field_text(*status, "waiting_partitions"));
+    for (const auto& [activity, message] : failures.items())
+        print_line("the {} has failed: {}", activity, field_text(failures, activity.c_str()));
+    return context.finish(code);
+}
+
+// Waits for a checkpoint that begins after `index`, for as long as the cluster makes progress.
+Result<Json> await_checkpoint(const Context& context, std::uint64_t index) {
+    constexpr int kCheckpointPollMs = 100;
+    constexpr std::uint64_t kShortestWaitMs = 30'000;
+    const std::uint64_t wait_ns =
+        std::max<std::uint64_t>(context.timeout_ms, kShortestWaitMs) * 1'000'000;
+    std::uint64_t deadline_ns = system_clock().monotonic_ns() + wait_ns;
+    std::uint64_t previous_bytes = 0;
+    for (; !interrupted(); ::poll(nullptr, 0, kCheckpointPollMs)) {
+        Result<Json> status = object_store_response(context.get(kObjectStorePath));
+        if (!status) return status;
+        const Json last = status->value("last_checkpoint", Json());
+        if (last.is_object() && last.value("index", std::uint64_t{0}) > index) return last;
+        const std::string progress = status->value("checkpoint_progress", "");
+        if (context.progress)
+            fmt::print(stderr, "\r{} in the object store; {}\x1b[K",
+                       mebibytes_text(*status, "size_bytes"), printable(progress.substr(0, 60)));
+        const auto bytes = status->value("size_bytes", std::uint64_t{0});
+        if (std::exchange(previous_bytes, bytes) < bytes)
+            deadline_ns = system_clock().monotonic_ns() + wait_ns;
+        if (system_clock().monotonic_ns() >= deadline_ns)
+            return Error{Errc::kTimeout,
+                         fmt::format("the checkpoint makes no progress ({}); the cluster keeps "
+                                     "trying, and `walrus-cli doctor` tests a broker's access to "
+                                     "the object store",
+                                     progress.empty() ? "it has not begun" : progress)};
+    }
+    return Error{Errc::kClosed, "interrupted"};
+}
+
+ExitCode take_checkpoint(const Context& context) {
+    const Result<Json> requested =
+        object_store_response(context.post(std::string(kObjectStorePath) + "/checkpoint"));
+    if (!requested) return context.fail(requested.error());
+    catch_interrupts();
+    const Result<Json> checkpoint =
+        await_checkpoint(context, requested->value("index", std::uint64_t{0}));
+    if (context.progress) fmt::print(stderr, "\r\x1b[K");
+    if (interrupted()) return ExitCode::kInterrupted;
+    if (!checkpoint) return context.fail(checkpoint.error());
+    if (context.json())
+        print_json(context, *checkpoint);
+    else
+        print_line("checkpoint {} is complete", field_text(*checkpoint, "name"));
+    return context.finish();
+}
+
+}  // namespace
+
+void add_cluster_object_store(CLI::App& cluster, Context& context) {
+    CLI::App* show = cluster.add_subcommand(
+        "object-store", "Show the object store, its last checkpoint, and this broker's uploads");
+    show->footer(
+        "\nExamples:\n"
+        "  walrus-cli cluster object-store\n"
+        "  walrus-cli -o json cluster object-store\n\n"
+        "Exit codes: 0 nothing has failed, 1 something has failed, 3 there is no object store,\n"
+        "4 the broker is unreachable.");
+    show->callback(
+        [&context] { context.work = [&context] { return show_object_store(context); }; });
+    CLI::App* take = cluster.add_subcommand(
+        "checkpoint", "Write a checkpoint to the object store now, and wait until it is complete");
+    take->footer(
+        "\nExamples:\n"
+        "  walrus-cli cluster checkpoint\n"
+        "  walrus-cli --timeout 10m -o json cluster checkpoint\n\n"
+        "The checkpoint has everything that was acknowledged before this command. The command\n"
+        "waits while records are uploaded. It gives up after --timeout without progress, but not\n"
+        "before 30 seconds.\n\n"
+        "Exit codes: 0 the checkpoint is complete, 2 the cluster takes no checkpoints, 3 there is\n"
+        "no object store, 4 no progress or the broker is unreachable.");
+    take->callback([&context] { context.work = [&context] { return take_checkpoint(context); }; });
+}
+
+}  // namespace walrus::client

@@ -1,0 +1,196 @@
+// The life of an object (reserved, committed, released, forgotten), and the remote logs.
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "walrus/cluster/metadata/apply.h"
+
+namespace walrus::cluster {
+namespace {
+
+void release_object(ClusterData& data, StoredObject& object, Index index) {
+    object.released = index;
+    ++data.object_totals.released;
+}
+
+void release_extent(ClusterData& data, const Extent& extent, Index index) {
+    StoredObject& object = data.objects.at(extent.object);
+    object.live_bytes -= static_cast<std::uint32_t>(extent.size_bytes());
+    if (object.live_bytes == 0) release_object(data, object, index);
+}
+
+// Removes the extents that start in [from, to), and the log if that leaves it empty.
+void erase_extents(ClusterData& data, TopicId id, Offset from, Offset to, Index index) {
+    RemoteLog& log = data.remote_logs.at(id);
+    const auto first = std::as_const(log.extents).lower_bound(from.value);
+    const auto last = std::as_const(log.extents).lower_bound(to.value);
+    for (auto at = first; at != last; ++at) release_extent(data, at->second, index);
+    log.extents.erase(first, last);
+    if (log.extents.empty()) data.remote_logs.erase(id);
+}
+
+bool is_well_formed(const CommitObject& command) {
+    std::uint64_t live_bytes = 0;
+    for (const RemoteAppend& append : command.appends) {
+        const Extent* before = nullptr;
+        for (const Extent& extent : append.extents) {
+            const bool follows = before == nullptr || (before->end == extent.base &&
+                                                       (before->is_stable || !extent.is_stable));
+            if (!follows || extent.base >= extent.end || extent.object != command.object ||
+                extent.batch_bytes == 0 ||
+                extent.position + extent.size_bytes() > command.size_bytes)
+                return false;
+            live_bytes += extent.size_bytes();
+            before = &extent;
+        }
+        if (before == nullptr) return false;
+    }
+    for (const ExtentMove& move : command.moves) {
+        if (move.position + move.extent.size_bytes() > command.size_bytes) return false;
+        live_bytes += move.extent.size_bytes();
+    }
+    // A later item must not release the object by replacing an earlier one.
+    std::vector<TopicId> ids;
+    ids.reserve(command.appends.size());
+    for (const RemoteAppend& append : command.appends) ids.push_back(append.topic);
+    std::ranges::sort(ids);
+    return live_bytes <= command.size_bytes && std::ranges::adjacent_find(ids) == ids.end() &&
+           (command.appends.empty() || command.moves.empty());
+}
+
+// Returns true if the extents can replace everything from their base on.
+bool continues_log(const RemoteLog* log, const Topic& topic, const Extent& first) {
+    if (topic.has_remote_history && first.base < topic.first().base) return false;
+    if (first.base <= topic.log_start_offset() && !topic.has_remote_history) return true;
+    if (log == nullptr || (first.is_stable && first.base > log->stable_end())) return false;
+    return first.base == log->end() || log->extents.contains(first.base.value);
+}
+
+// Does nothing if the partition has changed in a way that makes the extents useless.
+void append_extents(ClusterData& data, Index index, const RemoteAppend& append) {
+    const ClusterData& known = data;
+    const auto found = known.topics.find(append.topic);
+    if (found == known.topics.end()) return;
+    const Topic& topic = found->second;
+    const Extent& first = append.extents.front();
+    const Offset end = append.extents.back().end;
+    // In a weak durability class, a seal can take back offsets that were read before it.
+    const Segment* const newest = topic.segment(append.last_segment);
+    if (newest == nullptr || (newest->state == SegmentState::kSealed && end > newest->end()))
+        return;
+    if (append.compaction_output != topic.compacted.companion) return;
+    const Offset start = topic.log_start_offset();
+    if (end > offset_limit(topic) || end <= start) return;
+    const RemoteLog* const old = known.remote_log(topic.id);
+    if (!continues_log(old, topic, first)) return;
+
+    const bool starts_over = first.base <= start;
+    if (old != nullptr)
+        erase_extents(data, topic.id, starts_over ? Offset{} : first.base, Offset{kMaxPosition},
+                      index);
+    RemoteLog& log = data.remote_logs[topic.id];
+    for (const Extent& extent : append.extents) {
+        log.extents.emplace(extent.base.value, extent);
+        data.objects.at(extent.object).live_bytes +=
+            static_cast<std::uint32_t>(extent.size_bytes());
+    }
+    log.compaction_output = topic.compacted.companion;
+    if (first.base < topic.compacted.end) log.compacted_end = topic.compacted.end;
+}
+
+void move_extent(ClusterData& data, Index index, ObjectId object, const ExtentMove& move) {
+    const RemoteLog* const log = data.remote_log(move.topic);
+    const Extent* const current = log == nullptr ? nullptr : log->find(move.extent.base);
+    if (current == nullptr || *current != move.extent || current->object == object) return;
+    release_extent(data, move.extent, index);
+    Extent& extent = data.remote_logs.at(move.topic).extents.at(move.extent.base.value);
+    extent.object = object;
+    extent.position = move.position;
+    data.objects.at(object).live_bytes += static_cast<std::uint32_t>(extent.size_bytes());
+}
+
+}  // namespace
+
+void prune_remote_log(ClusterData& data, Topic& topic, Index index) {
+    if (std::max(topic.trimmed, topic.compacted.end) >= topic.first().base)
+        topic.has_remote_history = false;
+    const RemoteLog* const log = data.remote_log(topic.id);
+    if (log == nullptr) return;
+    const Offset start = topic.log_start_offset();
+    if (log->extents.begin()->second.end > start) return;
+    std::erase_if(data.remote_logs.at(topic.id).aborted,
+                  [&](const records::AbortedRange& range) { return range.marker < start; });
+    const Extent* const kept = log->find(start);
+    erase_extents(data, topic.id, {}, kept == nullptr ? start : kept->base, index);
+}
+
+void delete_remote_log(ClusterData& data, TopicId topic, Index index) {
+    if (data.remote_logs.contains(topic))
+        erase_extents(data, topic, {}, Offset{kMaxPosition}, index);
+}
+
+void truncate_remote_log(ClusterData& data, TopicId topic, Offset end, Index index) {
+    const RemoteLog* const log = data.remote_log(topic);
+    if (log == nullptr || log->end() <= end) return;
+    const Extent* const first = log->find(end);
+    const Topic* const partition = find_topic(data, topic);
+    // An extent can hold the only copy of older records.  Then only its end is taken back.
+    if (first != nullptr && partition->has_remote_history &&
+        first->base < partition->first().base) {
+        data.remote_logs.at(topic).extents.at(first->base.value).end = end;
+        return erase_extents(data, topic, end, Offset{kMaxPosition}, index);
+    }
+    erase_extents(data, topic, first == nullptr ? Offset{} : first->base, Offset{kMaxPosition},
+                  index);
+}
+
+CommandResult apply_body(ClusterData& data, Index index, const ReserveObject& command) {
+    if (version_state(data).current < kClusterVersion6) return rejected(Outcome::kWrongState);
+    if (command.generation == 0 || command.generation > kLastGeneration || index_of(index) != index)
+        return rejected(Outcome::kInvalid);
+    const bool is_new = data.objects.try_emplace(make_object_id(command.generation, index)).second;
+    return is_new ? CommandResult() : rejected(Outcome::kAlreadyExists);
+}
+
+CommandResult apply_body(ClusterData& data, Index index, const CommitObject& command) {
+    const auto found = data.objects.find(command.object);
+    if (found == data.objects.end()) return rejected(Outcome::kNotFound);
+    StoredObject& object = found->second;
+    if (!object.is_reserved()) return rejected(Outcome::kWrongState);
+    if (!is_well_formed(command)) return rejected(Outcome::kInvalid);
+    object.size_bytes = command.size_bytes;
+    data.object_totals.size_bytes += object.size_bytes;
+    for (const RemoteAppend& append : command.appends) append_extents(data, index, append);
+    for (const ExtentMove& move : command.moves) move_extent(data, index, command.object, move);
+    if (object.live_bytes == 0) release_object(data, object, index);
+    return {};
+}
+
+CommandResult apply_body(ClusterData& data, Index, const ForgetObjects& command) {
+    for (const ObjectId id : command.objects) {
+        const auto found = data.objects.find(id);
+        if (found == data.objects.end() || found->second.released == 0) continue;
+        data.object_totals.size_bytes -= found->second.size_bytes;
+        --data.object_totals.released;
+        data.objects.erase(found);
+    }
+    return {};
+}
+
+CommandResult apply_body(ClusterData& data, Index index, const OffloadSegments& command) {
+    Topic* const topic = find_topic(data, command.topic);
+    if (topic == nullptr) return rejected(Outcome::kNotFound);
+    const Segment* const kept = topic->segment(command.first_kept);
+    const RemoteLog* const log = data.remote_log(topic->id);
+    if (kept == nullptr || log == nullptr || !has_remote_storage(topic->config) ||
+        log->stable_end() < kept->base || kept->base < topic->compacted.end)
+        return rejected(Outcome::kWrongState);
+    topic->trimmed = topic->log_start_offset();
+    topic->compacted = {};
+    topic->has_remote_history = true;
+    topic->segments.erase(topic->segments.begin(), topic->segments.lower_bound(command.first_kept));
+    prune_remote_log(data, *topic, index);
+    return {.topic = topic->id, .segment = command.first_kept, .epoch = topic->first().epoch};
+}
+
+}  // namespace walrus::cluster

@@ -1,0 +1,147 @@
+#include "walrus/node/remote/object_store_host.h"
+
+#include <fmt/format.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "walrus/base/log.h"
+#include "walrus/base/thread_name.h"
+#include "walrus/broker/remote/restore.h"
+#include "walrus/cluster/member/joining/first_member.h"
+#include "walrus/cluster/member/member_file.h"
+#include "walrus/env/posix_env.h"
+#include "walrus/net/tls/system_certificates.h"
+#include "walrus/node/storage.h"
+
+namespace walrus::node {
+namespace {
+
+constexpr std::uint32_t kDownloadThreads = 16;
+// A checkpoint, the cleanup and a check of the bucket can run beside the uploads.
+constexpr std::uint32_t kFurtherUploadThreads = 3;
+
+Result<std::unique_ptr<objectstore::ObjectStore>> open_store(const Config& config) {
+    static SystemRandom random;
+    objectstore::Options options{.url = config.object_store,
+                                 .endpoint = config.object_store_endpoint,
+                                 .region = config.object_store_region,
+                                 .ca_file = config.object_store_ca,
+                                 .kms_key_id = config.object_store_kms_key_id,
+                                 .addressing = config.object_store_addressing,
+                                 .environment = config.aws_environment};
+    const auto is_readable = [](const std::string& path) {
+        return ::access(path.c_str(), R_OK) == 0;
+    };
+    if (!options.ca_file.empty() && !is_readable(options.ca_file))
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("object_store_ca: cannot read {}", options.ca_file)};
+    if (const auto file = net::find_system_ca_file(is_readable))
+        options.environment.try_emplace("SSL_CERT_FILE", *file);
+    return objectstore::open(options, env::posix_env(), system_clock(), random);
+}
+
+// Uploads hash and encrypt much data, and must not take the CPU from the event loops.
+void become_upload_thread() {
+    constexpr int kUploadNiceness = 10;
+    set_thread_name("upload");
+    const auto thread = static_cast<id_t>(::gettid());
+    ::setpriority(PRIO_PROCESS, thread,
+                  std::max(kUploadNiceness, ::getpriority(PRIO_PROCESS, thread)));
+}
+
+broker::RestoreRequest restore_request(const Config& config, std::uint64_t owner) {
+    broker::RestoreRequest request{.owner = owner, .wall_ms = system_clock().wall_ms()};
+    if (const auto name = broker::parse_remote_name(config.restore_checkpoint))
+        request.checkpoint = name->id;
+    return request;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<ObjectStoreHost>> ObjectStoreHost::open(const Config& config,
+                                                               const ObjectStoreMemory& memory) {
+    auto store = open_store(config);
+    if (!store) return store.error();
+    return std::make_unique<ObjectStoreHost>(config, memory, *std::move(store));
+}
+
+ObjectStoreHost::ObjectStoreHost(const Config& config, const ObjectStoreMemory& memory,
+                                 std::unique_ptr<objectstore::ObjectStore> store)
+    : store_(std::move(store)),
+      downloads_(kDownloadThreads),
+      uploads_(memory.parallel_uploads + kFurtherUploadThreads) {
+    broker::RemoteOptions options;
+    options.run_download = [this](std::function<void()> work) {
+        downloads_.run([work = std::move(work)] {
+            set_thread_name("download");
+            work();
+        });
+    };
+    options.run_upload = [this](std::function<void()> work) {
+        uploads_.run([work = std::move(work)] {
+            become_upload_thread();
+            work();
+        });
+    };
+    options.object_bytes = memory.object_bytes;
+    options.parallel_uploads = memory.parallel_uploads;
+    options.check_interval_ms =
+        std::min(options.check_interval_ms, config.retention_check_interval_ms);
+    options.checkpoint_interval_ms = config.object_store_checkpoint_interval_ms;
+    options.checkpoints_kept = config.object_store_checkpoints_kept;
+    options.cleanup_interval_ms =
+        std::min(config.retention_check_interval_ms,
+                 options.checkpoint_interval_ms == 0 ? UINT64_MAX : options.checkpoint_interval_ms);
+    options.is_read_only = config.object_store_read_only;
+    context_ = std::make_shared<broker::RemoteContext>(*store_, std::move(options));
+}
+
+Status ObjectStoreHost::restore(const Config& config, const member::MemberOptions& options) {
+    log(LogLevel::kInfo, fmt::format("restoring the cluster from {}", store_->url()));
+    const auto make = [&](cluster::ReplicaId) -> Result<member::FirstContent> {
+        const auto file = member::read_member_file(*options.env, options.directory);
+        if (!file) return file.error();
+        const std::uint64_t owner = config.object_store_read_only ? 0 : (*file)->cluster;
+        auto restored = broker::restore_cluster(*store_, restore_request(config, owner));
+        if (!restored)
+            return Error{restored.error().code,
+                         "cannot restore the cluster: " + restored.error().message};
+        const std::uint64_t now_ms = std::max(system_clock().wall_ms(), restored->checkpoint_ms);
+        log(LogLevel::kInfo,
+            fmt::format("restored {} partitions from checkpoint {}, which is {} s old; {}",
+                        restored->metadata.topics.size(), broker::remote_name(restored->checkpoint),
+                        (now_ms - restored->checkpoint_ms) / 1000,
+                        owner == 0 ? "this cluster never writes to the object store"
+                                   : "the original cluster can no longer change the object store"));
+        return member::FirstContent{.metadata = std::move(restored->metadata)};
+    };
+    return member::make_first_member(options, make);
+}
+
+Result<std::string> check_object_store(const Config& config) {
+    if (config.object_store.empty()) return std::string();
+    const auto opened = open_store(config);
+    if (!opened) return opened.error();
+    objectstore::ObjectStore& store = **opened;
+    const Result<std::uint32_t> generation = broker::last_generation(store);
+    if (!generation) return generation.error();
+    const bool is_new = config.join.empty() && is_unused(config, env::posix_env());
+    if (is_new && config.restore_from_object_store) {
+        const auto drill = broker::restore_cluster(store, restore_request(config, 0));
+        if (!drill) return drill.error();
+    }
+    if (config.object_store_read_only) return std::string();
+    Result<std::string> warning =
+        objectstore::probe(store, fmt::format("{:016x}", SystemRandom().next()));
+    if (warning && is_new && *generation != 0 && !config.restore_from_object_store)
+        return fmt::format(
+            "{} belongs to an existing cluster, so a new cluster cannot use it; choose another "
+            "prefix, join that cluster, or pass --restore-from-object-store",
+            store.url());
+    return warning;
+}
+
+}  // namespace walrus::node

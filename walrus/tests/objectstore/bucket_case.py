@@ -1,0 +1,110 @@
+"""The base class of the tests that run brokers with a bucket."""
+
+import json
+import os
+import re
+import shutil
+import struct
+import subprocess
+from pathlib import Path
+from typing import Any
+
+from confluent_kafka import Producer  # type: ignore
+
+from buckets import KEYS, MinioBucket
+from lib.committed import read
+from lib.kafka_wire import Wire, text
+from lib.one_and_three import SMALL
+from lib.ports import free_port
+from lib.server_case import ServerCase
+from lib.waiting import PATIENCE_S, until
+from lib.walrusd_process import Walrusd
+
+TIERED = {"remote.storage.enable": "true", "segment.bytes": str(1 << 20),
+          "local.retention.bytes": "1", "retention.ms": "-1"}
+LIST_OFFSETS = 2
+EARLIEST, EARLIEST_LOCAL = -2, -4
+FIRST_TIMESTAMP_MS = 1_700_000_000_000
+
+
+def value_at(offset: int) -> bytes:
+    return b"%09d|" % offset * 1000
+
+
+class BucketCase(ServerCase):
+    bucket_kind: Any = MinioBucket
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.bucket = self.bucket_kind(Path(self.directory))
+        self.addCleanup(self.bucket.close)
+        self.peer_ports: dict[int, int] = {}
+        self.nodes: dict[int, Walrusd] = {}
+
+    def broker(self, number: int, *flags: str, first: int = 1) -> Walrusd:
+        """Starts a broker.  Broker `first` creates the cluster, and the others join it."""
+        port = self.peer_ports.setdefault(number, free_port())
+        entry = "--bootstrap" if number == first else f"--join=127.0.0.1:{self.peer_ports[first]}"
+        self.nodes[number] = self.start(
+            f"--node-id={number}", f"--raft-port={port}", entry, *SMALL, *self.bucket.flags,
+            "--retention-check-interval-ms=200", *flags, wait=True, **KEYS)
+        return self.nodes[number]
+
+    def destroy(self, *numbers: int) -> None:
+        """Kills brokers and deletes their disks."""
+        for number in numbers:
+            self.nodes.pop(number).kill()
+            shutil.rmtree(Path(self.data_dir, f"node_{number}"))
+
+    def cli(self, number: int, *words: str, code: int = 0) -> str:
+        done = subprocess.run([os.environ["WALRUS_CLI"], "--timeout", f"{PATIENCE_S}s", *words],
+                              env=self.nodes[number].cli_environment(), text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        self.assertEqual(done.returncode, code, done.stdout)
+        return done.stdout
+
+    def status(self, number: int) -> Any:
+        return json.loads(self.nodes[number].get("/v1/object-store"))
+
+    def metric(self, number: int, name: str) -> float:
+        samples = re.findall(rf"^{name}\S* (\S+)$", self.nodes[number].get("/metrics"), re.M)
+        return sum(map(float, samples))
+
+    def create(self, number: int, topic: str, configs: dict[str, str], partitions: int = 1) -> None:
+        with Wire(self.nodes[number].kafka) as client:
+            self.assertEqual(client.create_topic(topic, partitions, configs), (0, None))
+
+    def fill(self, number: int, topic: str, offsets: range) -> None:
+        """Produces a record of 10 kB for each offset, with timestamps one millisecond apart."""
+        errors: list[Any] = []
+        producer = Producer({"bootstrap.servers": self.nodes[number].kafka, "log_level": 0,
+                             "enable.idempotence": True, "batch.size": 100_000})
+        for offset in offsets:
+            producer.produce(topic, value_at(offset), partition=0,
+                             timestamp=FIRST_TIMESTAMP_MS + offset,
+                             on_delivery=lambda error, _: errors.append(error))
+        self.assertEqual((producer.flush(PATIENCE_S), set(errors)), (0, {None}))
+
+    def assert_holds(self, number: int, topic: str, offsets: range) -> None:
+        records = read(self.nodes[number].kafka, topic)
+        self.assertEqual([offset for offset, _, _ in records], list(offsets))
+        self.assertTrue(all(value == value_at(offset) for offset, _, value in records))
+
+    def leader_of(self, number: int, topic: str) -> Wire:
+        with Wire(self.nodes[number].kafka) as client:
+            return Wire(until("a leader", lambda: client.leader(topic)))
+
+    def list_offset(self, number: int, topic: str, timestamp: int) -> int:
+        """Asks with ListOffsets version 9.  Returns -1 if the response has an error."""
+        name = text(topic)[2:]
+        body = (b"\0" + struct.pack(">ibbb", -1, 0, 2, len(name) + 1) + name + b"\2" +
+                struct.pack(">iiq", 0, -1, timestamp) + b"\0\0\0")
+        with self.leader_of(number, topic) as client:
+            response = client.ask(LIST_OFFSETS, 9, body) or b""
+        _, error, _, offset = struct.unpack_from(
+            ">ihqq", response, response.index(name) + len(name) + 1)
+        return -1 if error else int(offset)
+
+    def await_offload(self, number: int, topic: str, offset: int) -> None:
+        until(lambda: f"offset {offset} to leave the disks: {self.status(number)}",
+              lambda: self.list_offset(number, topic, EARLIEST_LOCAL) > offset, interval_s=0.1)

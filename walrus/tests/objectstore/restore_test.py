@@ -1,0 +1,149 @@
+#!/usr/bin/python3
+"""Restores of a cluster from its checkpoints in a real MinIO."""
+
+import itertools
+import json
+import struct
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from threading import Event
+
+from confluent_kafka import Producer, TopicPartition  # type: ignore
+
+from bucket_case import TIERED, BucketCase
+from buckets import KEYS, exit_without_minio
+from lib.committed import committed_offset, consumer_of, read
+from lib.kafka_wire import text
+from lib.waiting import PATIENCE_S, until
+from lib.walrusd_process import ANY_PORTS, run_walrusd
+
+ACCOUNTS = ("checking", "savings", "brokerage")
+OFFSET_FOR_LEADER_EPOCH = 23
+RESTORE = "--restore-from-object-store"
+
+
+def transfer_until(bootstrap: str, stop: Event, name: str) -> None:
+    """Moves amounts between accounts, and aborts every fifth transaction after its debit."""
+    producer = Producer({"bootstrap.servers": bootstrap, "transactional.id": name, "log_level": 0})
+    for account in ACCOUNTS:
+        producer.list_topics(account, PATIENCE_S)
+    producer.init_transactions(PATIENCE_S)
+    for amount in itertools.count(1):
+        producer.begin_transaction()
+        producer.produce(ACCOUNTS[amount % 3], b"%d" % -amount + b" " * 20_000)
+        if amount % 5 == 0:
+            producer.flush(PATIENCE_S)
+            producer.abort_transaction(PATIENCE_S)
+        else:
+            producer.produce(ACCOUNTS[(amount + 1) % 3], b"%d" % amount)
+            producer.commit_transaction(PATIENCE_S)
+        if stop.is_set():
+            return
+
+
+class Restore(BucketCase):
+    def checkpoint(self, number: int) -> str:
+        return str(json.loads(self.cli(number, "-o", "json", "cluster", "checkpoint"))["name"])
+
+    def test_transactions_stay_whole_when_all_brokers_are_destroyed(self) -> None:
+        for number in (1, 2, 3):
+            self.broker(number)
+        for account in ACCOUNTS:
+            self.create(1, account, TIERED)
+        bootstrap, stop = self.nodes[1].kafka, Event()
+        with ThreadPoolExecutor() as pool:
+            clients = [pool.submit(transfer_until, bootstrap, stop, name) for name in "abc"]
+            try:
+                self.await_offload(1, "savings", 0)
+                consumer = consumer_of(bootstrap, "auditors")
+                consumer.commit(offsets=[TopicPartition("savings", 0, 7)], asynchronous=False)
+                consumer.close()
+                self.checkpoint(2)
+            finally:
+                stop.set()
+            for client in clients:
+                client.result()
+        original = {account: read(bootstrap, account) for account in ACCOUNTS}
+        self.destroy(1, 2, 3)
+
+        bootstrap = self.broker(1, RESTORE).kafka
+        restored = {account: read(bootstrap, account) for account in ACCOUNTS}
+        self.assertEqual(sum(int(value or b"") for records in restored.values()
+                             for _, _, value in records), 0)
+        for account in ACCOUNTS:
+            self.assertGreater(len(restored[account]), 20)
+            self.assertTrue(set(restored[account]) <= set(original[account]))
+        self.assertEqual(committed_offset(bootstrap, "auditors", "savings"), 7)
+
+        self.broker(2)
+        self.broker(3)
+        transfer_until(bootstrap, stop, "a")
+        self.assertEqual(len(read(bootstrap, "savings")), len(restored["savings"]) + 1)
+
+    def test_the_restore_fences_a_surviving_cluster(self) -> None:
+        self.broker(1, "--object-store-checkpoints-kept=1")
+        self.create(1, "t", TIERED)
+        self.fill(1, "t", range(450))
+        self.await_offload(1, "t", 100)
+        self.checkpoint(1)
+        self.broker(7, RESTORE, first=7)
+        self.cli(1, "--yes", "topics", "delete", "t")
+        self.nodes[1].wait_for_log("generation 2")
+        self.nodes[1].end()
+        self.assert_holds(7, "t", range(450))
+        self.fill(7, "t", range(450, 460))
+        with self.leader_of(7, "t") as client:  # An old consumer validates its position.
+            response = client.ask(OFFSET_FOR_LEADER_EPOCH, 2, struct.pack(">i", 1) + text("t") +
+                                  struct.pack(">iiii", 1, 0, -1, 1)) or b""
+        self.assertEqual(struct.unpack(">q", response[-8:]), (450,))
+        self.checkpoint(7)
+        self.destroy(7)
+        self.broker(8, RESTORE, first=8)
+        self.assert_holds(8, "t", range(460))
+
+    def test_a_drill_reads_an_earlier_checkpoint_and_changes_nothing(self) -> None:
+        self.bucket.write("generations/00001", b"")  # A crash has interrupted a claim.
+        self.broker(1)
+        self.create(1, "t", {"retention.ms": "-1"})
+        self.create(1, "compacted", {"cleanup.policy": "compact"})
+        producer = Producer({"bootstrap.servers": self.nodes[1].kafka, "log_level": 0})
+        producer.produce("compacted", b"value", b"key")
+        self.assertEqual(producer.flush(PATIENCE_S), 0)
+        self.fill(1, "t", range(5))
+        earlier = self.checkpoint(1)
+        self.fill(1, "t", range(5, 9))
+        self.checkpoint(1)
+        self.nodes[1].end()
+        keys = self.bucket.keys()
+        self.broker(7, RESTORE, "--object-store-read-only", f"--restore-checkpoint={earlier}",
+                    first=7)
+        self.assert_holds(7, "t", range(5))
+        self.assertEqual(read(self.nodes[7].kafka, "compacted"), [(0, b"key", b"value")])
+        self.cli(7, "--yes", "topics", "delete", "t")
+        self.assertEqual(self.nodes[7].end(), 0)
+        self.assertEqual(self.bucket.keys(), keys)
+        self.nodes[1].start()
+        self.checkpoint(1)
+
+    def test_no_record_outlives_its_topic_and_the_checkpoints(self) -> None:
+        self.broker(1, "--object-store-checkpoints-kept=2",
+                    "--object-store-checkpoint-interval-ms=200")
+        self.create(1, "t", TIERED)
+        self.fill(1, "t", range(300))
+        self.checkpoint(1)
+        self.assertTrue(self.bucket.keys("objects/"))
+        self.cli(1, "--yes", "topics", "delete", "t")
+        until(lambda: f"the cleanup of {self.bucket.keys()}",
+              lambda: not self.bucket.keys("objects/"), interval_s=0.2)
+
+    def test_an_empty_bucket_is_not_restored(self) -> None:
+        done = run_walrusd(f"--data-dir={self.data_dir}", *ANY_PORTS, *self.bucket.flags, RESTORE,
+                           **KEYS)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("no checkpoint", done.stderr)
+        self.assertEqual(self.bucket.keys(), [])
+
+
+if __name__ == "__main__":
+    exit_without_minio()
+    unittest.main(verbosity=2)
