@@ -1,0 +1,88 @@
+#!/usr/bin/python3
+"""Opens what cluster version 6 stores: a broker with a tiered topic, and its bucket.
+
+released_version6_test.py --make ARCHIVE creates such an archive with the current broker.
+"""
+
+import os
+import subprocess
+import sys
+import tempfile
+import unittest
+from contextlib import closing
+from pathlib import Path
+
+from confluent_kafka import Producer, TopicPartition  # type: ignore
+
+from lib.committed import committed_offset, consumer_of, read
+from lib.kafka_wire import Wire
+from lib.waiting import PATIENCE_S, until
+from lib.walrusd_process import Walrusd, extract_data
+from released_version5_test import pack
+
+ARCHIVES = sorted(Path(__file__).parents[1].glob("released/*/version6.txz"))
+CONFIGS = {"remote.storage.enable": "true", "local.retention.bytes": "1", "retention.ms": "-1",
+           "walrus.segment.records": "10"}
+COMMITTED = [b"%d" % number for number in range(30) if number % 3]
+
+
+def broker(scratch: Path, data: str, *flags: str) -> "closing[Walrusd]":
+    return closing(Walrusd(
+        os.environ["WALRUSD"], "--ring-size-bytes=1MiB", "--wal-file-bytes=1MiB",
+        "--retention-check-interval-ms=200", "--offsets-retention-minutes=50000000",
+        f"--object-store=file://{scratch}/bucket", *flags, data_dir=scratch / data))
+
+
+def make(archive: str) -> None:
+    """Every third transaction is aborted, and the last one is open at the checkpoint."""
+    with tempfile.TemporaryDirectory() as scratch:
+        Path(scratch, "bucket").mkdir()
+        with broker(Path(scratch), "data") as server, Wire(server.kafka) as client:
+            assert client.create_topic("t", 1, CONFIGS) == (0, None)
+            producer = Producer({"bootstrap.servers": server.kafka, "transactional.id": "id"})
+            producer.list_topics("t", PATIENCE_S)
+            producer.init_transactions(PATIENCE_S)
+            for number in range(31):
+                producer.begin_transaction()
+                producer.produce("t", b"%d" % number)
+                producer.flush(PATIENCE_S)
+                if number < 30:
+                    (producer.commit_transaction if number % 3 else producer.abort_transaction)()
+            consumer = consumer_of(server.kafka, "group")
+            consumer.commit(offsets=[TopicPartition("t", 0, 7)], asynchronous=False)
+            consumer.close()
+            until("the offload of most segments", lambda: local_segments(server) < 4)
+            subprocess.run([os.environ["WALRUS_CLI"], "cluster", "checkpoint"], check=True,
+                           env=server.cli_environment())
+            server.end()
+        pack(archive, scratch, "data", "bucket")
+
+
+def local_segments(server: Walrusd) -> int:
+    [line] = [line for line in server.get("/metrics").splitlines()
+              if line.startswith("walrus_segment_replicas ")]
+    return int(line.split()[-1])
+
+
+class Released(unittest.TestCase):
+    def check(self, data: str, *flags: str) -> None:
+        self.assertTrue(ARCHIVES)
+        for archive in ARCHIVES:
+            scratch = Path(self.enterContext(tempfile.TemporaryDirectory()))
+            extract_data(archive, scratch)
+            with broker(scratch, data, *flags) as server:
+                self.assertEqual([value for _, _, value in read(server.kafka, "t")], COMMITTED)
+                self.assertEqual(committed_offset(server.kafka, "group", "t"), 7)
+
+    def test_the_broker_reads_its_history_from_the_bucket(self) -> None:
+        self.check("data")
+
+    def test_an_empty_broker_restores_the_checkpoint(self) -> None:
+        self.check("empty", "--restore-from-object-store")
+
+
+if __name__ == "__main__":
+    if len(sys.argv) == 3 and sys.argv[1] == "--make":
+        make(sys.argv[2])
+    else:
+        unittest.main()
