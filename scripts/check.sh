@@ -15,6 +15,8 @@
 #                 except for the slow ones of walrus-cli and of the oldest releases
 #     threads     the end-to-end tests of the event loops against a walrusd that is built with TSan
 #     java        the Java load generator (downloads Kafka's jars, even with --no-setup)
+#     object-store  tiering, restores and faults on a real MinIO (installs it with micromamba, even
+#                 with --no-setup)
 #     clang-tidy  every C++ file that is not in scripts/clang_tidy_older.txt
 #     dev, tsan   all tests with ASan and UBSan; the unit and stress tests with TSan
 #     headers     each public header compiles alone
@@ -29,7 +31,8 @@ previous_release=6107429
 
 rules=(layers tidy lint self-tests format)
 steps=("${rules[@]}" gate spec)
-all_steps=("${steps[@]}" slow faults upgrade threads java clang-tidy dev headers tsan fuzz)
+all_steps=("${steps[@]}" slow faults upgrade threads java object-store clang-tidy dev headers tsan
+    fuzz)
 spec_options=()
 setup=true
 while [[ $# -gt 0 ]]; do
@@ -96,7 +99,7 @@ step() {
     step_passed=0
     step_failed=0
     step_skipped=0
-    printf -- '-- %-10s (at %d s)\n' "$name" "$SECONDS"
+    printf -- '-- %-12s (at %d s)\n' "$name" "$SECONDS"
     show_progress "$log" &
     local reporter=$!
     "$@" >"$log" 2>&1 || result=FAILED
@@ -112,7 +115,7 @@ step() {
     [[ $result == ok || $step_failed -gt 0 ]] || step_failed=1
     passed=$((passed + step_passed))
     failed=$((failed + step_failed))
-    table+=("$(printf '%-10s %-7s %5d s %6d passed %4d failed %4d skipped' "$name" "$result" \
+    table+=("$(printf '%-12s %-7s %5d s %6d passed %4d failed %4d skipped' "$name" "$result" \
         $((SECONDS - begin)) "$step_passed" "$step_failed" "$step_skipped")")
     [[ $result == ok ]]
 }
@@ -200,14 +203,15 @@ ctest_into() {
     "${as_is[@]}" ctest --preset "$2" --output-junit "$PWD/build/$1/junit.xml" "${@:3}"
 }
 
-# The step gate runs every test that does not match, and the step slow runs every test that does.
+# The steps slow and object-store run these tests, and the step gate runs all others.
 slow_tests='^(compare\.|harness\.|bench\.|Search/|Servers/|e2e\.released_test$)'
+minio_tests='^e2e\.(tiering|restore)_test$'
 
 build_gate() { cmake --preset gate && cmake --build --preset gate; }
 
 gate() {
     rm -f build/gate/junit.xml
-    build_gate && ctest_into gate gate -E "$slow_tests"
+    build_gate && ctest_into gate gate -E "$slow_tests|$minio_tests"
 }
 
 slow() {
@@ -230,9 +234,18 @@ java_client() {
         ctest_into java gate -R '^compare\.java_client$'
 }
 
+object_store() {
+    scripts/setup.sh --with-minio --without-checks --without-rust && cmake --preset gate &&
+        cmake --build --preset gate --target walrusd walrus-cli walrus-harness &&
+        ctest_into object-store gate -R "$minio_tests" && rm -rf build/object-store/faults &&
+        build/gate/harness/walrus-harness run --quiet --set check.timeout_multiplier=4 \
+            --out build/object-store/faults scenarios/resilience/object-store.toml
+}
+
 sanitized() {
     cmake --preset dev && cmake --build --preset dev --target walrus_e2e_programs &&
-        ctest_into sanitized dev -L '^e2e$' -E '^e2e\.(cli_.*|migrate_test|released_test)$'
+        ctest_into sanitized dev -L '^e2e$' \
+            -E "^e2e\.(cli_.*|migrate_test|released_test)$|$minio_tests"
 }
 
 threads() {
@@ -250,6 +263,7 @@ run_step() {
         format) check_format ;;
         spec) scripts/spec.sh "${spec_options[@]}" ;;
         java) java_client ;;
+        object-store) object_store ;;
         clang-tidy) clang_tidy ;;
         gate | slow | faults | upgrade | sanitized | threads) "$1" ;;
         *) preset "$1" ;;
@@ -261,6 +275,6 @@ if ! $setup || step setup scripts/setup.sh; then
 fi
 
 printf '\n'
-printf '%s\n' "${table[@]}" "total      $(printf '%15d' "$SECONDS") s" ''
+printf '%s\n' "${table[@]}" "total      $(printf '%17d' "$SECONDS") s" ''
 printf '%d passed, %d failed\n' "$passed" "$failed"
 [[ $failed -eq 0 ]]

@@ -59,7 +59,8 @@ bool FaultRunner::is_obstructed() const {
         const FaultKind kind = lasting.first->kind;
         return kind != FaultKind::kSlowDisk && kind != FaultKind::kSlow &&
                kind != FaultKind::kThrottleDisk && kind != FaultKind::kThrottleLink &&
-               kind != FaultKind::kSlowDns && kind != FaultKind::kLoadBurst;
+               kind != FaultKind::kSlowDns && kind != FaultKind::kLoadBurst &&
+               !is_object_store_fault(kind);
     });
 }
 
@@ -169,7 +170,8 @@ std::unique_ptr<Fault> FaultRunner::make(const FaultPlan& plan, const Target& ta
              .destroys_quorum = request.destroys_quorum,
              .is_destroyed = [this](std::uint32_t node) { return destroyed_.contains(node); },
              .power_cuts = &power_cuts_,
-             .fault_id = id},
+             .fault_id = id,
+             .object_store = request.object_store},
             *target.node);
     }
     Settings placeholders = {{"node", target.name}};

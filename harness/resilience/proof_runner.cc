@@ -13,6 +13,7 @@
 #include "harness/resilience/fault/command_fault.h"
 #include "harness/resilience/fault/fault.h"
 #include "harness/resilience/fault/gray_fault.h"
+#include "harness/resilience/fault/object_store_server.h"
 #include "harness/resilience/faultfs/private_mounts.h"
 #include "harness/resilience/timeouts.h"
 #include "harness/runner/child_jobs.h"
@@ -85,6 +86,8 @@ private:
     Status check_parts(const SystemSpec& system) const {
         WALRUS_RETURN_IF_ERROR(check_present(system, registry_));
         if (task_.scenario.disk_bytes > 0) WALRUS_RETURN_IF_ERROR(check_private_mounts());
+        if (task_.scenario.has_object_store)
+            WALRUS_RETURN_IF_ERROR(ObjectStoreServer::check_present());
         for (const FaultPlan& plan : task_.scenario.faults) {
             WALRUS_RETURN_IF_ERROR(check_host_can_inject(plan.kind));
         }
@@ -143,6 +146,8 @@ private:
         if (!answer) workspace_.keep_server_logs(*directory, as_file_name(system.name));
         const bool keep = options_.keep_data && !answer;
         if (!keep) workspace_.remove_directory(*directory);
+        if (!keep && task_.scenario.has_object_store)
+            workspace_.remove_directory(ObjectStoreServer::directory_beside(*directory));
         return answer ? Status() : answer.error();
     }
 

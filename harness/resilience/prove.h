@@ -11,6 +11,7 @@
 #include "harness/resilience/faultfs/fault_disk.h"
 #include "harness/resilience/faultfs/node_disks.h"
 #include "harness/resilience/network/network.h"
+#include "harness/resilience/network/object_store_proxy.h"
 #include "harness/scenario/resilience.h"
 
 namespace walrus::harness {
@@ -33,6 +34,7 @@ struct ProveRequest {
     NodeDisks* disks = nullptr;  // Null unless the disks are limited or there are several.
     DnsServer* dns = nullptr;    // Null unless the scenario has slow DNS.
     bool destroys_quorum = false;
+    ObjectStoreProxy* object_store = nullptr;  // Null unless the scenario has an object store.
 };
 
 // Phases: warm-up, steady, fault (until every fault is healed), healed, final.  In the last one

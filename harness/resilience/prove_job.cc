@@ -10,6 +10,7 @@
 #include "harness/resilience/fault/data_fault.h"
 #include "harness/resilience/fault/fault.h"
 #include "harness/resilience/fault/gray_fault.h"
+#include "harness/resilience/fault/object_store_server.h"
 #include "harness/resilience/faultfs/fault_disk.h"
 #include "harness/resilience/network/network.h"
 #include "harness/resilience/prove.h"
@@ -28,7 +29,15 @@ struct Parts {
     std::unique_ptr<FaultDisk> disk;
     std::unique_ptr<DnsServer> dns;
     std::unique_ptr<NodeClocks> clocks;
+    std::unique_ptr<ObjectStoreServer> object_store;
     std::unique_ptr<System> system;
+
+    // Fails if a client, a volume or the object store broke.
+    Status check_intact() const {
+        WALRUS_RETURN_IF_ERROR(system->check_client());
+        if (disks) WALRUS_RETURN_IF_ERROR(disks->check_alive());
+        return object_store ? object_store->check_alive() : Status();
+    }
 };
 
 // A small disk for each node, so that one can be full while the others are not.
@@ -85,6 +94,15 @@ Status set_up_network(const ResilienceScenario& scenario, const std::string& dir
     auto dns = DnsServer::start(*parts.network, directory, places);
     if (!dns) return std::move(dns).error();
     parts.dns = std::move(*dns);
+    return {};
+}
+
+Status set_up_object_store(const std::string& directory, std::vector<NodePlace>& places,
+                           Parts& parts) {
+    auto server = ObjectStoreServer::start(parts.network.get(),
+                                           ObjectStoreServer::directory_beside(directory), places);
+    if (!server) return std::move(server).error();
+    parts.object_store = std::move(*server);
     return {};
 }
 
@@ -148,6 +166,8 @@ Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& he
     std::string warning;
     WALRUS_RETURN_IF_ERROR(set_up_disks(*scenario, job.directory, places, *parts));
     WALRUS_RETURN_IF_ERROR(set_up_network(*scenario, job.directory, places, *parts, warning));
+    if (scenario->has_object_store)
+        WALRUS_RETURN_IF_ERROR(set_up_object_store(job.directory, places, *parts));
     job.row.durability = scenario->load.durability = durability_of(*scenario, job.system);
     job.row.name = scenario->name;
     job.row.workload = scenario->load;
@@ -172,28 +192,29 @@ Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& he
         WALRUS_RETURN_IF_ERROR(register_directories(*parts->disk, parts->system->nodes()));
     }
     warm_up(registry, job, *parts->system, {});
-    const Status proved = prove(*parts->system,
-                                {.scenario = *scenario,
-                                 .system = job.system.name,
-                                 .version = version_of(registry, job),
-                                 .run_id = job.run_id,
-                                 .history = job.proof.history,
-                                 .logs = job.proof.logs,
-                                 .network = parts->network.get(),
-                                 .network_text = network_text(parts->network.get(), warning),
-                                 .disk = parts->disk.get(),
-                                 .clocks = parts->clocks.get(),
-                                 .directory = job.directory,
-                                 .has_synchronous_reads = job.system.driver == kCommandDriver &&
-                                                          !has_kafka_client(job.system),
-                                 .disks = parts->disks.get(),
-                                 .dns = parts->dns.get(),
-                                 .destroys_quorum = destroys_quorum(*scenario, job.system)},
-                                machine_clock());
-    Status intact = parts->system->check_client();
-    if (intact && parts->disks) intact = parts->disks->check_alive();
+    const Status proved =
+        prove(*parts->system,
+              {.scenario = *scenario,
+               .system = job.system.name,
+               .version = version_of(registry, job),
+               .run_id = job.run_id,
+               .history = job.proof.history,
+               .logs = job.proof.logs,
+               .network = parts->network.get(),
+               .network_text = network_text(parts->network.get(), warning),
+               .disk = parts->disk.get(),
+               .clocks = parts->clocks.get(),
+               .directory = job.directory,
+               .has_synchronous_reads =
+                   job.system.driver == kCommandDriver && !has_kafka_client(job.system),
+               .disks = parts->disks.get(),
+               .dns = parts->dns.get(),
+               .destroys_quorum = destroys_quorum(*scenario, job.system),
+               .object_store = parts->object_store ? &parts->object_store->proxy() : nullptr},
+              machine_clock());
+    Status intact = parts->check_intact();
     if (intact) return proved;
-    // After a client or a volume broke, the history would wrongly blame the system.
+    // The history would wrongly blame the system.
     std::error_code ignored;
     std::filesystem::remove(job.proof.history, ignored);
     return intact;

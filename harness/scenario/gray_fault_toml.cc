@@ -45,6 +45,15 @@ void read_disk_limits(TomlTable& table, std::uint32_t disks, FaultPlan& plan) {
     }
 }
 
+void read_object_store_fault(TomlTable& table, bool has_object_store, FaultPlan& plan) {
+    if (!has_object_store) table.problem("kind", "needs object_store = true at the top level");
+    if (plan.kind != FaultKind::kSlowObjectStore) return;
+    plan.delay_ns = table.duration_ns("delay", 0);
+    plan.bytes_per_s = read_cap(table, false);
+    if (plan.delay_ns == 0 && plan.bytes_per_s == 0)
+        table.problem("kind", "slow-object-store needs delay or bytes_per_s");
+}
+
 // Returns the highest number of nodes that one injection of the plan can hit.
 std::uint32_t max_targets(const FaultPlan& plan, std::uint32_t nodes, std::uint32_t replicas) {
     std::uint32_t count = 1;
@@ -86,6 +95,8 @@ void read_gray_fault(TomlTable& table, const ResilienceScenario& scenario, Fault
             table.problem("delay", "must be more than 0 and at most 20s");
         }
     }
+    if (is_object_store_fault(plan.kind))
+        read_object_store_fault(table, scenario.has_object_store, plan);
     if (plan.lasts && is_permanent(plan.kind)) {
         table.problem("lasts", "does not apply, because this fault is never undone");
     }

@@ -54,6 +54,9 @@ enum class FaultKind {
     kClockSkew,        // As kClockJump, with a random offset for each node.
     kCommand,          // The user's commands inject and heal it.
     kLoadBurst,        // The writers offer a multiple of their usual rate.
+    kSlowObjectStore,  // The object store's responses to the node are delayed or throttled.
+    kFailObjectStore,  // They are lost, or they are errors.
+    kCutObjectStore,   // The node's traffic to the object store is held back.
 };
 // Returns the value of `kind` in a scenario, such as "restart-storm".
 std::string_view fault_name(FaultKind kind);
@@ -64,6 +67,10 @@ inline bool is_clock_fault(FaultKind kind) {
 }
 inline bool limits_disk(FaultKind kind) {
     return kind == FaultKind::kHungDisk || kind == FaultKind::kThrottleDisk;
+}
+inline bool is_object_store_fault(FaultKind kind) {
+    return kind == FaultKind::kSlowObjectStore || kind == FaultKind::kFailObjectStore ||
+           kind == FaultKind::kCutObjectStore;
 }
 // Returns true for the network faults that a proxy cannot inject.
 inline bool needs_namespaces(FaultKind kind) {
@@ -97,7 +104,7 @@ struct FaultPlan {
     bool in_turn = false;           // One node after the other, each healed before the next.
     bool lasts = false;             // Healed after all other faults, whatever its duration.
     bool outwards = false;          // kOneWay: what it sends is lost, not what it is sent.
-    std::uint64_t delay_ns = 0;     // For slow disks, networks and DNS.
+    std::uint64_t delay_ns = 0;     // For slow disks, networks, DNS and object stores.
     std::uint64_t torn_bytes = 0;   // kPowerLoss: 512 or 4096: some such sectors survive.
     std::uint64_t bytes_per_s = 0;  // The cap of a disk, a link or each connection.  0 means none.
     // Before each node's fault, wait until the system reports that the node may be stopped.
@@ -243,6 +250,7 @@ struct ResilienceScenario {
     std::string path = {};
     std::string fault_title = {};  // The scenario's column in the table of losses.
     std::map<std::string, SystemDetails> system_details = {};  // By the system's name.
+    bool has_object_store = false;
 };
 
 Durability durability_of(const ResilienceScenario& scenario, const SystemSpec& system);

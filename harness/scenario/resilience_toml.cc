@@ -25,22 +25,40 @@
 namespace walrus::harness {
 namespace {
 
-constexpr std::array kFaultKinds = {FaultKind::kKill,         FaultKind::kTerm,
-                                    FaultKind::kPause,        FaultKind::kRestartStorm,
-                                    FaultKind::kWipe,         FaultKind::kBitFlip,
-                                    FaultKind::kDiskFull,     FaultKind::kIsolate,
-                                    FaultKind::kCutPeers,     FaultKind::kCutClients,
-                                    FaultKind::kHalves,       FaultKind::kRing,
-                                    FaultKind::kOneWay,       FaultKind::kSlow,
-                                    FaultKind::kPowerLoss,    FaultKind::kEioOnSync,
-                                    FaultKind::kSlowDisk,     FaultKind::kWipedFirst,
-                                    FaultKind::kRecycle,      FaultKind::kDelayConnection,
-                                    FaultKind::kHungDisk,     FaultKind::kThrottleDisk,
-                                    FaultKind::kThrottleLink, FaultKind::kClosePort,
-                                    FaultKind::kSlowDns,      FaultKind::kCorrupt,
-                                    FaultKind::kDestroy,      FaultKind::kClockJump,
-                                    FaultKind::kClockSkew,    FaultKind::kCommand,
-                                    FaultKind::kLoadBurst};
+constexpr std::array kFaultKinds = {FaultKind::kKill,
+                                    FaultKind::kTerm,
+                                    FaultKind::kPause,
+                                    FaultKind::kRestartStorm,
+                                    FaultKind::kWipe,
+                                    FaultKind::kBitFlip,
+                                    FaultKind::kDiskFull,
+                                    FaultKind::kIsolate,
+                                    FaultKind::kCutPeers,
+                                    FaultKind::kCutClients,
+                                    FaultKind::kHalves,
+                                    FaultKind::kRing,
+                                    FaultKind::kOneWay,
+                                    FaultKind::kSlow,
+                                    FaultKind::kPowerLoss,
+                                    FaultKind::kEioOnSync,
+                                    FaultKind::kSlowDisk,
+                                    FaultKind::kWipedFirst,
+                                    FaultKind::kRecycle,
+                                    FaultKind::kDelayConnection,
+                                    FaultKind::kHungDisk,
+                                    FaultKind::kThrottleDisk,
+                                    FaultKind::kThrottleLink,
+                                    FaultKind::kClosePort,
+                                    FaultKind::kSlowDns,
+                                    FaultKind::kCorrupt,
+                                    FaultKind::kDestroy,
+                                    FaultKind::kClockJump,
+                                    FaultKind::kClockSkew,
+                                    FaultKind::kCommand,
+                                    FaultKind::kLoadBurst,
+                                    FaultKind::kSlowObjectStore,
+                                    FaultKind::kFailObjectStore,
+                                    FaultKind::kCutObjectStore};
 constexpr std::array kNetworks = {NetworkKind::kNone, NetworkKind::kNamespaces, NetworkKind::kProxy,
                                   NetworkKind::kAuto};
 constexpr std::array<std::string_view, 2> kDirections = {"in", "out"};
@@ -284,6 +302,7 @@ ResilienceScenario read_resilience(const toml::table& root, const std::string& p
         table.problem("disk", "is too small for any system: at least 16 MiB");
     }
     read_disk_count(table, scenario);
+    scenario.has_object_store = table.flag("object_store", false);
     scenario.fault_title = table.text("fault_title", "");
     read_systems(table, scenario.systems, problems,
                  [&](TomlTable& system, const std::string& name) {
@@ -353,6 +372,9 @@ std::string_view fault_name(FaultKind kind) {
         case FaultKind::kClockSkew: return "clock-skew";
         case FaultKind::kCommand: return "command";
         case FaultKind::kLoadBurst: return "load-burst";
+        case FaultKind::kSlowObjectStore: return "slow-object-store";
+        case FaultKind::kFailObjectStore: return "fail-object-store";
+        case FaultKind::kCutObjectStore: return "cut-object-store";
     }
     return "unknown";
 }
@@ -385,6 +407,9 @@ std::uint32_t least_nodes_to_cut(FaultKind kind) {
         case FaultKind::kClockSkew:
         case FaultKind::kCommand:
         case FaultKind::kLoadBurst:
+        case FaultKind::kSlowObjectStore:
+        case FaultKind::kFailObjectStore:
+        case FaultKind::kCutObjectStore:
         case FaultKind::kSlowDisk: return 0;
         case FaultKind::kDelayConnection:
         case FaultKind::kCutClients:

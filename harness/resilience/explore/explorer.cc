@@ -55,6 +55,10 @@ std::string_view why_inapplicable(FaultKind kind, const ResilienceScenario& scen
     const std::uint32_t replicas = replicas_of(scenario, system);
     if (needs_namespaces(kind) && scenario.network == NetworkKind::kProxy)
         return "the scenario's network is a proxy";
+    if (is_object_store_fault(kind) && !scenario.has_object_store)
+        return "the scenario has no object store";
+    if (kind == FaultKind::kCorrupt && scenario.has_object_store)
+        return "older records may have left the disks for the object store";
     if (is_permanent(kind) && replicas < 3) return "the records have fewer than three replicas";
     if (kind == FaultKind::kThrottleLink && replicas == 1 && nodes_of(system) > 1)
         return "the records are not replicated";
@@ -87,6 +91,9 @@ Result<FaultChoice> kinds_to_draw(const ResilienceScenario& scenario, const Syst
     if (names.empty()) {
         kinds = survivable_faults(durability_of(scenario, system), nodes_of(system));
         if (scenario.network == NetworkKind::kProxy) kinds.push_back(FaultKind::kSlow);
+        if (scenario.has_object_store)
+            kinds.insert(kinds.end(), {FaultKind::kSlowObjectStore, FaultKind::kFailObjectStore,
+                                       FaultKind::kCutObjectStore});
         // The clock library cannot reach every program, so a user's own system gets no clock
         // faults.
         if (system.driver == "command") std::erase_if(kinds, is_clock_fault);

@@ -51,6 +51,10 @@ FaultSchedule ScheduleDrawer::next() {
                                std::ranges::none_of(chosen, limits_disk);
     if (can_slow_disk && random_.chance(1, 3))
         schedule.push_back(draw_lasting(FaultKind::kSlowDisk));
+    // A slow bucket in the background leaves uploads unfinished when the other faults strike.
+    if (std::ranges::count(kinds_, FaultKind::kSlowObjectStore) > 0 &&
+        std::ranges::none_of(chosen, is_object_store_fault) && random_.chance(1, 2))
+        schedule.push_back(draw_lasting(FaultKind::kSlowObjectStore));
     // Names are looked up only for new connections, so slow DNS needs restarts.
     if (std::erase(chosen, FaultKind::kSlowDns) > 0) {
         schedule.push_back(draw_lasting(FaultKind::kSlowDns));
@@ -101,7 +105,7 @@ DrawnFault ScheduleDrawer::draw(FaultKind kind) {
     if (kind == FaultKind::kSlowDisk) {
         fault.extra_keys = fmt::format("delay = \"{}ms\"\n", 10 + random_.below(60));
     }
-    if (kind == FaultKind::kSlow) {
+    if (kind == FaultKind::kSlow || kind == FaultKind::kSlowObjectStore) {
         fault.extra_keys = fmt::format("delay = \"{}ms\"\n", 20 + random_.below(400));
     }
     if (is_clock_fault(kind)) {
@@ -111,6 +115,10 @@ DrawnFault ScheduleDrawer::draw(FaultKind kind) {
     if (kind == FaultKind::kLoadBurst) {
         fault.target = Role::kAll;
         fault.extra_keys = fmt::format("factor = {}\n", 2 + random_.below(11));
+    }
+    if (is_object_store_fault(kind)) {
+        fault.duration_ms *= 2;  // Uploads are rarer than appends.
+        if (fault.target != Role::kLeader) fault.target = Role::kAll;
     }
     if (limits_disk(kind)) draw_disk_limits(fault);
     if (needs_namespaces(kind)) draw_network_limits(fault);

@@ -136,6 +136,9 @@ std::unique_ptr<Fault> make_fault(const FaultPlan& plan, const FaultTools& tools
         case FaultKind::kThrottleDisk:
         case FaultKind::kThrottleLink:
         case FaultKind::kClosePort:
+        case FaultKind::kSlowObjectStore:
+        case FaultKind::kFailObjectStore:
+        case FaultKind::kCutObjectStore:
         case FaultKind::kSlowDns: return make_gray_fault(plan, tools, node);
         case FaultKind::kDestroy:
         case FaultKind::kWipe:

@@ -17,6 +17,7 @@
 #include "harness/resilience/faultfs/node_disks.h"
 #include "harness/resilience/network/link_shaper.h"
 #include "harness/resilience/network/network.h"
+#include "harness/resilience/network/object_store_proxy.h"
 #include "harness/scenario/resilience.h"
 #include "walrus/base/random.h"
 #include "walrus/base/result.h"
@@ -44,6 +45,7 @@ struct FaultTools {
     std::function<bool(std::uint32_t)> is_destroyed = [](std::uint32_t) { return false; };
     PowerCutRecorder* power_cuts = nullptr;  // If it is null, no evidence is collected.
     std::uint32_t fault_id = 0;
+    ObjectStoreProxy* object_store = nullptr;  // Null unless the scenario has an object store.
 };
 
 // Fails with kUnsupported, and says what is missing, if this host cannot inject the fault.

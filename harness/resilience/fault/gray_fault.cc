@@ -190,6 +190,36 @@ private:
     std::uint64_t before_ = 0;
 };
 
+class ObjectStoreFault final : public GrayFault {
+public:
+    using GrayFault::GrayFault;
+
+    Result<std::string> inject() override {
+        const LinkState state{.cut = plan_.kind == FaultKind::kCutObjectStore,
+                              .delay_ns = plan_.delay_ns,
+                              .bytes_per_s = plan_.bytes_per_s,
+                              .resets = plan_.kind == FaultKind::kFailObjectStore};
+        before_ = tools_.object_store->activity(node_);
+        tools_.object_store->set(node_, state);
+        return fmt::format("requests to the object store {}", state.cut      ? "get no response"
+                                                              : state.resets ? "fail"
+                                                                             : "are slow");
+    }
+    Status check_effect() override {
+        if (tools_.object_store->activity(node_) > before_) return {};
+        return Error{Errc::kNotFound,
+                     "the node did not use the object store during the fault; raise duration, or "
+                     "make the system upload more often"};
+    }
+    Result<std::string> heal() override {
+        tools_.object_store->set(node_, {});
+        return std::string("requests reach the object store as before");
+    }
+
+private:
+    std::uint64_t before_ = 0;
+};
+
 }  // namespace
 
 std::optional<std::string> why_disk_limits_use_fuse(const ResilienceScenario& scenario) {
@@ -201,6 +231,8 @@ std::optional<std::string> why_disk_limits_use_fuse(const ResilienceScenario& sc
 
 std::unique_ptr<Fault> make_gray_fault(const FaultPlan& plan, const FaultTools& tools,
                                        std::uint32_t node) {
+    if (is_object_store_fault(plan.kind))
+        return std::make_unique<ObjectStoreFault>(plan, tools, node);
     switch (plan.kind) {
         case FaultKind::kThrottleLink:
             return std::make_unique<ThrottleLinkFault>(plan, tools, node);

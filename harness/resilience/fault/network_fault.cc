@@ -53,6 +53,9 @@ std::vector<Link> links_of(const FaultPlan& plan, std::uint32_t node, std::uint3
         case FaultKind::kClockSkew:
         case FaultKind::kLoadBurst:
         case FaultKind::kCommand:
+        case FaultKind::kSlowObjectStore:
+        case FaultKind::kFailObjectStore:
+        case FaultKind::kCutObjectStore:
         case FaultKind::kSlowDisk: break;
     }
     return {};

@@ -22,6 +22,7 @@ struct LinkState {
     bool cut = false;
     std::uint64_t delay_ns = 0;     // Of every byte; proxy only.
     std::uint64_t bytes_per_s = 0;  // Of each connection; 0: no limit; proxy only.
+    bool resets = false;            // Data that arrives resets its connection; proxy only.
 };
 
 // The bytes with which some data starts.  An empty element stands for any byte.

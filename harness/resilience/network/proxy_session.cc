@@ -128,6 +128,7 @@ void ProxySession::on_readable(Way& way) {
     if (gate_.state(way.link).cut) {
         return gate_.hold(way.link, [self = shared_from_this(), &way] { self->on_readable(way); });
     }
+    if (gate_.state(way.link).resets) return abort();
     way.is_reading = false;
     std::array<char, kReadBytes> buffer;
     asio::error_code error;
