@@ -48,7 +48,7 @@ public:
             for (auto& [number, segment] : partition.segments) seal(partition, segment);
             raise_leader_epoch(partition);
             // The lost brokers may have deleted objects that this metadata still lists.
-            cluster::truncate_remote_log(data_, id, partition.first().base, index_);
+            cluster::forget_extents(data_, id, {}, index_);
             adapt_config(partition);
             report_.partitions += partition.is_companion() ? 0U : 1U;
         }

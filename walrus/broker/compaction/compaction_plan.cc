@@ -32,6 +32,11 @@ std::optional<CompactionPlan> plan_compaction(const cluster::ClusterState& state
 
     double dirty_bytes = 0;
     bool is_overdue = false;
+    // Restored records count as written at the restore.
+    if (topic.is_remote(dirty) && age_of(topic.first().opened_ms) >= rules.min_lag_ms) {
+        plan.end = topic.first().base;
+        is_overdue = age_of(topic.first().opened_ms) >= rules.max_lag_ms;
+    }
     for (const auto& [number, segment] : topic.segments) {
         if (number == topic.last().number || age_of(segment.sealed_ms) < rules.min_lag_ms) break;
         const Offset from = std::max(dirty, segment.base);

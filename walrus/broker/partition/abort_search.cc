@@ -70,7 +70,7 @@ void AbortSearch::read_ahead(const std::shared_ptr<Question>& question) {
     }
     auto on_read = [self = shared_from_this(), question](const Result<Batches>& batches) {
         if (!batches) return question->done(Error{Errc::kBusy, batches.error().message});
-        if (is_compacted(batches->front()))
+        if (is_compacted(batches->front()) && batches->front().aborted == nullptr)
             return question->done(Error{Errc::kBusy,
                                         "the log was compacted during the search for aborted "
                                         "transactions; retry the fetch"});

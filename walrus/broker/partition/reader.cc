@@ -42,6 +42,11 @@ using JourneyPtr = std::shared_ptr<Journey>;
 
 void try_next(const JourneyPtr& journey);
 
+void read_remote(Core& core, Reading reading, member::ReadCallback done) {
+    const Result<RemoteReader*> remote = RemoteReader::of(core);
+    remote ? (*remote)->read(std::move(reading), std::move(done)) : done(remote.error());
+}
+
 void on_read(const JourneyPtr& journey, Result<Batches> batches) {
     if (batches && !batches->empty()) return journey->done(std::move(batches));
     if (!batches) journey->error = std::move(batches).error();
@@ -80,6 +85,8 @@ void try_next(const JourneyPtr& journey) {
         // Compaction or tiering was faster.
         if (topic != nullptr && (from < topic->compacted.end || topic->is_remote(from)))
             return read_batches(core, journey->reading, journey->done);
+        if (topic != nullptr && RemoteReader::has_copy(core, topic->id, from))
+            return read_remote(core, journey->reading, journey->done);
         return journey->done(journey->error);
     }
     const cluster::NodeId holder = journey->holders.back();
@@ -137,15 +144,16 @@ void read_batches(Core& core, Reading reading, member::ReadCallback done) {
         return done(Error{Errc::kNotFound, "cannot read records: the topic was deleted"});
     if (reading.from < topic->compacted.end)
         return read_compacted(core, topic->compacted, std::move(reading), std::move(done));
-    if (topic->is_remote(reading.from) && reading.from >= topic->trimmed) {
-        const Result<RemoteReader*> remote = RemoteReader::of(core);
-        return remote ? (*remote)->read(std::move(reading), std::move(done)) : done(remote.error());
-    }
+    if (topic->is_remote(reading.from) && reading.from >= topic->trimmed)
+        return read_remote(core, std::move(reading), std::move(done));
     const cluster::Segment* segment = segment_at(*topic, reading.from);
     if (segment == nullptr)
         return done(Error{
             Errc::kOutOfRange,
             fmt::format("cannot read offset {}: no segment contains it", reading.from.value)});
+    // The bucket may have the records that an unclean seal has given up.
+    if (reading.from < segment->base && RemoteReader::has_copy(core, topic->id, reading.from))
+        return read_remote(core, std::move(reading), std::move(done));
     const bool is_gap_at_end = reading.from < segment->base && segment == &topic->last() &&
                                core.member->readable_end(topic->id) <= segment->base;
     if (is_gap_at_end) return done(lost_offsets(reading.from, *segment));

@@ -25,7 +25,8 @@ Error wrong_location(const objectstore::ObjectStore& store, std::uint32_t genera
     return {Errc::kInvalidArgument,
             fmt::format("{} lacks the object {}, so it is not the location that this cluster has "
                         "used; give all brokers the original object_store, and mount it if it is "
-                        "a directory",
+                        "a directory; if the bucket is lost for good, run `walrus-cli cluster "
+                        "object-store --reinitialize`",
                         store.url(), generation_key(generation))};
 }
 
@@ -112,10 +113,9 @@ Result<std::string> read_object(objectstore::ObjectStore& store, cluster::Object
     Result<std::string> bytes = store.get(object_key(id), range);
     if (bytes || bytes.error().code != Errc::kNotFound) return bytes;
     const std::uint32_t generation = cluster::generation_of(id);
-    const Result<std::string> claim = store.get(generation_key(generation), {});
-    if (claim) return bytes;
-    return claim.error().code == Errc::kNotFound ? wrong_location(store, generation)
-                                                 : claim.error();
+    const Result<std::uint32_t> last = last_generation(store);
+    if (!last) return last.error();
+    return *last < generation ? wrong_location(store, generation) : bytes.error();
 }
 
 Status check_ownership(objectstore::ObjectStore& store, const BucketClaim& claim) {

@@ -51,8 +51,8 @@ std::string encode(const BucketClaim& claim);
 
 // Returns the highest generation, or 0 if no cluster has used the prefix.
 Result<std::uint32_t> last_generation(objectstore::ObjectStore& store);
-// Reads a part of an object.  It fails with kNotFound only if the store has the claim of the
-// object's generation, so that a wrong location does not look like a lost object.
+// Reads a part of an object.  It fails with kNotFound only if the store has a claim of the
+// object's generation or a later one, so that a wrong location does not look like a lost object.
 Result<std::string> read_object(objectstore::ObjectStore& store, cluster::ObjectId id,
                                 objectstore::ByteRange range);
 // Checks that the bucket has this claim.  kInvalidArgument: it is another bucket.

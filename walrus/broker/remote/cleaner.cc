@@ -1,5 +1,7 @@
 #include "walrus/broker/remote/cleaner.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -73,7 +75,9 @@ void Cleaner::on_checkpoints_expired(CheckpointId oldest) {
         horizon_ = keeps_older_generations_ ? 0 : std::min(horizon_, cluster::index_of(oldest));
     earlier_reservations_ = std::exchange(reservations_, {});
     sparse_.clear();
-    rewritten_ = {};
+    missing_.clear();
+    next_listed_ = 0;
+    pass_status_ = {};
     scan(0);
 }
 
@@ -121,11 +125,11 @@ void Cleaner::rewrite() {
     if (sparse_.empty()) {
         if (passes_until_sweep_ == 0) return sweep("");
         --passes_until_sweep_;
-        return end_pass(rewritten_);
+        return end_pass(pass_status_);
     }
     auto on_rewritten = [this](std::vector<cluster::ObjectId> rest, const Status& status) {
         sparse_ = std::move(rest);
-        if (!status) rewritten_ = status;
+        if (!status) pass_status_ = status;
         core_.later(while_alive([this] { rewrite(); }));
     };
     rewrite_ = rewrite_objects(core_, jobs_, claim_, std::exchange(sparse_, {}),
@@ -147,16 +151,70 @@ bool Cleaner::is_orphan(const std::string& name) const {
 void Cleaner::sweep(const std::string& after) {
     auto on_page = [this](const Result<objectstore::Listing>& page) {
         if (!page) return end_pass(page.error());
+        find_missing(*page);
         std::vector<std::string> keys;
         for (const std::string& name : page->names)
             if (is_orphan(name)) keys.push_back(std::string(kObjectsFolder) + "/" + name);
         remove(std::move(keys), [this, next = page->has_more ? page->names.back() : ""] {
             if (!next.empty()) return sweep(next);
-            sweep_probes();
+            if (missing_.empty()) return sweep_probes();
+            // With old metadata, an object that was rightly deleted would look lost.
+            core_.member->read_barrier(while_alive([this](const Status& caught_up) {
+                caught_up ? replace_missing() : end_pass(caught_up);
+            }));
         });
     };
     jobs_.run([&store = remote_.store(), after] { return store.list(kObjectsFolder, after); },
               while_alive(std::move(on_page)));
+}
+
+void Cleaner::find_missing(const objectstore::Listing& page) {
+    const auto& objects = core_.state().data().objects;
+    for (auto at = objects.lower_bound(next_listed_); at != objects.end(); ++at) {
+        const auto& [id, object] = *at;
+        const std::string name = remote_name(id);
+        if (page.has_more && name > page.names.back()) break;
+        next_listed_ = id + 1;
+        const bool was_committed_earlier =
+            !reservations_.contains(id) && (cluster::generation_of(id) < claim_.generation ||
+                                            cluster::index_of(id) < previous_pass_index_);
+        if (object.live_bytes > 0 && was_committed_earlier &&
+            !std::ranges::binary_search(page.names, name))
+            missing_.insert(id);
+    }
+}
+
+void Cleaner::replace_missing() {
+    constexpr std::size_t kPartitionsPerCommand = 10'000;
+    cluster::ForgetExtents command;
+    cluster::ObjectId example = 0;
+    std::string loss;
+    for (const auto& [id, log] : core_.state().data().remote_logs) {
+        const cluster::Topic& topic = *core_.topic(id);
+        for (const auto& [base, extent] : log.extents) {
+            if (!missing_.contains(extent.object)) continue;
+            if (loss.empty()) example = extent.object;
+            if (loss.empty() && topic.is_remote(extent.base))
+                loss = fmt::format(
+                    "no broker has the records of partition {} from offset {} on, "
+                    "so put the objects back, or delete those records",
+                    topic.name, base);
+            if (!topic.is_remote(Offset{extent.end.value - 1}) &&
+                command.from.size() < kPartitionsPerCommand)
+                command.from.try_emplace(id, extent.base);
+        }
+    }
+    if (example == 0) return sweep_probes();
+    ++remote_.corrupt_reads;
+    pass_status_ = Error{
+        Errc::kCorruption,
+        fmt::format("{} objects are missing from {}, such as {}; {}", missing_.size(),
+                    remote_.store().url(), object_key(example),
+                    loss.empty() ? "their records will be uploaded again, but check the bucket's "
+                                   "lifecycle rules"
+                                 : loss)};
+    if (command.from.empty()) return sweep_probes();
+    core_.member->propose(std::move(command), while_alive([this](const auto&) { sweep_probes(); }));
 }
 
 void Cleaner::sweep_probes() {
@@ -168,7 +226,7 @@ void Cleaner::sweep_probes() {
                 keys.push_back("probes/" + name);
         remove(std::move(keys), [this] {
             passes_until_sweep_ = kPassesPerSweep - 1;
-            end_pass(rewritten_);
+            end_pass(pass_status_);
         });
     };
     jobs_.run([&store = remote_.store()] { return store.list("probes", ""); },
@@ -187,6 +245,8 @@ void Cleaner::remove(std::vector<std::string> keys, std::function<void()> then) 
 void Cleaner::end_pass(const Status& status) {
     is_running_ = false;
     rewrite_.reset();
+    // What has made a pass fail may also have cost objects.
+    if (!status && status.error().code != Errc::kBusy) passes_until_sweep_ = 0;
     next_pass_ms_ = core_.loop.now_ms() + remote_.options().cleanup_interval_ms;
     remote_.report("cleanup", status, core_.loop.now_ms());
 }

@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "walrus/broker/core.h"
@@ -42,6 +43,10 @@ private:
     void rewrite();
     // Lists one page of the bucket, and deletes the objects in it that the metadata does not know.
     void sweep(const std::string& after);
+    // Notes the objects that belong on this page of the listing, and are not on it.
+    void find_missing(const objectstore::Listing& page);
+    // Reports the missing objects, and has their records uploaded again if they are still local.
+    void replace_missing();
     // Deletes the test objects that interrupted checks have left since before the previous sweep.
     void sweep_probes();
     bool is_orphan(const std::string& name) const;
@@ -62,9 +67,11 @@ private:
     std::map<cluster::ObjectId, std::uint64_t> earlier_reservations_;
     std::map<cluster::ObjectId, std::uint64_t> reservations_;
     std::vector<cluster::ObjectId> sparse_;
+    cluster::ObjectId next_listed_ = 0;  // The sweep has checked the objects before this one.
+    std::set<cluster::ObjectId> missing_;
     std::vector<std::string> earlier_probes_;
     std::shared_ptr<const void> rewrite_;
-    Status rewritten_;
+    Status pass_status_;  // A failure that does not end the pass.
 };
 
 }  // namespace walrus::broker

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/cluster/metadata/segment_list.h"
 #include "walrus/records/batch_copy.h"
 
 namespace walrus::broker {
@@ -25,6 +26,18 @@ Offset block_base(const ExtentIndex& index, std::size_t block) {
     return block == 0 ? index.base : index.blocks[block - 1].end;
 }
 
+// Returns the offset at which a read from `from` must return to the local segments.
+Offset remote_read_end(Core& core, cluster::TopicId id, Offset from) {
+    const cluster::Topic& topic = *core.topic(id);
+    if (topic.is_remote(from)) return topic.first().base;
+    const cluster::Segment* const segment = cluster::segment_containing(topic, from);
+    const member::LockedNotes main = core.member->lock_notes();
+    const cluster::RemoteLog* const log = main.state.data().remote_log(id);
+    if (segment == nullptr || log == nullptr || log->find(from) == nullptr) return {};
+    const bool is_sealed = segment->state == cluster::SegmentState::kSealed;
+    return is_sealed ? std::min(segment->end(), log->stable_end()) : Offset();
+}
+
 Error remote_log_changed() {
     return {Errc::kBusy, "cannot read records: they have just been moved or deleted"};
 }
@@ -38,6 +51,10 @@ Result<RemoteReader*> RemoteReader::of(Core& core) {
                      "started without object_store"};
     if (core.remote_reader == nullptr) core.remote_reader = std::make_shared<RemoteReader>(core);
     return core.remote_reader.get();
+}
+
+bool RemoteReader::has_copy(Core& core, cluster::TopicId topic, Offset offset) {
+    return core.options.remote != nullptr && offset < remote_read_end(core, topic, offset);
 }
 
 RemoteReader::RemoteReader(Core& core)
@@ -143,8 +160,9 @@ bool RemoteReader::prepare(const Reading& reading, std::function<void()> on_prog
 }
 
 void RemoteReader::read(Reading reading, member::ReadCallback done) {
-    const Offset remote_end = core_.topic(reading.topic)->first().base;
-    ExtentCache::Entry* const entry = load(reading, remote_end);
+    const Offset remote_end = remote_read_end(core_, reading.topic, reading.from);
+    ExtentCache::Entry* const entry =
+        reading.from < remote_end ? load(reading, remote_end) : nullptr;
     if (entry == nullptr) return done(remote_log_changed());
     if (has_block_with(*entry, reading.from)) return done(take(*entry, reading, remote_end));
     if (cache_.is_backing_off(*entry)) return done(*entry->error);

@@ -1,4 +1,5 @@
-// RemoteReader: reads the offsets that only object storage has (cluster::Topic::is_remote).
+// RemoteReader: reads the offsets that only object storage has (cluster::Topic::is_remote), and
+// those whose replicas are unreachable or lost.
 //
 // Each sequential reader of a partition is a stream.  Its read-ahead grows with what it has
 // consumed, so a short read downloads little, and a long one keeps many ranges in flight.
@@ -19,6 +20,9 @@ class RemoteReader {
 public:
     // Returns the loop's reader, or an error if the broker has no object store.
     static Result<RemoteReader*> of(Core& core);
+
+    // Returns true if the bucket has a stable copy of an offset that should be on the brokers.
+    static bool has_copy(Core& core, cluster::TopicId topic, Offset offset);
 
     explicit RemoteReader(Core& core);
 

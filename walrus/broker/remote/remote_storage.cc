@@ -202,6 +202,32 @@ void RemoteStorage::request_checkpoint(std::function<void(Result<cluster::Index>
                           });
 }
 
+// No upload can be committed before the claim exists, so none is forgotten in vain.
+void RemoteStorage::reinitialize(StatusCallback done) {
+    const std::optional<BucketClaim> claim = own_claim();
+    if (!claim)
+        return done(Error{Errc::kInvalidArgument,
+                          "cannot reinitialize the object store: it is read-only, or the cluster "
+                          "has not used one yet"});
+    auto& store = remote_.store();
+    auto on_forgotten = [this, &store, claim = *claim, done, alive = std::weak_ptr(core_.alive)](
+                            const Result<cluster::CommandResult>& result) {
+        if (!result) return done(result.error());
+        if (alive.expired() || core_.member == nullptr) return done(broker_closed());
+        checks_.run([&store, claim] { return claim_generation(store, claim); }, done);
+    };
+    checks_.run([&store] { return last_generation(store); },
+                [this, &store, done, on_forgotten](const Result<std::uint32_t>& last) {
+                    if (!last) return done(last.error());
+                    if (*last != 0)
+                        return done(Error{Errc::kInvalidArgument,
+                                          fmt::format("cannot reinitialize {}: a cluster is using "
+                                                      "it, so it is not lost",
+                                                      store.url())});
+                    core_.member->propose(cluster::ForgetExtents{.is_for_all = true}, on_forgotten);
+                });
+}
+
 void RemoteStorage::check(std::function<void(Result<std::string>)> done) {
     auto work = [&store = remote_.store(), claim = own_claim(), reads_only = is_read_only(),
                  name = fmt::format("{:016x}-{}", core_.member->self().boot,
@@ -211,7 +237,15 @@ void RemoteStorage::check(std::function<void(Result<std::string>)> done) {
         const Result<std::uint32_t> generation = last_generation(store);
         return generation ? Result<std::string>("") : generation.error();
     };
-    checks_.run(std::move(work), std::move(done));
+    // The admin API waits for five seconds.
+    constexpr std::uint64_t kCheckTimeoutMs = 4'000;
+    const auto respond = [pending = std::make_shared<decltype(done)>(std::move(done))](
+                             const Result<std::string>& result) {
+        if (*pending) std::exchange(*pending, {})(result);
+    };
+    checks_.run(std::move(work), respond);
+    const Error silence{Errc::kTimeout, remote_.store().url() + " did not respond within 4 s"};
+    core_.later([respond, silence] { respond(silence); }, kCheckTimeoutMs);
 }
 
 }  // namespace walrus::broker

@@ -32,6 +32,8 @@ public:
     // Asks the controller for a checkpoint.  Reports an index that only the ids of checkpoints
     // that begin later exceed.  kInvalidArgument: this cluster takes no checkpoints.
     void request_checkpoint(std::function<void(Result<cluster::Index>)> done);
+    // Starts again in a location that no cluster has claimed, and has all local records uploaded.
+    void reinitialize(StatusCallback done);
     // Tests the bucket, and reports a warning or "".
     void check(std::function<void(Result<std::string>)> done);
 

@@ -193,4 +193,14 @@ Result<RestoredCluster> restore_cluster(objectstore::ObjectStore& store,
     return restored;
 }
 
+Result<std::vector<std::string>> missing_objects(objectstore::ObjectStore& store,
+                                                 const cluster::ClusterData& metadata) {
+    const auto names = objectstore::list_all(store, kObjectsFolder);
+    if (!names) return names.error();
+    std::vector<std::string> keys;
+    for (const auto& [id, object] : metadata.objects)
+        if (!std::ranges::binary_search(*names, remote_name(id))) keys.push_back(object_key(id));
+    return keys;
+}
+
 }  // namespace walrus::broker

@@ -35,4 +35,8 @@ Result<std::vector<CheckpointId>> list_checkpoints(objectstore::ObjectStore& sto
 Result<RestoredCluster> restore_cluster(objectstore::ObjectStore& store,
                                         const RestoreRequest& request);
 
+// Lists the bucket, and returns the keys of the objects that the metadata needs and does not find.
+Result<std::vector<std::string>> missing_objects(objectstore::ObjectStore& store,
+                                                 const cluster::ClusterData& metadata);
+
 }  // namespace walrus::broker

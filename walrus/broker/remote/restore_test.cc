@@ -122,6 +122,16 @@ TEST_F(Restore, ACompactedTopicReturnsWithoutItsReplacedValues) {
     EXPECT_EQ(next->committed("t"), (Texts{"kept=2", "last=2", "last=2"}));
 }
 
+TEST_F(Restore, RestoredRecordsAreCompactedWithoutNewWrites) {
+    old_.make("t", {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "8000"}});
+    for (const char* text : {"a=1", "a=2"}) old_.append("t", {text});
+    ASSERT_NE(old_.checkpoint(), 0U);
+    const auto next = restore();
+    EXPECT_EQ(next->committed("t").size(), 2U);
+    next->world_.run_for(10'000);
+    EXPECT_EQ(next->committed("t"), Texts{"a=2"});
+}
+
 TEST_F(Restore, TheOldClusterCanNoLongerChangeTheBucket) {
     old_.make_tiered("t");
     const Texts written = old_.fill("t", 35);

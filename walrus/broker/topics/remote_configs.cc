@@ -23,10 +23,10 @@ Status check_local_retention(const ClusterConfigs& configs, const cluster::Topic
     const std::int64_t total = std::max<std::int64_t>(number(names.total), -1);
     const std::int64_t local = number(names.local) == kLikeTotal ? total : number(names.local);
     if (total >= 0 && (local < 0 || local > total))
-        return Error{Errc::kInvalidArgument,
-                     fmt::format("config {}: {} must not be unlimited or greater than {}, which is "
-                                 "{}",
-                                 names.local, local, names.total, total)};
+        return Error{
+            Errc::kInvalidArgument,
+            fmt::format("config {}: {} exceeds {}, which is {}", names.local,
+                        local < 0 ? "-1 (unlimited)" : std::to_string(local), names.total, total)};
     if (local != total && configs.setting(config, kCopyDisableConfig) == "true")
         return Error{
             Errc::kInvalidArgument,

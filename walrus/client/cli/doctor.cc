@@ -323,6 +323,8 @@ private:
     // Reports what has failed, and lets the broker write, read, list and delete a test object.
     void check_object_store() {
         const auto shown = context_.get("/v1/object-store");
+        if (shown && shown->status == 400)
+            return add("bucket", Verdict::kFailure, response_error(*shown).message);
         const Json status = Json::parse(shown ? shown->body : "", nullptr, false);
         if (!status.is_object() || !status.contains("url")) return;
         const auto tested = context_.post("/v1/object-store/check");

@@ -34,6 +34,7 @@ CommandResult apply_body(ClusterData& data, Index index, const ReserveObject& co
 CommandResult apply_body(ClusterData& data, Index index, const CommitObject& command);
 CommandResult apply_body(ClusterData& data, Index index, const ForgetObjects& command);
 CommandResult apply_body(ClusterData& data, Index index, const OffloadSegments& command);
+CommandResult apply_body(ClusterData& data, Index index, const ForgetExtents& command);
 
 inline CommandResult rejected(Outcome outcome) {
     return {.outcome = outcome};
@@ -47,6 +48,8 @@ Offset offset_limit(const Topic& topic);
 void settle_offsets(ClusterData& data, Index index, const std::vector<CursorCommit>& commits);
 // Releases the extents below the log start offset.  Call it after that offset may have risen.
 void prune_remote_log(ClusterData& data, Topic& topic, Index index);
+// Takes the offsets from `end` on out of the remote log, because they will be assigned again.
+void truncate_remote_log(ClusterData& data, TopicId topic, Offset end, Index index);
 void delete_remote_log(ClusterData& data, TopicId topic, Index index);
 // It meets the topic's sealed segments.
 bool can_begin(const Topic& topic, const Compacted& compacted);

@@ -133,15 +133,29 @@ void truncate_remote_log(ClusterData& data, TopicId topic, Offset end, Index ind
     const RemoteLog* const log = data.remote_log(topic);
     if (log == nullptr || log->end() <= end) return;
     const Extent* const first = log->find(end);
-    const Topic* const partition = find_topic(data, topic);
+    const Topic& partition = std::as_const(data).topics.at(topic);
     // An extent can hold the only copy of older records.  Then only its end is taken back.
-    if (first != nullptr && partition->has_remote_history &&
-        first->base < partition->first().base) {
+    if (first != nullptr && partition.has_remote_history && first->base < partition.first().base) {
         data.remote_logs.at(topic).extents.at(first->base.value).end = end;
         return erase_extents(data, topic, end, Offset{kMaxPosition}, index);
     }
     erase_extents(data, topic, first == nullptr ? Offset{} : first->base, Offset{kMaxPosition},
                   index);
+}
+
+void forget_extents(ClusterData& data, TopicId topic, Offset from, Index index) {
+    if (data.remote_log(topic) == nullptr) return;
+    const Topic& partition = std::as_const(data).topics.at(topic);
+    if (partition.has_remote_history) from = std::max(from, partition.first().base);
+    truncate_remote_log(data, topic, from, index);
+}
+
+CommandResult apply_body(ClusterData& data, Index index, const ForgetExtents& command) {
+    for (const auto& [topic, from] : command.from) forget_extents(data, topic, from, index);
+    if (!command.is_for_all) return {};
+    for (const auto& [topic, partition] : std::as_const(data).topics)
+        forget_extents(data, topic, {}, index);
+    return {};
 }
 
 CommandResult apply_body(ClusterData& data, Index index, const ReserveObject& command) {

@@ -75,9 +75,9 @@ struct ClusterData {
 // refused.
 std::optional<std::string> fault_of(const ClusterData& data);
 
-// Takes the offsets from `end` on out of the partition's remote log, because they will be assigned
-// or uploaded again.  `index` is that of the command that does so.
-void truncate_remote_log(ClusterData& data, TopicId topic, Offset end, Index index);
+// Takes the offsets from `from` on out of the partition's remote log, except for remote history.
+// `index` is that of the command that does so.
+void forget_extents(ClusterData& data, TopicId topic, Offset from, Index index);
 
 struct StateUpdate;
 

@@ -305,7 +305,7 @@ struct SetCompacted {
 };
 
 // Reserves the object whose id has this generation and the index of the command.  This command and
-// the next three need cluster version 6.
+// the next four need cluster version 6.
 struct ReserveObject {
     std::uint32_t generation = 0;
 
@@ -358,12 +358,21 @@ struct OffloadSegments {
     bool operator==(const OffloadSegments&) const = default;
 };
 
+// Takes extents out of remote logs, so that their records are uploaded again.  Remote history
+// stays.
+struct ForgetExtents {
+    std::map<TopicId, Offset> from = {};  // The first offset to forget, by partition.
+    bool is_for_all = false;              // It applies to all offsets of all partitions.
+
+    bool operator==(const ForgetExtents&) const = default;
+};
+
 using CommandBody =
     std::variant<UpsertNode, SetNodeState, CreateTopic, UpdateTopic, DeleteTopic, SealAndOpen,
                  BeginSeal, Seal, UncleanSeal, OpenSegment, ChangeReplicas, DropSegments,
                  AcquireCursor, CommitCursors, DeleteCursor, InitProducer, ExpireProducers,
                  TrimTopics, SetNotes, Settle, SetCompacted, ChangeOffsets, ReserveObject,
-                 CommitObject, ForgetObjects, OffloadSegments>;
+                 CommitObject, ForgetObjects, OffloadSegments, ForgetExtents>;
 // The first so many of them.
 inline constexpr std::size_t kCommandsOfVersion1 = 17;
 inline constexpr std::size_t kCommandsOfVersion2 = 18;

@@ -51,6 +51,7 @@ std::vector<CommandBody> one_of_each() {
         CommitObject{3, 4, {{5, 6, 7, {Extent{Offset{8}, Offset{9}, 3}}}}, {{5, Extent{}, 10}}},
         ForgetObjects{{3, 4}},
         OffloadSegments{3, 4},
+        ForgetExtents{{{3, Offset{4}}}, true},
     };
 }
 

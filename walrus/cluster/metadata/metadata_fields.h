@@ -255,6 +255,10 @@ template <class Io>
 void fields(Io& io, Like<Io, OffloadSegments>& v) {
     io(v.topic, v.first_kept);
 }
+template <class Io>
+void fields(Io& io, Like<Io, ForgetExtents>& v) {
+    io(v.from, v.is_for_all);
+}
 
 template <class Io>
 void fields(Io& io, Like<Io, CommandId>& v) {

@@ -66,6 +66,21 @@ TEST_F(RemoteLogTest, OnlyStableExtentsAllowAnOffload) {
     EXPECT_FALSE(topic().is_remote(Offset{10}));
 }
 
+TEST_F(RemoteLogTest, OnlyExtentsWithLocalRecordsAreForgotten) {
+    const ObjectId first = upload(0, 15);
+    const ObjectId second = upload(15, 20);
+    const ObjectId third = upload(20, 30);
+    run(OffloadSegments{topic_, 2});
+    run(ForgetExtents{{{topic_, Offset{20}}, {99, Offset{}}}});
+    EXPECT_TRUE(is_released(third));
+    EXPECT_FALSE(is_released(second));
+    run(ForgetExtents{.is_for_all = true});
+    EXPECT_TRUE(is_released(second));
+    EXPECT_FALSE(is_released(first));
+    EXPECT_EQ(run(OffloadSegments{topic_, 3}), Outcome::kWrongState);
+    EXPECT_NE(upload(10, 30), 0U);
+}
+
 TEST_F(RemoteLogTest, AnUploadLeavesNoGapAndReplacesNoOnlyCopy) {
     EXPECT_EQ(upload(5, 10), 0U);
     const ObjectId first = upload(0, 15);

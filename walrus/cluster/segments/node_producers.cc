@@ -24,9 +24,11 @@ void SegmentNode::load_producers(Reign& reign, const Topic& topic) {
     const Replica* own = find_replica(key);
     if (own != nullptr && own->complete() && own->knows_producers())
         return begin_reign(reign, own->producers());
-    // An unclean seal has accepted the loss of the only replica's disk, which had the table too.
+    // An unclean seal has accepted the loss of the disks or the brokers that had the table too.
+    const auto is_live = [&](const ReplicaId& each) { return is_live_copy(state_.data(), each); };
     const bool is_gone =
-        source->replicas.size() == 1 && is_member(*source) && is_lost(key) &&
+        ((source->replicas.size() == 1 && is_member(*source) && is_lost(key)) ||
+         std::ranges::none_of(source->replicas, is_live)) &&
         std::any_of(topic.segments.upper_bound(source->number), topic.segments.end(),
                     [](const auto& later) { return later.second.lost_records > 0; });
     if (is_gone) return begin_reign(reign, {});
@@ -34,7 +36,7 @@ void SegmentNode::load_producers(Reign& reign, const Topic& topic) {
     const ReplicaId* holder = nullptr;
     for (std::size_t left = source->replicas.size() + 1; left > 0; --left) {
         holder = &source->replicas[reign.asked++ % source->replicas.size()];
-        if (is_live_copy(state_.data(), *holder)) break;
+        if (is_live(*holder)) break;
     }
     send(holder->node, ProducersRequest{key, source->length});
 }

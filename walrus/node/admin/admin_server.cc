@@ -484,6 +484,7 @@ void HttpServer::route_operations() {
     router_.post("/v1/repair", by_verb("repair"));
     router_.get("/v1/object-store", by_verb("object-store"));
     router_.post("/v1/object-store/check", by_verb("object-store-check"));
+    router_.post("/v1/object-store/reinitialize", by_verb("object-store-reinitialize"));
     router_.post("/v1/object-store/checkpoint", by_verb("object-store-checkpoint"));
 }
 

@@ -255,7 +255,7 @@ void MemberAdmin::operate(const OperationRequest& request, JsonCallback done) {
     if (request.node.empty() && request.topic.empty() && is_version_verb(request.verb))
         return operate_on_version(member_, request.verb, done);
     if (request.node.empty() && request.topic.empty() && is_object_store_verb(request.verb))
-        return operate_on_object_store(remote_storage_, request.verb, done);
+        return operate_on_object_store(remote_storage_, member_.state(), request.verb, done);
     const auto operation = parse_operation(request);
     if (!operation) return done(operation.error());
     member_.operate(*operation, kPatienceMs,

@@ -172,6 +172,20 @@ void handle(const Context& context, ListOffsetsRequest request, Call call) {
             list_one(context, self, asked.name, asked.partitions[p],
                      {answer, version, t, p, request.isolation_level != 0});
     }
+    // As in Kafka, the timeout limits the searches that wait for object storage.
+    const auto is_search = [](const ListOffsetsPartition& asked) {
+        return asked.timestamp >= 0 || asked.timestamp == kLatestTime;
+    };
+    const auto has_search = [&](const ListOffsetsTopic& topic) {
+        return std::ranges::any_of(topic.partitions, is_search);
+    };
+    if (request.timeout_ms <= 0 || answer.use_count() == 1 ||
+        std::ranges::none_of(request.topics, has_search))
+        return;
+    context.loop.after_ms(static_cast<std::uint64_t>(request.timeout_ms),
+                          [weak = std::weak_ptr(answer)] {
+                              if (const auto waiting = weak.lock()) waiting->send();
+                          });
 }
 
 // An older epoch ended where the present one's log goes on: no record that a client was given is

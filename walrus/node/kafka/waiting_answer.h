@@ -14,12 +14,14 @@ template <class Response>
 class WaitingAnswer {
 public:
     explicit WaitingAnswer(Call call) : call_(std::move(call)) {}
-    ~WaitingAnswer() {
-        if (call_.slot) call_.answer(response);
-    }
+    ~WaitingAnswer() { send(); }
     WaitingAnswer(const WaitingAnswer&) = delete;
     WaitingAnswer& operator=(const WaitingAnswer&) = delete;
 
+    // Sends the response as it is, unless it was sent before.
+    void send() {
+        if (call_.slot) call_.answer(response);
+    }
     const Asker& asker() const { return call_.asker; }
 
     Response response = {};

@@ -132,6 +132,16 @@ Result<std::string> check_object_store(const Config& config) {
     if (is_new && config.restore_from_object_store) {
         const auto drill = broker::restore_cluster(store, restore_request(config, 0));
         if (!drill) return drill.error();
+        const auto missing = broker::missing_objects(store, drill->metadata);
+        if (!missing) return missing.error();
+        if (!missing->empty())
+            return Error{
+                Errc::kCorruption,
+                fmt::format("checkpoint {} needs {} objects that are missing from {}, such "
+                            "as {}; a restore could not read their records, so put them "
+                            "back, or try another checkpoint with --restore-checkpoint",
+                            broker::remote_name(drill->checkpoint), missing->size(), store.url(),
+                            missing->front())};
     }
     if (config.object_store_read_only) return std::string();
     Result<std::string> warning =

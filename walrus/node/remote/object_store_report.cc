@@ -36,12 +36,21 @@ bool is_object_store_verb(std::string_view verb) {
     return verb.starts_with("object-store");
 }
 
-void operate_on_object_store(broker::RemoteStorage* storage, std::string_view verb,
-                             const JsonCallback& done) {
+void operate_on_object_store(broker::RemoteStorage* storage, const cluster::ClusterState& state,
+                             std::string_view verb, const JsonCallback& done) {
+    if (storage == nullptr && !state.data().objects.empty())
+        return done(Error{Errc::kInvalidArgument,
+                          "the cluster has records in an object store, but this broker cannot read "
+                          "them; start it with the cluster's --object-store"});
     if (storage == nullptr)
         return done(Error{Errc::kNotFound,
                           "this broker has no object store; start it with --object-store"});
     if (verb == "object-store") return done(object_store_document(storage->status()));
+    if (verb == "object-store-reinitialize")
+        return storage->reinitialize([done](const Status& status) {
+            if (!status) return done(status.error());
+            done(json_document({{"message", "the object store was reinitialized"}}));
+        });
     if (verb == "object-store-checkpoint")
         return storage->request_checkpoint([done](const Result<cluster::Index>& index) {
             index ? done(json_document({{"index", *index}})) : done(index.error());

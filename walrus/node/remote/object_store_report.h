@@ -11,8 +11,8 @@ namespace walrus::node {
 
 bool is_object_store_verb(std::string_view verb);
 // `storage` is null if the broker has no object store.
-void operate_on_object_store(broker::RemoteStorage* storage, std::string_view verb,
-                             const JsonCallback& done);
+void operate_on_object_store(broker::RemoteStorage* storage, const cluster::ClusterState& state,
+                             std::string_view verb, const JsonCallback& done);
 // Without an object store, the families have no samples.
 void add_object_store_metrics(Exposition& out, const broker::RemoteStorage* storage);
 

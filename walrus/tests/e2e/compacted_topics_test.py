@@ -3,6 +3,7 @@
 
 import os
 import struct
+import subprocess
 import time
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition
@@ -56,6 +57,20 @@ class CompactedTopics:
             keys.append(message.key())
         self.assertEqual(message.error().code(), KafkaError._PARTITION_EOF)
         return keys
+
+    def test_a_leader_balance_leaves_compaction_output_alone(self) -> None:
+        def cli(*words: str) -> str:
+            return subprocess.check_output([os.environ["WALRUS_CLI"], "cluster", *words], text=True,
+                                           env=self.servers[0].cli_environment())
+
+        for _ in range(3):
+            topic = self.topic(cleanup_policy="compact", max_compaction_lag_ms="1")
+            cli("transfer", "--topic", topic, "--to", "1")
+            self.until("the transfer", lambda: self.leader(topic) == self.servers[0].kafka)
+            with self.wire(topic) as client:
+                self.write(client, topic, batch_of((b"key", b"value")))
+                self.wait_for_compaction(client, topic, 1)
+        self.assertNotIn("/compacted/", cli("balance"))
 
     def test_a_fetch_in_a_gap_returns_the_next_record(self) -> None:
         topic = self.topic(walrus_accept_gaps="true", walrus_segment_records=str(100 * GAP))

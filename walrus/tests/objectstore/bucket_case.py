@@ -56,10 +56,21 @@ class BucketCase(ServerCase):
             self.nodes.pop(number).kill()
             shutil.rmtree(Path(self.data_dir, f"node_{number}"))
 
-    def cli(self, number: int, *words: str, code: int = 0) -> str:
-        done = subprocess.run([os.environ["WALRUS_CLI"], "--timeout", f"{PATIENCE_S}s", *words],
+    def kill_leader(self, topic: str) -> int:
+        """Kills the leader of the topic's partition 0, and returns the id of another broker."""
+        with self.leader_of(1, topic) as client:
+            address = client.leader(topic)
+        [leader] = [number for number, node in self.nodes.items() if node.kafka == address]
+        self.nodes.pop(leader).kill()
+        return min(self.nodes)
+
+    def try_cli(self, number: int, *words: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run([os.environ["WALRUS_CLI"], "--timeout", f"{PATIENCE_S}s", *words],
                               env=self.nodes[number].cli_environment(), text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
+    def cli(self, number: int, *words: str, code: int = 0) -> str:
+        done = self.try_cli(number, *words)
         self.assertEqual(done.returncode, code, done.stdout)
         return done.stdout
 
@@ -94,16 +105,16 @@ class BucketCase(ServerCase):
         with Wire(self.nodes[number].kafka) as client:
             return Wire(until("a leader", lambda: client.leader(topic)))
 
-    def list_offset(self, number: int, topic: str, timestamp: int) -> int:
-        """Asks with ListOffsets version 9.  Returns -1 if the response has an error."""
+    def list_offset(self, number: int, topic: str, timestamp: int, timeout_ms: int = 0) -> int:
+        """Asks with ListOffsets version 10.  Returns an offset, or a negated error code."""
         name = text(topic)[2:]
         body = (b"\0" + struct.pack(">ibbb", -1, 0, 2, len(name) + 1) + name + b"\2" +
-                struct.pack(">iiq", 0, -1, timestamp) + b"\0\0\0")
+                struct.pack(">iiq", 0, -1, timestamp) + b"\0\0" + struct.pack(">ib", timeout_ms, 0))
         with self.leader_of(number, topic) as client:
-            response = client.ask(LIST_OFFSETS, 9, body) or b""
+            response = client.ask(LIST_OFFSETS, 10, body) or b""
         _, error, _, offset = struct.unpack_from(
             ">ihqq", response, response.index(name) + len(name) + 1)
-        return -1 if error else int(offset)
+        return int(-error if error else offset)
 
     def await_offload(self, number: int, topic: str, offset: int) -> None:
         until(lambda: f"offset {offset} to leave the disks: {self.status(number)}",

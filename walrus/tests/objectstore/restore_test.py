@@ -136,6 +136,50 @@ class Restore(BucketCase):
         until(lambda: f"the cleanup of {self.bucket.keys()}",
               lambda: not self.bucket.keys("objects/"), interval_s=0.2)
 
+    def test_records_of_deleted_objects_and_of_a_lost_bucket_are_uploaded_again(self) -> None:
+        self.broker(1)
+        self.create(1, "t", {"retention.ms": "-1"})
+        self.fill(1, "t", range(5))
+        self.checkpoint(1)
+        self.nodes[1].end()
+        [key] = self.bucket.keys("objects/")
+        self.bucket.delete(key)
+        check = (f"--data-dir={self.data_dir}-new", *self.bucket.flags, RESTORE, "--check-config")
+        self.assertIn(key, run_walrusd(*check, **KEYS).stderr)
+        self.nodes[1].start()
+        self.nodes[1].wait_for_log(key, "uploaded again")
+        self.checkpoint(1)
+        self.assertEqual(run_walrusd(*check, **KEYS).stdout, "ok\n")
+
+        reinitialize = ("--yes", "cluster", "object-store", "--reinitialize")
+        self.assertIn("it is not lost", self.cli(1, *reinitialize, code=2))
+        self.nodes[1].end()
+        for key in self.bucket.keys():
+            self.bucket.delete(key)
+        self.nodes[1].start()
+        self.nodes[1].wait_for_log("--reinitialize")
+        self.cli(1, *reinitialize)
+        self.checkpoint(1)
+        self.destroy(1)
+        self.broker(1, RESTORE)
+        self.assert_holds(1, "t", range(5))
+        self.nodes[1].end()
+        self.nodes[1] = self.start("--node-id=1", "--raft-port=0")
+        self.assertIn("--object-store", self.cli(1, "doctor", code=1))
+
+    def test_the_bucket_replaces_the_only_replica_after_an_unclean_seal(self) -> None:
+        for number in (1, 2, 3):
+            self.broker(number, "--monitor-check-ms=500")
+        self.create(1, "t", {"segment.bytes": str(1 << 20), "retention.ms": "-1",
+                             "walrus.replication.factor": "1", "walrus.leader.rotation": "off"})
+        self.fill(1, "t", range(250))
+        self.checkpoint(1)
+        survivor = self.kill_leader("t")
+        until("the unclean seal", lambda: self.try_cli(
+            survivor, "--yes", "cluster", "unclean-seal", "t", "--reason=lost").returncode == 0)
+        self.assert_holds(survivor, "t", range(250))
+        self.checkpoint(survivor)
+
     def test_an_empty_bucket_is_not_restored(self) -> None:
         done = run_walrusd(f"--data-dir={self.data_dir}", *ANY_PORTS, *self.bucket.flags, RESTORE,
                            **KEYS)

@@ -10,7 +10,7 @@ from lib.waiting import until
 from lib.walrusd_process import run_walrusd
 
 NO_CHECKPOINTS = "--object-store-checkpoint-interval-ms=0"
-STORAGE_ERROR = 56
+REQUEST_TIMED_OUT, STORAGE_ERROR = 7, 56
 
 
 class Tiering(BucketCase):
@@ -27,11 +27,7 @@ class Tiering(BucketCase):
         self.fill(1, "t", range(800))
         self.await_offload(1, "t", 500)
         self.assert_holds(1, "t", range(800))
-        with self.leader_of(1, "t") as client:
-            address = client.leader("t")
-        [leader] = [number for number, node in self.nodes.items() if node.kafka == address]
-        self.nodes.pop(leader).kill()
-        survivor = min(self.nodes)
+        survivor = self.kill_leader("t")
         self.fill(survivor, "t", range(800, 810))
         values = [value for _, _, value in read(self.nodes[survivor].kafka, "t")]
         self.assertTrue(values == [value_at(offset) for offset in range(810)])
@@ -58,11 +54,13 @@ class Tiering(BucketCase):
 
                 until("the fetch to fail", has_failed)
         self.nodes[1].wait_for_log(key)
+        claim = self.bucket.read("generations/00001")
         self.bucket.delete("generations/00001")
         with self.leader_of(1, "t") as client:
             until("a hint at the location", lambda: client.fetch("t", 0) and (
                 "not the location" in self.status(1)["failures"]["download"]))
         self.bucket.write(key, content)
+        self.bucket.write("generations/00001", claim)
         self.assert_holds(1, "t", range(600))
 
     def test_deleting_the_topic_empties_the_bucket_and_spares_foreign_objects(self) -> None:
@@ -89,6 +87,8 @@ class Outage(BucketCase):
         with self.leader_of(1, "t") as client:
             self.assertEqual(client.fetch("t", 0)[1], b"")
             self.assertIn(value_at(899), client.fetch("t", 899)[1])
+        self.assertEqual(self.list_offset(1, "t", FIRST_TIMESTAMP_MS, 100), -REQUEST_TIMED_OUT)
+        self.assertIn("did not respond within 4 s", self.cli(1, "doctor", code=1))
         self.assertEqual(self.nodes[1].end(), 0)
         self.nodes[1].start()
         self.fill(1, "t", range(900, 910))

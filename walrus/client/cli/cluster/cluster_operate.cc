@@ -127,7 +127,8 @@ std::vector<LedTopic> led_topics(const Json& segments, const Json& nodes) {
     for (const Json& segment : segments) {
         const std::string name = segment["topic"];
         topics.erase(name);  // Its last segment counts.
-        if (segment["state"] != "open") continue;
+        // A name that starts with a slash is that of a compaction's output.
+        if (segment["state"] != "open" || name.starts_with('/')) continue;
         LedTopic topic{.name = name, .leader = segment["leader"].get<std::uint64_t>()};
         for (const Json& node : segment["replicas"])
             if (live.contains(node.get<std::uint64_t>()))

@@ -61,13 +61,25 @@ ExitCode show_object_store(const Context& context) {
     return context.finish(code);
 }
 
+ExitCode reinitialize_object_store(const Context& context) {
+    if (!context.confirmed("Give up the old bucket, and upload all local records again?"))
+        return ExitCode::kUsage;
+    const Result<Json> response =
+        object_store_response(context.post(std::string(kObjectStorePath) + "/reinitialize"));
+    if (!response) return context.fail(response.error());
+    if (context.json())
+        print_json(context, *response);
+    else
+        print_line("{}; run `walrus-cli cluster checkpoint` next",
+                   field_text(*response, "message"));
+    return context.finish();
+}
+
 // Waits for a checkpoint that begins after `index`, for as long as the cluster makes progress.
 Result<Json> await_checkpoint(const Context& context, std::uint64_t index) {
     constexpr int kCheckpointPollMs = 100;
-    constexpr std::uint64_t kShortestWaitMs = 30'000;
-    const std::uint64_t wait_ns =
-        std::max<std::uint64_t>(context.timeout_ms, kShortestWaitMs) * 1'000'000;
-    std::uint64_t deadline_ns = system_clock().monotonic_ns() + wait_ns;
+    constexpr std::uint64_t kShortestWaitMs = 30'000;  // The upload of one object can take long.
+    std::uint64_t progress_ns = system_clock().monotonic_ns();
     std::uint64_t previous_bytes = 0;
     for (; !interrupted(); ::poll(nullptr, 0, kCheckpointPollMs)) {
         Result<Json> status = object_store_response(context.get(kObjectStorePath));
@@ -80,9 +92,11 @@ Result<Json> await_checkpoint(const Context& context, std::uint64_t index) {
                        mebibytes_text(*status, "size_bytes"), printable(progress.substr(0, 60)));
         const auto bytes = status->value("size_bytes", std::uint64_t{0});
         if (std::exchange(previous_bytes, bytes) < bytes)
-            deadline_ns = system_clock().monotonic_ns() + wait_ns;
-        if (system_clock().monotonic_ns() >= deadline_ns)
-            return Error{Errc::kTimeout,
+            progress_ns = system_clock().monotonic_ns();
+        const std::uint64_t wait_ms = std::max<std::uint64_t>(
+            context.timeout_ms, progress.starts_with("failed") ? 0 : kShortestWaitMs);
+        if (system_clock().monotonic_ns() >= progress_ns + wait_ms * 1'000'000)
+            return Error{Errc::kIo,
                          fmt::format("the checkpoint makes no progress ({}); the cluster keeps "
                                      "trying, and `walrus-cli doctor` tests a broker's access to "
                                      "the object store",
@@ -113,14 +127,20 @@ ExitCode take_checkpoint(const Context& context) {
 void add_cluster_object_store(CLI::App& cluster, Context& context) {
     CLI::App* show = cluster.add_subcommand(
         "object-store", "Show the object store, its last checkpoint, and this broker's uploads");
+    const CLI::Option* reinitialize =
+        show->add_flag("--reinitialize")
+            ->description("Start again in an empty location, after the bucket was lost for good");
     show->footer(
         "\nExamples:\n"
         "  walrus-cli cluster object-store\n"
-        "  walrus-cli -o json cluster object-store\n\n"
-        "Exit codes: 0 nothing has failed, 1 something has failed, 3 there is no object store,\n"
-        "4 the broker is unreachable.");
-    show->callback(
-        [&context] { context.work = [&context] { return show_object_store(context); }; });
+        "  walrus-cli -o json cluster object-store\n"
+        "  walrus-cli --yes cluster object-store --reinitialize\n\n"
+        "Exit codes: 0 nothing has failed, 1 something has failed, 2 the request is impossible,\n"
+        "3 there is no object store, 4 the broker is unreachable.");
+    show->callback([&context, reinitialize] {
+        const auto work = reinitialize->count() > 0 ? reinitialize_object_store : show_object_store;
+        context.work = [&context, work] { return work(context); };
+    });
     CLI::App* take = cluster.add_subcommand(
         "checkpoint", "Write a checkpoint to the object store now, and wait until it is complete");
     take->footer(
@@ -129,9 +149,9 @@ void add_cluster_object_store(CLI::App& cluster, Context& context) {
         "  walrus-cli --timeout 10m -o json cluster checkpoint\n\n"
         "The checkpoint has everything that was acknowledged before this command. The command\n"
         "waits while records are uploaded. It gives up after --timeout without progress, but not\n"
-        "before 30 seconds.\n\n"
-        "Exit codes: 0 the checkpoint is complete, 2 the cluster takes no checkpoints, 3 there is\n"
-        "no object store, 4 no progress or the broker is unreachable.");
+        "before 30 seconds unless the checkpoint has failed.\n\n"
+        "Exit codes: 0 the checkpoint is complete, 1 no progress, 2 the cluster takes no\n"
+        "checkpoints, 3 there is no object store, 4 the broker is unreachable.");
     take->callback([&context] { context.work = [&context] { return take_checkpoint(context); }; });
 }
 
