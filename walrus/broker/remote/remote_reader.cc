@@ -285,6 +285,7 @@ void RemoteReader::schedule_sweep() {
         is_sweep_scheduled_ = false;
         if (core_.member == nullptr) return;
         std::vector<cluster::TopicId> waiting;
+        waiting.reserve(waiters_.size() + prepared_.size());
         for (const auto& [topic, waiters] : waiters_) waiting.push_back(topic);
         for (const auto& [topic, on_progress] : prepared_) waiting.push_back(topic);
         for (const cluster::TopicId topic : waiting) wake(topic);

@@ -203,7 +203,7 @@ void RemoteStorage::request_checkpoint(std::function<void(Result<cluster::Index>
 }
 
 // No upload can be committed before the claim exists, so none is forgotten in vain.
-void RemoteStorage::reinitialize(StatusCallback done) {
+void RemoteStorage::reinitialize(const StatusCallback& done) {
     const std::optional<BucketClaim> claim = own_claim();
     if (!claim)
         return done(Error{Errc::kInvalidArgument,

@@ -33,7 +33,7 @@ public:
     // that begin later exceed.  kInvalidArgument: this cluster takes no checkpoints.
     void request_checkpoint(std::function<void(Result<cluster::Index>)> done);
     // Starts again in a location that no cluster has claimed, and has all local records uploaded.
-    void reinitialize(StatusCallback done);
+    void reinitialize(const StatusCallback& done);
     // Tests the bucket, and reports a warning or "".
     void check(std::function<void(Result<std::string>)> done);
 

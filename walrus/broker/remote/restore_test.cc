@@ -128,7 +128,8 @@ TEST_F(Restore, RestoredRecordsAreCompactedWithoutNewWrites) {
     ASSERT_NE(old_.checkpoint(), 0U);
     const auto next = restore();
     EXPECT_EQ(next->committed("t").size(), 2U);
-    next->world_.run_for(10'000);
+    EXPECT_TRUE(next->world_.run_until([&] { return !next->topic("t").has_remote_history; }));
+    next->world_.run_for(500);
     EXPECT_EQ(next->committed("t"), Texts{"a=2"});
 }
 
