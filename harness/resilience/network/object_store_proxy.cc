@@ -5,8 +5,6 @@
 
 #include <array>
 #include <asio/io_context.hpp>
-#include <asio/post.hpp>
-#include <asio/use_future.hpp>
 #include <asio/write.hpp>
 #include <deque>
 #include <thread>
@@ -77,12 +75,11 @@ public:
 
     std::uint16_t port(std::uint32_t node) const override { return listeners_[node].port; }
     void set(std::uint32_t node, const LinkState& state) override {
-        asio::post(loop_, asio::use_future([&] {
-                       gate_.set(std::array{Link{node, store_}},
-                                 {.cut = state.cut, .bytes_per_s = state.bytes_per_s});
-                       gate_.set(std::array{Link{store_, node}}, state);
-                   }))
-            .get();
+        run_on_loop(loop_, [&] {
+            gate_.set(std::array{Link{node, store_}},
+                      {.cut = state.cut, .bytes_per_s = state.bytes_per_s});
+            gate_.set(std::array{Link{store_, node}}, state);
+        });
     }
     std::uint64_t activity(std::uint32_t node) override {
         const auto count = [&] {
@@ -90,7 +87,7 @@ public:
             return (sent == gate_.peer_bytes().end() ? 0 : sent->second) +
                    gate_.held({node, store_}) + listeners_[node].connections;
         };
-        return asio::post(loop_, asio::use_future(count)).get();
+        return run_on_loop(loop_, count);
     }
 
 private:

@@ -11,7 +11,6 @@
 #include <asio/read.hpp>
 #include <asio/write.hpp>
 #include <chrono>
-#include <future>
 #include <list>
 #include <map>
 #include <set>
@@ -122,10 +121,7 @@ private:
     // Runs `work` on the loop and waits for it.
     template <class Work>
     std::invoke_result_t<Work> on_loop(Work work) {
-        std::packaged_task<std::invoke_result_t<Work>()> task(std::move(work));
-        auto done = task.get_future();
-        asio::post(loop_, std::move(task));
-        return done.get();
+        return run_on_loop(loop_, std::move(work));
     }
     void started(std::uint32_t node, pid_t pid) {
         on_loop([&] {

@@ -2,11 +2,14 @@
 // loop of the proxies.
 #pragma once
 
+#include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
+#include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <future>
 #include <map>
 #include <memory>
 #include <span>
@@ -56,6 +59,15 @@ private:
     std::map<Link, std::uint64_t> held_;
     std::map<Party, std::uint64_t> peer_bytes_;  // By sender.
 };
+
+// Runs `work` on the loop, and waits for its result.
+template <class Work>
+auto run_on_loop(asio::io_context& loop, Work work) {
+    std::packaged_task<std::invoke_result_t<Work>()> task(std::move(work));
+    auto done = task.get_future();
+    asio::post(loop, [task = std::move(task)]() mutable { task(); });
+    return done.get();
+}
 
 // Sockets that a server which is started meanwhile must not inherit: it would keep them open.
 void close_on_exec(asio::ip::tcp::socket& socket);

@@ -14,6 +14,7 @@ from bucket_case import TIERED, BucketCase
 from buckets import KEYS, exit_without_minio
 from lib.committed import committed_offset, consumer_of, read
 from lib.kafka_wire import text
+from lib.one_and_three import SMALL
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import ANY_PORTS, run_walrusd
 
@@ -164,7 +165,7 @@ class Restore(BucketCase):
         self.broker(1, RESTORE)
         self.assert_holds(1, "t", range(5))
         self.nodes[1].end()
-        self.nodes[1] = self.start("--node-id=1", "--raft-port=0")
+        self.nodes[1] = self.start("--node-id=1", "--raft-port=0", *SMALL)
         self.assertIn("--object-store", self.cli(1, "doctor", code=1))
 
     def test_the_bucket_replaces_the_only_replica_after_an_unclean_seal(self) -> None:
