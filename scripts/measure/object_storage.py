@@ -43,9 +43,10 @@ OFTEN = "--retention-check-interval-ms=1000"
 
 
 @contextmanager
-def new_bucket() -> Iterator[MinioBucket]:
-    with tempfile.TemporaryDirectory() as work, closing(MinioBucket(Path(work))) as bucket:
-        yield bucket
+def new_bucket(options: argparse.Namespace) -> Iterator[MinioBucket]:
+    with tempfile.TemporaryDirectory(dir=options.bucket_dir) as work:
+        with closing(MinioBucket(Path(work))) as bucket:
+            yield bucket
 
 
 def metric(server: Walrusd, name: str) -> float:
@@ -97,7 +98,7 @@ def measure_produce(options: argparse.Namespace) -> dict[str, object]:
     rounds: dict[str, list[float]] = {"no bucket": [], "uploading": [], "bucket down": []}
     for _ in range(options.rounds):
         for case, results in rounds.items():
-            with new_bucket() as bucket:
+            with new_bucket(options) as bucket:
                 flags = [] if case == "no bucket" else bucket.flags
                 with closing(Walrusd(options.walrusd, OFTEN, *flags)) as server:
                     if case == "bucket down":
@@ -140,7 +141,7 @@ def timed(*command: str) -> float:
 def measure_read(options: argparse.Namespace) -> dict[str, object]:
     fetched = 'walrus_object_store_transferred_bytes_total{operation="get"'
     ratios, rates, amplification = [], [], []
-    with new_bucket() as bucket:
+    with new_bucket(options) as bucket:
         proxy = f"127.0.0.1:{start_delaying_proxy(bucket.address, options.delay_ms / 1000)}"
         with closing(Walrusd(options.walrusd, OFTEN, bucket.flags[0],
                              f"--object-store-endpoint=http://{proxy}")) as server:
@@ -151,7 +152,7 @@ def measure_read(options: argparse.Namespace) -> dict[str, object]:
                 server.end()  # A restart empties the broker's cache.
                 server.start()
                 download_rate = metric(server, "walrus_object_store_size_bytes") / timed(
-                    "curl", "--silent", "--fail", "--parallel", "--parallel-max", "8",
+                    "curl", "--no-progress-meter", "--fail", "--parallel", "--parallel-max", "8",
                     "--connect-to", f"{bucket.address}:{proxy}", *urls)
                 rate = 1e9 / timed("kcat", "-C", "-q", "-b", server.kafka, "-t", "t", "-p", "0",
                                    "-o", "beginning", "-c", str(records), "-f", "\n", "-X",
@@ -165,10 +166,10 @@ def measure_read(options: argparse.Namespace) -> dict[str, object]:
 
 def measure_quiet(options: argparse.Namespace) -> dict[str, object]:
     """Counts the requests of one default checkpoint interval."""
-    with new_bucket() as bucket, ExitStack() as stack:
+    with new_bucket(options) as bucket, ExitStack() as stack:
         servers = [stack.enter_context(closing(server))
                    for server in start_cluster(options.walrusd, 3, *bucket.flags)]
-        producer = Producer({"bootstrap.servers": servers[0].kafka})
+        producer = Producer({"bootstrap.servers": servers[0].kafka, "log_level": 0})
         for topic in range(10):
             create(servers[0], f"t{topic}", 1000, TIERED)
             for partition in range(1000):
@@ -190,7 +191,7 @@ def measure_quiet(options: argparse.Namespace) -> dict[str, object]:
 def measure_restore(options: argparse.Namespace) -> dict[str, object]:
     seconds: dict[str, object] = {}
     for gigabytes in options.gigabytes:
-        with new_bucket() as bucket:
+        with new_bucket(options) as bucket:
             with closing(Walrusd(options.walrusd, OFTEN, *bucket.flags)) as server:
                 fill(server, gigabytes)
                 checkpoint(options, server)
@@ -215,6 +216,8 @@ def main() -> None:
     parser.add_argument("--delay-ms", type=int, default=30, help="delay of each read request")
     parser.add_argument("--gigabytes", type=float, nargs="+", default=[1, 10],
                         help="sizes of the restored clusters")
+    parser.add_argument("--bucket-dir", help="where MinIO keeps its data (default: the brokers' "
+                        "disk)")
     options = parser.parse_args()
     for tool in ("kcat", "curl"):
         if not shutil.which(tool):
