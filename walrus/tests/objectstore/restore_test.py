@@ -81,6 +81,22 @@ class Restore(BucketCase):
         transfer_until(bootstrap, stop, "a")
         self.assertEqual(len(read(bootstrap, "savings")), len(restored["savings"]) + 1)
 
+    def test_all_open_transactions_of_a_partition_are_aborted(self) -> None:
+        bootstrap = self.broker(1).kafka
+        self.create(1, "t", {})
+        for name in ("open", "also open", "committed"):
+            producer = Producer({"bootstrap.servers": bootstrap, "transactional.id": name,
+                                 "log_level": 0})
+            producer.list_topics("t", PATIENCE_S)
+            producer.init_transactions(PATIENCE_S)
+            producer.begin_transaction()
+            producer.produce("t", name)
+            self.assertEqual(producer.flush(PATIENCE_S), 0)
+        producer.commit_transaction(PATIENCE_S)
+        self.checkpoint(1)
+        self.destroy(1)
+        self.assertEqual(read(self.broker(1, RESTORE).kafka, "t"), [(2, None, b"committed")])
+
     def test_the_restore_fences_a_surviving_cluster(self) -> None:
         self.broker(1, "--object-store-checkpoints-kept=1")
         self.create(1, "t", TIERED)

@@ -69,10 +69,13 @@ void FetchReply::encode(FetchPart& part, bool is_read_committed) {
         .preferred_read_replica = part.preferred_replica};
     if (!part.aborted.empty() || (is_read_committed && part.error == ErrorCode::kNone)) {
         // One that reaches over several reads was told by each, the soonest beginning first.
-        std::ranges::stable_sort(part.aborted, {}, &records::AbortedRange::marker);
-        part.aborted.erase(
-            std::ranges::unique(part.aborted, {}, &records::AbortedRange::marker).begin(),
-            part.aborted.end());
+        // The transactions that a restore has aborted share the offset of their missing markers.
+        const auto identity = [](const records::AbortedRange& range) {
+            return std::pair(range.marker, range.producer);
+        };
+        std::ranges::stable_sort(part.aborted, {}, identity);
+        part.aborted.erase(std::ranges::unique(part.aborted, {}, identity).begin(),
+                           part.aborted.end());
         std::ranges::sort(part.aborted, {}, &records::AbortedRange::first);
         std::vector<AbortedTransaction> aborted;
         for (const records::AbortedRange& range : part.aborted)
