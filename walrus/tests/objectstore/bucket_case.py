@@ -22,6 +22,7 @@ from lib.walrusd_process import Walrusd
 
 TIERED = {"remote.storage.enable": "true", "segment.bytes": str(1 << 20),
           "local.retention.bytes": "1", "retention.ms": "-1"}
+RECORDS_PER_SEGMENT = 105
 LIST_OFFSETS = 2
 EARLIEST, EARLIEST_LOCAL = -2, -4
 FIRST_TIMESTAMP_MS = 1_700_000_000_000
@@ -40,6 +41,7 @@ class BucketCase(ServerCase):
         self.addCleanup(self.bucket.close)
         self.peer_ports: dict[int, int] = {}
         self.nodes: dict[int, Walrusd] = {}
+        self.topics_with_small_segments: set[str] = set()
 
     def broker(self, number: int, *flags: str, first: int = 1) -> Walrusd:
         """Starts a broker.  Broker `first` creates the cluster, and the others join it."""
@@ -84,9 +86,15 @@ class BucketCase(ServerCase):
     def create(self, number: int, topic: str, configs: dict[str, str], partitions: int = 1) -> None:
         with Wire(self.nodes[number].kafka) as client:
             self.assertEqual(client.create_topic(topic, partitions, configs), (0, None))
+        if configs.get("segment.bytes") == TIERED["segment.bytes"]:
+            self.topics_with_small_segments.add(topic)
 
     def fill(self, number: int, topic: str, offsets: range) -> None:
-        """Produces a record of 10 kB for each offset, with timestamps one millisecond apart."""
+        """Produces a record of 10 kB for each offset, with timestamps one millisecond apart.
+
+        A full segment takes more records until it has rolled.  Waiting for the rolls keeps every
+        segment within 140 records, so the two that stay local have at most the last 245.
+        """
         errors: list[Any] = []
         producer = Producer({"bootstrap.servers": self.nodes[number].kafka, "log_level": 0,
                              "enable.idempotence": True, "batch.size": 100_000})
@@ -94,7 +102,18 @@ class BucketCase(ServerCase):
             producer.produce(topic, value_at(offset), partition=0,
                              timestamp=FIRST_TIMESTAMP_MS + offset,
                              on_delivery=lambda error, _: errors.append(error))
-        self.assertEqual((producer.flush(PATIENCE_S), set(errors)), (0, {None}))
+            if offset % 35 == 0 or offset == offsets[-1]:
+                self.assertEqual((producer.flush(PATIENCE_S), set(errors)), (0, {None}))
+                self.await_roll(number, topic, offset - RECORDS_PER_SEGMENT)
+
+    def await_roll(self, number: int, topic: str, offset: int) -> None:
+        def open_base() -> int:
+            segments = json.loads(self.nodes[number].get("/v1/segments"))["segments"]
+            return max((each["base_offset"] for each in segments if each["topic"] == topic),
+                       default=0)
+
+        if topic in self.topics_with_small_segments:
+            until(f"a segment after offset {offset}", lambda: open_base() > offset)
 
     def assert_holds(self, number: int, topic: str, offsets: range) -> None:
         records = read(self.nodes[number].kafka, topic)
