@@ -180,9 +180,10 @@ void SegmentNode::roll_over_if_due(Reign& reign, const Topic& topic, bool lacks_
     const SegmentLeader& leader = *reign.leader;
     const Segment& last = topic.last();
     const Node* self = state_.node(options_.id);
-    const bool needs_other_copies = lacks_follower || reign.thin_ticks >= options_.heal_ticks ||
-                                    lacks_quorum(state_.data(), last) ||
-                                    leans_on_draining(state_.data(), topic);
+    // A fenced leader usually finds its segment sealed soon.  If not, it must ask for the seal.
+    const bool needs_other_copies =
+        leader.fenced() || lacks_follower || reign.thin_ticks >= options_.heal_ticks ||
+        lacks_quorum(state_.data(), last) || leans_on_draining(state_.data(), topic);
     const bool has_trouble = std::ranges::any_of(last.replicas, [&](const ReplicaId& replica) {
         return is_worth_rollover(reign, last, replica.node);
     });

@@ -301,12 +301,15 @@ void Replica::on(NodeId from, const ReadRequest& request, Output& out) {
 }
 
 void Replica::on(NodeId from, const ConfirmRequest& request, Output& out) {
+    // A denial would tell the leader that another one has taken over.
+    if (failed_ && promised_ <= request.epoch)
+        return answer(from, request.epoch, AppendStatus::kFailed, 0, out);
     out.messages.push_back({self_.node, from,
                             ConfirmReply{.key = key_,
                                          .epoch = request.epoch,
                                          .disk = self_.disk,
                                          .round = request.round,
-                                         .confirmed = !failed_ && promised_ <= request.epoch}});
+                                         .confirmed = promised_ <= request.epoch}});
 }
 
 void Replica::on(NodeId from, const ProducersRequest& request, Output& out) {

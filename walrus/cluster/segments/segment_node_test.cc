@@ -568,6 +568,35 @@ TEST(SegmentNode, AFailedDiskTakesItsCopyOutAndTheTopicGoesOn) {
     EXPECT_EQ(nodes.read_all(topic), (Records{"a", "b"}));
 }
 
+TEST(SegmentNode, AFailedFollowerNeitherConfirmsNorDeposesItsLeader) {
+    TestNodes nodes(3);
+    const TopicId topic = nodes.create_topic(1);
+    nodes.append(topic, "a");
+    nodes.node(2).write_failed({topic, 1});
+    nodes.lose = [](const Message& message) { return message.from == 3; };
+    nodes.node(1).confirm_read(70, topic);
+    nodes.settle();
+    EXPECT_FALSE(nodes.read_done(70));
+    nodes.lose = nullptr;
+    EXPECT_EQ(outcome(nodes, nodes.append(topic, "b")), AppendOutcome::kCommitted);
+}
+
+TEST(SegmentNode, AFencedLeaderWhoseSegmentStaysOpenAsksForTheSeal) {
+    TestNodes nodes(3);
+    const TopicId topic = nodes.create_topic(1);
+    nodes.append(topic, "a");
+    const Segment first = nodes.last(topic);
+    nodes.node(1).step({2, 1,
+                        ConfirmReply{.key = {topic, 1},
+                                     .epoch = first.epoch,
+                                     .disk = first.replica(2)->disk,
+                                     .round = 1,
+                                     .confirmed = false}});
+    nodes.run(200);
+    EXPECT_EQ(outcome(nodes, nodes.append(topic, "b")), AppendOutcome::kCommitted);
+    EXPECT_EQ(nodes.read_all(topic), (Records{"a", "b"}));
+}
+
 TEST(SegmentNode, ARolloverGoesOnWithoutAHolderThatIsGoneForGood) {
     TestNodes nodes(4);
     const TopicId topic = nodes.create_topic(1);
