@@ -46,6 +46,9 @@ OFTEN = "--retention-check-interval-ms=1000"
 def new_bucket(options: argparse.Namespace) -> Iterator[MinioBucket]:
     with tempfile.TemporaryDirectory(dir=options.bucket_dir) as work:
         with closing(MinioBucket(Path(work))) as bucket:
+            if options.idle_bucket:
+                for thread in os.listdir(f"/proc/{bucket.process.pid}/task"):
+                    os.sched_setscheduler(int(thread), os.SCHED_IDLE, os.sched_param(0))
             yield bucket
 
 
@@ -218,6 +221,8 @@ def main() -> None:
                         help="sizes of the restored clusters")
     parser.add_argument("--bucket-dir", help="where MinIO keeps its data (default: the brokers' "
                         "disk)")
+    parser.add_argument("--idle-bucket", action="store_true",
+                        help="give MinIO only the CPU time that no other process wants")
     options = parser.parse_args()
     for tool in ("kcat", "curl"):
         if not shutil.which(tool):

@@ -32,18 +32,24 @@ public:
         return written;
     }
 
-    Result<std::string> get(const std::string& key, std::optional<ByteRange> range) override {
-        if (!range) return env::read_whole(disk_, path_of(key));
+    Result<std::string> get_whole(const std::string& key) override {
+        return env::read_whole(disk_, path_of(key));
+    }
+
+    Status read(const std::string& key, std::uint64_t position,
+                std::span<const MutableBytes> buffers) override {
         const auto file = disk_.open(path_of(key), {.read_only = true});
         if (!file) return file.error();
-        std::string bytes(range->size_bytes, '\0');
-        const auto count =
-            (*file)->read_at(std::as_writable_bytes(std::span(bytes)), range->position);
-        if (!count) return count.error();
-        if (*count == bytes.size()) return bytes;
-        return Error{Errc::kCorruption,
-                     fmt::format("cannot read {}/{}: the file ends before byte {}", url_, key,
-                                 range->position + range->size_bytes)};
+        for (const MutableBytes buffer : buffers) {
+            const auto count = (*file)->read_at(buffer, position);
+            if (!count) return count.error();
+            position += buffer.size();
+            if (*count < buffer.size())
+                return Error{Errc::kCorruption,
+                             fmt::format("cannot read {}/{}: the file ends before byte {}", url_,
+                                         key, position)};
+        }
+        return {};
     }
 
     Result<Listing> list(const std::string& folder, const std::string& after) override {

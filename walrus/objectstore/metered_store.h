@@ -32,8 +32,12 @@ public:
     Status put_if_absent(const std::string& key, std::string_view bytes) override {
         return count(kPut, store_.put_if_absent(key, bytes), bytes.size());
     }
-    Result<std::string> get(const std::string& key, std::optional<ByteRange> range) override {
-        Result<std::string> bytes = store_.get(key, range);
+    Status read(const std::string& key, std::uint64_t position,
+                std::span<const MutableBytes> buffers) override {
+        return count(kGet, store_.read(key, position, buffers), total_bytes(buffers));
+    }
+    Result<std::string> get_whole(const std::string& key) override {
+        Result<std::string> bytes = store_.get_whole(key);
         const std::size_t size_bytes = bytes ? bytes->size() : 0;
         return count(kGet, std::move(bytes), size_bytes);
     }

@@ -35,6 +35,20 @@ Result<std::string> examine_probe(ObjectStore& store, const std::string& name) {
 
 }  // namespace
 
+Result<std::string> ObjectStore::get(const std::string& key, std::optional<ByteRange> range) {
+    if (!range) return get_whole(key);
+    std::string bytes(range->size_bytes, '\0');
+    const MutableBytes buffer = std::as_writable_bytes(std::span(bytes));
+    WALRUS_RETURN_IF_ERROR(read(key, range->position, {&buffer, 1}));
+    return bytes;
+}
+
+std::uint64_t total_bytes(std::span<const MutableBytes> buffers) {
+    std::uint64_t size_bytes = 0;
+    for (const MutableBytes buffer : buffers) size_bytes += buffer.size();
+    return size_bytes;
+}
+
 Result<std::vector<std::string>> list_all(ObjectStore& store, const std::string& folder) {
     std::vector<std::string> names;
     for (;;) {

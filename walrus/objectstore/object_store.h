@@ -4,10 +4,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "walrus/base/bytes.h"
 #include "walrus/base/result.h"
 
 namespace walrus::objectstore {
@@ -36,9 +38,14 @@ public:
     // Like put(), but fails with kAlreadyExists if the key exists.  That can be the result of this
     // call's own earlier attempt.
     virtual Status put_if_absent(const std::string& key, std::string_view bytes) = 0;
-    // Returns exactly the bytes of `range`, or the whole object.  kNotFound: there is no such
-    // object.  kCorruption: the object ends before the range does.
-    virtual Result<std::string> get(const std::string& key, std::optional<ByteRange> range) = 0;
+    // kNotFound: there is no such object.
+    virtual Result<std::string> get_whole(const std::string& key) = 0;
+    // Fills the buffers with the bytes from `position` on, in one request.  They must not all be
+    // empty.  kNotFound.  kCorruption: the object ends before the buffers are full.
+    virtual Status read(const std::string& key, std::uint64_t position,
+                        std::span<const MutableBytes> buffers) = 0;
+    // Returns exactly the bytes of `range`, or the whole object.
+    Result<std::string> get(const std::string& key, std::optional<ByteRange> range);
     // Returns the next names in `folder` that are greater than `after`.
     virtual Result<Listing> list(const std::string& folder, const std::string& after) = 0;
     // Deletes up to kKeysPerRemoval objects.  A key that does not exist is no error.
@@ -50,6 +57,7 @@ public:
     virtual void cancel() = 0;
 };
 
+std::uint64_t total_bytes(std::span<const MutableBytes> buffers);
 // Returns all names in `folder`.
 Result<std::vector<std::string>> list_all(ObjectStore& store, const std::string& folder);
 // Deletes any number of objects.

@@ -41,15 +41,23 @@ public:
         }));
         return exists ? Status(Error{Errc::kAlreadyExists, key + " exists"}) : Status();
     }
-    Result<std::string> get(const std::string& key,
-                            std::optional<objectstore::ByteRange> range) override {
+    Result<std::string> get_whole(const std::string& key) override {
         WALRUS_RETURN_IF_ERROR(request(key, [] {}));
         const auto found = objects_.find(key);
         if (found == objects_.end()) return Error{Errc::kNotFound, key + " does not exist"};
-        if (!range) return found->second;
-        if (range->position + range->size_bytes > found->second.size())
-            return Error{Errc::kCorruption, key + " is too short"};
-        return found->second.substr(range->position, range->size_bytes);
+        return found->second;
+    }
+    Status read(const std::string& key, std::uint64_t position,
+                std::span<const MutableBytes> buffers) override {
+        const Result<std::string> object = get_whole(key);
+        if (!object) return object.error();
+        for (const MutableBytes buffer : buffers) {
+            if (position + buffer.size() > object->size())
+                return Error{Errc::kCorruption, key + " is too short"};
+            std::ranges::copy(as_bytes(*object).subspan(position, buffer.size()), buffer.begin());
+            position += buffer.size();
+        }
+        return {};
     }
     Result<objectstore::Listing> list(const std::string& folder,
                                       const std::string& after) override {

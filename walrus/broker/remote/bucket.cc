@@ -108,14 +108,14 @@ Status check_claim(objectstore::ObjectStore& store, const BucketClaim& claim) {
     return wrong_location(store, claim.generation);
 }
 
-Result<std::string> read_object(objectstore::ObjectStore& store, cluster::ObjectId id,
-                                objectstore::ByteRange range) {
-    Result<std::string> bytes = store.get(object_key(id), range);
-    if (bytes || bytes.error().code != Errc::kNotFound) return bytes;
+Status read_object(objectstore::ObjectStore& store, cluster::ObjectId id, std::uint64_t position,
+                   std::span<const MutableBytes> buffers) {
+    Status status = store.read(object_key(id), position, buffers);
+    if (status || status.error().code != Errc::kNotFound) return status;
     const std::uint32_t generation = cluster::generation_of(id);
     const Result<std::uint32_t> last = last_generation(store);
     if (!last) return last.error();
-    return *last < generation ? wrong_location(store, generation) : bytes.error();
+    return *last < generation ? wrong_location(store, generation) : status.error();
 }
 
 Status check_ownership(objectstore::ObjectStore& store, const BucketClaim& claim) {

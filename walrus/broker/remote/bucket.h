@@ -53,8 +53,8 @@ std::string encode(const BucketClaim& claim);
 Result<std::uint32_t> last_generation(objectstore::ObjectStore& store);
 // Reads a part of an object.  It fails with kNotFound only if the store has a claim of the
 // object's generation or a later one, so that a wrong location does not look like a lost object.
-Result<std::string> read_object(objectstore::ObjectStore& store, cluster::ObjectId id,
-                                objectstore::ByteRange range);
+Status read_object(objectstore::ObjectStore& store, cluster::ObjectId id, std::uint64_t position,
+                   std::span<const MutableBytes> buffers);
 // Checks that the bucket has this claim.  kInvalidArgument: it is another bucket.
 Status check_claim(objectstore::ObjectStore& store, const BucketClaim& claim);
 // Like check_claim(), and fails with kFenced if a later generation exists.

@@ -14,17 +14,27 @@ constexpr std::uint64_t kUnreadProtectionMs = 10'000;
 constexpr std::uint64_t kIdleExtentMs = 60'000;
 constexpr std::uint64_t kDownloadBackoffMs = 1'000;
 
-using SharedBlocks = std::vector<std::shared_ptr<const std::string>>;
+constexpr std::uint64_t kKeptReadBytes = 16 << 20;
 
 // Each block gets its own buffer, so that a response does not keep a whole download alive.
-Result<SharedBlocks> split_blocks(std::string_view bytes, const ExtentIndex& index,
-                                  std::size_t first, std::size_t end) {
-    SharedBlocks blocks;
-    for (std::size_t i = first; i < end; ++i) {
-        const std::string_view block = bytes.substr(0, index.blocks[i].size_bytes);
-        WALRUS_RETURN_IF_ERROR(verify_block(index.blocks[i], block));
-        blocks.push_back(std::make_shared<const std::string>(block));
-        bytes.remove_prefix(block.size());
+struct BlockBuffers {
+    std::vector<Payload> blocks;
+    std::vector<MutableBytes> targets;
+
+    void add(std::size_t size_bytes) {
+        const auto buffer = std::make_shared_for_overwrite<char[]>(size_bytes);
+        blocks.emplace_back(buffer, std::string_view(buffer.get(), size_bytes));
+        targets.push_back(std::as_writable_bytes(std::span(buffer.get(), size_bytes)));
+    }
+};
+
+Result<std::vector<Payload>> split_blocks(std::string_view bytes, const ExtentIndex& index) {
+    std::vector<Payload> blocks;
+    for (const RemoteBlock& each : index.blocks) {
+        if (bytes.empty()) break;
+        const std::string_view block = bytes.substr(each.position, each.size_bytes);
+        WALRUS_RETURN_IF_ERROR(verify_block(each, block));
+        blocks.emplace_back(std::string(block));
     }
     return blocks;
 }
@@ -82,15 +92,22 @@ bool ExtentCache::reserve(cluster::TopicId topic, std::uint64_t bytes, Need need
 
 void ExtentCache::evict(Entry& entry, std::size_t number) {
     Block& block = entry.blocks[number];
-    if (block.bytes == nullptr) return;
-    used_bytes_ -= block.bytes->size();
+    if (!block.is_loaded()) return;
+    used_bytes_ -= block.bytes.size();
+    if (block.was_read) read_bytes_ -= block.bytes.size();
     (block.was_read ? read_ : unread_).erase(block.place);
     block = {};
 }
 
 void ExtentCache::note_read(Entry& entry, std::size_t number) {
     Block& block = entry.blocks[number];
+    if (!block.was_read) read_bytes_ += block.bytes.size();
     read_.splice(read_.end(), std::exchange(block.was_read, true) ? read_ : unread_, block.place);
+}
+
+void ExtentCache::drop_read_blocks() {
+    while (read_bytes_ > kKeptReadBytes && read_.size() > 1)
+        evict(*read_.front().first, read_.front().second);
 }
 
 void ExtentCache::sweep() {
@@ -113,15 +130,15 @@ bool ExtentCache::load_index(Entry& entry, Need need) {
     ++entry.downloads;
     auto download = [&store = remote_.store(), extent, topic = entry.topic,
                      batch_bytes]() -> Result<Download> {
-        const auto bytes =
-            read_object(store, extent.object,
-                        objectstore::ByteRange{extent.position + extent.batch_bytes - batch_bytes,
-                                               batch_bytes + extent.index_bytes});
-        if (!bytes) return bytes.error();
-        auto index =
-            decode_extent_index(std::string_view(*bytes).substr(batch_bytes), topic, extent);
+        BlockBuffers buffers;
+        buffers.add(batch_bytes + extent.index_bytes);
+        WALRUS_RETURN_IF_ERROR(read_object(store, extent.object,
+                                           extent.position + extent.batch_bytes - batch_bytes,
+                                           buffers.targets));
+        const std::string_view bytes = buffers.blocks.front().text();
+        auto index = decode_extent_index(bytes.substr(batch_bytes), topic, extent);
         if (!index) return index.error();
-        auto blocks = split_blocks(*bytes, *index, 0, batch_bytes == 0 ? 0 : index->blocks.size());
+        auto blocks = split_blocks(bytes.substr(0, batch_bytes), *index);
         if (!blocks) return blocks.error();
         return Download{std::make_shared<const ExtentIndex>(*std::move(index)), 0,
                         *std::move(blocks)};
@@ -140,14 +157,20 @@ bool ExtentCache::load_blocks(Entry& entry, std::size_t first, std::size_t end, 
         blocks[end - 1].position + blocks[end - 1].size_bytes - blocks[first].position};
     if (!reserve(entry.topic, range.size_bytes, need)) return false;
     ++entry.downloads;
-    for (std::size_t i = first; i < end; ++i) entry.blocks[i].is_loading = true;
+    // The loop allocates the buffers, because it has just freed those of earlier blocks.
+    BlockBuffers buffers;
+    for (std::size_t i = first; i < end; ++i) {
+        entry.blocks[i].is_loading = true;
+        buffers.add(blocks[i].size_bytes);
+    }
     auto download = [&store = remote_.store(), object = entry.extent.object, range,
-                     index = entry.index, first, end]() -> Result<Download> {
-        const Result<std::string> bytes = read_object(store, object, range);
-        if (!bytes) return bytes.error();
-        auto split = split_blocks(*bytes, *index, first, end);
-        if (!split) return split.error();
-        return Download{index, first, *std::move(split)};
+                     index = entry.index, first,
+                     buffers = std::move(buffers)]() -> Result<Download> {
+        WALRUS_RETURN_IF_ERROR(read_object(store, object, range.position, buffers.targets));
+        for (std::size_t i = 0; i < buffers.blocks.size(); ++i)
+            WALRUS_RETURN_IF_ERROR(
+                verify_block(index->blocks[first + i], buffers.blocks[i].text()));
+        return Download{index, first, buffers.blocks};
     };
     jobs_.run(std::move(download), [this, &entry, range, first, end](Result<Download> result) {
         used_bytes_ -= range.size_bytes;
@@ -163,8 +186,8 @@ void ExtentCache::finish(Entry& entry, Download download) {
     entry.index = std::move(download.index);
     entry.blocks.resize(entry.index->blocks.size());
     std::size_t number = download.first;
-    for (std::shared_ptr<const std::string>& bytes : download.blocks) {
-        used_bytes_ += bytes->size();
+    for (Payload& bytes : download.blocks) {
+        used_bytes_ += bytes.size();
         entry.blocks[number] = {.bytes = std::move(bytes),
                                 .loaded_ms = entry.used_ms,
                                 .place = unread_.emplace(unread_.end(), &entry, number)};

@@ -24,13 +24,14 @@ public:
     using BlockList = std::list<std::pair<Entry*, std::size_t>>;
 
     struct Block {
-        std::shared_ptr<const std::string> bytes = {};
+        Payload bytes = {};  // It is empty unless the block is loaded.
         bool is_loading = false;
         bool was_read = false;
         std::uint64_t loaded_ms = 0;
         BlockList::iterator place = {};  // It is valid while there are bytes.
 
-        bool is_missing() const { return bytes == nullptr && !is_loading; }
+        bool is_loaded() const { return bytes.size() > 0; }
+        bool is_missing() const { return !is_loaded() && !is_loading; }
     };
     struct Entry {
         cluster::TopicId topic = 0;
@@ -58,6 +59,9 @@ public:
     bool load_index(Entry& entry, Need need);
     bool load_blocks(Entry& entry, std::size_t first, std::size_t end, Need need);
     void note_read(Entry& entry, std::size_t block);
+    // Keeps only a few of the blocks that have been read.  A lone reader does not need them again,
+    // and reusing their memory costs much less than touching new pages.
+    void drop_read_blocks();
 
     // Frees the extents that have not been used for a while.
     void sweep();
@@ -69,7 +73,7 @@ private:
     struct Download {
         std::shared_ptr<const ExtentIndex> index = {};
         std::size_t first = 0;
-        std::vector<std::shared_ptr<const std::string>> blocks = {};
+        std::vector<Payload> blocks = {};
     };
 
     // Evicts blocks until `bytes` more fit, and then counts them.
@@ -90,6 +94,7 @@ private:
     BlockList unread_;  // In the order of their arrival.
     BlockList read_;    // The least recently read block is the first.
     std::uint64_t used_bytes_ = 0;
+    std::uint64_t read_bytes_ = 0;  // The size of the blocks in `read_`.
     member::Jobs jobs_;
 };
 

@@ -9,19 +9,41 @@
 #include "walrus/broker/remote/object_commit.h"
 
 namespace walrus::broker {
+namespace {
 
-ObjectFiller::ObjectFiller(Core& core, std::uint64_t object_bytes, NextTask next,
-                           std::function<void(FilledObject)> done)
+// Adds the batches from `position` up to `end` or a full object, and returns the offset after them.
+Result<Offset> pack_batches(FetchedBatches batches, Offset position, Offset end,
+                            std::uint64_t object_bytes, ObjectBuilder& builder) {
+    BatchCursor cursor(std::move(batches));
+    while (position < end && builder.size_bytes() < object_bytes) {
+        const auto next = cursor.next();
+        if (!next) return next.error();
+        if (!*next) break;
+        const records::RecordBatchView& batch = **next;
+        // The local replicas may be deleted after the upload, so damage must not get that far.
+        const Status verified = batch.verify(records::Gaps::kTaken);
+        if (!verified && verified.error().code == Errc::kCorruption) return verified.error();
+        builder.add_batch(batch);
+        position = Offset{static_cast<std::uint64_t>(batch.last_offset()) + 1};
+    }
+    return position;
+}
+
+}  // namespace
+
+ObjectFiller::ObjectFiller(Core& core, member::Jobs& jobs, std::uint64_t object_bytes,
+                           NextTask next, std::function<void(FilledObject)> done)
     : core_(core),
+      jobs_(jobs),
       object_bytes_(object_bytes),
       next_(std::move(next)),
       done_(std::move(done)),
-      builder_(object_bytes) {}
+      builder_(std::make_shared<ObjectBuilder>(object_bytes)) {}
 
 void ObjectFiller::start(UploadTask task) {
     position_ = task.range.from;
     is_stable_ = task.range.starts_stable;
-    builder_.begin_extent(task.append.topic, position_);
+    builder_->begin_extent(task.append.topic, position_);
     filled_.partitions.push_back(task.append.topic);
     task_ = std::move(task);
     read();
@@ -29,11 +51,11 @@ void ObjectFiller::start(UploadTask task) {
 
 // A task starts only in the first half of an object, so that a long one gets a large extent.
 void ObjectFiller::continue_object() {
-    if (builder_.size_bytes() < object_bytes_ / 2 &&
-        builder_.extent_count() + 2 <= kExtentsPerObject) {
+    if (builder_->size_bytes() < object_bytes_ / 2 &&
+        builder_->extent_count() + 2 <= kExtentsPerObject) {
         if (std::optional<UploadTask> task = next_()) return start(*std::move(task));
     }
-    filled_.bytes = std::move(builder_).finish();
+    filled_.bytes = std::move(*builder_).finish();
     done_(std::move(filled_));
 }
 
@@ -54,17 +76,30 @@ void ObjectFiller::read() {
 }
 
 void ObjectFiller::on_read(FetchedBatches batches) {
-    const Offset before = position_;
-    if (const Status added = add_batches(std::move(batches)); !added) {
-        const Errc code = added.error().code;
+    if (!batches.status) return on_packed(batches.status.error());
+    if (!mutant_on(Mutant::kExtentLacksAborts)) builder_->add_aborted(batches.aborted);
+    jobs_.run(
+        [batches = std::move(batches), position = position_, end = task_->range.end,
+         object_bytes = object_bytes_, builder = builder_] {
+            return pack_batches(batches, position, end, object_bytes, *builder);
+        },
+        [weak = weak_from_this()](const Result<Offset>& end) {
+            if (const auto self = weak.lock()) self->on_packed(end);
+        });
+}
+
+void ObjectFiller::on_packed(const Result<Offset>& end) {
+    if (!end) {
+        const Errc code = end.error().code;
         if (code == Errc::kCorruption || code == Errc::kIo || code == Errc::kTimeout)
             filled_.status =
                 Error{code, fmt::format("cannot read partition {} at offset {}: {}", task_->name,
-                                        position_.value, added.error().message)};
-        builder_.discard_extent();
+                                        position_.value, end.error().message)};
+        builder_->discard_extent();
         return end_task();
     }
-    const bool has_more = position_ < task_->range.end && builder_.size_bytes() < object_bytes_;
+    const Offset before = std::exchange(position_, *end);
+    const bool has_more = position_ < task_->range.end && builder_->size_bytes() < object_bytes_;
     if (has_more && position_ > before) return read();
     end_extent();
     if (!has_more || !task_->range.takes_unstable || !std::exchange(is_stable_, false))
@@ -72,28 +107,10 @@ void ObjectFiller::on_read(FetchedBatches batches) {
     read();
 }
 
-Status ObjectFiller::add_batches(FetchedBatches batches) {
-    WALRUS_RETURN_IF_ERROR(batches.status);
-    if (!mutant_on(Mutant::kExtentLacksAborts)) builder_.add_aborted(batches.aborted);
-    BatchCursor cursor(std::move(batches));
-    while (position_ < task_->range.end && builder_.size_bytes() < object_bytes_) {
-        const auto next = cursor.next();
-        if (!next) return next.error();
-        if (!*next) break;
-        const records::RecordBatchView& batch = **next;
-        // The local replicas may be deleted after the upload, so damage must not get that far.
-        Status verified = batch.verify(records::Gaps::kTaken);
-        if (!verified && verified.error().code == Errc::kCorruption) return verified;
-        builder_.add_batch(batch);
-        position_ = Offset{static_cast<std::uint64_t>(batch.last_offset()) + 1};
-    }
-    return {};
-}
-
 void ObjectFiller::end_extent() {
-    if (builder_.is_extent_empty()) return;
+    if (builder_->is_extent_empty()) return;
     task_->append.extents.push_back(
-        builder_.end_extent(task_->name, is_stable_, core_.loop.wall_ms()));
+        builder_->end_extent(task_->name, is_stable_, core_.loop.wall_ms()));
 }
 
 void ObjectFiller::end_task() {

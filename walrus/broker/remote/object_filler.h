@@ -8,6 +8,7 @@
 #include "walrus/broker/partition/partition.h"
 #include "walrus/broker/remote/object_format.h"
 #include "walrus/broker/remote/tiering_plan.h"
+#include "walrus/cluster/member/jobs.h"
 
 namespace walrus::broker {
 
@@ -25,13 +26,14 @@ struct FilledObject {
     Status status = {};                             // The last error that is no leader change.
 };
 
-// Used on the main loop, one read in each iteration.  It stops silently when it is destroyed.
+// Used on the main loop.  `jobs` verifies and copies the batches.  It stops silently when it is
+// destroyed.
 class ObjectFiller : public std::enable_shared_from_this<ObjectFiller> {
 public:
     // Returns the next task, or nothing if no other is waiting.
     using NextTask = std::function<std::optional<UploadTask>()>;
 
-    ObjectFiller(Core& core, std::uint64_t object_bytes, NextTask next,
+    ObjectFiller(Core& core, member::Jobs& jobs, std::uint64_t object_bytes, NextTask next,
                  std::function<void(FilledObject)> done);
 
     void start(UploadTask task);
@@ -41,15 +43,17 @@ private:
     void continue_object();
     void read();
     void on_read(FetchedBatches batches);
-    Status add_batches(FetchedBatches batches);
+    // `end` is the offset after the last batch that was added.
+    void on_packed(const Result<Offset>& end);
     void end_extent();
     void end_task();
 
     Core& core_;
+    member::Jobs& jobs_;
     const std::uint64_t object_bytes_;
     const NextTask next_;
     const std::function<void(FilledObject)> done_;
-    ObjectBuilder builder_;
+    const std::shared_ptr<ObjectBuilder> builder_;  // The loop leaves it alone during a job.
     FilledObject filled_;
     std::optional<UploadTask> task_;
     Offset position_;

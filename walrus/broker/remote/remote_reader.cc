@@ -19,7 +19,7 @@ constexpr std::uint64_t kIdleStreamMs = 10'000;
 constexpr std::uint64_t kFreshErrorMs = 100;
 
 bool has_block_with(const ExtentCache::Entry& entry, Offset offset) {
-    return entry.index != nullptr && entry.blocks[entry.index->block_of(offset)].bytes != nullptr;
+    return entry.index != nullptr && entry.blocks[entry.index->block_of(offset)].is_loaded();
 }
 
 Offset block_base(const ExtentIndex& index, std::size_t block) {
@@ -84,6 +84,7 @@ ExtentCache::Entry* RemoteReader::load(const Reading& reading, Offset remote_end
     schedule_sweep();
     Stream& stream = stream_of(reading);
     stream.used_ms = core_.loop.now_ms();
+    if (streams_.size() == 1) cache_.drop_read_blocks();
     const std::uint64_t share_bytes =
         std::min(core_.options.remote_cache_bytes / 2 / streams_.size(), kReadAheadBytes);
     const std::uint64_t window_bytes = std::max<std::uint64_t>(
@@ -179,9 +180,9 @@ Result<Batches> RemoteReader::take(ExtentCache::Entry& entry, const Reading& rea
     std::uint64_t bytes = 0;
     bool has_room = true;
     for (std::size_t block = entry.index->block_of(reading.from);
-         has_room && block < entry.blocks.size() && entry.blocks[block].bytes != nullptr; ++block) {
-        const std::shared_ptr<const std::string>& owner = entry.blocks[block].bytes;
-        for (std::string_view rest = *owner; has_room && !rest.empty();) {
+         has_room && block < entry.blocks.size() && entry.blocks[block].is_loaded(); ++block) {
+        const auto owner = std::make_shared<const Payload>(entry.blocks[block].bytes);
+        for (std::string_view rest = owner->text(); has_room && !rest.empty();) {
             const auto batch = records::RecordBatchView::parse(as_bytes(rest));
             if (!batch) return Error{Errc::kCorruption, batch.error().message};
             rest.remove_prefix(batch->size_bytes());

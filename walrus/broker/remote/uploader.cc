@@ -169,7 +169,7 @@ void Uploader::resume() {
     std::optional<UploadTask> task = next_task();
     if (!task) return;
     filler_ = std::make_shared<ObjectFiller>(
-        core_, remote_.options().object_bytes, [this] { return next_task(); },
+        core_, jobs_, remote_.options().object_bytes, [this] { return next_task(); },
         [this](FilledObject object) { upload(std::move(object)); });
     filler_->start(*std::move(task));
 }

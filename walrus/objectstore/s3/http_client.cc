@@ -20,16 +20,38 @@ constexpr long kLocalTimeoutMs = 2'000;
 constexpr long kTransferBufferBytes = 256 << 10;
 // A response of unknown size is given up beyond this size.
 constexpr std::uint64_t kLargestResponseBytes = 1 << 30;
-// A response of known size may still be an error document.
+// The response to a request with buffers may be an error document.
 constexpr std::uint64_t kErrorDocumentBytes = 64 << 10;
 
+constexpr long kPartialContent = 206;
+
 struct Transfer {
+    CURL* handle = nullptr;
+    std::span<const MutableBytes> buffers = {};  // The first is filled up to `filled_bytes`.
+    std::size_t filled_bytes = 0;
     HttpResponse response = {};
     std::uint64_t limit_bytes = 0;
 };
 
+// Returns false if the buffers are too small.
+bool fill_buffers(Transfer& transfer, Bytes bytes) {
+    transfer.response.buffered_bytes += bytes.size();
+    while (!bytes.empty() && !transfer.buffers.empty()) {
+        const MutableBytes space = transfer.buffers.front().subspan(transfer.filled_bytes);
+        const std::size_t count = std::min(space.size(), bytes.size());
+        std::copy_n(bytes.data(), count, space.data());
+        bytes = bytes.subspan(count);
+        transfer.filled_bytes = count == space.size() ? 0 : transfer.filled_bytes + count;
+        if (count == space.size()) transfer.buffers = transfer.buffers.subspan(1);
+    }
+    return bytes.empty();
+}
+
 std::size_t on_body(char* data, std::size_t /*one*/, std::size_t size, void* context) {
     Transfer& transfer = *static_cast<Transfer*>(context);
+    curl_easy_getinfo(transfer.handle, CURLINFO_RESPONSE_CODE, &transfer.response.status);
+    if (transfer.response.status == kPartialContent)
+        return fill_buffers(transfer, as_bytes(std::string_view(data, size))) ? size : 0;
     if (transfer.response.body.size() + size > transfer.limit_bytes) return 0;
     transfer.response.body.append(data, size);
     return size;
@@ -122,10 +144,10 @@ Result<HttpResponse> HttpClient::send(const HttpRequest& request) {
         curl_slist_append(nullptr, "Expect:"), curl_slist_free_all);
     for (const auto& [name, value] : request.headers)
         curl_slist_append(headers.get(), std::string(name).append(": ").append(value).c_str());
-    Transfer transfer{.limit_bytes = request.expected_bytes == 0
-                                         ? kLargestResponseBytes
-                                         : request.expected_bytes + kErrorDocumentBytes};
-    transfer.response.body.reserve(request.expected_bytes);
+    Transfer transfer{
+        .handle = handle,
+        .buffers = request.buffers,
+        .limit_bytes = request.buffers.empty() ? kLargestResponseBytes : kErrorDocumentBytes};
     std::array<char, CURL_ERROR_SIZE> details = {};
     curl_easy_setopt(handle, CURLOPT_HTTPHEADER, headers.get());
     curl_easy_setopt(handle, CURLOPT_WRITEDATA, &transfer);

@@ -4,10 +4,12 @@
 #include <atomic>
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "walrus/base/bytes.h"
 #include "walrus/base/mutex.h"
 #include "walrus/base/result.h"
 
@@ -20,7 +22,8 @@ struct HttpRequest {
     std::string url = {};
     Fields headers = {};
     std::string_view body = {};
-    std::uint64_t expected_bytes = 0;  // The size of the response, if it is known.
+    // If there are any, they take the body of a response with status 206, which must fit.
+    std::span<const MutableBytes> buffers = {};
     // The server is a credential service beside this host.  It gets little time, and no proxy.
     bool is_local = false;
 };
@@ -29,6 +32,7 @@ struct HttpResponse {
     long status = 0;
     Fields headers = {};
     std::string body = {};
+    std::uint64_t buffered_bytes = 0;  // So much has gone to the request's buffers.
 
     bool is_success() const { return status >= 200 && status < 300; }
 };

@@ -39,7 +39,7 @@ struct Operation {
     Fields query = {};
     Fields headers = {};
     std::string_view body = {};
-    std::uint64_t expected_bytes = 0;
+    std::span<const MutableBytes> buffers = {};
 };
 
 struct StoreSettings {
@@ -71,7 +71,9 @@ public:
     Status put_if_absent(const std::string& key, std::string_view bytes) override {
         return write(key, bytes, {{"if-none-match", "*"}});
     }
-    Result<std::string> get(const std::string& key, std::optional<ByteRange> range) override;
+    Result<std::string> get_whole(const std::string& key) override;
+    Status read(const std::string& key, std::uint64_t position,
+                std::span<const MutableBytes> buffers) override;
     Result<Listing> list(const std::string& folder, const std::string& after) override;
     Status remove(const std::vector<std::string>& keys) override;
     const std::string& url() const override { return url_; }
@@ -120,7 +122,7 @@ HttpRequest S3Store::signed_request(const Operation& operation, const Credential
                                            query.empty() ? "" : "?", query),
                         .headers = operation.headers,
                         .body = operation.body,
-                        .expected_bytes = operation.expected_bytes};
+                        .buffers = operation.buffers};
     request.headers["host"] = target.host;
     sign({operation.method, target.path, query, region}, credentials, clock_.wall_ms(),
          request.headers);
@@ -183,22 +185,27 @@ Status S3Store::write(const std::string& key, std::string_view bytes, Fields hea
     return response ? Status() : response.error();
 }
 
-Result<std::string> S3Store::get(const std::string& key, std::optional<ByteRange> range) {
-    Operation operation{.verb = "read", .permission = "s3:GetObject", .subject = key};
-    if (range) {
-        operation.headers["range"] =
-            fmt::format("bytes={}-{}", range->position, range->position + range->size_bytes - 1);
-        operation.expected_bytes = range->size_bytes;
-    }
-    Result<HttpResponse> response = execute(operation);
+Result<std::string> S3Store::get_whole(const std::string& key) {
+    auto response = execute({.verb = "read", .permission = "s3:GetObject", .subject = key});
     if (!response) return response.error();
-    if (range && response->status != 206)
-        return failure(operation, Errc::kUnsupported, "the server ignores the header Range");
-    if (range && response->body.size() != range->size_bytes)
-        return failure(
-            operation, Errc::kCorruption,
-            fmt::format("the object ends before byte {}", range->position + range->size_bytes));
     return std::move(response->body);
+}
+
+Status S3Store::read(const std::string& key, std::uint64_t position,
+                     std::span<const MutableBytes> buffers) {
+    const std::uint64_t end = position + total_bytes(buffers);
+    const Operation operation{.verb = "read",
+                              .permission = "s3:GetObject",
+                              .subject = key,
+                              .headers = {{"range", fmt::format("bytes={}-{}", position, end - 1)}},
+                              .buffers = buffers};
+    const auto response = execute(operation);
+    if (!response) return response.error();
+    if (response->status != 206)
+        return failure(operation, Errc::kUnsupported, "the server ignores the header Range");
+    if (position + response->buffered_bytes == end) return {};
+    return failure(operation, Errc::kCorruption,
+                   fmt::format("the object ends before byte {}", end));
 }
 
 Result<Listing> S3Store::list(const std::string& folder, const std::string& after) {
