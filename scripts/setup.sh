@@ -79,8 +79,8 @@ packages=(
     libzstd-dev
     libssl-dev           # net: TLS between nodes; harness/report: SHA-256
     libasio-dev          # net: sockets
-    libcurl4-openssl-dev # objectstore: the S3 API, with the next one
-    libpugixml-dev
+    libcurl4-openssl-dev # http
+    libpugixml-dev       # objectstore: the S3 API
     libre2-dev           # node/kafka: subscriptions by pattern
     libcpp-httplib-dev   # walrus-cli and the harness: HTTP
     libedit-dev          # walrus-cli: history and completion

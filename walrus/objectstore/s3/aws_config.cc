@@ -32,9 +32,9 @@ std::string AwsConfig::profile_name() const {
     return name.empty() ? "default" : name;
 }
 
-Fields AwsConfig::profile() const {
+http::Fields AwsConfig::profile() const {
     const std::string name = profile_name();
-    Fields keys;
+    http::Fields keys;
     if (name == "default") read_section("AWS_CONFIG_FILE", "config", name, keys);
     read_section("AWS_CONFIG_FILE", "config", "profile " + name, keys);
     read_section("AWS_SHARED_CREDENTIALS_FILE", "credentials", name, keys);
@@ -48,7 +48,7 @@ Result<std::string> AwsConfig::read_token(const std::string& path) const {
 }
 
 void AwsConfig::read_section(std::string_view name, std::string_view default_file,
-                             const std::string& section, Fields& keys) const {
+                             const std::string& section, http::Fields& keys) const {
     std::string path = variable(name);
     if (path.empty()) path = fmt::format("{}/.aws/{}", variable("HOME"), default_file);
     std::istringstream lines(env::read_whole(disk_, path, kConfigFileBytes).value_or(""));

@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
+#include "walrus/http/http_client.h"
 #include "walrus/objectstore/options.h"
-#include "walrus/objectstore/s3/http_client.h"
 
 namespace walrus::objectstore::s3 {
 
@@ -19,14 +19,14 @@ public:
     std::string variable(std::string_view name) const;
     std::string profile_name() const;
     // Returns the keys of the profile.  The credentials file overrides the config file.
-    Fields profile() const;
+    http::Fields profile() const;
     // Returns the content of a token file without the surrounding white space.
     Result<std::string> read_token(const std::string& path) const;
 
 private:
     // Adds the keys of one section of the file that `name` or else `default_file` selects.
     void read_section(std::string_view name, std::string_view default_file,
-                      const std::string& section, Fields& keys) const;
+                      const std::string& section, http::Fields& keys) const;
 
     const Environment environment_;
     env::Env& disk_;

@@ -8,6 +8,7 @@
 #include <pugixml.hpp>
 
 #include "walrus/base/printable.h"
+#include "walrus/http/url.h"
 
 namespace walrus::objectstore::s3 {
 namespace {
@@ -82,7 +83,7 @@ Result<Credentials> CredentialChain::load() {
                         "the environment variable AWS_ACCESS_KEY_ID"});
     if (const std::string file = config_.variable("AWS_WEB_IDENTITY_TOKEN_FILE"); !file.empty())
         return from_web_identity(file);
-    Fields profile = config_.profile();
+    http::Fields profile = config_.profile();
     const auto names_credentials = [](const auto& entry) {
         return entry.first == "aws_access_key_id" || entry.first == "role_arn" ||
                entry.first == "credential_process" || entry.first.starts_with("sso_");
@@ -105,8 +106,9 @@ Result<Credentials> CredentialChain::load() {
                              found.error().message)};
 }
 
-Result<std::string> CredentialChain::request(std::string_view source, const HttpRequest& request) {
-    Result<HttpResponse> response = http_.send(request);
+Result<std::string> CredentialChain::request(std::string_view source,
+                                             const http::HttpRequest& request) {
+    Result<http::HttpResponse> response = http_.send(request);
     if (response && response->is_success()) return std::move(response->body);
     if (!response)
         return Error{response.error().code,
@@ -129,11 +131,11 @@ Result<Credentials> CredentialChain::from_web_identity(const std::string& token_
                           region_.starts_with("cn-") ? ".cn" : "");
     const std::string session = config_.variable("AWS_ROLE_SESSION_NAME");
     const std::string form =
-        query_string({{"Action", "AssumeRoleWithWebIdentity"},
-                      {"RoleArn", config_.variable("AWS_ROLE_ARN")},
-                      {"RoleSessionName", session.empty() ? "walrusd" : session},
-                      {"Version", "2011-06-15"},
-                      {"WebIdentityToken", *token}});
+        http::query_string({{"Action", "AssumeRoleWithWebIdentity"},
+                            {"RoleArn", config_.variable("AWS_ROLE_ARN")},
+                            {"RoleSessionName", session.empty() ? "walrusd" : session},
+                            {"Version", "2011-06-15"},
+                            {"WebIdentityToken", *token}});
     const auto body =
         request("the Security Token Service", {.method = "POST", .url = url, .body = form});
     if (!body) return body.error();
@@ -147,7 +149,7 @@ Result<Credentials> CredentialChain::from_web_identity(const std::string& token_
                     "the web identity token"});
 }
 
-Result<Credentials> CredentialChain::from_profile(Fields profile) const {
+Result<Credentials> CredentialChain::from_profile(http::Fields profile) const {
     const std::string source = fmt::format("the AWS profile '{}'", config_.profile_name());
     if (profile.contains("aws_access_key_id") && !profile.contains("role_arn"))
         return checked({profile["aws_access_key_id"], profile["aws_secret_access_key"],
@@ -161,10 +163,10 @@ Result<Credentials> CredentialChain::from_profile(Fields profile) const {
 Result<Credentials> CredentialChain::from_container() {
     constexpr const char* kSource = "the container credentials endpoint";
     const std::string relative = config_.variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
-    HttpRequest asked{.url = relative.empty()
-                                 ? config_.variable("AWS_CONTAINER_CREDENTIALS_FULL_URI")
-                                 : "http://169.254.170.2" + relative,
-                      .is_local = true};
+    http::HttpRequest asked{.url = relative.empty()
+                                       ? config_.variable("AWS_CONTAINER_CREDENTIALS_FULL_URI")
+                                       : "http://169.254.170.2" + relative,
+                            .is_local = true};
     const std::string file = config_.variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
     const Result<std::string> token = file.empty()
                                           ? config_.variable("AWS_CONTAINER_AUTHORIZATION_TOKEN")
@@ -191,12 +193,12 @@ Result<Credentials> CredentialChain::from_instance_metadata() {
     const auto first_line = [](const std::string& text) {
         return text.substr(0, text.find_first_of("\r\n"));
     };
-    HttpRequest asked{.url = base + "/latest/meta-data/iam/security-credentials/",
-                      .headers = {{"x-aws-ec2-metadata-token", first_line(*token)}},
-                      .is_local = true};
+    http::HttpRequest asked{.url = base + "/latest/meta-data/iam/security-credentials/",
+                            .headers = {{"x-aws-ec2-metadata-token", first_line(*token)}},
+                            .is_local = true};
     const auto role = request(kSource, asked);
     if (!role) return role.error();
-    asked.url += uri_encode(first_line(*role), "+=,@");
+    asked.url += http::uri_encode(first_line(*role), "+=,@");
     return parse_json_credentials(request(kSource, asked), kSource);
 }
 

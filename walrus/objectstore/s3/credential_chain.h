@@ -17,7 +17,8 @@ namespace walrus::objectstore::s3 {
 class CredentialChain {
 public:
     // `region` selects the server of the Security Token Service (STS).
-    CredentialChain(const AwsConfig& config, HttpClient& http, Clock& clock, std::string region)
+    CredentialChain(const AwsConfig& config, http::HttpClient& http, Clock& clock,
+                    std::string region)
         : config_(config), http_(http), clock_(clock), region_(std::move(region)) {}
 
     // Returns valid credentials.  If their source fails, the last ones serve until they expire.
@@ -28,14 +29,14 @@ public:
 private:
     Result<Credentials> load();
     Result<Credentials> from_web_identity(const std::string& token_file);
-    Result<Credentials> from_profile(Fields profile) const;
+    Result<Credentials> from_profile(http::Fields profile) const;
     Result<Credentials> from_container();
     Result<Credentials> from_instance_metadata();
     // Returns the body of a successful response from `source`.
-    Result<std::string> request(std::string_view source, const HttpRequest& request);
+    Result<std::string> request(std::string_view source, const http::HttpRequest& request);
 
     const AwsConfig& config_;
-    HttpClient& http_;
+    http::HttpClient& http_;
     Clock& clock_;
     const std::string region_;
     std::mutex mutex_;  // It is held during a renewal, so only one thread asks the source.

@@ -29,7 +29,7 @@ std::string advice(const Rejection& rejection, std::string_view permission,
 
 }  // namespace
 
-Rejection parse_rejection(const HttpResponse& response) {
+Rejection parse_rejection(const http::HttpResponse& response) {
     constexpr std::size_t kShownBytes = 300;
     pugi::xml_document document;
     document.load_buffer(response.body.data(), response.body.size());

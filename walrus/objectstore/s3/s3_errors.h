@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "walrus/objectstore/s3/http_client.h"
+#include "walrus/http/http_client.h"
 
 namespace walrus::objectstore::s3 {
 
@@ -20,6 +20,6 @@ struct Rejection {
     Error to_error(std::string_view permission, std::string_view credential_source) const;
 };
 
-Rejection parse_rejection(const HttpResponse& response);
+Rejection parse_rejection(const http::HttpResponse& response);
 
 }  // namespace walrus::objectstore::s3

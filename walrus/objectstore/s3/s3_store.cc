@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "walrus/base/printable.h"
+#include "walrus/http/url.h"
 #include "walrus/objectstore/s3/credential_chain.h"
 #include "walrus/objectstore/s3/s3_errors.h"
 
@@ -26,7 +27,7 @@ std::string first_given(std::initializer_list<std::string> values) {
 
 // A region becomes a part of a host name.
 bool is_region(std::string_view name) {
-    return !name.empty() && name.size() < 64 && uri_encode(name) == name &&
+    return !name.empty() && name.size() < 64 && http::uri_encode(name) == name &&
            name.find('.') == std::string_view::npos;
 }
 
@@ -36,8 +37,8 @@ struct Operation {
     std::string subject = {};          // The key or folder, for error messages.
     std::string method = "GET";
     bool names_object = true;  // Otherwise the request goes to the bucket.
-    Fields query = {};
-    Fields headers = {};
+    http::Fields query = {};
+    http::Fields headers = {};
     std::string_view body = {};
     std::span<const MutableBytes> buffers = {};
 };
@@ -61,7 +62,7 @@ public:
           config_(std::move(config)),
           clock_(clock),
           random_(random),
-          http_(settings_.ca_file),
+          http_(settings_.ca_file, "object_store_ca"),
           credentials_(config_, http_, clock, settings_.region),
           region_(settings_.region) {}
 
@@ -80,14 +81,14 @@ public:
     void cancel() override { http_.cancel(); }
 
 private:
-    Status write(const std::string& key, std::string_view bytes, Fields headers);
+    Status write(const std::string& key, std::string_view bytes, http::Fields headers);
     Status remove_singly(const std::vector<std::string>& keys);
     // Returns a successful response, or the error of the last attempt.
-    Result<HttpResponse> execute(Operation operation);
+    Result<http::HttpResponse> execute(Operation operation);
     // Makes one attempt.  After a failure, `may_retry` says whether another one can succeed.
-    Result<HttpResponse> attempt(const Operation& operation, bool& may_retry);
-    HttpRequest signed_request(const Operation& operation, const Credentials& credentials,
-                               const std::string& region) const;
+    Result<http::HttpResponse> attempt(const Operation& operation, bool& may_retry);
+    http::HttpRequest signed_request(const Operation& operation, const Credentials& credentials,
+                                     const std::string& region) const;
     Error failure(const Operation& operation, Errc code, std::string_view cause) const {
         return {code,
                 fmt::format("cannot {} {}/{}: {}", operation.verb, url_, operation.subject, cause)};
@@ -99,14 +100,15 @@ private:
     const AwsConfig config_;
     Clock& clock_;
     Random& random_;
-    HttpClient http_;
+    http::HttpClient http_;
     CredentialChain credentials_;
     Mutex mutex_;
     std::string region_;  // `mutex_` guards it.
 };
 
-HttpRequest S3Store::signed_request(const Operation& operation, const Credentials& credentials,
-                                    const std::string& region) const {
+http::HttpRequest S3Store::signed_request(const Operation& operation,
+                                          const Credentials& credentials,
+                                          const std::string& region) const {
     Endpoint target = settings_.endpoint.value_or(Endpoint{
         "https",
         fmt::format("s3.{}.amazonaws.com{}", region, region.starts_with("cn-") ? ".cn" : "")});
@@ -114,22 +116,23 @@ HttpRequest S3Store::signed_request(const Operation& operation, const Credential
         target.host = settings_.location.bucket + "." + target.host;
     else
         target.path += "/" + settings_.location.bucket;
-    if (operation.names_object) target.path += "/" + uri_encode(prefix_ + operation.subject, "/");
+    if (operation.names_object)
+        target.path += "/" + http::uri_encode(prefix_ + operation.subject, "/");
     if (target.path.empty()) target.path = "/";
-    const std::string query = query_string(operation.query);
-    HttpRequest request{.method = operation.method,
-                        .url = fmt::format("{}://{}{}{}{}", target.scheme, target.host, target.path,
-                                           query.empty() ? "" : "?", query),
-                        .headers = operation.headers,
-                        .body = operation.body,
-                        .buffers = operation.buffers};
+    const std::string query = http::query_string(operation.query);
+    http::HttpRequest request{.method = operation.method,
+                              .url = fmt::format("{}://{}{}{}{}", target.scheme, target.host,
+                                                 target.path, query.empty() ? "" : "?", query),
+                              .headers = operation.headers,
+                              .body = operation.body,
+                              .buffers = operation.buffers};
     request.headers["host"] = target.host;
     sign({operation.method, target.path, query, region}, credentials, clock_.wall_ms(),
          request.headers);
     return request;
 }
 
-Result<HttpResponse> S3Store::attempt(const Operation& operation, bool& may_retry) {
+Result<http::HttpResponse> S3Store::attempt(const Operation& operation, bool& may_retry) {
     may_retry = false;
     const Result<Credentials> credentials = credentials_.get();
     if (!credentials) return credentials.error();
@@ -137,7 +140,8 @@ Result<HttpResponse> S3Store::attempt(const Operation& operation, bool& may_retr
         const MutexLock lock(mutex_);
         return region_;
     }();
-    Result<HttpResponse> response = http_.send(signed_request(operation, *credentials, region));
+    Result<http::HttpResponse> response =
+        http_.send(signed_request(operation, *credentials, region));
     if (!response) {
         may_retry = response.error().code == Errc::kIo || response.error().code == Errc::kTimeout;
         return response;
@@ -154,7 +158,7 @@ Result<HttpResponse> S3Store::attempt(const Operation& operation, bool& may_retr
     return rejection.to_error(operation.permission, credentials->source);
 }
 
-Result<HttpResponse> S3Store::execute(Operation operation) {
+Result<http::HttpResponse> S3Store::execute(Operation operation) {
     if (operation.method == "PUT" || operation.method == "POST") {
         operation.headers["content-md5"] = content_md5(operation.body);
         operation.headers.try_emplace("content-type", "application/octet-stream");
@@ -163,7 +167,7 @@ Result<HttpResponse> S3Store::execute(Operation operation) {
     std::uint64_t backoff_ms = kFirstBackoffMs;
     for (int attempts = 1;; ++attempts, backoff_ms *= 2) {
         bool may_retry = false;
-        Result<HttpResponse> response = attempt(operation, may_retry);
+        Result<http::HttpResponse> response = attempt(operation, may_retry);
         if (response) return response;
         if (!may_retry || attempts == kAttempts || clock_.monotonic_ns() >= deadline_ns ||
             !http_.pause(backoff_ms / 2 + random_.below(backoff_ms)))
@@ -171,7 +175,7 @@ Result<HttpResponse> S3Store::execute(Operation operation) {
     }
 }
 
-Status S3Store::write(const std::string& key, std::string_view bytes, Fields headers) {
+Status S3Store::write(const std::string& key, std::string_view bytes, http::Fields headers) {
     if (!settings_.kms_key_id.empty()) {
         headers["x-amz-server-side-encryption"] = "aws:kms";
         headers["x-amz-server-side-encryption-aws-kms-key-id"] = settings_.kms_key_id;
@@ -218,7 +222,7 @@ Result<Listing> S3Store::list(const std::string& folder, const std::string& afte
     if (!after.empty()) operation.query["start-after"] = start + after;
     // A page may be empty although more objects follow.
     for (Listing listing;;) {
-        const Result<HttpResponse> response = execute(operation);
+        const Result<http::HttpResponse> response = execute(operation);
         if (!response) return response.error();
         pugi::xml_document document;
         const bool is_xml = document.load_buffer(response->body.data(), response->body.size());
@@ -271,7 +275,7 @@ Status S3Store::remove(const std::vector<std::string>& keys) {
                               .query = {{"delete", ""}},
                               .headers = {{"content-type", "application/xml"}},
                               .body = body};
-    const Result<HttpResponse> response = execute(operation);
+    const Result<http::HttpResponse> response = execute(operation);
     if (!response && response.error().code == Errc::kUnsupported) return remove_singly(keys);
     if (!response) return response.error();
     // Status 200 can report an error for each key.
@@ -306,7 +310,7 @@ Result<std::unique_ptr<ObjectStore>> make_store(const Location& location, const 
         return Error{Errc::kInvalidArgument,
                      fmt::format("object_store_region: '{}' must be a name such as eu-west-1",
                                  printable(settings.region))};
-    if (uri_encode(options.kms_key_id, ":/") != options.kms_key_id)
+    if (http::uri_encode(options.kms_key_id, ":/") != options.kms_key_id)
         return Error{Errc::kInvalidArgument,
                      "object_store_kms_key_id: must be the id, the alias or the ARN of a key"};
     const std::string url = first_given({options.endpoint, config.variable("AWS_ENDPOINT_URL_S3"),

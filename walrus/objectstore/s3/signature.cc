@@ -49,28 +49,6 @@ std::string amz_date(std::uint64_t wall_ms) {
 
 }  // namespace
 
-std::string uri_encode(std::string_view text, std::string_view kept) {
-    std::string encoded;
-    for (const char c : text) {
-        const bool is_plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-                              (c >= '0' && c <= '9') || c == '-' || c == '.' || c == '_' ||
-                              c == '~' || kept.find(c) != std::string_view::npos;
-        if (is_plain)
-            encoded += c;
-        else
-            encoded += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-    }
-    return encoded;
-}
-
-std::string query_string(const Fields& parameters) {
-    std::string query;
-    for (const auto& [name, value] : parameters)
-        query +=
-            fmt::format("{}{}={}", query.empty() ? "" : "&", uri_encode(name), uri_encode(value));
-    return query;
-}
-
 std::string content_md5(std::string_view body) {
     const std::string sum = digest(EVP_md5(), body);
     DigestBuffer buffer = {};
@@ -80,7 +58,7 @@ std::string content_md5(std::string_view body) {
 }
 
 void sign(const SignedTarget& target, const Credentials& credentials, std::uint64_t wall_ms,
-          Fields& headers) {
+          http::Fields& headers) {
     const std::string now = amz_date(wall_ms);
     const std::string day = now.substr(0, 8);
     headers["x-amz-date"] = now;

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "walrus/objectstore/s3/http_client.h"
+#include "walrus/http/http_client.h"
 
 namespace walrus::objectstore::s3 {
 
@@ -18,10 +18,6 @@ struct Credentials {
     std::string source = {};                // Where they were found, for error messages.
 };
 
-// Percent-encodes every byte but the unreserved characters of RFC 3986 and those in `kept`.
-std::string uri_encode(std::string_view text, std::string_view kept = "");
-// Returns the parameters in the form that both the URL and the signature use.
-std::string query_string(const Fields& parameters);
 // Returns the value of the header Content-MD5.
 std::string content_md5(std::string_view body);
 
@@ -35,6 +31,6 @@ struct SignedTarget {
 // Adds the headers x-amz-date, x-amz-content-sha256, x-amz-security-token and authorization, and
 // signs all others.  The body is not signed: the signed header Content-MD5 protects it.
 void sign(const SignedTarget& target, const Credentials& credentials, std::uint64_t wall_ms,
-          Fields& headers);
+          http::Fields& headers);
 
 }  // namespace walrus::objectstore::s3

@@ -1,4 +1,4 @@
-#include "walrus/objectstore/s3/http_client.h"
+#include "walrus/http/http_client.h"
 
 #include <curl/curl.h>
 
@@ -8,18 +8,15 @@
 #include <memory>
 #include <utility>
 
-namespace walrus::objectstore::s3 {
+namespace walrus::http {
 namespace {
 
 // A transfer fails if it is slower than kSlowBytesPerS for kSlowS seconds.
 constexpr long kSlowBytesPerS = 1'024;
 constexpr long kSlowS = 15;
 constexpr long kConnectTimeoutMs = 5'000;
-constexpr long kTransferTimeoutMs = 600'000;
 constexpr long kLocalTimeoutMs = 2'000;
 constexpr long kTransferBufferBytes = 256 << 10;
-// A response of unknown size is given up beyond this size.
-constexpr std::uint64_t kLargestResponseBytes = 1 << 30;
 // The response to a request with buffers may be an error document.
 constexpr std::uint64_t kErrorDocumentBytes = 64 << 10;
 
@@ -73,23 +70,24 @@ int on_progress(void* is_cancelled, curl_off_t, curl_off_t, curl_off_t, curl_off
     return *static_cast<std::atomic<bool>*>(is_cancelled) ? 1 : 0;
 }
 
-Error transfer_error(CURLcode code, const char* details) {
+Error transfer_error(CURLcode code, const char* details, const std::string& ca_setting = {}) {
     const std::string message = *details != '\0' ? details : curl_easy_strerror(code);
     switch (code) {
         case CURLE_ABORTED_BY_CALLBACK: return {Errc::kClosed, "the broker is shutting down"};
         case CURLE_OPERATION_TIMEDOUT: return {Errc::kTimeout, message};
-        case CURLE_WRITE_ERROR: return {Errc::kIo, "the response is larger than requested"};
+        case CURLE_WRITE_ERROR: return {Errc::kIo, "the response is too large"};
         case CURLE_PEER_FAILED_VERIFICATION:
         case CURLE_SSL_CACERT_BADFILE:
             return {Errc::kInvalidArgument,
-                    message + "; set object_store_ca to the server's certificate authority"};
+                    message + "; set " + ca_setting + " to the server's certificate authority"};
         default: return {Errc::kIo, message};
     }
 }
 
 }  // namespace
 
-HttpClient::HttpClient(std::string ca_file) : ca_file_(std::move(ca_file)) {
+HttpClient::HttpClient(std::string ca_file, std::string ca_setting)
+    : ca_file_(std::move(ca_file)), ca_setting_(std::move(ca_setting)) {
     static const CURLcode kInitialized = curl_global_init(CURL_GLOBAL_DEFAULT);
     WALRUS_ASSERT(kInitialized == CURLE_OK);
 }
@@ -118,7 +116,7 @@ void HttpClient::configure(void* handle, const HttpRequest& request) {
     curl_easy_setopt(handle, CURLOPT_UPLOAD_BUFFERSIZE, kTransferBufferBytes);
     curl_easy_setopt(handle, CURLOPT_CONNECTTIMEOUT_MS, kConnectTimeoutMs);
     curl_easy_setopt(handle, CURLOPT_TIMEOUT_MS,
-                     request.is_local ? kLocalTimeoutMs : kTransferTimeoutMs);
+                     request.is_local ? kLocalTimeoutMs : long{request.timeout_ms});
     curl_easy_setopt(handle, CURLOPT_LOW_SPEED_LIMIT, kSlowBytesPerS);
     curl_easy_setopt(handle, CURLOPT_LOW_SPEED_TIME, kSlowS);
     curl_easy_setopt(handle, CURLOPT_WRITEFUNCTION, on_body);
@@ -126,7 +124,7 @@ void HttpClient::configure(void* handle, const HttpRequest& request) {
     curl_easy_setopt(handle, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, on_progress);
     curl_easy_setopt(handle, CURLOPT_XFERINFODATA, &is_cancelled_);
-    if (request.is_local) curl_easy_setopt(handle, CURLOPT_NOPROXY, "*");
+    if (request.is_local || request.avoids_proxy) curl_easy_setopt(handle, CURLOPT_NOPROXY, "*");
     if (!ca_file_.empty()) curl_easy_setopt(handle, CURLOPT_CAINFO, ca_file_.c_str());
     if (request.method != "PUT" && request.method != "POST") return;
     curl_easy_setopt(handle, CURLOPT_POSTFIELDSIZE_LARGE,
@@ -147,7 +145,7 @@ Result<HttpResponse> HttpClient::send(const HttpRequest& request) {
     Transfer transfer{
         .handle = handle,
         .buffers = request.buffers,
-        .limit_bytes = request.buffers.empty() ? kLargestResponseBytes : kErrorDocumentBytes};
+        .limit_bytes = request.buffers.empty() ? request.limit_bytes : kErrorDocumentBytes};
     std::array<char, CURL_ERROR_SIZE> details = {};
     curl_easy_setopt(handle, CURLOPT_HTTPHEADER, headers.get());
     curl_easy_setopt(handle, CURLOPT_WRITEDATA, &transfer);
@@ -160,7 +158,7 @@ Result<HttpResponse> HttpClient::send(const HttpRequest& request) {
         const MutexLock lock(mutex_);
         idle_handles_.push_back(handle);
     }
-    if (code != CURLE_OK) return transfer_error(code, details.data());
+    if (code != CURLE_OK) return transfer_error(code, details.data(), ca_setting_);
     return std::move(transfer.response);
 }
 
@@ -176,4 +174,4 @@ void HttpClient::cancel() {
     cancelled_.notify_all();
 }
 
-}  // namespace walrus::objectstore::s3
+}  // namespace walrus::http

@@ -13,7 +13,7 @@
 #include "walrus/base/mutex.h"
 #include "walrus/base/result.h"
 
-namespace walrus::objectstore::s3 {
+namespace walrus::http {
 
 using Fields = std::map<std::string, std::string>;  // Header names are in lower case.
 
@@ -24,8 +24,11 @@ struct HttpRequest {
     std::string_view body = {};
     // If there are any, they take the body of a response with status 206, which must fit.
     std::span<const MutableBytes> buffers = {};
+    std::uint64_t limit_bytes = 1 << 30;  // Without buffers, a larger response is given up.
+    std::uint32_t timeout_ms = 600'000;
     // The server is a credential service beside this host.  It gets little time, and no proxy.
     bool is_local = false;
+    bool avoids_proxy = false;
 };
 
 struct HttpResponse {
@@ -40,8 +43,9 @@ struct HttpResponse {
 // Thread-safe.  It follows no redirects, because they would carry the credentials elsewhere.
 class HttpClient {
 public:
-    // An empty `ca_file` selects the system's certificate authorities.
-    explicit HttpClient(std::string ca_file);
+    // An empty `ca_file` selects the system's certificate authorities.  Errors call that file by
+    // the name `ca_setting`.
+    HttpClient(std::string ca_file, std::string ca_setting);
     ~HttpClient();
     HttpClient(const HttpClient&) = delete;
     HttpClient& operator=(const HttpClient&) = delete;
@@ -58,10 +62,11 @@ private:
     void configure(void* handle, const HttpRequest& request);
 
     const std::string ca_file_;
+    const std::string ca_setting_;
     std::atomic<bool> is_cancelled_ = false;
     Mutex mutex_;
     CondVar cancelled_;
     std::vector<void*> idle_handles_;  // Each keeps its connection.
 };
 
-}  // namespace walrus::objectstore::s3
+}  // namespace walrus::http
