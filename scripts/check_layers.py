@@ -25,6 +25,7 @@ ROOMS = {
     "protocol": "",
     "http": "",
     "objectstore": "env http",
+    "oauth": "env http protocol",
     "raft": "",
     "cluster/metadata": "records",
     "cluster/segments": "records cluster/metadata",
@@ -38,11 +39,11 @@ ROOMS = {
     "broker": "env records net protocol wal cluster/metadata cluster/segments cluster/member"
     " objectstore",
     # The programs' verbs on a log are the engine's own; only client/cli uses them.
-    "client": "env records net protocol wal/tool recovery",
+    "client": "env records net protocol wal/tool recovery http oauth",
     "recovery": "env records wal raft raft/storage cluster/metadata cluster/store cluster/member"
     " broker",
     "node": "env records net protocol wal raft raft/storage cluster/metadata cluster/segments"
-    " cluster/store cluster/member broker client objectstore",
+    " cluster/store cluster/member broker client objectstore oauth",
     "testing": "env net objectstore",
     # Tests of whole programs, and the server with deliberate defects.
     "tests": "wal cluster/metadata",
@@ -96,11 +97,12 @@ LIBRARIES = {
     "nlohmann/": (
         *(*MAINS, "*_test.cc", "harness/*", "compare/*"),
         *("walrus/node/*", "walrus/client/*", "walrus/wal/tool/*", "walrus/objectstore/s3/*"),
+        "walrus/oauth/*",
     ),
     "openssl/": (
         "walrus/client/connection_settings.cc",
         *("harness/report/*", "walrus/net/*", "walrus/protocol/*", "compare/kafka/properties/*"),
-        *("walrus/node/kafka/sasl_test.cc", "walrus/objectstore/s3/*"),
+        *("walrus/node/kafka/sasl_test.cc", "walrus/objectstore/s3/*", "walrus/oauth/*"),
     ),
     "pugixml": ("walrus/objectstore/s3/*",),
     "rocksdb/": ("compare/rocksdb/*",),

@@ -43,8 +43,8 @@ Result<std::string> read_worker_token(const std::string& path) {
 
 bool is_worker_setting(std::string_view name) {
     // These properties hold credentials, name files, load libraries or run commands.
-    constexpr std::array<std::string_view, 5> kLocalOnly = {"ssl.", "sasl.", "security.", "plugin.",
-                                                            "interceptor"};
+    constexpr std::array<std::string_view, 6> kLocalOnly = {"https.",    "ssl.",    "sasl.",
+                                                            "security.", "plugin.", "interceptor"};
     if (name == "address") return true;
     return (name.starts_with("producer.") || name.starts_with("consumer.")) &&
            std::ranges::none_of(kLocalOnly, [&](std::string_view part) {

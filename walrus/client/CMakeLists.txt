@@ -1,11 +1,11 @@
 walrus_room(client
   HEADERS address.h internal_topics.h kafka_admin.h kafka_consumer.h kafka_groups.h kafka_link.h
           kafka_nodes.h kafka_options.h kafka_producer.h missing_value.h tcp_stream.h text_client.h
-          rdkafka.h connection_settings.h
+          rdkafka.h connection_settings.h oauth_login.h
   SOURCES address.cc connection_settings.cc internal_topics.cc kafka_admin.cc kafka_consumer.cc
           kafka_groups.cc kafka_link.cc kafka_nodes.cc kafka_producer.cc rdkafka.cc tcp_stream.cc
-          text_client.cc
-  DEPS    walrus::base walrus::net walrus::protocol walrus::records
+          text_client.cc oauth_login.cc
+  DEPS    walrus::base walrus::net walrus::oauth walrus::protocol walrus::records
   PRIVATE_DEPS fmt::fmt PkgConfig::rdkafka OpenSSL::SSL
   TESTS   address_test.cc text_client_test.cc
 )

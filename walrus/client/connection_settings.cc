@@ -8,6 +8,7 @@
 
 #include <filesystem>
 
+#include "walrus/client/oauth_login.h"
 #include "walrus/client/rdkafka.h"
 
 namespace walrus::client {
@@ -29,13 +30,8 @@ public:
     }
 
     // Returns "" for a property without a value.
-    std::string operator[](const char* name) const {
-        std::size_t size = 0;
-        if (rd_kafka_conf_get(conf_.get(), name, nullptr, &size) != RD_KAFKA_CONF_OK) return {};
-        std::string value(size + 1, '\0');
-        rd_kafka_conf_get(conf_.get(), name, value.data(), &size);
-        return value.substr(0, value.find('\0'));
-    }
+    std::string operator[](const char* name) const { return get_conf(conf_.get(), name); }
+    Result<std::optional<OAuthLogin>> oauth_login() const { return oauth_login_of(conf_.get()); }
 
 private:
     explicit ParsedProperties(RdConf conf) : conf_(std::move(conf)) {}
@@ -159,10 +155,14 @@ Status add_properties(KafkaOptions& options, const std::vector<std::string>& ass
     options.bootstrap = properties["bootstrap.servers"];
     options.client_id = properties["client.id"];
     const bool has_user = !properties["sasl.username"].empty();
-    const bool uses_sasl = has_user || properties["security.protocol"].starts_with("sasl");
+    const auto oauth = properties.oauth_login();
+    if (!oauth) return oauth.error();
+    const bool uses_sasl =
+        has_user || oauth->has_value() || properties["security.protocol"].starts_with("sasl");
     const bool uses_tls = options.tls || properties["security.protocol"].ends_with("ssl");
-    if (has_user)
-        options.properties.emplace(options.properties.begin(), "sasl.mechanisms", "SCRAM-SHA-256");
+    if (has_user || *oauth)
+        options.properties.emplace(options.properties.begin(), "sasl.mechanisms",
+                                   *oauth ? "OAUTHBEARER" : "SCRAM-SHA-256");
     options.properties.emplace_back(
         "security.protocol",
         fmt::format("{}{}", uses_sasl ? "sasl_" : "", uses_tls ? "ssl" : "plaintext"));
@@ -177,6 +177,17 @@ Result<ConnectionSettings> connection_settings(const KafkaOptions& options) {
     if (properties["security.protocol"].starts_with("sasl"))
         settings.sasl = SaslCredentials{properties["sasl.mechanisms"], properties["sasl.username"],
                                         properties["sasl.password"]};
+    if (settings.sasl && settings.sasl->mechanism == "OAUTHBEARER") {
+        const auto login = properties.oauth_login();
+        if (!login) return login.error();
+        if (!*login)
+            return Error{Errc::kInvalidArgument,
+                         "OAUTHBEARER needs the properties sasl.oauthbearer.token.endpoint.url, "
+                         "sasl.oauthbearer.client.id and sasl.oauthbearer.client.secret"};
+        settings.sasl->username = (*login)->credentials.client_id;
+        settings.sasl->client_credentials = (*login)->credentials;
+        settings.sasl->extensions = (*login)->extensions;
+    }
     if (!properties["security.protocol"].ends_with("ssl")) return settings;
     // TlsContext explains what is wrong with a file, but it cannot decrypt a key.
     net::TlsFiles files = options.tls.value_or(net::TlsFiles());

@@ -1,12 +1,14 @@
 // Interprets librdkafka's connection properties for the connections that do not use librdkafka.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 
 #include "walrus/client/kafka_options.h"
 #include "walrus/client/tcp_stream.h"
+#include "walrus/oauth/client_credentials.h"
 
 namespace walrus::client {
 
@@ -14,6 +16,8 @@ struct SaslCredentials {
     std::string mechanism = {};
     std::string username = {};
     std::string password = {};
+    oauth::ClientCredentials client_credentials = {};  // These two are for OAUTHBEARER.
+    std::map<std::string, std::string> extensions = {};
 };
 
 struct ConnectionSettings {
@@ -24,7 +28,8 @@ struct ConnectionSettings {
 
 // Adds a user's properties ("name=value") to `options`, and spells out what they imply, so that
 // librdkafka and KafkaLink connect in the same way.  `options.tls` selects TLS, and a user name
-// selects SASL, by default with SCRAM-SHA-256.  kInvalidArgument: librdkafka rejects a property.
+// selects SASL, by default with SCRAM-SHA-256.  OAuth client credentials select OAUTHBEARER.
+// kInvalidArgument: librdkafka rejects a property.
 Status add_properties(KafkaOptions& options, const std::vector<std::string>& assignments);
 
 // Loads the certificates and keys that `options` names.  kInvalidArgument: one cannot be used.

@@ -8,6 +8,7 @@
 
 #include "walrus/base/random.h"
 #include "walrus/client/connection_settings.h"
+#include "walrus/oauth/sasl_message.h"
 #include "walrus/protocol/kafka/cluster_messages.h"
 #include "walrus/protocol/kafka/sasl_messages.h"
 #include "walrus/protocol/scram.h"
@@ -71,8 +72,9 @@ Result<KafkaLink> KafkaLink::connect(const Address& address, const KafkaOptions&
     auto stream = open_stream(address, *settings, options.timeout_ms);
     if (!stream) return std::move(stream).error();
     KafkaLink link(std::move(*stream), address, options);
-    if (const auto& sasl = settings->sasl)
-        WALRUS_RETURN_IF_ERROR(link.log_in(sasl->mechanism, sasl->username, sasl->password));
+    if (!settings->sasl) return link;
+    link.sasl_ = *settings->sasl;
+    WALRUS_RETURN_IF_ERROR(link.log_in());
     return link;
 }
 
@@ -98,42 +100,78 @@ void KafkaLink::wait_for_throttle() {
         ::poll(nullptr, 0, static_cast<int>((until_ns - now_ns) / 1'000'000));
 }
 
-Status KafkaLink::log_in(const std::string& mechanism, const std::string& user,
-                         const std::string& password) {
+Error KafkaLink::login_error(std::string_view why) const {
+    return {Errc::kInvalidArgument,
+            peer_ + ": cannot authenticate as " + sasl_.username + ": " + std::string(why)};
+}
+
+Result<std::string> KafkaLink::exchange_sasl(const std::string& message) {
     using namespace protocol::kafka;
-    const auto refused = [&](std::string_view why) {
-        return Error{Errc::kInvalidArgument,
-                     peer_ + ": cannot authenticate as " + user + ": " + std::string(why)};
-    };
-    const auto say = [&](const std::string& message) -> Result<std::string> {
-        const auto answer =
-            ask<SaslAuthenticateResponse>(SaslAuthenticateRequest{as_bytes(message)}, 1);
-        if (!answer) return answer.error();
-        if (answer->error != ErrorCode::kNone) return refused(answer->error_message.value_or(""));
-        return std::string(as_text(answer->auth_bytes));
-    };
-    const auto hash = protocol::parse_mechanism(mechanism);
-    const bool is_plain = mechanism == "PLAIN";
-    if (!hash && !is_plain) return hash.error();
-    const auto chosen = ask<SaslHandshakeResponse>(SaslHandshakeRequest{mechanism}, 1);
+    constexpr std::int64_t kLongestSessionMs = 86'400'000;
+    const auto response =
+        ask<SaslAuthenticateResponse>(SaslAuthenticateRequest{as_bytes(message)}, 1);
+    if (!response) return response.error();
+    if (response->error != ErrorCode::kNone)
+        return login_error(response->error_message.value_or(""));
+    if (response->session_lifetime_ms > 0)
+        renew_session_ns_ = TcpStream::deadline_ns(static_cast<std::uint32_t>(
+            std::min(response->session_lifetime_ms, kLongestSessionMs) * 3 / 4));
+    return std::string(as_text(response->auth_bytes));
+}
+
+Status KafkaLink::present_token() {
+    const auto token = oauth::client_token(sasl_.client_credentials, system_clock());
+    if (!token) return token.error();
+    const auto response =
+        exchange_sasl(oauth::encode_client_message(token->value, sasl_.extensions));
+    if (!response) return response.error();
+    if (response->empty()) return {};
+    return login_error("the broker rejects the token with " + *response +
+                       "; the broker's log names the check that failed");
+}
+
+Status KafkaLink::log_in() {
+    using namespace protocol::kafka;
+    renew_session_ns_ = UINT64_MAX;
+    const auto hash = protocol::parse_mechanism(sasl_.mechanism);
+    const bool is_token = sasl_.mechanism == oauth::kMechanism;
+    if (!hash && !is_token && sasl_.mechanism != "PLAIN") return hash.error();
+    const auto chosen = ask<SaslHandshakeResponse>(SaslHandshakeRequest{sasl_.mechanism}, 1);
     if (!chosen) return chosen.error();
     if (chosen->error != ErrorCode::kNone)
-        return refused(
+        return login_error(
             "the listener does not offer this SASL mechanism; check the broker's "
-            "client_authentication (client_login) setting");
-    if (is_plain) {
-        const Result<std::string> accepted = say('\0' + user + '\0' + password);
+            "client_authentication (client_login) setting, and whether the mechanism needs TLS");
+    if (is_token) return present_token();
+    if (!hash) {
+        const auto accepted = exchange_sasl('\0' + sasl_.username + '\0' + sasl_.password);
         return accepted ? Status() : accepted.error();
     }
 
     SystemRandom random;
-    protocol::ScramClient client(*hash, user,
+    protocol::ScramClient client(*hash, sasl_.username,
                                  std::to_string(random.next()) + std::to_string(random.next()));
-    Result<std::string> said = say(client.first());
-    if (said) said = client.last(*said, password);
-    if (said) said = say(*said);
+    Result<std::string> said = exchange_sasl(client.first());
+    if (said) said = client.last(*said, sasl_.password);
+    if (said) said = exchange_sasl(*said);
     if (!said) return said.error();
-    return client.is_proof(*said) ? Status() : refused("the broker's SCRAM signature is invalid");
+    return client.is_proof(*said) ? Status()
+                                  : login_error("the broker's SCRAM signature is invalid");
+}
+
+Status KafkaLink::renew_session() {
+    std::deque<std::string> frames = std::exchange(early_frames_, {});
+    while (frames.size() < unanswered_.size()) {
+        const Result<Bytes> frame = read_frame();
+        if (!frame) return frame.error();
+        frames.emplace_back(as_text(*frame));
+    }
+    std::deque<protocol::kafka::RequestId> in_flight = std::exchange(unanswered_, {});
+    Status renewed = log_in();
+    lost_ = lost_ || !renewed;
+    unanswered_ = std::move(in_flight);
+    early_frames_ = std::move(frames);
+    return renewed;
 }
 
 KafkaLink::KafkaLink(TcpStream stream, const Address& address, const KafkaOptions& options)
@@ -157,6 +195,7 @@ Error KafkaLink::fail(Error error) {
 Status KafkaLink::send_frame(const std::string& frame, const protocol::kafka::RequestId& id) {
     if (lost_) return fail({Errc::kClosed, "the connection was lost"});
     wait_for_throttle();
+    if (system_clock().monotonic_ns() >= renew_session_ns_) WALRUS_RETURN_IF_ERROR(renew_session());
     const Status sent = stream_.send_all(as_bytes(frame), TcpStream::deadline_ns(timeout_ms_));
     if (!sent) return fail(sent.error());
     unanswered_.push_back(id);
@@ -165,6 +204,13 @@ Status KafkaLink::send_frame(const std::string& frame, const protocol::kafka::Re
 
 Result<Bytes> KafkaLink::next_frame() {
     if (lost_ || unanswered_.empty()) return fail({Errc::kClosed, "the connection was lost"});
+    if (early_frames_.empty()) return read_frame();
+    early_frame_ = std::move(early_frames_.front());
+    early_frames_.pop_front();
+    return as_bytes(early_frame_);
+}
+
+Result<Bytes> KafkaLink::read_frame() {
     wait_for_throttle();
     const std::uint64_t deadline = TcpStream::deadline_ns(timeout_ms_);
     while (true) {

@@ -11,6 +11,7 @@
 
 #include "walrus/base/result.h"
 #include "walrus/client/address.h"
+#include "walrus/client/connection_settings.h"
 #include "walrus/client/kafka_options.h"
 #include "walrus/client/tcp_stream.h"
 #include "walrus/protocol/frame_decoder.h"
@@ -65,13 +66,19 @@ public:
     bool lost() const { return lost_; }
 
 private:
-    Status log_in(const std::string& mechanism, const std::string& user,
-                  const std::string& password);
+    Status log_in();
+    // Sends one message of the SASL mechanism, and returns the broker's.
+    Result<std::string> exchange_sasl(const std::string& message);
+    Status present_token();
+    Error login_error(std::string_view why) const;
+    // Authenticates again (KIP-368), and keeps the responses to the requests in flight.
+    Status renew_session();
     KafkaLink(TcpStream stream, const Address& address, const KafkaOptions& options);
 
     protocol::kafka::RequestId next_id(std::int16_t version);
     Status send_frame(const std::string& frame, const protocol::kafka::RequestId& id);
     Result<Bytes> next_frame();
+    Result<Bytes> read_frame();
     Error fail(Error error);
     // A broker that enforces a quota ignores the connection for the time that it reports (KIP-219).
     // That time does not count towards the timeout.  A signal ends the wait.
@@ -86,6 +93,10 @@ private:
     std::vector<std::byte> room_;
     std::deque<protocol::kafka::RequestId> unanswered_;
     std::map<protocol::kafka::ApiKey, std::int16_t> max_versions_;
+    SaslCredentials sasl_;
+    std::uint64_t renew_session_ns_ = UINT64_MAX;
+    std::deque<std::string> early_frames_;  // They were read before a re-authentication.
+    std::string early_frame_;               // The one that was returned last.
     std::uint64_t throttled_until_ns_ = 0;
     std::int32_t last_id_ = 0;
     bool lost_ = false;

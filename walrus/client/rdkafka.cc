@@ -4,6 +4,7 @@
 
 #include "walrus/client/address.h"
 #include "walrus/client/connection_settings.h"
+#include "walrus/client/oauth_login.h"
 
 namespace walrus::client {
 namespace {
@@ -127,12 +128,21 @@ Error rd_error(rd_kafka_resp_err_t code, std::string_view what, const char* word
 }
 
 Status set_conf(rd_kafka_conf_t* conf, const std::string& name, const std::string& value) {
+    if (is_oauth_property(name)) return set_oauth_property(conf, name, value);
     Message message{};
     if (rd_kafka_conf_set(conf, name.c_str(), value.c_str(), message.data(), message.size()) ==
         RD_KAFKA_CONF_OK)
         return {};
     return Error{Errc::kInvalidArgument,
                  "property " + name + "=" + value + ": " + std::string(message.data())};
+}
+
+std::string get_conf(const rd_kafka_conf_t* conf, const char* name) {
+    std::size_t size = 0;
+    if (rd_kafka_conf_get(conf, name, nullptr, &size) != RD_KAFKA_CONF_OK) return {};
+    std::string value(size + 1, '\0');
+    rd_kafka_conf_get(conf, name, value.data(), &size);
+    return value.substr(0, value.find('\0'));
 }
 
 Result<RdConf> make_conf(const KafkaOptions& options) {
@@ -158,11 +168,17 @@ Result<RdHandle> open_handle(rd_kafka_type_t type, RdConf conf, const KafkaOptio
 }
 
 Result<RdHandle> new_handle(rd_kafka_type_t type, RdConf conf) {
+    const Result<bool> refreshes_tokens = prepare_token_refresh(conf.get());
+    if (!refreshes_tokens) return refreshes_tokens.error();
     Message message{};
     rd_kafka_t* handle = rd_kafka_new(type, conf.get(), message.data(), message.size());
     if (handle == nullptr) return Error{Errc::kInvalidArgument, message.data()};
     static_cast<void>(conf.release());  // Taken by rd_kafka_new().
-    return RdHandle(handle);
+    RdHandle owned(handle);
+    if (!*refreshes_tokens) return owned;
+    if (const RdError error(rd_kafka_sasl_background_callbacks_enable(handle)); error != nullptr)
+        return Error{Errc::kIo, rd_kafka_error_string(error.get())};
+    return owned;
 }
 
 }  // namespace walrus::client

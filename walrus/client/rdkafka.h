@@ -39,6 +39,8 @@ Error rd_error(rd_kafka_resp_err_t code, std::string_view what, const char* word
 // A configuration with the options of `options` in it.
 Result<RdConf> make_conf(const KafkaOptions& options);
 Status set_conf(rd_kafka_conf_t* conf, const std::string& name, const std::string& value);
+// Returns the effective value of a property, or "" if it has none.
+std::string get_conf(const rd_kafka_conf_t* conf, const char* name);
 
 Result<RdHandle> new_handle(rd_kafka_type_t type, RdConf conf);
 

@@ -35,6 +35,7 @@
 #include "walrus/node/config/config.h"
 #include "walrus/node/config/door_settings.h"
 #include "walrus/node/config/ephemeral.h"
+#include "walrus/node/config/oauth_settings.h"
 #include "walrus/node/config/object_store_settings.h"
 #include "walrus/node/config/reload.h"
 #include "walrus/node/config/security_warnings.h"
@@ -557,6 +558,8 @@ int check_config(const ResolvedConfig& config, const Arguments& arguments) {
         arguments.skips_object_store ? std::string() : check_object_store(config.config);
     if (!bucket_warning) return complain(kBadConfig, bucket_warning.error().message);
     if (!bucket_warning->empty()) complain(0, "warning: " + *bucket_warning);
+    for (const std::string& warning : check_key_sources(config.config.oauth))
+        complain(0, "warning: " + warning);
     for (const SecurityWarning& warning : config_warnings(config.config))
         complain(0, "warning: " + warning.message);
     if (!arguments.print_config) fmt::print("ok\n");

@@ -26,6 +26,7 @@
 #include "walrus/node/config/door_settings.h"
 #include "walrus/node/config/group_settings.h"
 #include "walrus/node/config/kafka_options.h"
+#include "walrus/node/config/oauth_settings.h"
 #include "walrus/node/config/security_warnings.h"
 #include "walrus/node/kafka/service.h"
 #include "walrus/node/memory/memory_manager.h"
@@ -76,7 +77,7 @@ private:
     net::ServerTls tls_of(std::size_t door, const net::ServerTls& usual) const;
     void advertise();
     Result<OpenPort> open_door(net::ServerOptions options, net::HandlerFactory make_handler);
-    void admit(const kafka::Admission& admission);
+    void admit(const kafka::Admission& admission, const OAuthConfig& oauth);
     void set_rules(std::shared_ptr<const Rules> rules);
     // Returns the security warnings that apply now, and logs those that are new.
     const SecurityWarnings& update_warnings();
@@ -106,6 +107,7 @@ private:
                           !config_.object_store.empty()};
     Guard guard_{loop_};
     SystemRandom random_;
+    oauth::TokenVerifier tokens_{env::posix_env(), system_clock()};
     std::vector<kafka::Listener> listeners_;  // Their doors are the last.
     std::size_t first_listener_ = 0;          // Among the doors.
     bool is_advertising_ = false;
@@ -175,7 +177,7 @@ Status NodeServer::open_doors() {
     auto tls = load_client_tls(config_);
     if (!tls) return tls.error();
     options.tls = client_tls_ = *std::move(tls);
-    auto admission = load_admission(config_, random_);
+    auto admission = load_admission(config_, tokens_, random_);
     if (!admission) return admission.error();
     admission_ = *std::move(admission);
     auto mapper = PrincipalMapper::parse(config_.ssl_principal_mapping_rules);
@@ -279,7 +281,7 @@ Result<OpenPort> NodeServer::open_door(net::ServerOptions options,
 Status NodeServer::secure_clients(const Config& config) {
     auto tls = load_client_tls(config);
     if (!tls) return tls.error();
-    const auto admission = load_admission(config, random_);
+    const auto admission = load_admission(config, tokens_, random_);
     if (!admission) return admission.error();
     const auto access = load_admin_access(config, *tls);
     if (!access) return access.error();
@@ -291,8 +293,7 @@ Status NodeServer::secure_clients(const Config& config) {
         return Error{Errc::kInvalidArgument,
                      "client_tls cannot be turned off while a listener of kafka_listeners uses "
                      "TLS; remove that listener and restart"};
-    if (admission->users == nullptr &&
-        std::ranges::any_of(listeners_, &kafka::Listener::needs_login))
+    if (!admission->has_sasl() && std::ranges::any_of(listeners_, &kafka::Listener::needs_login))
         return Error{Errc::kInvalidArgument,
                      "client_login cannot be turned off while a listener of kafka_listeners uses "
                      "SASL; remove that listener and restart"};
@@ -304,16 +305,17 @@ Status NodeServer::secure_clients(const Config& config) {
         return taken;
     }
     client_tls_ = *std::move(tls);
-    admit(*admission);
+    admit(*admission, config.oauth);
     guard_.set_mapper(*std::move(mapper));
     set_rules(*std::move(rules));
     if (admin_ != nullptr) admin_->set_access(*access, AllowedHosts(config));
     return {};
 }
 
-void NodeServer::admit(const kafka::Admission& admission) {
+void NodeServer::admit(const kafka::Admission& admission, const OAuthConfig& oauth) {
+    tokens_.configure(token_rules(oauth), key_sources(oauth), config_.node_dir());
     kafka_->admit(admission);
-    guard_.set_has_logins(admission.users != nullptr);
+    guard_.set_has_logins(admission.has_sasl());
     text_->admit_certified_only(admission.is_required);
     std::set<std::string> file_users;
     if (admission.users != nullptr) {
@@ -346,6 +348,7 @@ const SecurityWarnings& NodeServer::update_warnings() {
     guard_.catch_up();
     SecurityWarnings current = access_warnings(guard_);
     current.insert(current.begin(), config_warnings_.begin(), config_warnings_.end());
+    for (SecurityWarning& warning : key_warnings(tokens_)) current.push_back(std::move(warning));
     for (const SecurityWarning& warning : current)
         if (std::ranges::find(warnings_, warning) == warnings_.end())
             log(LogLevel::kWarn, warning.message);
@@ -416,7 +419,9 @@ void NodeServer::serve() {
         parts.other_loops.push_back({other.loop, other.memory});
     kafka_ = std::make_unique<kafka::KafkaService>(
         std::move(parts), kafka_options(config_, storage_parts().kafka_address));
-    admit(admission_);
+    admit(admission_, config_.oauth);
+    admin_source_.kafka = kafka_.get();
+    admin_source_.tokens = &tokens_;
     admin_source_.loop = &loop_;
     admin_source_.broker = &storage_->broker();
     admin_source_.offsets = &storage_->broker().offsets();

@@ -14,6 +14,7 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/secrets.h"
 #include "walrus/base/text.h"
+#include "walrus/client/oauth_login.h"
 #include "walrus/client/rdkafka.h"
 
 namespace walrus::compare {
@@ -84,6 +85,7 @@ Status check_properties(Settings& properties, const PropertySource& source,
     }
     const client::RdConf conf(rd_kafka_conf_new());
     for (const auto& [name, value] : native) {
+        if (client::is_oauth_property(name)) continue;
         std::array<char, 512> reason{};
         const auto result = rd_kafka_conf_set(conf.get(), name.c_str(), value.c_str(),
                                               reason.data(), reason.size());

@@ -22,10 +22,12 @@ namespace {
 using harness::Settings;
 using NamePair = std::pair<std::string_view, std::string_view>;
 
-constexpr std::array<NamePair, 6> kJavaNames = {{
+constexpr std::array<NamePair, 8> kJavaNames = {{
     {"fetch.max.wait.ms", "fetch.wait.max.ms"},
     {"max.request.size", "message.max.bytes"},
     {"receive.buffer.bytes", "socket.receive.buffer.bytes"},
+    {"sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.client.id"},
+    {"sasl.oauthbearer.client.credentials.client.secret", "sasl.oauthbearer.client.secret"},
     {"send.buffer.bytes", "socket.send.buffer.bytes"},
     {"ssl.keystore.certificate.chain", "ssl.certificate.pem"},
     {"ssl.keystore.key", "ssl.key.pem"},
@@ -76,6 +78,7 @@ constexpr auto kJavaPrefixesWithoutEquivalent = std::to_array<std::string_view>(
     "sasl.client.callback.",
     "sasl.kerberos.ticket.",
     "sasl.login.",
+    "sasl.oauthbearer.header.urlencode",
     "schema.registry.",
     "share.",
     "socket.connection.setup.timeout.max.ms",
@@ -140,15 +143,35 @@ Settings jaas_options(std::string_view entry) {
     return options;
 }
 
+void translate_oauth_login(const Settings& options, Settings& properties) {
+    constexpr std::string_view kExtension = "extension_";
+    std::vector<std::string> extensions;
+    for (const auto& [name, value] : options) {
+        if (name == "clientId") properties.try_emplace("sasl.oauthbearer.client.id", value);
+        if (name == "clientSecret") properties.try_emplace("sasl.oauthbearer.client.secret", value);
+        if (name == "scope") properties.try_emplace("sasl.oauthbearer.scope", value);
+        if (name == "ssl.truststore.location") properties.try_emplace("https.ca.location", value);
+        if (name.starts_with(kExtension))
+            extensions.push_back(fmt::format("{}={}", name.substr(kExtension.size()), value));
+    }
+    if (!extensions.empty())
+        properties["sasl.oauthbearer.extensions"] = fmt::format("{}", fmt::join(extensions, ","));
+}
+
 Status translate_login(Settings& properties) {
     const auto entry = take_property(properties, "sasl.jaas.config");
     if (!entry) return {};
     Settings options = jaas_options(*entry);
+    if (entry->find("OAuthBearerLoginModule") != std::string::npos &&
+        properties.contains("sasl.oauthbearer.token.endpoint.url")) {
+        translate_oauth_login(options, properties);
+        return {};
+    }
     if (!options.contains("username") || !options.contains("password")) {
         return Error{Errc::kInvalidArgument,
                      "sasl.jaas.config: only a login module with a username and a password (PLAIN "
-                     "or SCRAM) can be translated; for other mechanisms, set librdkafka's "
-                     "sasl.kerberos.* or sasl.oauthbearer.* properties"};
+                     "or SCRAM), or OAuth with sasl.oauthbearer.token.endpoint.url, can be "
+                     "translated; for Kerberos, set librdkafka's sasl.kerberos.* properties"};
     }
     if (lower_case_property(options["tokenauth"]) == "true") {
         return Error{Errc::kInvalidArgument,

@@ -274,8 +274,9 @@ void add_source_options(CLI::App* command, MigrateArguments* arguments) {
         ->type_name("FILE");
     command
         ->add_option("--from-sasl-mechanism", arguments->mechanism,
-                     "SASL mechanism of the source (default: SCRAM-SHA-256)")
-        ->check(CLI::IsMember({"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}));
+                     "SASL mechanism of the source (default: SCRAM-SHA-256). OAUTHBEARER takes its "
+                     "client credentials from --from-property")
+        ->check(CLI::IsMember({"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"}));
     command->add_option("--from-sasl-username", arguments->username,
                         "SASL user name for the source");
     command->add_option("--from-sasl-password", arguments->password, "SASL password for the source")

@@ -11,6 +11,7 @@
 #include "walrus/broker/groups/groups.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/node/admin/admin_documents.h"
+#include "walrus/node/admin/authentication_metrics.h"
 #include "walrus/node/admin/exposition.h"
 #include "walrus/node/admin/group_metrics.h"
 #include "walrus/node/admin/limit_usage.h"
@@ -240,6 +241,7 @@ void add_listeners(const AdminSource& source, Exposition& out) {
 }
 
 void add_clients(const AdminSource& source, Exposition& out) {
+    add_authentication_metrics(source, out);
     out.family(
         "walrus_client_certificate_expiry_timestamp_seconds", kGauge,
         "Unix time at which the TLS certificate that this broker presents to clients expires.");

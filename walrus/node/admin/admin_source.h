@@ -23,6 +23,9 @@ class GroupCoordinator;
 namespace walrus::node {
 
 class MemoryManager;
+namespace kafka {
+class KafkaService;
+}  // namespace kafka
 
 // A listening port and what became of its connections.
 struct Door {
@@ -40,6 +43,8 @@ struct AdminSource {
     std::function<const DiskWatch&()> disk = {};  // As it is now.
     const broker::OffsetStore* offsets = nullptr;
     const broker::GroupCoordinator* groups = nullptr;
+    const kafka::KafkaService* kafka = nullptr;
+    const oauth::TokenVerifier* tokens = nullptr;
     const TextService* text = nullptr;
     const broker::SyncTimes* syncs = nullptr;
     const net::ServerTls* client_tls = nullptr;

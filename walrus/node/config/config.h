@@ -30,6 +30,28 @@ enum class ClientUse : std::uint8_t { kOff, kAllowed, kRequired };
 // A port, 0 for any free one, or nothing: this door stays shut.
 using Port = std::optional<std::uint16_t>;
 
+// The settings sasl_oauthbearer_*.
+struct OAuthConfig {
+    std::vector<std::string> issuers;
+    std::vector<std::string> audiences;
+    std::string jwks_url;
+    std::string ca_file;
+    std::string token_file;
+    std::string subject_claim = "sub";
+    std::string scope_claim = "scope";
+    std::string principal_prefix;
+    std::uint32_t clock_skew_seconds = 30;
+    std::uint64_t refresh_ms = 3'600'000;
+    std::uint64_t backoff_ms = 100;
+    std::uint64_t max_backoff_ms = 10'000;
+    bool allows_plaintext = false;
+    bool allows_unverified_issuer = false;
+    bool allows_unverified_audience = false;
+
+    bool is_enabled() const { return !issuers.empty() || !jwks_url.empty(); }
+    bool operator==(const OAuthConfig&) const = default;
+};
+
 struct Config {
     std::uint32_t node_id = 1;
     std::string data_dir = "./data";
@@ -57,6 +79,8 @@ struct Config {
     std::string client_users;  // These two: files.
     std::string client_rules;  // "": clients may do everything.
     std::string ssl_principal_mapping_rules = "DEFAULT";
+    std::uint64_t connections_max_reauth_ms = 0;
+    OAuthConfig oauth;
 
     bool auto_create_topics = true;  // When a Kafka client asks for one.
     std::uint32_t default_partitions = 1;

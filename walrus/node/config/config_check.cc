@@ -12,6 +12,7 @@
 #include "walrus/base/amount.h"
 #include "walrus/base/printable.h"
 #include "walrus/net/tls/tls_hello.h"
+#include "walrus/node/config/oauth_settings.h"
 #include "walrus/node/config/object_store_settings.h"
 #include "walrus/node/kafka/listener.h"
 
@@ -93,10 +94,12 @@ void check_client_tls(const Config& config, std::vector<std::string>& problems) 
 }
 
 void check_client_login(const Config& config, std::vector<std::string>& problems) {
-    if (config.client_login != ClientUse::kOff && config.client_users.empty())
+    if (config.client_login != ClientUse::kOff && config.client_users.empty() &&
+        !config.oauth.is_enabled())
         problems.emplace_back(
             "users_file (client_users): must be set when client_authentication (client_login) is "
-            "allowed or required");
+            "allowed or required, unless sasl_oauthbearer_expected_issuer turns OAUTHBEARER on");
+    check_oauth_settings(config, problems);
     const auto listeners = kafka::parse_listeners(config.kafka_listeners);
     if (!listeners) return problems.push_back(listeners.error().message);
     for (const kafka::Listener& each : *listeners) {

@@ -19,12 +19,18 @@ Result<net::ServerTls> load_client_tls(const Config& config) {
                           .is_required = config.client_tls == ClientUse::kRequired};
 }
 
-Result<kafka::Admission> load_admission(const Config& config, Random& random) {
+Result<kafka::Admission> load_admission(const Config& config, const oauth::TokenVerifier& tokens,
+                                        Random& random) {
     if (config.client_login == ClientUse::kOff) return kafka::Admission{};
+    kafka::Admission admission{.is_required = config.client_login == ClientUse::kRequired,
+                               .tokens = config.oauth.is_enabled() ? &tokens : nullptr,
+                               .takes_plaintext_tokens = config.oauth.allows_plaintext,
+                               .max_session_ms = config.connections_max_reauth_ms};
+    if (config.client_users.empty()) return admission;
     auto users = kafka::Users::load(config.client_users, random);
     if (!users) return users.error();
-    return kafka::Admission{.users = *std::move(users),
-                            .is_required = config.client_login == ClientUse::kRequired};
+    admission.users = *std::move(users);
+    return admission;
 }
 
 Result<std::shared_ptr<const Rules>> load_rules(const Config& config, IneffectiveAcls policy) {
@@ -73,6 +79,8 @@ void keep_door_settings(const Config& from, Config& to) {
     to.client_users = from.client_users;
     to.client_rules = from.client_rules;
     to.ssl_principal_mapping_rules = from.ssl_principal_mapping_rules;
+    to.connections_max_reauth_ms = from.connections_max_reauth_ms;
+    to.oauth = from.oauth;
     to.admin_token_file = from.admin_token_file;
     to.admin_tls_only = from.admin_tls_only;
     to.admin_allowed_hosts = from.admin_allowed_hosts;

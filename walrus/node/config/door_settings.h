@@ -15,8 +15,10 @@ namespace walrus::node {
 // kInvalidArgument: a file cannot be used.
 Result<net::ServerTls> load_client_tls(const Config& config);
 
-// What client_login and client_users say.  kInvalidArgument: as Users::load().
-Result<kafka::Admission> load_admission(const Config& config, Random& random);
+// Returns how clients authenticate.  The result refers to `tokens` if OAUTHBEARER is on.
+// kInvalidArgument: as Users::load().
+Result<kafka::Admission> load_admission(const Config& config, const oauth::TokenVerifier& tokens,
+                                        Random& random);
 
 // What to do about an ACL that can never match.  A start only logs it, because earlier releases
 // accepted such files and an upgrade must not stop a broker.

@@ -8,6 +8,7 @@
 
 #include "walrus/node/config/door_settings.h"
 #include "walrus/node/kafka/listener.h"
+#include "walrus/oauth/token_verifier.h"
 
 namespace walrus::node {
 namespace {
@@ -96,6 +97,22 @@ SecurityWarnings listener_warnings(const Config& config, const OpenPorts& ports,
                          "client_login, client_tls_auth, acl_file or admin_token_file, or restrict "
                          "them with a firewall",
                          fmt::join(open, ", "))}};
+}
+
+SecurityWarnings key_warnings(const oauth::TokenVerifier& tokens) {
+    SecurityWarnings warnings;
+    for (const oauth::KeyStatus& status : tokens.key_status()) {
+        const bool has_keys = status.keys != nullptr && status.keys->size() > 0;
+        if (status.is_failing || (status.keys != nullptr && !has_keys))
+            warnings.push_back(
+                {"oauth_keys_unavailable",
+                 fmt::format("the broker gets no keys for OAUTHBEARER from {}, so it {}; `walrusd "
+                             "--check-config` shows the cause",
+                             status.source,
+                             has_keys ? "would reject tokens after a key rotation"
+                                      : "accepts none of that provider's tokens")});
+    }
+    return warnings;
 }
 
 SecurityWarnings access_warnings(const Guard& guard) {

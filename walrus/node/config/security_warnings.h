@@ -10,6 +10,10 @@
 #include "walrus/node/config/config.h"
 #include "walrus/node/server.h"
 
+namespace walrus::oauth {
+class TokenVerifier;
+}  // namespace walrus::oauth
+
 namespace walrus::node {
 
 struct SecurityWarning {
@@ -29,5 +33,7 @@ SecurityWarnings listener_warnings(const Config& config, const OpenPorts& ports,
 
 // Returns the warnings about the ACLs and credentials that the broker has now.
 SecurityWarnings access_warnings(const Guard& guard);
+// Returns a warning for each identity provider whose keys cannot be refreshed.
+SecurityWarnings key_warnings(const oauth::TokenVerifier& tokens);
 
 }  // namespace walrus::node

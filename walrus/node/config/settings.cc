@@ -9,6 +9,7 @@
 #include "walrus/node/config/config.h"
 #include "walrus/node/config/group_settings.h"
 #include "walrus/node/config/maintenance_settings.h"
+#include "walrus/node/config/oauth_settings.h"
 #include "walrus/node/config/object_store_settings.h"
 #include "walrus/node/config/setting_kinds.h"
 #include "walrus/node/memory/memory_limit.h"
@@ -82,25 +83,6 @@ Status set_peers(Config& config, std::span<const std::string> values) {
     config.initial_peer.assign(values.begin(), values.end());
     if (config.join.empty() && !values.empty()) config.join = values.front();
     return {};
-}
-
-// Commas separate directories, as in Kafka's log.dirs.
-Status set_extra_data_dirs(Config& config, std::span<const std::string> values) {
-    config.extra_data_dirs.clear();
-    for (const std::string& value : values) {
-        std::istringstream list(value);
-        for (std::string each; std::getline(list >> std::ws, each, ',');)
-            config.extra_data_dirs.push_back(each.substr(0, each.find_last_not_of(" \t") + 1));
-    }
-    return {};
-}
-
-template <auto Member>
-std::string show_list(const Config& config) {
-    std::string out;
-    for (const std::string& item : config.*Member)
-        out += (out.empty() ? "" : ", ") + in_quotes(item);
-    return "[" + out + "]";
 }
 
 // Each value may hold several names, separated by commas or spaces, because an environment variable
@@ -328,14 +310,19 @@ std::vector<Setting> authentication_settings() {
         also_named("client_authentication",
                    choice<&C::client_login, &parse_client_use, &client_use_name>(
                        "client_login", "off|allowed|required",
-                       "Whether clients authenticate with a user name and password (SASL). With "
+                       "Whether clients authenticate with SASL, by a password or a token. With "
                        "\"allowed\", unauthenticated clients are also accepted. With \"required\", "
-                       "a client needs a password or a client certificate.")),
+                       "a client needs SASL or a client certificate.")),
         also_named("users_file",
                    text<&C::client_users>(
                        "client_users", "FILE",
                        "File with the SCRAM credentials of users, one per line. `walrus-cli users` "
-                       "generates the lines. Required if client_authentication is not \"off\".")),
+                       "generates the lines. Without it, SCRAM and PLAIN are off.")),
+        number<&C::connections_max_reauth_ms, 0, 366 * 86'400'000ULL>(
+            "connections_max_reauth_ms",
+            "Maximum length of a SASL session, in milliseconds. The client must then authenticate "
+            "again, or is disconnected. 0 means that only the expiry of a token ends a session "
+            "(Kafka: connections.max.reauth.ms)."),
         also_named(
             "acl_file",
             text<&C::client_rules>(
@@ -474,7 +461,7 @@ std::vector<Setting> storage_settings() {
          .help = "Further data directories, usually one per disk. Partitions are spread over these "
                  "and data_dir. Repeat the flag, or separate them with commas (Kafka: log.dirs).",
          .is_list = true,
-         .set = set_extra_data_dirs,
+         .set = set_comma_list<&Config::extra_data_dirs>,
          .show = show_list<&C::extra_data_dirs>},
         forget_offline_setting(),
     };
@@ -561,6 +548,7 @@ std::vector<Setting> make_settings() {
     add("Admin listener", admin_settings());
     add("TLS for clients", client_tls_settings());
     add("Authentication and authorization", authentication_settings());
+    add("OAuth (SASL/OAUTHBEARER)", oauth_settings());
     add("Topics", topic_settings());
     add("Consumer groups", group_settings());
     add("Transactions", coordinator_settings());

@@ -11,7 +11,8 @@ walrus_room(node_kafka
           fetching/fetch.cc fetching/fetch_reply.cc fetching/fetch_round.cc
           fetching/fetch_session.cc fetching/shard_reads.cc
           producing/produce.cc producing/resends.cc producing/shard_appends.cc
-  DEPS    walrus::base walrus::broker walrus::net walrus::node_access walrus::protocol
+  DEPS    walrus::base walrus::broker walrus::net walrus::node_access walrus::oauth
+          walrus::protocol
   PRIVATE_DEPS fmt::fmt PkgConfig::re2
   TESTS   access_test.cc admin_requests_test.cc errors_test.cc golden_requests_test.cc
           requests_test.cc sasl_test.cc users_test.cc versions_test.cc authorization_test.cc

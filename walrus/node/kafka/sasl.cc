@@ -1,7 +1,14 @@
 #include "walrus/node/kafka/sasl.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <array>
 #include <utility>
+
+#include "walrus/base/printable.h"
+#include "walrus/oauth/sasl_message.h"
+#include "walrus/oauth/token_verifier.h"
 
 namespace walrus::node::kafka {
 
@@ -20,6 +27,25 @@ std::string draw_nonce(Random& random) {
     return nonce;
 }
 
+std::vector<std::string> offered_mechanisms(const Admission& admission) {
+    std::vector<std::string> names;
+    if (admission.users != nullptr) {
+        for (const protocol::ScramHash hash : kMechanisms)
+            names.emplace_back(protocol::mechanism_name(hash));
+        if (admission.takes_passwords) names.emplace_back("PLAIN");
+    }
+    if (admission.tokens != nullptr &&
+        (admission.takes_passwords || admission.takes_plaintext_tokens))
+        names.emplace_back(oauth::kMechanism);
+    return names;
+}
+
+Sasl::Step failed_step(const std::string& user, const std::string& why) {
+    const std::string text = "Authentication failed: " + why;
+    return {ErrorCode::kSaslAuthenticationFailed, text,
+            user.empty() ? text : fmt::format("user '{}': {}", user, text)};
+}
+
 }  // namespace
 
 bool Sasl::is_open_to_strangers(ApiKey key) {
@@ -29,70 +55,117 @@ bool Sasl::is_open_to_strangers(ApiKey key) {
 
 SaslHandshakeResponse Sasl::begin(const Admission& admission, Random& random, std::int16_t version,
                                   const std::string& mechanism) {
-    SaslHandshakeResponse response;
-    login_.reset();
-    plain_.reset();
-    is_bare_ = version == 0;
-    if (admission.users == nullptr || is_done_) {
-        response.error = ErrorCode::kIllegalSaslState;
-        return response;
-    }
-    for (const protocol::ScramHash hash : kMechanisms)
-        response.mechanisms.emplace_back(protocol::mechanism_name(hash));
-    if (admission.takes_passwords) response.mechanisms.emplace_back("PLAIN");
-    if (admission.takes_passwords && mechanism == "PLAIN") {
-        plain_ = admission;
-        return response;
-    }
-    const auto hash = protocol::parse_mechanism(mechanism);
-    if (!hash) {
+    stage_ = Stage::kIdle;
+    if (!admission.has_sasl() || (has_logged_in() && !has_expiry()))
+        return {.error = ErrorCode::kIllegalSaslState};
+    if (has_logged_in()) session_end_ms_ = 0;
+    SaslHandshakeResponse response{.mechanisms = offered_mechanisms(admission)};
+    if (std::ranges::count(response.mechanisms, mechanism) == 0) {
         response.error = ErrorCode::kUnsupportedSaslMechanism;
         return response;
     }
-    login_.emplace(*hash, draw_nonce(random), [admission, hash = *hash](const std::string& user) {
-        return admission.secret(user, hash).value_or(admission.users->secret_of(user, hash));
-    });
-    has_begun_ = false;
+    admission_ = admission;
+    mechanism_ = mechanism;
+    is_bare_ = version == 0;
+    stage_ = mechanism == "PLAIN" ? Stage::kPassword : Stage::kToken;
+    if (const auto hash = protocol::parse_mechanism(mechanism)) {
+        stage_ = Stage::kScramFirst;
+        scram_.emplace(*hash, draw_nonce(random),
+                       [admission, hash = *hash](const std::string& user) {
+                           return admission.secret(user, hash)
+                               .value_or(admission.users->secret_of(user, hash));
+                       });
+    }
     return response;
 }
 
-// RFC 4616: as whom, who, and the password, with zeros between them.
-Sasl::Step Sasl::check_password(std::string_view message) {
-    constexpr std::uint32_t kMostPlainRounds = 16'384;  // They are the loop's to do.
-    const Admission admission = *std::exchange(plain_, {});
-    const Step refusal{ErrorCode::kSaslAuthenticationFailed,
-                       "Authentication failed: invalid user name or password"};
-    const std::size_t first = message.find('\0');
-    const std::size_t second = message.find('\0', first + 1);
-    if (second == message.npos) return refusal;
-    const std::string user(message.substr(first + 1, second - first - 1));
-    const bool has_only_second =
-        !admission.secret(user, kMechanisms[0]) && admission.secret(user, kMechanisms[1]);
-    const protocol::ScramHash hash = kMechanisms[has_only_second ? 1 : 0];
-    const auto known = admission.secret(user, hash);
-    const protocol::ScramSecret secret = known.value_or(admission.users->secret_of(user, hash));
-    user_ = known ? user : "";
-    is_done_ = secret.rounds <= kMostPlainRounds &&
-               protocol::is_password_of(hash, secret, message.substr(second + 1)) &&
-               (first == 0 || message.substr(0, first) == user);
-    return is_done_ ? Step() : refusal;
+Sasl::Step Sasl::step(Bytes message, std::uint64_t now_ms) {
+    const Stage stage = std::exchange(stage_, Stage::kIdle);
+    switch (stage) {
+        case Stage::kIdle:
+            return {ErrorCode::kIllegalSaslState,
+                    "SaslAuthenticate requires a successful SaslHandshake first"};
+        case Stage::kPassword: return check_password(as_text(message), now_ms);
+        case Stage::kToken: token_message_ = as_text(message); return check_token(true, now_ms);
+        case Stage::kTokenRejected:
+            return {ErrorCode::kSaslAuthenticationFailed,
+                    std::string(oauth::kInvalidTokenResponse)};
+        case Stage::kScramFirst:
+        case Stage::kScramFinal: break;
+    }
+    Result<std::string> response = stage == Stage::kScramFirst ? scram_->begin(as_text(message))
+                                                               : scram_->finish(as_text(message));
+    if (!response) return failed_step(scram_->user(), response.error().message);
+    if (stage == Stage::kScramFinal)
+        return complete(scram_->user(), *std::move(response), 0, now_ms);
+    stage_ = Stage::kScramFinal;
+    return {.text = *std::move(response)};
 }
 
-Sasl::Step Sasl::step(Bytes message) {
-    if (plain_) return check_password(as_text(message));
-    if (!login_)
-        return {ErrorCode::kIllegalSaslState,
-                "SaslAuthenticate requires a successful SaslHandshake first"};
-    const bool is_last = std::exchange(has_begun_, true);
-    Result<std::string> answer =
-        is_last ? login_->finish(as_text(message)) : login_->begin(as_text(message));
-    if (answer && !is_last) return {.text = *std::move(answer)};
-    user_ = login_->user();
-    is_done_ = answer.has_value();
-    login_.reset();
-    if (answer) return {.text = *std::move(answer)};
-    return {ErrorCode::kSaslAuthenticationFailed,
-            "Authentication failed: " + answer.error().message};
+Sasl::Step Sasl::resume(std::uint64_t now_ms) {
+    return check_token(false, now_ms);
+}
+
+// The message has an authorization id, a user and a password, separated by zeros (RFC 4616).
+Sasl::Step Sasl::check_password(std::string_view message, std::uint64_t now_ms) {
+    constexpr std::uint32_t kMaxPlainRounds = 16'384;  // They run on the event loop.
+    const std::string why = "invalid user name or password";
+    const std::size_t first = message.find('\0');
+    const std::size_t second = message.find('\0', first + 1);
+    if (second == message.npos) return failed_step("", why);
+    const std::string user(message.substr(first + 1, second - first - 1));
+    const bool has_only_second =
+        !admission_.secret(user, kMechanisms[0]) && admission_.secret(user, kMechanisms[1]);
+    const protocol::ScramHash hash = kMechanisms[has_only_second ? 1 : 0];
+    const auto known = admission_.secret(user, hash);
+    const protocol::ScramSecret secret = known.value_or(admission_.users->secret_of(user, hash));
+    const bool is_valid = secret.rounds <= kMaxPlainRounds &&
+                          protocol::is_password_of(hash, secret, message.substr(second + 1)) &&
+                          (first == 0 || message.substr(0, first) == user);
+    return is_valid ? complete(user, {}, 0, now_ms) : failed_step(known ? user : "", why);
+}
+
+Sasl::Step Sasl::check_token(bool may_wait, std::uint64_t now_ms) {
+    std::string message = std::exchange(token_message_, {});
+    const auto parsed = oauth::parse_client_message(message);
+    if (!parsed) return failed_step("", parsed.error().message);
+    oauth::Verification verification = admission_.tokens->verify(parsed->token, may_wait);
+    if (verification.has_refreshed) {
+        token_message_ = std::move(message);
+        return {.is_ready = std::move(verification.has_refreshed)};
+    }
+    const Result<oauth::TokenIdentity>& identity = verification.identity;
+    if (!identity && identity.error().code == Errc::kBusy)
+        return {.rejection = "cannot verify the OAUTHBEARER token: " + identity.error().message,
+                .disconnects = true};
+    if (!identity) {
+        stage_ = Stage::kTokenRejected;
+        return {
+            .text = std::string(oauth::kInvalidTokenResponse),
+            .rejection = "the OAUTHBEARER token is invalid, because " + identity.error().message};
+    }
+    const std::string& id = parsed->authorization_id;
+    if (!id.empty() && id != identity->principal && id != identity->subject)
+        return failed_step(identity->principal,
+                           "the authorization id is not the token's principal");
+    return complete(identity->principal, {}, identity->lifetime_ms, now_ms);
+}
+
+Sasl::Step Sasl::complete(std::string principal, std::string response, std::uint64_t lifetime_ms,
+                          std::uint64_t now_ms) {
+    if (has_logged_in() && (principal != principal_ || mechanism_ != session_mechanism_))
+        return failed_step(
+            principal_,
+            fmt::format("a session of '{}' with {} cannot re-authenticate as '{}' with {}",
+                        printable(principal_), session_mechanism_, printable(principal),
+                        mechanism_));
+    if (admission_.max_session_ms != 0 &&
+        (lifetime_ms == 0 || lifetime_ms > admission_.max_session_ms))
+        lifetime_ms = admission_.max_session_ms;
+    principal_ = std::move(principal);
+    session_mechanism_ = mechanism_;
+    session_end_ms_ = lifetime_ms == 0 ? UINT64_MAX : now_ms + lifetime_ms;
+    return {.text = std::move(response), .is_complete = true, .session_lifetime_ms = lifetime_ms};
 }
 
 }  // namespace walrus::node::kafka

@@ -64,7 +64,7 @@ void run(std::string_view input) {
         if (kind == StepKind::kFinal)
             message.insert(0, "c=biws," + challenge.substr(0, challenge.find(',')) + ",p=");
         if (kind == StepKind::kPlainPassword) message.insert(0, std::string("\0alice\0", 7));
-        challenge = sasl.step(as_bytes(message)).text;
+        challenge = sasl.step(as_bytes(message), 0).text;
         if (sasl.has_logged_in()) std::abort();
     }
 }

@@ -58,13 +58,15 @@ std::string last_message(const std::string& user, const std::string& password,
 
 class SaslTest : public ::testing::Test {
 protected:
-    void admit(bool is_required) {
+    void admit(bool is_required, std::uint64_t max_session_ms = 0) {
         const auto secret =
             protocol::make_secret(protocol::ScramHash::kSha256, "pencil", kSalt, 4096);
         auto users = Users::parse(
             "users.txt", "alice SCRAM-SHA-256 " + protocol::secret_text(secret), kafka_.random);
         ASSERT_TRUE(users) << users.error().message;
-        kafka_.service->admit({*std::move(users), is_required});
+        kafka_.service->admit({.users = *std::move(users),
+                               .is_required = is_required,
+                               .max_session_ms = max_session_ms});
     }
     SaslHandshakeResponse choose(std::int16_t version, const std::string& mechanism) {
         return kafka_.call<SaslHandshakeResponse>(version,
@@ -135,6 +137,39 @@ TEST_F(SaslTest, WhereItIsAllowedStrangersAreServedToo) {
     EXPECT_TRUE(is_served());
     const std::uint64_t done = log_in("alice", "pencil");
     EXPECT_EQ(kafka_.reply<SaslAuthenticateResponse>(2, done).error, ErrorCode::kNone);
+}
+
+TEST_F(SaslTest, AnExpiredSessionDoesNotContinueAsAnonymous) {
+    admit(false, 5'000);
+    const std::uint64_t done = log_in("alice", "pencil");
+    EXPECT_EQ(kafka_.reply<SaslAuthenticateResponse>(2, done).session_lifetime_ms, 5'000);
+    kafka_.loop.advance_ms(4'000);
+    EXPECT_TRUE(is_served());
+    kafka_.loop.advance_ms(1'000);
+    EXPECT_FALSE(is_served());
+    EXPECT_EQ(kafka_.service->counters().expired_sessions, 1U);
+}
+
+TEST_F(SaslTest, AnIdleConnectionReauthenticatesAfterItsSessionHasExpired) {
+    admit(true, 5'000);
+    log_in("alice", "pencil");
+    kafka_.loop.advance_ms(9'000);
+    log_in("alice", "pencil");
+    EXPECT_TRUE(is_served());
+}
+
+TEST_F(SaslTest, ARequestDuringAReauthenticationClosesTheConnection) {
+    admit(true, 5'000);
+    log_in("alice", "pencil");
+    EXPECT_EQ(choose(1, "SCRAM-SHA-256").error, ErrorCode::kNone);
+    EXPECT_FALSE(is_served());
+}
+
+TEST_F(SaslTest, ASessionWithoutExpiryCannotBeReplaced) {
+    admit(true);
+    log_in("alice", "pencil");
+    EXPECT_EQ(choose(1, "SCRAM-SHA-256").error, ErrorCode::kIllegalSaslState);
+    EXPECT_TRUE(is_served());
 }
 
 TEST_F(SaslTest, AMechanismThatWeLackIsAnsweredWithThoseThatThereAre) {

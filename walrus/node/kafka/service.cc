@@ -62,8 +62,8 @@ KafkaCounters KafkaService::counters() const {
     KafkaCounters sum;
     for (const auto& each : shared_->loops) {
         using C = KafkaCounters;
-        for (const auto field :
-             {&C::malformed, &C::unsupported, &C::waiting_fetches, &C::logins, &C::refused_logins})
+        for (const auto field : {&C::malformed, &C::unsupported, &C::waiting_fetches, &C::logins,
+                                 &C::refused_logins, &C::expired_sessions})
             sum.*field += each->counters.*field;
         for (std::size_t key = 0; key < sum.requests.size(); ++key)
             sum.requests[key] += each->counters.requests[key];

@@ -52,6 +52,7 @@ struct KafkaCounters {
     RelaxedCounter waiting_fetches;  // Now.
     RelaxedCounter logins;
     RelaxedCounter refused_logins;  // And strangers, where only users are served.
+    RelaxedCounter expired_sessions;
 };
 
 struct SharedService;

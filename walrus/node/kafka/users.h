@@ -16,6 +16,10 @@
 #include "walrus/node/access/caller.h"
 #include "walrus/protocol/scram.h"
 
+namespace walrus::oauth {
+class TokenVerifier;
+}  // namespace walrus::oauth
+
 namespace walrus::node::kafka {
 
 // Does not change: another file makes another one.
@@ -43,10 +47,15 @@ private:
 
 // Who is served.
 struct Admission {
-    std::shared_ptr<const Users> users = {};  // Null: nobody can log in.
+    std::shared_ptr<const Users> users = {};  // If it is null, SCRAM and PLAIN are off.
     bool is_required = false;      // Only who has logged in, or shown a certificate, is served.
     const Guard* guard = nullptr;  // Has the users that the cluster keeps.
     bool takes_passwords = false;  // PLAIN: nobody can listen in.
+    const oauth::TokenVerifier* tokens = nullptr;  // If it is null, OAUTHBEARER is off.
+    bool takes_plaintext_tokens = false;
+    std::uint64_t max_session_ms = 0;  // 0 means that only a token limits a session.
+
+    bool has_sasl() const { return users != nullptr || tokens != nullptr; }
 
     // Who is in the file has its secrets alone.  Nothing: he has none of this kind.
     std::optional<protocol::ScramSecret> secret(const std::string& user,

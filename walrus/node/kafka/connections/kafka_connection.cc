@@ -8,6 +8,7 @@
 #include "walrus/base/log.h"
 #include "walrus/node/kafka/quota_throttle.h"
 #include "walrus/node/kafka/requests.h"
+#include "walrus/oauth/sasl_message.h"
 
 namespace walrus::node::kafka {
 
@@ -24,6 +25,9 @@ bool only_reads(ApiKey key) {
 
 // Who tries passwords gets no further with many of them; and a client's next try comes by itself.
 constexpr std::uint64_t kRefusedLoginMs = 100;
+// A login waits this long for the keys of an identity provider, and checks them this often.
+constexpr std::uint64_t kKeysTimeoutMs = 7'000;
+constexpr std::uint64_t kKeysPollMs = 20;
 // Bytes of a request of his.
 constexpr std::uint32_t kMostOfStrangers = 64 << 10;
 
@@ -70,6 +74,7 @@ KafkaConnection::KafkaConnection(LoopService& service, std::string_view peer,
 
 KafkaConnection::~KafkaConnection() {
     service_.connections.erase(origin_.connection);
+    service_.loop.cancel(keys_timer_);
     fetches_ = nullptr;
     service_.broker->room().forget(*this);
     if (!is_known_to_main_loop_) return;
@@ -154,7 +159,9 @@ void KafkaConnection::hurry() {
 // --- requests ---
 
 void KafkaConnection::on_frame(Bytes frame, net::ReplySlot slot) {
-    if (sasl_.takes_bare_frames()) return take_bare_frame(frame, std::move(slot));
+    if (sasl_.takes_bare_frames())
+        return finish_step(sasl_.step(frame, service_.loop.now_ms()), {.slot = std::move(slot)},
+                           true);
     const Result<RequestFrame> request = parse_request_frame(frame);
     Call call{.slot = std::move(slot)};
     if (!request) {
@@ -165,11 +172,7 @@ void KafkaConnection::on_frame(Bytes frame, net::ReplySlot slot) {
     call.correlation_id = request->correlation_id;
     if (request->support != Support::kSupported) return on_unsupported(*request, std::move(call));
     const bool is_open_to_strangers = Sasl::is_open_to_strangers(request->key());
-    if (is_stranger() && !is_open_to_strangers) {
-        service_.report_rejection(
-            origin_.peer, "the client sent a request before it authenticated (client_login)");
-        return call.slot.close();
-    }
+    if (!is_open_to_strangers && !has_session()) return call.slot.close();
     if (caller_ != nullptr && !is_open_to_strangers) {
         if (!identify() ||
             !throttle_->charge_request(caller_->name(), request->key(), frame.size()))
@@ -241,6 +244,17 @@ bool KafkaConnection::is_stranger() const {
     return is_required && !sasl_.has_logged_in() && !is_certified();
 }
 
+bool KafkaConnection::has_session() {
+    if (is_stranger()) {
+        service_.report_rejection(
+            origin_.peer, "the client sent a request before it authenticated (client_login)");
+        return false;
+    }
+    if (!sasl_.has_expiry() || !sasl_.is_session_over(service_.loop.now_ms())) return true;
+    service_.report_expiry(origin_.peer, sasl_.user());
+    return false;
+}
+
 // SASL takes precedence over a certificate, which may identify only the host.
 bool KafkaConnection::identify() {
     if (caller_ == nullptr || is_named_by_sasl_) return true;
@@ -262,50 +276,59 @@ Status KafkaConnection::begin_login(const RequestFrame& frame, Call& call) {
     }
     admission.guard = service_.guard;
     admission.takes_passwords = is_encrypted();
-    call.answer(
-        sasl_.begin(admission, service_.shared.parts.random, frame.version, request->mechanism));
+    const SaslHandshakeResponse response =
+        sasl_.begin(admission, service_.shared.parts.random, frame.version, request->mechanism);
+    if (response.error == ErrorCode::kUnsupportedSaslMechanism && admission.tokens != nullptr &&
+        request->mechanism == oauth::kMechanism)
+        service_.report_rejection(origin_.peer,
+                                  "OAUTHBEARER requires TLS; use SASL_SSL in the client, or set "
+                                  "sasl_oauthbearer_allow_plaintext");
+    call.answer(response);
     return {};
 }
 
 Status KafkaConnection::go_on_with_login(const RequestFrame& frame, Call& call) {
     const auto request = decode_request<SaslAuthenticateRequest>(frame);
     if (!request) return request.error();
-    const Sasl::Step step = sasl_.step(request->auth_bytes);
-    SaslAuthenticateResponse response{.error = step.error};
-    if (step.error == ErrorCode::kNone) {
-        response.auth_bytes = as_bytes(step.text);
-        if (sasl_.has_logged_in()) ++service_.counters.logins;
-        call.answer(response);
-        return {};
-    }
-    response.error_message = step.text;
-    if (step.error != ErrorCode::kSaslAuthenticationFailed) {
-        call.answer(response);
-        return {};
-    }
-    refuse_login(step.text, encode_response(call.version, call.correlation_id, response),
-                 std::move(call.slot));
+    finish_step(sasl_.step(request->auth_bytes, service_.loop.now_ms()), std::move(call), false);
     return {};
 }
 
-// As clients did it before Kafka 1.0: a wrong password shows in the end of the connection.
-void KafkaConnection::take_bare_frame(Bytes frame, net::ReplySlot slot) {
-    const Sasl::Step step = sasl_.step(frame);
-    if (step.error != ErrorCode::kNone) return refuse_login(step.text, {}, std::move(slot));
-    if (sasl_.has_logged_in()) ++service_.counters.logins;
-    std::string answer(sizeof(std::int32_t), '\0');
-    answer += step.text;
-    finish_frame(answer);
-    slot.send(std::move(answer));
+// Clients from before Kafka 1.0 send bare frames, and see a failure only as a closed connection.
+void KafkaConnection::finish_step(const Sasl::Step& step, Call call, bool is_bare) {
+    if (step.is_ready)
+        return await_keys(step.is_ready, share(std::move(call)), is_bare,
+                          service_.loop.now_ms() + kKeysTimeoutMs);
+    if (!step.rejection.empty()) service_.report_rejection(origin_.peer, step.rejection);
+    if (step.is_complete) ++service_.counters.logins;
+    if (step.disconnects) return call.slot.close();
+    const bool has_error = step.error != ErrorCode::kNone;
+    std::string frame;
+    if (!is_bare) {
+        frame = encode_response(call.version, call.correlation_id,
+                                SaslAuthenticateResponse{
+                                    step.error, has_error ? std::optional(step.text) : std::nullopt,
+                                    has_error ? Bytes() : as_bytes(step.text),
+                                    static_cast<std::int64_t>(step.session_lifetime_ms)});
+    } else if (!has_error) {
+        frame = std::string(sizeof(std::int32_t), '\0') + step.text;
+        finish_frame(frame);
+    }
+    if (step.error != ErrorCode::kSaslAuthenticationFailed) return call.slot.send(std::move(frame));
+    service_.loop.after_ms(kRefusedLoginMs, [call = share(std::move(call)), frame] {
+        call->slot.close({.head = frame});
+    });
 }
 
-void KafkaConnection::refuse_login(const std::string& why, std::string answer,
-                                   net::ReplySlot slot) {
-    const std::string& user = sasl_.user();
-    service_.report_rejection(origin_.peer, (user.empty() ? "" : "user '" + user + "': ") + why);
-    const auto shared = std::make_shared<net::ReplySlot>(std::move(slot));
-    service_.loop.after_ms(
-        kRefusedLoginMs, [shared, answer = std::move(answer)] { shared->close({.head = answer}); });
+void KafkaConnection::await_keys(std::function<bool()> is_ready, SharedCall call, bool is_bare,
+                                 std::uint64_t deadline_ms) {
+    const std::uint64_t now_ms = service_.loop.now_ms();
+    keys_timer_ = 0;
+    if (is_ready() || now_ms >= deadline_ms || origin_.has_input_ended)
+        return finish_step(sasl_.resume(now_ms), std::move(*call), is_bare);
+    keys_timer_ = service_.loop.after_ms(
+        kKeysPollMs, [this, is_ready = std::move(is_ready), call = std::move(call), is_bare,
+                      deadline_ms] { await_keys(is_ready, call, is_bare, deadline_ms); });
 }
 
 void KafkaConnection::on_unsupported(const RequestFrame& frame, Call call) {

@@ -52,8 +52,13 @@ private:
     bool identify();
     Status begin_login(const protocol::kafka::RequestFrame& frame, Call& call);
     Status go_on_with_login(const protocol::kafka::RequestFrame& frame, Call& call);
-    void take_bare_frame(Bytes frame, net::ReplySlot slot);
-    void refuse_login(const std::string& why, std::string answer, net::ReplySlot slot);
+    // Responds to one message of the mechanism.  `is_bare` means that the frames have no headers.
+    void finish_step(const Sasl::Step& step, Call call, bool is_bare);
+    // Repeats the step when the keys have been refreshed, or at `deadline_ms`.
+    void await_keys(std::function<bool()> is_ready, SharedCall call, bool is_bare,
+                    std::uint64_t deadline_ms);
+    // Returns false if the connection must be closed instead of executing an ordinary request.
+    bool has_session();
 
     LoopService& service_;
     RequestOrigin origin_;
@@ -62,6 +67,7 @@ private:
     std::unique_ptr<FetchHandler> fetches_;
     TicketTable<net::ReplySlot> forwarded_;
     Sasl sasl_;
+    net::TimerId keys_timer_ = 0;
     std::shared_ptr<Caller> caller_;           // It is null if nothing is checked.
     std::shared_ptr<QuotaThrottle> throttle_;  // It is null exactly if `caller_` is.
     std::int16_t last_api_key_ = -1;

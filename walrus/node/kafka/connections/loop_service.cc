@@ -62,4 +62,15 @@ void LoopService::report_rejection(const std::string& peer, const std::string& r
         log(LogLevel::kWarn, fmt::format("kafka: rejected a connection from {}: {}", host, reason));
 }
 
+void LoopService::report_expiry(const std::string& peer, const std::string& principal) {
+    ++counters.expired_sessions;
+    const std::string host = peer.substr(0, peer.rfind(':'));
+    const std::scoped_lock lock(shared.mutex);
+    if (shared.rejection_reports.is_due(host + principal, loop.now_ms()))
+        log(LogLevel::kInfo,
+            fmt::format("kafka: closed a connection of '{}' from {}: its SASL session has expired, "
+                        "and the client did not re-authenticate",
+                        principal, host));
+}
+
 }  // namespace walrus::node::kafka

@@ -54,6 +54,8 @@ struct LoopService {
     void report_malformed(const std::string& peer, const std::string& reason);
     // Counts and logs a client that failed to authenticate.
     void report_rejection(const std::string& peer, const std::string& reason);
+    // Counts and logs a connection that is closed because its SASL session has expired.
+    void report_expiry(const std::string& peer, const std::string& principal);
 
     SharedService& shared;
     const std::uint32_t number;
