@@ -25,6 +25,9 @@ walrus_room(broker
           remote/remote_status.h remote/remote_storage.h remote/restore.h remote/uploader.h
           remote/checkpoint_writer.h remote/cleaner.h remote/cluster_cut.h remote/object_filler.h
           remote/tiering_plan.h
+          share/share_config.h share/share_context.h share/share_coordinator.h share/share_group.h
+          share/share_groups.h share/share_options.h share/share_request.h share/share_sessions.h
+          share/state_writer.h
   SOURCES partition/abort_search.cc groups/assignments.cc groups/target_assignment.cc
           partition/batch_cursor.cc call_codec.cc cluster_broker.cc topics/cluster_configs.cc
           compaction/compaction.cc compaction/compaction_plan.cc compaction/compactor.cc
@@ -60,6 +63,10 @@ walrus_room(broker
           remote/partition_cuts.cc remote/remote_context.cc remote/remote_reader.cc
           remote/remote_storage.cc remote/restore.cc remote/tiering_plan.cc remote/uploader.cc
           topics/remote_configs.cc
+          share/batch_run.cc share/dead_letters.cc share/delivery_window.cc share/share_config.cc
+          share/share_context.cc share/share_coordinator.cc share/share_exchange.cc
+          share/share_group.cc share/share_groups.cc share/share_partition.cc
+          share/share_sessions.cc share/state_writer.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
           walrus::objectstore walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt

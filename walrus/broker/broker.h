@@ -27,6 +27,7 @@
 
 namespace walrus::broker {
 
+class ShareGroups;
 class TransactionCoordinator;
 
 using WatchId = std::uint64_t;  // 0 is none.
@@ -206,6 +207,7 @@ public:
     // Null: there are none.
     virtual TransactionCoordinator* transactions() = 0;
     virtual Notebook* notebook() = 0;
+    virtual ShareGroups* share_groups() = 0;
 
     // Starts moving the partition to these brokers, where it then stays.  An empty list cancels the
     // move.  kNotFound.  kInvalidArgument: the list is invalid, or there is no move to cancel.

@@ -8,6 +8,7 @@
 
 #include "walrus/base/clock.h"
 #include "walrus/base/result.h"
+#include "walrus/broker/share/share_options.h"
 #include "walrus/broker/types.h"
 
 namespace walrus::broker {
@@ -45,6 +46,7 @@ struct ClusterBrokerOptions {
     std::uint64_t producer_id_expiration_ms = 86'400'000;
     std::shared_ptr<RemoteContext> remote = {};    // It is null without an object store.
     std::uint64_t remote_cache_bytes = 256 << 20;  // For the records that are downloaded from it.
+    ShareOptions share = {};
 
     // This node begins or ends to coordinate groups: their members in memory are to be forgotten.
     std::function<void()> coordinator_changed = {};

@@ -10,6 +10,7 @@
 #include "walrus/broker/remote/remote_reader.h"
 #include "walrus/broker/remote/remote_storage.h"
 #include "walrus/broker/shards/shard_client.h"
+#include "walrus/broker/share/share_groups.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/cluster/metadata/racks.h"
 #include "walrus/records/batch_check.h"
@@ -82,6 +83,8 @@ ClusterBroker::ClusterBroker(ClusterBrokerOptions options, net::Loop& loop, Clus
       records_(core_, offsets_, [this](cluster::TopicId id) { return find_partition(id); }) {
     core_.trims = &trims_;
     core_.implicit_adds = &implicit_adds_;
+    share_groups_ = std::make_unique<ShareGroups>(
+        core_, *this, [this](cluster::TopicId id) { return find_partition(id); });
     if (core_.options.remote == nullptr) return;
     remote_storage_ = std::make_unique<RemoteStorage>(
         core_, transactions_, [this](cluster::TopicId id) { return find_partition(id); },
@@ -109,6 +112,7 @@ void ClusterBroker::start(member::ClusterMember& member) {
     controller_changed();
     compactor_.wait();
     time_down_brokers();
+    share_groups_->metadata_applied();
     if (remote_storage_ != nullptr) remote_storage_->start();
 }
 
@@ -119,6 +123,7 @@ void ClusterBroker::close() {
     core_.member = core_.cluster_member = nullptr;
     core_.shards.clear();
     if (remote_storage_ != nullptr) remote_storage_->close();
+    share_groups_->sessions().close();
     compactor_.close();
     transactions_.reset();
     core_.reads.close();
@@ -156,6 +161,7 @@ void ClusterBroker::topic_changed(cluster::TopicId id) {
     if (topic == nullptr && found != partitions_.end()) remove_partition(id);
     if (topic != nullptr) reassignments_.update(*topic);
     records_.topic_changed(id);
+    share_groups_->sessions().topic_changed(id);
 }
 
 void ClusterBroker::add_partition(const cluster::Topic& topic) {
@@ -218,12 +224,14 @@ void ClusterBroker::readable(const cluster::SegmentKey& key) {
 
 void ClusterBroker::metadata_applied() {
     if (core_.options.metadata_applied) core_.options.metadata_applied();
+    share_groups_->metadata_applied();
 }
 
 void ClusterBroker::controller_changed() {
     if (core_.member == nullptr) return;
     if (remote_storage_ != nullptr) remote_storage_->controller_changed();
     offsets_.controller_changed();
+    share_groups_->coordinator().controller_changed();
     transactions_.reset();
     if (core_.options.coordinator_changed) core_.options.coordinator_changed();
 }

@@ -85,6 +85,7 @@ public:
     void new_producer_id(std::function<void(Result<std::int64_t>)> done) override;
     TransactionCoordinator* transactions() override { return &transactions_; }
     Notebook* notebook() override { return &notebook_; }
+    ShareGroups* share_groups() override { return share_groups_.get(); }
     void assign(const TopicPartition& place, std::vector<BrokerId> nodes,
                 StatusCallback done) override;
     void elect_preferred(const TopicPartition& place, StatusCallback done) override;
@@ -163,6 +164,7 @@ private:
     net::TimerId retired_timer_ = 0;
     ClusterRecords records_;
     std::unique_ptr<RemoteStorage> remote_storage_;
+    std::unique_ptr<ShareGroups> share_groups_;
     // Nodes that are down, and when that was seen first.
     std::map<cluster::NodeId, std::uint64_t> down_since_ms_;
     std::uint64_t spread_ = 0;  // Says who is the first to lead the next partition that is made.

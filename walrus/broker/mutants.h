@@ -29,6 +29,9 @@ enum class Mutant : std::uint8_t {
     kCleanerIgnoresCheckpoints,        // An object is deleted although a checkpoint needs it.
     kFailedUploadCommitted,            // An object is committed although its upload has failed.
     kExtentLacksAborts,                // An extent's index does not list aborted transactions.
+    kShareStateForgetsRuns,            // Only the start offset of a share group is stored.
+    kShareAckBeforeWrite,              // An acknowledgement is confirmed before it is stored.
+    kShareLeaderUnconfirmed,           // A deposed leader delivers records to a share group.
     kCount,
 };
 

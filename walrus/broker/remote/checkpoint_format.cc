@@ -4,6 +4,7 @@
 #include <array>
 
 #include "walrus/broker/remote/sealed_bytes.h"
+#include "walrus/cluster/metadata/share_state.h"
 
 namespace walrus::broker {
 
@@ -54,6 +55,8 @@ bool belongs_in_checkpoint(std::string_view note) {
         "transaction",          "producer/",       "group",
         "listeners/",           "cluster/version", "cluster/rack/",
         "cluster/transactions", kBucketClaimNote,  "cluster/lowered-"};
+    // The states of share groups are written with their partitions.
+    if (note.starts_with("share-")) return note.starts_with(cluster::kShareGroupNotes);
     return std::ranges::none_of(kLeftOut,
                                 [&](std::string_view prefix) { return note.starts_with(prefix); });
 }

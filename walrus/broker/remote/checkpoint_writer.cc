@@ -11,6 +11,7 @@
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/remote/object_format.h"
 #include "walrus/broker/remote/tiering_plan.h"
+#include "walrus/cluster/metadata/share_state.h"
 
 namespace walrus::broker {
 namespace {
@@ -46,6 +47,19 @@ Offset undecided_start(const PartitionCut& cut) {
     for (const records::AbortedRange& range : cut.aborted)
         if (range.marker >= cut.end) start = std::min(start, range.first);
     return start;
+}
+
+// A restored cluster assigns the offsets from `end` on again, and numbers its claims anew.
+std::string restorable_share_state(std::string_view bytes, Offset end) {
+    const auto stored = cluster::decode_share_state(bytes).value_or(cluster::ShareState());
+    cluster::ShareState state{.start = std::min(stored.start, end)};
+    std::uint64_t left = end - state.start;
+    for (cluster::ShareRun run : stored.runs) {
+        run.length = std::min(run.length, left);
+        left -= run.length;
+        if (run.length > 0) state.runs.push_back(run);
+    }
+    return encode(state);
 }
 
 void add_remote_log(CheckpointPartition& partition, const cluster::ClusterData& data,
@@ -166,6 +180,11 @@ Result<bool> CheckpointWriter::add_partition(CutEntry& entry) {
         return Error{Errc::kBusy,
                      fmt::format("partition {} was compacted before its upload", topic->name)};
     partition.leader_epoch = topic->last().leader_epoch;
+    for (CheckpointNote& note : entry.share_states) {
+        if (note.name.starts_with(cluster::kShareStateNotes))
+            note.text = restorable_share_state(note.text, partition.end);
+        append_entry(manifest_.entries, std::move(note));
+    }
     append_entry(manifest_.entries, std::move(partition));
     return true;
 }

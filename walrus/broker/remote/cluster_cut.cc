@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "walrus/broker/mutants.h"
+#include "walrus/cluster/metadata/share_state.h"
 
 namespace walrus::broker {
 namespace {
@@ -72,6 +73,12 @@ void ClusterCut::copy_offsets(cluster::TopicId next) {
                                         .config = topic.config,
                                         .cursors = {topic.cursors.begin(), topic.cursors.end()}};
         entries_[topic.id].log_start = topic.log_start_offset();
+        for (const std::string_view group : share_groups_of(core_.state().data(), topic.id)) {
+            for (const std::string& name : {cluster::share_state_note(group, topic.id),
+                                            cluster::share_use_note(topic.id, group)})
+                entries_[topic.id].share_states.push_back({name, core_.state().note(name).text});
+            ++cost;
+        }
         missing_.insert(missing_.end(), topic.id);
     }
     if (at == topics.end()) return ask_leaders();

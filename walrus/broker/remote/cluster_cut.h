@@ -21,7 +21,8 @@ namespace walrus::broker {
 struct CutEntry {
     CheckpointPartition partition = {};  // It has the name, the config and the offsets of groups.
     PartitionCut cut = {};
-    Offset log_start = {};  // When the offsets of the groups were taken.
+    Offset log_start = {};                          // When the offsets of the groups were taken.
+    std::vector<CheckpointNote> share_states = {};  // They were taken at the same time.
 };
 using CutEntries = std::map<cluster::TopicId, CutEntry>;
 

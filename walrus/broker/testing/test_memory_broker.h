@@ -226,6 +226,7 @@ public:
 
     ClusterDescription cluster() const override { return described; }
     Notebook* notebook() override { return notes; }
+    ShareGroups* share_groups() override { return nullptr; }
     Notebook* notes = nullptr;
     ClusterDescription described = {
         .cluster_id = "memory",

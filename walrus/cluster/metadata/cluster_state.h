@@ -56,9 +56,10 @@ struct ClusterData {
     ObjectTotals object_totals;                             // Follows from `objects`.
     std::map<std::string, TopicId, std::less<>> topic_ids;  // By name; follows from `topics`.
     std::uint64_t notes_bytes = 0;                          // Follows from `notes`.
-    // Two parts of `notes_bytes`.  count_note() in note_budget.h maintains all three.
+    // Parts of `notes_bytes`.  count_note() in note_budget.h maintains all of them.
     std::uint64_t transaction_notes_bytes = 0;
     std::uint64_t cluster_notes_bytes = 0;
+    std::uint64_t share_notes_bytes = 0;
     std::map<NodeId, std::string> racks;  // Follows from `notes`; see racks.h.
     GroupIndex group_index;               // Follows from `topics`.
 

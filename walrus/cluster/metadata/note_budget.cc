@@ -14,7 +14,9 @@ NoteBudget separate_budget(const ClusterData& data, NoteKind kind) {
     if (kind == NoteKind::kTransactions)
         return {data.transaction_notes_bytes, kTransactionNotesBudgetBytes};
     if (kind == NoteKind::kCluster) return {data.cluster_notes_bytes, kClusterNotesBudgetBytes};
-    return {data.notes_bytes - data.transaction_notes_bytes - data.cluster_notes_bytes,
+    if (kind == NoteKind::kShareGroups) return {data.share_notes_bytes, kShareNotesBudgetBytes};
+    return {data.notes_bytes - data.transaction_notes_bytes - data.cluster_notes_bytes -
+                data.share_notes_bytes,
             kGroupNotesBudgetBytes};
 }
 
@@ -42,7 +44,7 @@ NoteKind note_kind(std::string_view name) {
         name.starts_with("producer/"))
         return NoteKind::kTransactions;
     if (name.starts_with("cluster/") || name.starts_with("listeners/")) return NoteKind::kCluster;
-    return NoteKind::kGroups;
+    return name.starts_with("share-") ? NoteKind::kShareGroups : NoteKind::kGroups;
 }
 
 NoteBudget note_budget(const ClusterState& state, NoteKind kind) {
@@ -56,6 +58,7 @@ void count_note(ClusterData& data, std::string_view name, std::string_view text)
     data.notes_bytes += bytes;
     if (kind == NoteKind::kTransactions) data.transaction_notes_bytes += bytes;
     if (kind == NoteKind::kCluster) data.cluster_notes_bytes += bytes;
+    if (kind == NoteKind::kShareGroups) data.share_notes_bytes += bytes;
 }
 
 void uncount_note(ClusterData& data, std::string_view name, std::string_view text) {
@@ -64,6 +67,7 @@ void uncount_note(ClusterData& data, std::string_view name, std::string_view tex
     data.notes_bytes -= bytes;
     if (kind == NoteKind::kTransactions) data.transaction_notes_bytes -= bytes;
     if (kind == NoteKind::kCluster) data.cluster_notes_bytes -= bytes;
+    if (kind == NoteKind::kShareGroups) data.share_notes_bytes -= bytes;
 }
 
 bool notes_fit(const ClusterData& data, const std::vector<Note>& changes) {
@@ -77,7 +81,8 @@ bool notes_fit(const ClusterData& data, const std::vector<Note>& changes) {
         const NoteBudget budget = separate_budget(data, kind);
         return budget.used_bytes + added <= budget.limit_bytes || kind_fits(data, changes, kind);
     };
-    return fits(NoteKind::kTransactions) && fits(NoteKind::kCluster) && fits(NoteKind::kGroups);
+    return fits(NoteKind::kTransactions) && fits(NoteKind::kCluster) && fits(NoteKind::kGroups) &&
+           fits(NoteKind::kShareGroups);
 }
 
 }  // namespace walrus::cluster

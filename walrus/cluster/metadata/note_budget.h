@@ -17,12 +17,14 @@ namespace walrus::cluster {
 enum class NoteKind : std::uint8_t {
     kTransactions,  // "transaction/", "transaction-open/" and "producer/".
     kCluster,       // "cluster/" and "listeners/": users, ACLs, quotas and the cluster version.
+    kShareGroups,   // "share-", which no broker writes below cluster version 6.
     kGroups,        // All other names: consumer groups, and configs of groups and brokers.
 };
 
 inline constexpr std::uint64_t kTransactionNotesBudgetBytes = 1 << 30;
 inline constexpr std::uint64_t kClusterNotesBudgetBytes = 64 << 20;
 inline constexpr std::uint64_t kGroupNotesBudgetBytes = 1 << 30;
+inline constexpr std::uint64_t kShareNotesBudgetBytes = 256 << 20;
 
 struct NoteBudget {
     std::uint64_t used_bytes = 0;

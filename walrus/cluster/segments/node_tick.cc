@@ -5,6 +5,7 @@
 #include "walrus/cluster/metadata/mutants.h"
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/reassignment.h"
+#include "walrus/cluster/metadata/share_state.h"
 #include "walrus/cluster/segments/rollover.h"
 #include "walrus/cluster/segments/segment_node.h"
 
@@ -73,7 +74,8 @@ void SegmentNode::tick_reign(Reign& reign) {
     const auto ticks = static_cast<std::uint32_t>(ticks_ - std::exchange(reign.seen_at, ticks_));
     if (ticks == 0) return;
     look_at(reign, ticks);
-    const bool rests = reign.leader && reign.stopped_at == 0 && reign.leader->is_at_rest();
+    const bool rests = reign.leader && reign.stopped_at == 0 && reign.leader->is_at_rest() &&
+                       ticks_ >= reign.share_drain_until;
     if (!rests) wake(reign);
 }
 
@@ -99,6 +101,8 @@ void SegmentNode::look_at(Reign& reign, std::uint32_t ticks) {
         // Who appends finds dead copies by itself; an idle topic must be looked at.
         reign.thin_ticks = is_thin(state_.data(), *topic) ? reign.thin_ticks + ticks : 0;
         roll_over_if_due(reign, *topic, lacks_follower);
+        if (reign.share_drain_until != 0 && reign.is_handed_over && reign.stopped_at == 0)
+            begin_rollover(reign, *topic);
     }
 }
 
@@ -214,11 +218,30 @@ void SegmentNode::roll_over_if_due(Reign& reign, const Topic& topic, bool lacks_
     begin_rollover(reign, topic);
 }
 
+// The broker's share groups see the request in the metadata, and respond there.
+bool SegmentNode::awaits_share_drain(Reign& reign, const Topic& topic) {
+    constexpr std::uint64_t kShareDrainTicks = 60;
+    const Node* const self = state_.node(options_.id);
+    const bool leaves = (reign.is_handed_over && reign.successor != options_.id) ||
+                        (self != nullptr && self->state == NodeState::kDraining);
+    if (!leaves || reign.has_replica_trouble || !has_share_groups(state_.data(), topic.id))
+        return false;
+    const std::string note = share_drain_note(topic.id);
+    if (reign.share_drain_until == 0) {
+        reign.share_drain_until = ticks_ + kShareDrainTicks;
+        out_.proposals.emplace_back(SetNotes{{{note, share_drain_text(reign.key.segment, false)}}});
+        wake(reign);
+    }
+    return ticks_ < reign.share_drain_until &&
+           state_.note(note).text != share_drain_text(reign.key.segment, true);
+}
+
 void SegmentNode::begin_rollover(Reign& reign, const Topic& topic) {
     // While nobody could go on, this leader does, unless its segment is full.
     const bool may_go_on =
         !reign.leader->full() && reign.leader->end().length < topic.last().max_records;
     if (may_go_on && !can_place(state_.data(), topic.config)) return;
+    if (may_go_on && awaits_share_drain(reign, topic)) return;
     if (may_go_on && !rollovers_.request(topic.id)) return;
     reign.leader->stop_admitting();
     reign.stopped_at = ticks_;
@@ -305,6 +328,10 @@ std::optional<NextSegment> SegmentNode::place_next(const Reign& reign, const Top
                              .move = reign.move,
                              .end = end,
                              .conditions = conditions_};
+    // A rotation of the leader would end the locks of share groups, which then repeat their work.
+    if (is_full && request.leader == kNobody && !is_pinned(topic.config) &&
+        has_share_groups(state_.data(), topic.id))
+        request.leader = options_.id;
     std::optional<NextSegment> next = place_segment(state_.data(), request);
     // A follower that lacks committed records may be hung, and would never learn that it leads.
     const ReplicaId* const chosen = next ? topic.last().replica(next->leader.node) : nullptr;

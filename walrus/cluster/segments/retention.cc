@@ -11,9 +11,9 @@ namespace {
 constexpr std::uint64_t kProducersMs = 600'000;
 
 // A cursor at no record may begin anywhere again.
-std::optional<Offset> slowest_cursor(const Topic& topic) {
-    if (topic.cursors.empty()) return {};
-    Offset slowest{~std::uint64_t{0}};
+std::optional<Offset> slowest_cursor(const Topic& topic, std::optional<Offset> share_start) {
+    if (topic.cursors.empty()) return share_start;
+    Offset slowest = share_start.value_or(Offset{~std::uint64_t{0}});
     for (const auto& [consumer, cursor] : topic.cursors)
         slowest = std::min(slowest, cursor.names_record() ? cursor.offset : Offset{});
     return slowest;
@@ -56,7 +56,8 @@ bool RetentionScan::measure(const Topic& topic, std::size_t& budget) {
 }
 
 std::optional<SegmentNumber> RetentionScan::advance(const Topic& topic, std::uint64_t now_ms,
-                                                    std::size_t& budget) {
+                                                    std::size_t& budget,
+                                                    std::optional<Offset> share_start) {
     if (topic_ != topic.id || config_version_ != topic.version || measured_from_ == 0) {
         *this = {};
         topic_ = topic.id;
@@ -66,8 +67,9 @@ std::optional<SegmentNumber> RetentionScan::advance(const Topic& topic, std::uin
     is_measured_ = is_measured_ || measure(topic, budget);
     if (!is_measured_ || budget == 0) return {};
     const Retention& keep = topic.config.retention;
-    const std::optional<Offset> read_up_to =
-        keep.reclaim_read && !is_compact_only(topic.config) ? slowest_cursor(topic) : std::nullopt;
+    const std::optional<Offset> read_up_to = keep.reclaim_read && !is_compact_only(topic.config)
+                                                 ? slowest_cursor(topic, share_start)
+                                                 : std::nullopt;
     for (auto at = topic.segments.lower_bound(first_kept_); at != topic.segments.end(); ++at) {
         const auto& [number, segment] = *at;
         first_kept_ = number;

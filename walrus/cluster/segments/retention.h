@@ -18,8 +18,10 @@ class RetentionScan {
 public:
     // Continues the computation, and subtracts the segments that it examines from `budget`.
     // Returns nothing if the budget runs out.  Starts over for another partition or configuration.
+    // `share_start` is the lowest start offset of the partition's share groups.
     std::optional<SegmentNumber> advance(const Topic& topic, std::uint64_t now_ms,
-                                         std::size_t& budget);
+                                         std::size_t& budget,
+                                         std::optional<Offset> share_start = {});
 
 private:
     // Adds up the segments from the newest to the oldest, until they fill a size limit.  Segments

@@ -173,7 +173,8 @@ private:
         bool has_replica_trouble = false;     // That is why it ends.
         // The first tick at which a follower that is far behind may end it.
         std::uint64_t lag_rollover_from = 0;
-        std::uint64_t link_delay_at = 0;  // The last tick at which its drain waited for a link.
+        std::uint64_t link_delay_at = 0;      // The last tick at which its drain waited for a link.
+        std::uint64_t share_drain_until = 0;  // A hand-over waits for share groups until this tick.
         Backoff producer_requests;
         // Replaces LeaderOptions::settle_ticks if this broker led the previous segment to its end.
         std::optional<std::uint32_t> settle_ticks;
@@ -266,6 +267,8 @@ private:
     bool is_worth_rollover(const Reign& reign, const Segment& segment, NodeId node) const;
     // Returns true if the replica's broker is live and has all committed records.
     bool is_fit_to_lead(const Reign& reign, const ReplicaId& replica) const;
+    // Returns true while a planned move waits for share groups to acknowledge their records.
+    bool awaits_share_drain(Reign& reign, const Topic& topic);
     void roll_over_if_due(Reign& reign, const Topic& topic, bool lacks_follower = false);
     NodeId successor_for_restart(const Topic& topic) const;
     // Stops admitting, as soon as the window of rollovers has space.

@@ -304,6 +304,8 @@ public:
         add_shards(source_.broker->shard_counters(), head_);
         add_transactions(*source_.broker, head_);
         if (source_.groups != nullptr) add_group_coordinator(source_.groups->stats(), head_);
+        if (const auto* const shares = source_.broker->share_groups())
+            add_share_groups(*shares, head_);
         add_logs(source_.cluster->logs(), head_);
         if (source_.syncs != nullptr) add_syncs(source_.syncs->totals(), middle_);
         add_listeners(source_, tail_);

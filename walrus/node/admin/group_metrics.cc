@@ -33,4 +33,40 @@ void add_group_coordinator(const broker::GroupStats& stats, Exposition& out) {
     }
 }
 
+void add_share_groups(const broker::ShareGroups& groups, Exposition& out) {
+    const broker::ShareCounters& counters = groups.counters();
+    out.one("walrus_share_deliveries_total", kCounter,
+            "Number of records that members of share groups have acquired from this broker.",
+            counters.deliveries);
+    out.one("walrus_share_redeliveries_total", kCounter,
+            "Number of records that members of share groups have acquired with a delivery count "
+            "above 1.",
+            counters.redeliveries);
+    out.one("walrus_share_expired_locks_total", kCounter,
+            "Number of records that a member of a share group did not acknowledge in time.",
+            counters.expired_locks);
+    out.one("walrus_share_dead_letters_total", kCounter,
+            "Number of records that this broker has written to dead-letter queues.",
+            counters.dead_letters);
+    out.one("walrus_share_dead_letter_failures_total", kCounter,
+            "Number of failed attempts to write to a dead-letter queue.",
+            counters.dead_letter_failures);
+    const auto by_topic = [&](std::string_view name, std::uint64_t broker::ShareProgress::*value,
+                              std::string_view help) {
+        out.family(name, kGauge, help);
+        for (const auto& [key, progress] : groups.progress())
+            out.sample({{"group", key.first}, {"topic", key.second}}, progress.*value);
+    };
+    by_topic("walrus_share_group_lag", &broker::ShareProgress::lag,
+             "Number of records that a share group has not finished, in the topic's partitions "
+             "that this broker leads.");
+    by_topic("walrus_share_group_locked_records", &broker::ShareProgress::locked_records,
+             "Number of records that members of a share group are working on, in the topic's "
+             "partitions that this broker leads.");
+    by_topic("walrus_share_group_pending_dead_letters",
+             &broker::ShareProgress::pending_dead_letters,
+             "Number of records that wait for a share group's dead-letter queue, in the topic's "
+             "partitions that this broker leads.");
+}
+
 }  // namespace walrus::node

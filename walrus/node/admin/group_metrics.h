@@ -2,10 +2,12 @@
 #pragma once
 
 #include "walrus/broker/groups/group_types.h"
+#include "walrus/broker/share/share_groups.h"
 #include "walrus/node/admin/exposition.h"
 
 namespace walrus::node {
 
 void add_group_coordinator(const broker::GroupStats& stats, Exposition& out);
+void add_share_groups(const broker::ShareGroups& groups, Exposition& out);
 
 }  // namespace walrus::node

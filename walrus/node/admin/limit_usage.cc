@@ -4,6 +4,7 @@
 
 #include "walrus/broker/groups/groups.h"
 #include "walrus/broker/notes.h"
+#include "walrus/broker/share/share_groups.h"
 #include "walrus/cluster/metadata/note_budget.h"
 #include "walrus/cluster/metadata/segment_list.h"
 #include "walrus/node/admin/admin_source.h"
@@ -26,6 +27,7 @@ std::vector<LimitUsage> cluster_limits(const AdminSource& source) {
     const auto raft = member.metadata_facts();
     const auto groups = cluster::note_budget(state, cluster::NoteKind::kGroups);
     const auto transactions = cluster::note_budget(state, cluster::NoteKind::kTransactions);
+    const auto shares = cluster::note_budget(state, cluster::NoteKind::kShareGroups);
     return {
         {"topics", source.broker->counters().topics, source.config.config.max_topics,
          "delete topics or raise max_topics"},
@@ -36,6 +38,8 @@ std::vector<LimitUsage> cluster_limits(const AdminSource& source) {
         {"broker_ids", state.data().nodes.size(), cluster::kMaxNodes,
          "the ids of removed brokers count too, so plan a move to a new cluster"},
         {"group_metadata_bytes", groups.used_bytes, groups.limit_bytes, "delete consumer groups"},
+        {"share_group_metadata_bytes", shares.used_bytes, shares.limit_bytes / 4 * 3,
+         "delete share groups"},
         {"transaction_metadata_bytes", transactions.used_bytes, transactions.limit_bytes,
          "lower transactional_id_expiration_ms"},
         {"security_metadata_bytes", state.note(broker::kAccessNote).text.size(),
@@ -79,6 +83,10 @@ std::vector<LimitUsage> limit_usage(const AdminSource& source) {
         limits.push_back({"active_groups", groups.active_groups, groups.max_active_groups,
                           "stop unused consumers or raise max_active_groups"});
     }
+    if (broker::ShareGroups* const shares = source.broker->share_groups())
+        limits.push_back({"share_sessions", shares->sessions().size(),
+                          shares->options().max_sessions,
+                          "stop unused consumers or raise group_share_max_share_sessions"});
     for (const Door& listener : source.doors) {
         limits.push_back({"connections:" + (listener.name == "client" ? "text" : listener.name),
                           listener.server->stats().connections,

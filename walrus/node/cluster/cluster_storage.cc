@@ -28,6 +28,7 @@ broker::ClusterBrokerOptions broker_options(const Config& config) {
     for (const broker::ConfigEntry& entry : config.topic_defaults)
         options.topic_defaults.push_back(entry);
     options.max_topics = config.max_topics;
+    options.share = config.share;
     options.transaction_max_timeout_ms = config.transaction_max_timeout_ms;
     options.transactional_id_expiration_ms = config.transactional_id_expiration_ms;
     options.max_transactional_ids = config.max_transactional_ids;

@@ -15,6 +15,7 @@
 
 #include "walrus/base/log.h"
 #include "walrus/base/result.h"
+#include "walrus/broker/share/share_options.h"
 #include "walrus/broker/types.h"
 #include "walrus/net/tls/tls_context.h"
 #include "walrus/objectstore/options.h"
@@ -94,6 +95,7 @@ struct Config {
     std::uint32_t offset_metadata_max_bytes = 4'096;
     std::uint32_t offsets_retention_minutes = 0;            // 0: the cluster's origin decides.
     std::uint64_t offsets_retention_check_interval_ms = 0;  // 0: see the setting's help.
+    broker::ShareOptions share;
     std::uint64_t transaction_max_timeout_ms = 900'000;
     std::uint64_t transactional_id_expiration_ms = 604'800'000;
     std::uint64_t max_transactional_ids = 2'000'000;

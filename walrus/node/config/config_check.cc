@@ -14,6 +14,7 @@
 #include "walrus/net/tls/tls_hello.h"
 #include "walrus/node/config/oauth_settings.h"
 #include "walrus/node/config/object_store_settings.h"
+#include "walrus/node/config/share_settings.h"
 #include "walrus/node/kafka/listener.h"
 
 namespace walrus::node {
@@ -171,6 +172,7 @@ std::vector<std::string> problems_of(const Config& config) {
     check_extra_data_dirs(config, problems);
     check_cluster(config, problems);
     check_object_store_settings(config, problems);
+    check_share_settings(config, problems);
     check_peer_tls(config, problems);
     check_client_tls(config, problems);
     check_client_login(config, problems);

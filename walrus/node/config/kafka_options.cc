@@ -7,6 +7,7 @@
 
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/node/config/group_settings.h"
+#include "walrus/node/config/share_settings.h"
 
 namespace walrus::node {
 namespace {
@@ -74,6 +75,8 @@ kafka::KafkaOptions kafka_options(const Config& config, const std::string& addre
          .value = std::string(wal::durability_class_name(config.durability))},
     };
     add_topic_defaults(config, options.broker_configs);
+    for (broker::ConfigEntry& entry : share_broker_configs(config))
+        options.broker_configs.push_back(std::move(entry));
     return options;
 }
 

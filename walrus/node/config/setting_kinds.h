@@ -43,6 +43,8 @@ template <auto Member>
 auto& field(auto& config) {
     if constexpr (requires { config.oauth.*Member; })
         return config.oauth.*Member;
+    else if constexpr (requires { config.share.*Member; })
+        return config.share.*Member;
     else
         return config.*Member;
 }

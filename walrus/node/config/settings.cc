@@ -12,6 +12,7 @@
 #include "walrus/node/config/oauth_settings.h"
 #include "walrus/node/config/object_store_settings.h"
 #include "walrus/node/config/setting_kinds.h"
+#include "walrus/node/config/share_settings.h"
 #include "walrus/node/memory/memory_limit.h"
 
 namespace walrus::node {
@@ -551,6 +552,7 @@ std::vector<Setting> make_settings() {
     add("OAuth (SASL/OAUTHBEARER)", oauth_settings());
     add("Topics", topic_settings());
     add("Consumer groups", group_settings());
+    add("Share groups", share_settings());
     add("Transactions", coordinator_settings());
     add("Storage", storage_settings());
     add("Object storage", object_store_settings());

@@ -6,6 +6,7 @@
 #include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/node/kafka/caught_up.h"
 #include "walrus/node/kafka/requests.h"
+#include "walrus/node/kafka/share/share_access.h"
 #include "walrus/node/kafka/waiting_answer.h"
 
 namespace walrus::node::kafka {
@@ -20,7 +21,7 @@ constexpr std::int16_t kMetadataVersionLevel = 33;
 std::vector<ApiVersionRange> all_versions() {
     std::vector<ApiVersionRange> ranges;
     for (const Api& api : kApis)
-        ranges.push_back({static_cast<std::int16_t>(api.key), Api::kMinVersion, api.max_version});
+        ranges.push_back({static_cast<std::int16_t>(api.key), api.min_version, api.max_version});
     return ranges;
 }
 
@@ -252,6 +253,10 @@ void handle(const Context& context, ApiVersionsRequest request, Call call) {
     if (transactions != nullptr && transactions->has_transaction_version_2()) {
         response.features.push_back({"transaction.version", 2});
         response.features_epoch = 1;
+    }
+    if (available_share_groups(context) != nullptr) {
+        response.features.insert(response.features.begin() + 2, {"share.version", 2});
+        response.features_epoch = 2;
     }
     call.answer(response);
 }

@@ -169,6 +169,9 @@ void handle(const Context& context, const Client& client, ConsumerGroupHeartbeat
         !fault.empty())
         return call.answer(Response{.error = ErrorCode::kInvalidRegularExpression,
                                     .error_message = fault.substr(0, kMaxMessage)});
+    if (is_share_group(context, request.group_id))
+        return call.answer(Response{.error = ErrorCode::kGroupIdNotFound,
+                                    .error_message = "the id belongs to a share group"});
 
     broker::ConsumerHeartbeat beat{
         .who = {std::move(request.group_id), request.member_epoch, std::move(request.member_id),

@@ -58,7 +58,8 @@ TEST(GoldenRequests, EachIsAnsweredWithAResponseOfItsVersion) {
         ++requests;
     }
     std::size_t expected = 0;
-    for (const Api& api : kApis) expected += 2 * static_cast<std::size_t>(api.max_version + 1);
+    for (const Api& api : kApis)
+        expected += 2 * static_cast<std::size_t>(api.max_version - api.min_version + 1);
     EXPECT_EQ(requests, expected);
 }
 

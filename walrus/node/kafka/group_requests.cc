@@ -70,6 +70,8 @@ void handle(const Context& context, const Client& client, JoinGroupRequest reque
             const SharedCall& call) {
     if (!may_use(*call, request.group_id))
         return call->answer(JoinGroupResponse{.error = ErrorCode::kGroupAuthorizationFailed});
+    if (is_share_group(context, request.group_id))
+        return call->answer(JoinGroupResponse{.error = ErrorCode::kInconsistentGroupProtocol});
     broker::JoinRequest join{.group = std::move(request.group_id),
                              .member_id = std::move(request.member_id),
                              .instance_id = std::move(request.group_instance_id),
@@ -153,6 +155,10 @@ void handle(const Context& context, OffsetCommitRequest request, Call call) {
     auto offsets = check_offsets(context, call.asker, refusal, request.topics, response.topics,
                                  call.version >= kOffsetsByTopicId);
     if (!may_commit) return call.answer(response);
+    if (is_share_group(context, request.group_id)) {
+        set_errors(response.topics, ErrorCode::kGroupIdNotFound);
+        return call.answer(response);
+    }
     if (call.version < kCommitOfKip848 && uses_consumer_protocol(context, request)) {
         set_errors(response.topics, ErrorCode::kUnsupportedVersion);
         return call.answer(response);

@@ -2,28 +2,27 @@
 
 #include <map>
 
-#include "walrus/base/wire.h"
 #include "walrus/broker/groups/consumer_group.h"
 #include "walrus/broker/notes.h"
+#include "walrus/broker/share/share_groups.h"
 #include "walrus/broker/topics/topic_config_table.h"
 
 namespace walrus::node::kafka {
 namespace {
 
-using KeptValues = std::map<std::string, std::string>;
+using KeptValues = broker::ConfigValues;
 
-constexpr std::uint8_t kKeptVersion = 1;
 constexpr const char* kHeartbeatConfig = "consumer.heartbeat.interval.ms";
 constexpr const char* kSessionConfig = "consumer.session.timeout.ms";
 
-Result<KeptValues> decode_kept(std::string_view bytes) {
-    if (bytes.empty()) return KeptValues();
-    return walrus::wire::decode<KeptValues>(kKeptVersion, as_bytes(bytes), "configs");
+broker::ShareOptions share_options_of(broker::Broker& broker) {
+    const broker::ShareGroups* const groups = broker.share_groups();
+    return groups == nullptr ? broker::ShareOptions() : groups->options();
 }
 
 KeptValues kept_values(broker::Broker& broker, std::int8_t type, const std::string& name) {
     if (broker.notebook() == nullptr) return {};
-    return decode_kept(broker.notebook()->read(broker::configs_note(type, name)))
+    return broker::decode_config_values(broker.notebook()->read(broker::configs_note(type, name)))
         .value_or(KeptValues());
 }
 
@@ -50,7 +49,8 @@ bool is_idle_tuning(std::string_view name) {
            name.starts_with("replica.alter.log.dirs.") || name.starts_with("sasl.kerberos.");
 }
 
-Status check_kept(std::int8_t type, const broker::ConfigEntry& entry) {
+Status check_kept(std::int8_t type, const broker::ConfigEntry& entry,
+                  const broker::ShareOptions& share) {
     const auto refuse = [&](const std::string& why) {
         return Error{Errc::kInvalidArgument, "config " + entry.name + ": " + why};
     };
@@ -61,8 +61,11 @@ Status check_kept(std::int8_t type, const broker::ConfigEntry& entry) {
                    ? Status()
                    : refuse(
                          "set it for topics, or in walrusd's configuration and start that again");
-    if (entry.name != kHeartbeatConfig && entry.name != kSessionConfig)
-        return refuse(std::string("groups have ") + kHeartbeatConfig + " and " + kSessionConfig);
+    if (entry.name != kHeartbeatConfig && entry.name != kSessionConfig) {
+        Status checked = broker::check_share_config(entry, share);
+        if (checked || checked.error().code != Errc::kNotFound) return checked;
+        return refuse("there is no such group config; DescribeConfigs lists those that exist");
+    }
     // A coordinator that takes over waits for the default session until it hears from the group.
     const std::int64_t most = entry.name == kSessionConfig ? 1'800'000 : 15'000;
     return broker::check_config({.name = entry.name, .least = 100, .most = most}, entry);
@@ -75,10 +78,14 @@ std::vector<broker::ConfigEntry> kept_configs(broker::Broker& broker, std::int8_
     const KeptValues values = kept_values(broker, type, name);
     if (type == kGroupResource) {
         const GroupTimes times = times_in(values);
-        return {
+        std::vector<broker::ConfigEntry> entries = {
             {kHeartbeatConfig, std::to_string(times.heartbeat_ms),
              !values.contains(kHeartbeatConfig)},
             {kSessionConfig, std::to_string(times.session_ms), !values.contains(kSessionConfig)}};
+        for (broker::ConfigEntry& entry :
+             broker::describe_share_configs(values, share_options_of(broker)))
+            entries.push_back(std::move(entry));
+        return entries;
     }
     std::vector<broker::ConfigEntry> entries;
     for (const auto& [key, value] : values) entries.push_back({key, value, false});
@@ -87,22 +94,26 @@ std::vector<broker::ConfigEntry> kept_configs(broker::Broker& broker, std::int8_
 
 void change_kept_configs(broker::Broker& broker, std::int8_t type, const std::string& name,
                          broker::TopicChange change, broker::StatusCallback done) {
-    const auto edit =
-        [type, configs = std::move(change.configs)](std::string_view bytes) -> Result<std::string> {
-        auto values = decode_kept(bytes);
+    const auto edit = [type, configs = std::move(change.configs), share = share_options_of(broker)](
+                          std::string_view bytes) -> Result<std::string> {
+        auto values = broker::decode_config_values(bytes);
         if (!values) return values.error();
         for (const broker::ConfigEntry& given : configs) {
             const broker::ConfigEntry entry = broker::canonical_config({.name = given.name}, given);
             values->erase(entry.name);
             if (entry.is_default) continue;
-            WALRUS_RETURN_IF_ERROR(check_kept(type, entry));
+            WALRUS_RETURN_IF_ERROR(check_kept(type, entry, share));
             values->emplace(entry.name, entry.value);
         }
         if (const GroupTimes times = times_in(*values);
             std::cmp_less_equal(times.session_ms, times.heartbeat_ms))
             return Error{Errc::kInvalidArgument,
                          std::string(kSessionConfig) + " must be above " + kHeartbeatConfig};
-        return values->empty() ? std::string() : walrus::wire::encode(kKeptVersion, *values);
+        if (const broker::ShareConfig config = broker::share_config(*values, share);
+            config.session_ms <= config.heartbeat_ms)
+            return Error{Errc::kInvalidArgument,
+                         "share.session.timeout.ms must be above share.heartbeat.interval.ms"};
+        return broker::encode_config_values(*values);
     };
     broker::Notebook* const notebook = broker.notebook();
     const std::string note = broker::configs_note(type, name);

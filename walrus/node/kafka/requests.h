@@ -77,6 +77,28 @@ void handle(const Context& context, const Client& client,
             wire::ConsumerGroupHeartbeatRequest request, Call call);
 void handle(const Context& context, wire::ConsumerGroupDescribeRequest request, Call call);
 
+// share/share_group_requests.cc
+// Returns true if the id belongs to a share group, so that no consumer group may have it.
+bool is_share_group(const Context& context, std::string_view group);
+void handle(const Context& context, const Client& client, wire::ShareGroupHeartbeatRequest request,
+            Call call);
+void handle(const Context& context, wire::ShareGroupDescribeRequest request, Call call);
+
+// share/share_offset_requests.cc
+void handle(const Context& context, wire::DescribeShareGroupOffsetsRequest request, Call call);
+void handle(const Context& context, wire::AlterShareGroupOffsetsRequest request, Call call);
+void handle(const Context& context, wire::DeleteShareGroupOffsetsRequest request, Call call);
+
+// share/share_fetch_requests.cc
+struct ShareConnection {
+    std::uint64_t id = 0;
+    std::uint64_t fetch_allowance_bytes = UINT64_MAX;  // From the principal's consumer quota.
+};
+void handle(const Context& context, ShareConnection connection, wire::ShareFetchRequest request,
+            Call call);
+void handle(const Context& context, ShareConnection connection,
+            wire::ShareAcknowledgeRequest request, Call call);
+
 // transaction_requests.cc
 void init_transactions(const Context& context, wire::InitProducerIdRequest request, Call call);
 void handle(const Context& context, wire::AddPartitionsToTxnRequest request, Call call);

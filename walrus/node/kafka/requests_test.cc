@@ -597,7 +597,7 @@ TEST_F(RequestsTest, MalformedRequestsCloseTheirConnection) {
     for (const Api& api : kApis) {
         std::string frame;
         Writer writer(frame, 0, false);
-        writer(static_cast<std::int16_t>(api.key), std::int16_t{0}, std::int32_t{1},
+        writer(static_cast<std::int16_t>(api.key), api.min_version, std::int32_t{1},
                std::optional<std::string>("x"));
         frame += "\xFF\xFF\xFF\xFE nonsense";
         EXPECT_TRUE(closed(send(as_bytes(frame)))) << api.name;

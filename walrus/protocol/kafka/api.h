@@ -62,6 +62,13 @@ enum class ApiKey : std::int16_t {
     kConsumerGroupDescribe = 69,
     kListConfigResources = 74,
     kDescribeTopicPartitions = 75,
+    kShareGroupHeartbeat = 76,
+    kShareGroupDescribe = 77,
+    kShareFetch = 78,
+    kShareAcknowledge = 79,
+    kDescribeShareGroupOffsets = 90,
+    kAlterShareGroupOffsets = 91,
+    kDeleteShareGroupOffsets = 92,
 };
 
 // No version: there is none.
@@ -76,10 +83,10 @@ struct Api {
     std::string_view name;
     std::int16_t max_version;
     std::int16_t first_flexible = kNeverFlexible;  // From here on: compact types and tagged fields.
+    std::int16_t min_version = 0;  // Kafka has withdrawn the early versions of some APIs.
 
-    static constexpr std::int16_t kMinVersion = 0;
     constexpr bool has_version(std::int16_t version) const {
-        return version >= kMinVersion && version <= max_version;
+        return version >= min_version && version <= max_version;
     }
     constexpr bool is_flexible(std::int16_t version) const { return version >= first_flexible; }
 };
@@ -138,6 +145,13 @@ inline constexpr std::array kApis = {
     Api{ApiKey::kConsumerGroupDescribe, "ConsumerGroupDescribe", 1, 0},
     Api{ApiKey::kListConfigResources, "ListConfigResources", 1, 0},
     Api{ApiKey::kDescribeTopicPartitions, "DescribeTopicPartitions", 0, 0},
+    Api{ApiKey::kShareGroupHeartbeat, "ShareGroupHeartbeat", 1, 0, 1},
+    Api{ApiKey::kShareGroupDescribe, "ShareGroupDescribe", 1, 0, 1},
+    Api{ApiKey::kShareFetch, "ShareFetch", 2, 0, 1},
+    Api{ApiKey::kShareAcknowledge, "ShareAcknowledge", 2, 0, 1},
+    Api{ApiKey::kDescribeShareGroupOffsets, "DescribeShareGroupOffsets", 1, 0},
+    Api{ApiKey::kAlterShareGroupOffsets, "AlterShareGroupOffsets", 0, 0},
+    Api{ApiKey::kDeleteShareGroupOffsets, "DeleteShareGroupOffsets", 0, 0},
 };
 
 // Null when the key is none of ours.

@@ -103,6 +103,10 @@ constexpr std::array kNames = {
     Name{ErrorCode::kMismatchedEndpointType, "MISMATCHED_ENDPOINT_TYPE"},
     Name{ErrorCode::kUnsupportedEndpointType, "UNSUPPORTED_ENDPOINT_TYPE"},
     Name{ErrorCode::kTransactionAbortable, "TRANSACTION_ABORTABLE"},
+    Name{ErrorCode::kInvalidRecordState, "INVALID_RECORD_STATE"},
+    Name{ErrorCode::kShareSessionNotFound, "SHARE_SESSION_NOT_FOUND"},
+    Name{ErrorCode::kInvalidShareSessionEpoch, "INVALID_SHARE_SESSION_EPOCH"},
+    Name{ErrorCode::kShareSessionLimitReached, "SHARE_SESSION_LIMIT_REACHED"},
     Name{ErrorCode::kInvalidRegularExpression, "INVALID_REGULAR_EXPRESSION"},
     Name{ErrorCode::kRebootstrapRequired, "REBOOTSTRAP_REQUIRED"},
 };

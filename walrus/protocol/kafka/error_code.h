@@ -102,8 +102,12 @@ enum class ErrorCode : std::int16_t {
     kMismatchedEndpointType = 114,
     kUnsupportedEndpointType = 115,
     kTransactionAbortable = 120,
+    kInvalidRecordState = 121,
+    kShareSessionNotFound = 122,
+    kInvalidShareSessionEpoch = 123,
     kInvalidRegularExpression = 128,
     kRebootstrapRequired = 129,
+    kShareSessionLimitReached = 133,
 };
 
 // Kafka's name, e.g. "OFFSET_OUT_OF_RANGE"; "UNKNOWN_CODE" for a number that is not in the list.

@@ -19,6 +19,8 @@
 #include "walrus/protocol/kafka/placement_messages.h"
 #include "walrus/protocol/kafka/produce_messages.h"
 #include "walrus/protocol/kafka/sasl_messages.h"
+#include "walrus/protocol/kafka/share_fetch_messages.h"
+#include "walrus/protocol/kafka/share_group_messages.h"
 #include "walrus/protocol/kafka/transaction_messages.h"
 #include "walrus/protocol/kafka/user_messages.h"
 
@@ -79,7 +81,14 @@ using Exchanges = std::tuple<
     std::pair<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>,
     std::pair<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>,
     std::pair<ListConfigResourcesRequest, ListConfigResourcesResponse>,
-    std::pair<DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse>>;
+    std::pair<DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse>,
+    std::pair<ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse>,
+    std::pair<ShareGroupDescribeRequest, ShareGroupDescribeResponse>,
+    std::pair<ShareFetchRequest, ShareFetchResponse>,
+    std::pair<ShareAcknowledgeRequest, ShareAcknowledgeResponse>,
+    std::pair<DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse>,
+    std::pair<AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse>,
+    std::pair<DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse>>;
 // clang-format on
 
 // Calls visit.template operator()<Request, Response>() with the types of `key`, one of ours.

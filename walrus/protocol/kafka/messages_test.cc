@@ -103,7 +103,7 @@ TEST(KafkaMessages, EveryVersionOfEveryApiHasVectors) {
     const std::vector<Vector> all = vectors();
     std::size_t expected = 0;
     for (const Api& api : kApis) {
-        for (std::int16_t version = 0; version <= api.max_version; ++version)
+        for (std::int16_t version = api.min_version; version <= api.max_version; ++version)
             for (const bool is_request : {true, false})
                 EXPECT_EQ(std::count_if(all.begin(), all.end(),
                                         [&](const Vector& vector) {
@@ -113,7 +113,7 @@ TEST(KafkaMessages, EveryVersionOfEveryApiHasVectors) {
                                         }),
                           2)
                     << api.name << " v" << version;
-        expected += 4 * static_cast<std::size_t>(api.max_version + 1);
+        expected += 4 * static_cast<std::size_t>(api.max_version - api.min_version + 1);
     }
     EXPECT_EQ(all.size(), expected);
 }

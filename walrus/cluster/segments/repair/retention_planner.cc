@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "walrus/cluster/metadata/share_state.h"
+
 namespace walrus::cluster {
 namespace {
 
@@ -42,7 +44,10 @@ void RetentionPlanner::resume_pass(Output& out) {
         next_ = partition.id;
         if (proposed_.size() >= kMaxProposals) return;
         if (proposed_.contains(partition.id)) continue;
-        const auto first_kept = scan_.advance(partition, wall_ms_, budget_);
+        const auto first_kept = scan_.advance(partition, wall_ms_, budget_,
+                                              partition.config.retention.reclaim_read
+                                                  ? slowest_share_start(state_.data(), partition.id)
+                                                  : std::nullopt);
         if (!first_kept) return;
         const bool has_empty = empty_in_pass_.erase(partition.id) > 0;
         if (has_empty || *first_kept > partition.first().number)

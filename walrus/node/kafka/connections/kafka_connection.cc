@@ -114,6 +114,12 @@ bool KafkaConnection::is_ready_for_request(std::size_t unanswered) {
 
 void KafkaConnection::on_reply(std::uint64_t bytes) {
     if (!appends_) service_.request_memory.note_response(last_api_key_, bytes);
+    // The main loop cannot charge the quota, so the next response reports the throttle time.
+    if (last_api_key_ != static_cast<std::int16_t>(ApiKey::kShareFetch) || throttle_ == nullptr)
+        return;
+    const bool was_withheld = origin_.fetch_allowance_bytes == 0;
+    if (!was_withheld) throttle_->charge_fetch(bytes);
+    throttle_->end_fetch(was_withheld);
 }
 
 std::uint32_t KafkaConnection::most_frame_bytes() const {
@@ -208,6 +214,8 @@ Status KafkaConnection::dispatch(Bytes bytes, const RequestFrame& frame, Call& c
 void KafkaConnection::run_on_main_loop(Bytes bytes, const RequestFrame& frame, Call call) {
     is_known_to_main_loop_ = true;
     if (caller_ != nullptr) origin_.principal = caller_->name();
+    if (frame.key() == ApiKey::kShareFetch)
+        origin_.fetch_allowance_bytes = call.fetch_allowance_bytes();
     SharedService& shared = service_.shared;
     if (service_.number == 0)
         return shared.main_loop_requests->execute(origin_, frame, std::move(call));

@@ -3,6 +3,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "walrus/broker/share/share_groups.h"
 #include "walrus/node/kafka/caught_up.h"
 
 namespace walrus::node::kafka {
@@ -46,8 +47,13 @@ Status MainLoopRequests::decode_and_handle(const RequestOrigin& origin, Session&
                remember_in(session.joins, std::move(call)));
     } else if constexpr (std::is_same_v<Request, SyncGroupRequest>) {
         handle(context, std::move(request), remember_in(session.syncs, std::move(call)));
-    } else if constexpr (std::is_same_v<Request, ConsumerGroupHeartbeatRequest>) {
+    } else if constexpr (std::is_same_v<Request, ConsumerGroupHeartbeatRequest> ||
+                         std::is_same_v<Request, ShareGroupHeartbeatRequest>) {
         handle(context, client_of(frame, origin.peer), std::move(request), std::move(call));
+    } else if constexpr (std::is_same_v<Request, ShareFetchRequest> ||
+                         std::is_same_v<Request, ShareAcknowledgeRequest>) {
+        handle(context, ShareConnection{origin.connection, origin.fetch_allowance_bytes},
+               std::move(request), std::move(call));
     } else if constexpr (std::is_same_v<Request, EndTxnRequest>) {
         const auto has_client_left = [this, alive = context.alive, id = origin.connection] {
             if (alive.expired()) return true;
@@ -97,6 +103,14 @@ void MainLoopRequests::end_input(ConnectionId connection) {
     found->second.has_input_ended = true;
     send_to_another_coordinator<JoinGroupResponse>(found->second.joins);
     send_to_another_coordinator<SyncGroupResponse>(found->second.syncs);
+    if (broker::ShareGroups* const groups = context_.broker.share_groups())
+        groups->sessions().hurry(connection);
+}
+
+void MainLoopRequests::forget(ConnectionId connection) {
+    sessions_.erase(connection);
+    if (broker::ShareGroups* const groups = context_.broker.share_groups())
+        groups->sessions().disconnect(connection);
 }
 
 }  // namespace walrus::node::kafka

@@ -21,6 +21,7 @@ struct RequestOrigin {
     const Listener* listener = nullptr;
     std::string principal = {};
     bool has_input_ended = false;
+    std::uint64_t fetch_allowance_bytes = UINT64_MAX;  // It is set for ShareFetch.
 };
 
 // Used on the main loop.
@@ -32,9 +33,10 @@ public:
     // Executes a request, and responds through `call`.  A malformed request closes the connection.
     void execute(const RequestOrigin& origin, const protocol::kafka::RequestFrame& frame,
                  Call call);
-    // Responds to the connection's requests that wait for other members of a group.
+    // Responds to the connection's requests that wait for records or for other members of a group.
     void end_input(ConnectionId connection);
-    void forget(ConnectionId connection) { sessions_.erase(connection); }
+    // Also closes the connection's share sessions.
+    void forget(ConnectionId connection);
 
 private:
     struct Session {

@@ -6,6 +6,7 @@
 
 #include "walrus/node/kafka/groups/group_list_response.h"
 #include "walrus/node/kafka/requests.h"
+#include "walrus/node/kafka/share/share_access.h"
 #include "walrus/node/kafka/waiting_answer.h"
 
 namespace walrus::node::kafka {
@@ -89,6 +90,26 @@ void describe_group(const std::string& name, bool includes_operations,
     out.write_replacing(described, described.members, [&] { write_members(group->members, out); });
 }
 
+// Returns the first id after `after` that a group of any type may have, or "".
+std::string next_group_id(const Context& context, const std::string& after) {
+    broker::ShareGroups* const shares = available_share_groups(context);
+    const auto share = shares == nullptr ? std::nullopt : shares->coordinator().group_after(after);
+    const auto consumer = context.groups.group_after(after);
+    return share && (!consumer || *share < *consumer) ? *share : consumer.value_or("");
+}
+
+std::optional<wire::ListedGroup> listed_group(const Context& context, const std::string& name) {
+    broker::ShareGroups* const shares = available_share_groups(context);
+    if (const auto* const share = shares == nullptr ? nullptr : shares->coordinator().find(name))
+        return wire::ListedGroup{name, "share", share->members().empty() ? "Empty" : "Stable",
+                                 "share"};
+    const std::optional<broker::GroupSummary> group = context.groups.summary(name);
+    if (!group) return std::nullopt;
+    return wire::ListedGroup{name, group->protocol_type,
+                             std::string(broker::group_state_name(group->state)),
+                             group->is_consumer_group ? "consumer" : "classic"};
+}
+
 using GroupDeletion = std::shared_ptr<WaitingAnswer<wire::DeleteGroupsResponse>>;
 
 // Deletes one slice of the response's groups, starting at `first`, and then the next slice.
@@ -104,10 +125,13 @@ void delete_groups(const Context& context, const GroupDeletion& answer, std::siz
                 if (!context.alive.expired()) delete_groups(context, answer, end);
             });
         };
-        if (answer->asker().may(Operation::kDelete, Resource::kGroup, results[i].group_id))
-            context.groups.remove(results[i].group_id, done);
-        else
+        const std::string& name = results[i].group_id;
+        if (!answer->asker().may(Operation::kDelete, Resource::kGroup, name))
             done(ErrorCode::kGroupAuthorizationFailed);
+        else if (context.groups.refusal() == ErrorCode::kNone && is_share_group(context, name))
+            context.broker.share_groups()->coordinator().remove(name, done);
+        else
+            context.groups.remove(name, done);
     }
 }
 
@@ -126,17 +150,14 @@ void handle(const Context& context, wire::ListGroupsRequest request, Call call) 
                 error == ErrorCode::kNotCoordinator ? ErrorCode::kCoordinatorLoadInProgress : error;
             return false;
         }
-        last = groups.group_after(last).value_or("");
+        last = next_group_id(list.context(), last);
         if (last.empty()) return false;
         const Asker& asker = list.call().asker;
         if (!asker.sees(Resource::kCluster) && !asker.sees(Resource::kGroup, last)) return true;
-        const std::optional<broker::GroupSummary> group = groups.summary(last);
-        if (!group) return true;
-        const std::string state(broker::group_state_name(group->state));
-        const std::string type = group->is_consumer_group ? "consumer" : "classic";
-        if (passes_filter(request.states_filter, state) &&
-            passes_filter(request.types_filter, type))
-            list.add().write(wire::ListedGroup{last, group->protocol_type, state, type});
+        const std::optional<wire::ListedGroup> group = listed_group(list.context(), last);
+        if (group && passes_filter(request.states_filter, group->state) &&
+            passes_filter(request.types_filter, group->type))
+            list.add().write(*group);
         return true;
     };
     List::respond(context, std::move(call), std::move(step));

@@ -31,7 +31,10 @@ public:
             return {net::MemoryKind::kFetchRequests, frame.size() * kFetchStatePerByte};
         if (!is_estimated(key)) return {};
         const std::uint64_t bytes = response_bytes_[static_cast<std::size_t>(key)];
-        return {net::MemoryKind::kResponses, bytes >= kLargeResponseBytes ? bytes : 0};
+        // A ShareFetch request may wait for records, so it must not hold up other responses.
+        return {is(key, ApiKey::kShareFetch) ? net::MemoryKind::kCatchUpFetches
+                                             : net::MemoryKind::kResponses,
+                bytes >= kLargeResponseBytes ? bytes : 0};
     }
 
     // Updates the estimate of an API.  It follows a larger response immediately, and decays slowly.
@@ -58,7 +61,8 @@ private:
         return key >= 0 && static_cast<std::size_t>(key) < kKeys && !is(key, ApiKey::kProduce) &&
                !is(key, ApiKey::kFetch) && !is(key, ApiKey::kJoinGroup) &&
                !is(key, ApiKey::kSyncGroup) && !is(key, ApiKey::kConsumerGroupHeartbeat) &&
-               !is(key, ApiKey::kOffsetCommit);
+               !is(key, ApiKey::kOffsetCommit) && !is(key, ApiKey::kShareGroupHeartbeat) &&
+               !is(key, ApiKey::kShareAcknowledge);
     }
 
     std::array<std::uint64_t, kKeys> response_bytes_ = {};

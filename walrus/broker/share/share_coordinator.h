@@ -1,0 +1,84 @@
+// ShareCoordinator: the members of share groups, and the administration of their stored states.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "walrus/broker/share/share_group.h"
+#include "walrus/cluster/metadata/command.h"
+
+namespace walrus::broker {
+
+struct ShareContext;
+
+// The progress of a share group in one partition.
+struct ShareOffset {
+    TopicPartition place = {};
+    std::int64_t start = -1;
+    std::int64_t lag = -1;  // It is -1 if the partition's leader has not responded.
+    std::int32_t leader_epoch = 0;
+};
+
+// Used on the main loop.  It acts only on the controller, and the caller must have checked with
+// GroupCoordinator::refusal() that this broker coordinates groups.  `context` must outlive it.
+class ShareCoordinator {
+public:
+    using Done = std::function<void(ErrorCode)>;
+
+    explicit ShareCoordinator(ShareContext& context) : context_(context) {}
+
+    // These two work on any broker.
+    bool exists(std::string_view group) const;
+    std::optional<std::string> group_after(std::string_view after) const;
+    // Returns null if there is no such group.  The result is valid until the next call.
+    const ShareGroup* find(const std::string& group);
+
+    // A member that joins creates the group, which is durable before `done` is called.
+    void heartbeat(const ShareHeartbeat& beat, const ShareGroup::FindTopic& find_topic,
+                   std::function<void(const ShareHeartbeatResult&)> done);
+
+    // Reports the partitions in which the group has a state, in the order of topics and indexes.
+    void describe_offsets(const std::string& group,
+                          std::function<void(std::vector<ShareOffset>)> done);
+    // These three fail with kNonEmptyGroup if the group has members.  They are not atomic.
+    // A reset creates the group if necessary, and forgets all deliveries in those partitions.
+    void reset_offsets(const std::string& group, const std::vector<ShareOffset>& offsets,
+                       Done done);
+    // Returns the topics in which the group has a state.
+    std::vector<std::string> topics_of(const std::string& group) const;
+    void delete_offsets(const std::string& group, const std::vector<std::string>& topics,
+                        Done done);
+    void remove(const std::string& group, Done done);
+
+    // Removes the members whose sessions have expired, and unloads the groups without members.
+    void expire_members();
+    void controller_changed() { groups_.clear(); }
+
+private:
+    struct Loaded {
+        ShareGroup group;
+        std::int32_t stored_epoch = 0;
+        bool is_storing = false;
+    };
+
+    // Returns null if there is no such group.
+    std::shared_ptr<Loaded> load(const std::string& group);
+    // Stores changed members in the background.  A member that is missing after a failover rejoins.
+    void store_members(const std::string& group, const std::shared_ptr<Loaded>& loaded);
+    std::vector<cluster::TopicId> partitions_of(const std::string& group) const;
+    ErrorCode check_empty(const std::string& group);
+    // Writes the entries from `first` on, with as many commands as they need.
+    void write(std::shared_ptr<const std::vector<cluster::Note>> notes, std::size_t first,
+               Done done);
+    void write(std::vector<cluster::Note> notes, Done done);
+
+    ShareContext& context_;
+    std::map<std::string, std::shared_ptr<Loaded>> groups_;
+};
+
+}  // namespace walrus::broker

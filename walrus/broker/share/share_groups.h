@@ -1,0 +1,69 @@
+// ShareGroups: everything that one broker does for share groups (README.md).
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "walrus/broker/share/share_context.h"
+#include "walrus/broker/share/share_coordinator.h"
+#include "walrus/broker/share/share_sessions.h"
+#include "walrus/broker/share/state_writer.h"
+
+namespace walrus::broker {
+
+// The sums over those partitions of one topic that this broker leads, for one group.
+struct ShareProgress {
+    std::uint64_t lag = 0;
+    std::uint64_t locked_records = 0;
+    std::uint64_t pending_dead_letters = 0;
+};
+using ShareProgressByTopic = std::map<std::pair<std::string, std::string>, ShareProgress>;
+
+// Used on the main loop.  `core` and `broker` must outlive it.
+class ShareGroups {
+public:
+    ShareGroups(Core& core, Broker& broker,
+                std::function<ClusterPartition*(cluster::TopicId)> find_partition);
+    ~ShareGroups() { sessions_.close(); }
+
+    // Returns true from cluster version 6 on.
+    bool is_available() const;
+    const ShareOptions& options() const { return context_.options(); }
+    ShareCoordinator& coordinator() { return coordinator_; }
+    ShareSessions& sessions() { return sessions_; }
+
+    const ShareCounters& counters() const { return context_.counters; }
+    // Returns the result of the last sweep, by group and topic.  It is a few seconds old.
+    const ShareProgressByTopic& progress() const { return progress_; }
+
+    // Starts the sweep and the drains, if the metadata calls for them.  Otherwise no timer runs.
+    void metadata_applied();
+
+private:
+    // Visits the stored states from the index entry `next` on, a slice at a time.
+    void sweep(const std::string& next);
+    // Measures a state, resumes its dead letters, or deletes it with its partition or group.
+    void visit(cluster::TopicId id, const std::string& group, std::vector<cluster::Note>& garbage);
+    // Follows the requests of this broker's partition leaders to drain (segments/node_tick.cc).
+    void check_drains();
+    // Returns true if the partition's groups have no locks and no pending writes.
+    bool drain(cluster::TopicId id, bool is_draining);
+    bool has_notes(std::string_view prefix) const;
+    // Proposes the changes without waiting.  The next sweep or check repeats what has failed.
+    void propose(std::vector<cluster::Note> notes);
+
+    ShareContext context_;
+    ShareStateWriter writer_;
+    ShareSessions sessions_;
+    ShareCoordinator coordinator_;
+    ShareProgressByTopic progress_;
+    ShareProgressByTopic next_progress_;
+    std::map<cluster::TopicId, std::uint64_t> draining_since_ms_;
+    bool is_sweeping_ = false;
+    bool is_checking_drains_ = false;
+    bool is_proposing_ = false;
+};
+
+}  // namespace walrus::broker

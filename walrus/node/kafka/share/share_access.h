@@ -1,0 +1,41 @@
+// What the handlers of share groups check before they act.
+#pragma once
+
+#include <string>
+
+#include "walrus/broker/share/share_groups.h"
+#include "walrus/node/kafka/context.h"
+
+namespace walrus::node::kafka {
+
+// Returns null if the cluster has no share groups yet.
+inline broker::ShareGroups* available_share_groups(const Context& context) {
+    broker::ShareGroups* const groups = context.broker.share_groups();
+    return groups != nullptr && groups->is_available() ? groups : nullptr;
+}
+
+// Checks the ACLs, the id, the cluster version, and that this broker is the coordinator.
+inline ErrorCode share_coordinator_error(const Context& context, const Asker& asker,
+                                         Operation operation, const std::string& group) {
+    if (!asker.may(operation, Resource::kGroup, group)) return ErrorCode::kGroupAuthorizationFailed;
+    if (group.empty() || group.size() > context.options.groups.max_id_bytes)
+        return ErrorCode::kInvalidGroupId;
+    if (const ErrorCode error = context.groups.refusal(); error != ErrorCode::kNone) return error;
+    return available_share_groups(context) == nullptr ? ErrorCode::kUnsupportedVersion
+                                                      : ErrorCode::kNone;
+}
+
+// Returns a message for the errors whose names do not tell the user what to do.
+inline std::optional<std::string> share_error_message(ErrorCode error) {
+    switch (error) {
+        case ErrorCode::kUnsupportedVersion:
+            return "share groups need cluster version 6; upgrade all brokers";
+        case ErrorCode::kGroupIdNotFound: return "there is no share group with this id";
+        case ErrorCode::kNonEmptyGroup: return "the share group has members; stop them first";
+        case ErrorCode::kPolicyViolation:
+            return "the cluster has no space for further states of share groups; delete some";
+        default: return std::nullopt;
+    }
+}
+
+}  // namespace walrus::node::kafka
