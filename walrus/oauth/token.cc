@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t kMaxSubjectBytes = 1'024;
 // A client needs about this much time to authenticate again.
 constexpr std::int64_t kShortestSessionMs = 1'000;
+// Clients convert the lifetime to nanoseconds, which must not overflow.
+constexpr std::int64_t kLongestSessionMs = 366 * 86'400'000LL;
 
 Error invalid_token(std::string why) {
     return {Errc::kInvalidArgument, std::move(why)};
@@ -79,8 +81,8 @@ Result<std::uint64_t> remaining_ms(const Json& claims, const TokenRules& rules,
                 "it is not valid yet: its nbf is {}, and sasl_oauthbearer_clock_skew_seconds is {}",
                 shown(claims.at("nbf")), skew_ms / 1'000));
     }
-    return static_cast<std::uint64_t>(*left_ms < kShortestSessionMs ? *left_ms + skew_ms
-                                                                    : *left_ms);
+    return static_cast<std::uint64_t>(
+        std::min(kLongestSessionMs, *left_ms < kShortestSessionMs ? *left_ms + skew_ms : *left_ms));
 }
 
 Result<std::string> subject_of(const Json& claims, const TokenRules& rules) {

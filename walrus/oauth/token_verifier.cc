@@ -51,10 +51,16 @@ Verification TokenVerifier::verify(std::string_view token, bool may_refresh) con
                 ? status.keys->verify(text)
                 : Error{Errc::kBusy, fmt::format("the broker has no keys from {}", status.source)};
         if (!verified && may_refresh)
-            has_refreshed = [weak = std::weak_ptr(*found), number = (*found)->request_fetch()] {
+            has_refreshed = [weak = std::weak_ptr(*found), number = (*found)->request_fetch(),
+                             had_keys = status.keys != nullptr] {
                 const std::shared_ptr<KeyFetcher> fetcher = weak.lock();
-                return fetcher == nullptr || fetcher->has_fetched(number);
+                return fetcher == nullptr || fetcher->has_fetched(number) ||
+                       (!had_keys && fetcher->status().keys != nullptr);
             };
+        // The key may be new, and clients do not try again after a rejection.
+        if (!verified && status.keys != nullptr && status.is_failing)
+            return Error{Errc::kBusy, fmt::format("{}, and the broker cannot fetch newer keys",
+                                                  verified.error().message)};
         return verified;
     };
     auto identity = verify_token(token, configuration->rules, clock_.wall_ms(), check_signature);

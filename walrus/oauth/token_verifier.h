@@ -13,7 +13,7 @@
 namespace walrus::oauth {
 
 struct Verification {
-    // kNotFound: the token's key is unknown.  kBusy: the broker has never had any keys.
+    // kNotFound: the token's key is unknown.  kBusy: the broker cannot fetch the keys.
     Result<TokenIdentity> identity;
     // It is set if the keys are being refreshed.  It returns true when a refresh of the keys has
     // ended that began after the verification.  The token may pass then.

@@ -110,6 +110,10 @@ void check_key_settings(const OAuthConfig& config, std::vector<std::string>& pro
                 : "sasl_oauthbearer_jwks_endpoint_url: must be an https URL without a user name, "
                   "an http URL on loopback, or file:///PATH");
     }
+    if (!config.token_file.empty() && key_sources(config).size() > 1)
+        problems.emplace_back(
+            "sasl_oauthbearer_jwks_endpoint_token_file: requires a single issuer or "
+            "sasl_oauthbearer_jwks_endpoint_url, or every issuer would receive the token");
     for (const auto& [name, path] :
          {std::pair("ca", config.ca_file), std::pair("token_file", config.token_file)})
         if (!path.empty() && !is_readable_file(path))

@@ -55,6 +55,7 @@ bool Sasl::is_open_to_strangers(ApiKey key) {
 
 SaslHandshakeResponse Sasl::begin(const Admission& admission, Random& random, std::int16_t version,
                                   const std::string& mechanism) {
+    if (stage_ == Stage::kTokenRejected) return {.error = ErrorCode::kIllegalSaslState};
     stage_ = Stage::kIdle;
     if (!admission.has_sasl() || (has_logged_in() && !has_expiry()))
         return {.error = ErrorCode::kIllegalSaslState};
