@@ -138,7 +138,8 @@ Status check_share_config(const ConfigEntry& entry, const ShareOptions& options)
         if (each.rule.name != entry.name) continue;
         const ConfigEntry canonical = canonical_config(each.rule, entry);
         const std::string fault = share_config_fault(canonical, options);
-        if (fault.empty()) return check_config(each.rule, canonical);
+        const bool is_text = each.rule.kind == ConfigKind::kString && each.rule.words.empty();
+        if (fault.empty()) return is_text ? Status() : check_config(each.rule, canonical);
         return Error{Errc::kInvalidArgument,
                      fmt::format("config {}={}: {}", entry.name, entry.value, fault)};
     }

@@ -67,6 +67,11 @@ std::optional<std::string> ShareCoordinator::group_after(std::string_view after)
 
 // --- members ---
 
+void ShareCoordinator::controller_changed() {
+    groups_.clear();
+    controller_since_ms_ = context_.core.loop.now_ms();
+}
+
 std::shared_ptr<ShareCoordinator::Loaded> ShareCoordinator::load(const std::string& group) {
     if (!exists(group)) return nullptr;
     const std::uint64_t now_ms = context_.core.loop.now_ms();
@@ -74,7 +79,7 @@ std::shared_ptr<ShareCoordinator::Loaded> ShareCoordinator::load(const std::stri
     if (slot == nullptr)
         slot = std::make_shared<Loaded>(
             Loaded{{context_.core.state().note(cluster::share_members_note(group)).text,
-                    now_ms + context_.config_of(group).session_ms}});
+                    controller_since_ms_ + context_.config_of(group).session_ms}});
     std::shared_ptr<Loaded> loaded = slot;
     loaded->group.expire_members(now_ms);
     store_members(group, loaded);
@@ -246,7 +251,15 @@ ErrorCode ShareCoordinator::check_empty(const std::string& group) {
 void ShareCoordinator::reset_offsets(const std::string& group,
                                      const std::vector<ShareOffset>& offsets, Done done) {
     if (check_empty(group) == ErrorCode::kNonEmptyGroup) return done(ErrorCode::kNonEmptyGroup);
-    if (!context_.admit_state(group)) return done(ErrorCode::kPolicyViolation);
+    const auto has_state = [&](const ShareOffset& each) {
+        const cluster::Topic* const topic =
+            context_.core.find(each.place.topic, each.place.partition);
+        return topic == nullptr ||
+               context_.core.state().note(cluster::share_state_note(group, topic->id)).version != 0;
+    };
+    if ((!exists(group) || !std::ranges::all_of(offsets, has_state)) &&
+        !context_.admit_state(group))
+        return done(ErrorCode::kPolicyViolation);
     std::vector<cluster::Note> notes = {{cluster::share_group_note(group), kShareGroupText},
                                         {cluster::share_members_note(group)}};
     for (const ShareOffset& offset : offsets) {

@@ -57,7 +57,7 @@ public:
 
     // Removes the members whose sessions have expired, and unloads the groups without members.
     void expire_members();
-    void controller_changed() { groups_.clear(); }
+    void controller_changed();
 
 private:
     struct Loaded {
@@ -79,6 +79,7 @@ private:
 
     ShareContext& context_;
     std::map<std::string, std::shared_ptr<Loaded>> groups_;
+    std::uint64_t controller_since_ms_ = 0;  // The sessions of the stored members begin then.
 };
 
 }  // namespace walrus::broker

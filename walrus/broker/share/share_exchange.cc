@@ -161,10 +161,11 @@ void ShareExchange::fetch() {
     const std::uint64_t left_ms = deadline_ms_ - std::min(deadline_ms_, now_ms);
     if (candidates_.empty()) {
         if (left_ms == 0) return stop_fetching();
-        waiter_ = std::make_shared<SharePartition::Waiter>([this] {
+        waiter_ = std::make_shared<SharePartition::Waiter>([this](const SharePartition& ready) {
             const auto self = shared_from_this();
             fetch();
-            return preparing_ > 0 ? demand_.records : 0;
+            const auto is_ready = [&](const auto& each) { return each.partition.get() == &ready; };
+            return std::ranges::any_of(candidates_, is_ready) ? demand_.records : 0;
         });
         bool knows_group = true;
         for (const auto& [id, partition] : session_->partitions) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/base/text.h"
 #include "walrus/broker/mutants.h"
 #include "walrus/broker/share/dead_letters.h"
 #include "walrus/broker/share/state_writer.h"
@@ -29,7 +30,15 @@ SharePartition::SharePartition(ShareContext& context, std::string group,
       config_note_(group_configs_note(group_)),
       leader_epoch_(partition_->client_epoch()),
       used_ms_(context.core.loop.now_ms()),
+      is_draining_(has_drain_request()),
       note_version_(context.core.state().note(state_note_).version) {}
+
+bool SharePartition::has_drain_request() const {
+    const std::string& text =
+        context_.core.state().note(cluster::share_drain_note(place().topic)).text;
+    return !text.empty() &&
+           leading_number(text) == context_.core.topic(place().topic)->last().number;
+}
 
 template <class Callback>
 auto SharePartition::while_open(Callback callback) {
@@ -108,7 +117,7 @@ void SharePartition::close() {
         for (const Preparation& each : std::exchange(self->reads_.queued, {}))
             each.done(ErrorCode::kNone, nullptr);
         for (const std::weak_ptr<Waiter>& each : std::exchange(self->reads_.waiters, {}))
-            if (const auto waiter = each.lock()) (*waiter)();
+            if (const auto waiter = each.lock()) (*waiter)(*self);
     });
 }
 
@@ -151,6 +160,7 @@ void SharePartition::changed() {
 
 bool SharePartition::maintain() {
     if (!check()) return true;
+    is_draining_ = is_draining_ && has_drain_request();
     if (claim_ != 0) window_.delete_before(context_.core.topic(place().topic)->log_start_offset());
     changed();
     return is_drained() && window_.dead_count() == 0 &&
@@ -373,7 +383,7 @@ void SharePartition::wake() {
          left > 0 && !reads_.waiters.empty() && promised < backlog(); --left) {
         const std::shared_ptr<Waiter> waiter = reads_.waiters.front().lock();
         reads_.waiters.pop_front();
-        if (waiter != nullptr) promised += (*waiter)();
+        if (waiter != nullptr) promised += (*waiter)(*this);
     }
 }
 

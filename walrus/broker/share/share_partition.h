@@ -30,8 +30,8 @@ public:
     using ErrorCode = protocol::kafka::ErrorCode;
     // The run is null if there is nothing to acquire after all.
     using Prepared = std::function<void(ErrorCode, SharedRun)>;
-    // A waiting fetch.  It returns how many records it is still going to acquire.
-    using Waiter = std::function<std::uint64_t()>;
+    // A waiting fetch.  It returns how many records it is still going to acquire in the partition.
+    using Waiter = std::function<std::uint64_t(const SharePartition&)>;
 
     SharePartition(ShareContext& context, std::string group,
                    std::shared_ptr<ClusterPartition> partition);
@@ -80,6 +80,7 @@ private:
     // Wraps a callback so that it runs only while the partition is open.
     template <class Callback>
     auto while_open(Callback callback);
+    bool has_drain_request() const;
     void claim(const cluster::ShareState& state);
     // Starts what a change of the window requires: a write, a lock timer, dead letters and fetches.
     void changed();

@@ -14,8 +14,17 @@ using protocol::kafka::ErrorCode;
 using protocol::kafka::kClosesShareSession;
 using protocol::kafka::kOpensShareSession;
 
-// A session names no more partitions than a cluster can have.
-constexpr std::size_t kMaxSessionPartitions = 100'000;
+// A session may name so many partitions that this broker does not know.
+constexpr std::size_t kMaxUnknownPartitions = 1'000;
+
+// Returns the size that the session would have after the request, or more if it repeats partitions.
+std::size_t partitions_after(const ShareSession& session, const ShareRequest& request) {
+    std::size_t count = session.partitions.size();
+    for (const protocol::kafka::ShareRequestTopic& topic : request.fetch.topics)
+        for (const protocol::kafka::ShareRequestPartition& partition : topic.partitions)
+            count += session.partitions.contains({topic.id, partition.index}) ? 0U : 1U;
+    return count;
+}
 
 // Returns why the request is invalid, or null.
 const char* share_request_fault(const ShareRequest& request) {
@@ -80,8 +89,13 @@ std::shared_ptr<ShareSession> ShareSessions::enter(const ShareRequest& request,
         by_connection_.emplace(request.connection, session);
     }
     if (epoch == kOpensShareSession) session->partitions.clear();
-    if (session->partitions.size() > kMaxSessionPartitions)
-        return fail(ErrorCode::kInvalidRequest, "the share session has too many partitions");
+    const std::size_t size = partitions_after(*session, request);
+    if (size > session->partitions.size() &&
+        size > context_.core.state().data().topics.size() + kMaxUnknownPartitions) {
+        end_session(session);
+        return fail(ErrorCode::kShareSessionNotFound,
+                    "the share session was closed, because it named too many unknown partitions");
+    }
     session->next_epoch = epoch == INT32_MAX ? 1 : epoch + 1;
     return session;
 }

@@ -7,7 +7,10 @@ namespace {
 
 // Returns what a note takes of its budget.  An empty text deletes the note.
 std::uint64_t charged_bytes(std::string_view name, std::string_view text) {
-    return text.empty() ? 0 : name.size() + text.size();
+    // Share groups have many small notes, whose memory is mostly that of the map's nodes.
+    constexpr std::uint64_t kShareNoteOverheadBytes = 128;
+    if (text.empty()) return 0;
+    return name.size() + text.size() + (name.starts_with("share-") ? kShareNoteOverheadBytes : 0);
 }
 
 NoteBudget separate_budget(const ClusterData& data, NoteKind kind) {

@@ -384,7 +384,9 @@ void handle(const Context& context, TxnOffsetCommitRequest request, Call call) {
     const auto offsets = check_offsets(context, answer->asker(), refusal, request.topics,
                                        answer->response.topics, has_kip_1319);
     if (offsets.empty()) return;
-    ErrorCode group_error = context.groups.check_transactional_commit(member, offsets);
+    ErrorCode group_error = is_share_group(context, member.group)
+                                ? ErrorCode::kGroupIdNotFound
+                                : context.groups.check_transactional_commit(member, offsets);
     if (!has_kip_1319 &&
         (group_error == ErrorCode::kStaleMemberEpoch || group_error == ErrorCode::kGroupIdNotFound))
         group_error = ErrorCode::kIllegalGeneration;

@@ -88,6 +88,9 @@ broker::ShareCoordinator::Done respond_when_written(Call call, Response response
 }  // namespace
 
 void handle(const Context& context, wire::DescribeShareGroupOffsetsRequest request, Call call) {
+    std::set<std::string> seen;
+    std::erase_if(request.groups,
+                  [&](const auto& each) { return !seen.insert(each.group_id).second; });
     describe_share_offsets(
         context, make_waiting_answer<wire::DescribeShareGroupOffsetsResponse>(std::move(call)),
         std::make_shared<const std::vector<wire::ShareOffsetsQuery>>(std::move(request.groups)));
