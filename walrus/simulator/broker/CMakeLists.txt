@@ -4,7 +4,7 @@ add_library(walrus_broker_simulator STATIC EXCLUDE_FROM_ALL
   checked_partition.cc compaction_workload.cc group_checker.cc group_member.cc group_workload.cc
   partition_reader.cc partition_writer.cc record_checker.cc transaction_checker.cc
   transaction_workload.cc transactional_producer.cc expiry_checker.cc expiry_workload.cc
-  gray_failure.cc progress_workload.cc uplink.cc bucket_checker.cc)
+  gray_failure.cc progress_workload.cc uplink.cc bucket_checker.cc queue_workload.cc)
 walrus_target(walrus_broker_simulator COLD)
 target_link_libraries(walrus_broker_simulator PUBLIC walrus::broker walrus::testing fmt::fmt)
 
@@ -19,7 +19,8 @@ set(mutated_sources
   compaction/key_sieve.cc groups/consumer_group.cc groups/groups.cc
   partition/partition_reader.cc partition/partition_transactions.cc transactions/transaction.cc
   transactions/transaction_coordinator.cc transactions/transactional_ids.cc remote/cleaner.cc
-  remote/cluster_cut.cc remote/object_commit.cc remote/object_filler.cc remote/partition_cuts.cc)
+  remote/cluster_cut.cc remote/object_commit.cc remote/object_filler.cc remote/partition_cuts.cc
+  share/share_partition.cc)
 list(TRANSFORM mutated_sources PREPEND ${PROJECT_SOURCE_DIR}/walrus/broker/)
 set_source_files_properties(${mutated_sources} TARGET_DIRECTORY walrus_broker
                             PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

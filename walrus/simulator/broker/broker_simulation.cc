@@ -9,6 +9,7 @@
 #include "walrus/simulator/broker/fault_injector.h"
 #include "walrus/simulator/broker/gray_failure.h"
 #include "walrus/simulator/broker/group_workload.h"
+#include "walrus/simulator/broker/queue_workload.h"
 #include "walrus/simulator/broker/transaction_workload.h"
 
 namespace walrus::broker_sim {
@@ -43,6 +44,7 @@ BrokerSettings settings_for(const SimulationOptions& options, SimContext& contex
     settings.groups.min_session_timeout_ms = kSessionTimeoutMs;
     if (options.workload == WorkloadKind::kExpiry && !options.gray_failure)
         ExpiryWorkload::configure(settings);
+    QueueWorkload::configure(settings);
     return settings;
 }
 
@@ -66,6 +68,7 @@ std::unique_ptr<Workload> start_workload(WorkloadKind kind, BrokerCluster& clust
         case WorkloadKind::kGroups: return std::make_unique<GroupWorkload>(cluster);
         case WorkloadKind::kCompaction: return std::make_unique<CompactionWorkload>(cluster);
         case WorkloadKind::kExpiry: return std::make_unique<ExpiryWorkload>(cluster);
+        case WorkloadKind::kQueue: return std::make_unique<QueueWorkload>(cluster);
     }
     return nullptr;
 }
@@ -113,7 +116,7 @@ std::string compare_states(BrokerCluster& cluster) {
 SimulationOptions options_for_seed(std::uint64_t seed) {
     SeededRandom random(seed ^ 0x6f7074696f6e73);
     SimulationOptions options{.seed = seed};
-    options.workload = static_cast<WorkloadKind>(seed % kWorkloadNames.size());
+    options.workload = static_cast<WorkloadKind>(seed % 4);
     if (random.chance(1, 8)) options.brokers = 5;
     if (random.chance(1, 3))
         options.first_cluster_version =
@@ -128,6 +131,10 @@ SimulationOptions options_for_seed(std::uint64_t seed) {
     const bool writes_records = options.workload == WorkloadKind::kTransactions ||
                                 options.workload == WorkloadKind::kCompaction;
     options.has_object_store = writes_records && !options.gray_failure && random.chance(1, 2);
+    if (!writes_records && seed / 4 % 3 == 1) {
+        options.workload = WorkloadKind::kQueue;
+        options.first_cluster_version = 0;
+    }
     return options;
 }
 

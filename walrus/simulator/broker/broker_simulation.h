@@ -14,10 +14,10 @@
 
 namespace walrus::broker_sim {
 
-enum class WorkloadKind : std::uint8_t { kTransactions, kGroups, kCompaction, kExpiry };
+enum class WorkloadKind : std::uint8_t { kTransactions, kGroups, kCompaction, kExpiry, kQueue };
 // In the order of WorkloadKind.
-inline constexpr std::array<std::string_view, 4> kWorkloadNames = {"transactions", "groups",
-                                                                   "compaction", "expiry"};
+inline constexpr std::array<std::string_view, 5> kWorkloadNames = {"transactions", "groups",
+                                                                   "compaction", "expiry", "queue"};
 
 enum class GrayFailure : std::uint8_t {
     kHungDisk,

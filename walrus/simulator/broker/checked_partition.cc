@@ -33,6 +33,12 @@ bool CheckedPartition::stop_writing() {
 bool CheckedPartition::verify() {
     if (!std::exchange(is_verifying_, true)) scanner_.rewind();
     if (!scanner_.is_at_end() || follower_.position() < scanner_.position()) return false;
+    // The followers can acknowledge records before a leader with a slow disk can serve them.
+    constexpr std::uint64_t kVisibilityTimeoutMs = 3'000;
+    if (!first_at_end_ms_) first_at_end_ms_ = context_.now_ms();
+    if (scanner_.position() < checker_.known_end() &&
+        context_.now_ms() < *first_at_end_ms_ + kVisibilityTimeoutMs)
+        return false;
     if (scanner_.position() < checker_.known_end())
         context_.fail("record-lost", "{}-{} ends at offset {}, but had a record at offset {}",
                       partition_.topic, partition_.partition, scanner_.position(),

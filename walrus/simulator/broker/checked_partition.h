@@ -46,6 +46,7 @@ private:
     PartitionReader scanner_;
     bool is_writing_ = true;
     bool is_verifying_ = false;
+    std::optional<std::uint64_t> first_at_end_ms_;  // It is set during the verification.
 };
 
 }  // namespace walrus::broker_sim

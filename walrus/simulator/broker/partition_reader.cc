@@ -19,7 +19,8 @@ bool is_aborted(const records::RecordBatchView& batch,
            });
 }
 
-// Adds the batch's records from `range.from` on to `range`.
+}  // namespace
+
 Status decode_records(const records::RecordBatchView& batch, FetchedRange& range) {
     auto reader = records::RecordReader::open(batch);
     if (!reader) return reader.error();
@@ -29,6 +30,9 @@ Status decode_records(const records::RecordBatchView& batch, FetchedRange& range
         if (!*has_record) return {};
         const auto offset = static_cast<std::uint64_t>(record.offset);
         if (offset < range.from) continue;
+        std::erase_if(record.headers, [](const records::RecordHeader& header) {
+            return header.key.starts_with("__dlq.");
+        });
         if (record.headers.size() != 1 || !record.key ||
             (record.value && as_text(*record.value) != as_text(*record.headers[0].value)))
             return Error{Errc::kCorruption, "a record differs from the one that was produced"};
@@ -37,8 +41,6 @@ Status decode_records(const records::RecordBatchView& batch, FetchedRange& range
             {offset, {id.value_or(0), std::string(as_text(*record.key)), !record.value}});
     }
 }
-
-}  // namespace
 
 Result<FetchedRange> committed_records(broker::FetchedBatches fetched, std::uint64_t from) {
     FetchedRange range{from, from};

@@ -21,6 +21,8 @@ struct FetchedRange {
     std::vector<FetchedRecord> records = {};
 };
 
+// Adds the batch's records from `range.from` on to `range`.
+Status decode_records(const records::RecordBatchView& batch, FetchedRange& range);
 // Returns what an application gets of these batches, from offset `from` on.
 Result<FetchedRange> committed_records(broker::FetchedBatches fetched, std::uint64_t from);
 

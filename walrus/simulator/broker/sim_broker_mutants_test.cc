@@ -24,7 +24,7 @@ struct KnownBug {
     bool has_object_store = false;
 };
 
-constexpr std::array<KnownBug, 18> kKnownBugs = {{
+constexpr std::array<KnownBug, 21> kKnownBugs = {{
     {Mutant::kOldEpochAccepted, "OldEpochAccepted", kTransactions, "zombie-not-fenced"},
     {Mutant::kAbortCommitsOffsets, "AbortCommitsOffsets", kTransactions, "atomicity"},
     {Mutant::kAbortWritesCommitMarker, "AbortWritesCommitMarker", kTransactions, "dirty-read"},
@@ -49,6 +49,9 @@ constexpr std::array<KnownBug, 18> kKnownBugs = {{
     {Mutant::kFailedUploadCommitted, "FailedUploadCommitted", kTransactions, "checkpoint-broken", 0,
      true},
     {Mutant::kExtentLacksAborts, "ExtentLacksAborts", kTransactions, "dirty-read", 0, true},
+    {Mutant::kShareStateForgetsRuns, "ShareStateForgetsRuns", kQueue, "queue-redelivered"},
+    {Mutant::kShareAckBeforeWrite, "ShareAckBeforeWrite", kQueue, "queue-redelivered"},
+    {Mutant::kShareLeaderUnconfirmed, "ShareLeaderUnconfirmed", kQueue, "queue-redelivered"},
 }};
 
 class BrokerMutant : public ::testing::TestWithParam<KnownBug> {

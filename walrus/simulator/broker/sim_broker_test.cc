@@ -63,7 +63,9 @@ protected:
         replay_command = fmt::format(
             "{}WALRUS_SIM_SEEDS=1 WALRUS_SEED={} WALRUS_LOOPS={} walrus_sim_broker_test "
             "--gtest_filter='*EveryFault'",
-            test_switch("WALRUS_SIM_OBJECT_STORE") ? "WALRUS_SIM_OBJECT_STORE=1 " : "",
+            test_switch("WALRUS_SIM_OBJECT_STORE") ? "WALRUS_SIM_OBJECT_STORE=1 "
+            : test_switch("WALRUS_SIM_QUEUE")      ? "WALRUS_SIM_QUEUE=1 "
+                                                   : "",
             options.seed, options.is_sharded ? 3 : 1);
         return simulate(options);
     }
@@ -80,6 +82,11 @@ protected:
             options.has_object_store = true;
             options.workload =
                 seed % 4 == 3 ? WorkloadKind::kCompaction : WorkloadKind::kTransactions;
+        } else if (test_switch("WALRUS_SIM_QUEUE")) {
+            options.gray_failure.reset();
+            options.has_object_store = false;
+            options.first_cluster_version = 0;
+            options.workload = WorkloadKind::kQueue;
         }
         options.only_faults = testing::test_numbers("WALRUS_SIM_FAULTS");
         options.traces = test_switch("WALRUS_SIM_TRACE");
@@ -181,12 +188,23 @@ TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
                                          "offsets expired",
                                          "producer ids expired",
                                          "transactional ids expired",
+                                         "queue records confirmed",
+                                         "dead letters",
                                          "checkpoints restored",
                                          "partitions with remote history",
                                          "rollbacks accepted",
                                          "rollbacks rejected",
                                          "frames checked for an older release"})
         EXPECT_GT(counts()[event], 0U) << event;
+}
+
+TEST_F(SimBroker, AShareGroupWithoutFaultsRedeliversNothingAcrossSegmentRolls) {
+    const std::uint64_t seed = testing::test_seed();
+    SimulationResult result =
+        simulate({.seed = seed, .workload = WorkloadKind::kQueue, .mean_fault_interval_ms = 0});
+    EXPECT_EQ(result.violation.value_or(""), "") << "seed " << seed;
+    EXPECT_GT(result.counts["queue records confirmed"], 200U) << "seed " << seed;
+    EXPECT_EQ(result.counts["queue records redelivered after a fault"], 0U) << "seed " << seed;
 }
 
 TEST_F(SimBroker, TheSameSeedIsTheSameRun) {
