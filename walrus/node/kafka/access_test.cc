@@ -118,6 +118,38 @@ const AskedApi kAskedApis[] = {
          const ConsumerGroupDescribeRequest request{{"g"}};
          return kafka.call<ConsumerGroupDescribeResponse>(1, request).groups.at(0).error;
      }},
+    {ApiKey::kShareGroupHeartbeat, kGroupDenied, "allow * read group:g",
+     [](KafkaFixture& kafka) {
+         return kafka.call<ShareGroupHeartbeatResponse>(1, ShareGroupHeartbeatRequest{"g"}).error;
+     }},
+    {ApiKey::kShareGroupDescribe, kGroupDenied, "allow * describe group:g",
+     [](KafkaFixture& kafka) {
+         const ShareGroupDescribeRequest request{{"g"}};
+         return kafka.call<ShareGroupDescribeResponse>(1, request).groups.at(0).error;
+     }},
+    {ApiKey::kShareFetch, kGroupDenied, "allow * read group:g",
+     [](KafkaFixture& kafka) {
+         return kafka.call<ShareFetchResponse>(2, ShareFetchRequest{"g", "m"}).error;
+     }},
+    {ApiKey::kShareAcknowledge, kGroupDenied, "allow * read group:g",
+     [](KafkaFixture& kafka) {
+         return kafka.call<ShareAcknowledgeResponse>(2, ShareAcknowledgeRequest{"g", "m"}).error;
+     }},
+    {ApiKey::kDescribeShareGroupOffsets, kGroupDenied, "allow * describe group:g",
+     [](KafkaFixture& kafka) {
+         const DescribeShareGroupOffsetsRequest request{{{"g"}}};
+         return kafka.call<DescribeShareGroupOffsetsResponse>(1, request).groups.at(0).error;
+     }},
+    {ApiKey::kAlterShareGroupOffsets, kGroupDenied, "allow * read group:g",
+     [](KafkaFixture& kafka) {
+         const AlterShareGroupOffsetsRequest request{"g"};
+         return kafka.call<AlterShareGroupOffsetsResponse>(0, request).error;
+     }},
+    {ApiKey::kDeleteShareGroupOffsets, kGroupDenied, "allow * delete group:g",
+     [](KafkaFixture& kafka) {
+         const DeleteShareGroupOffsetsRequest request{"g"};
+         return kafka.call<DeleteShareGroupOffsetsResponse>(0, request).error;
+     }},
     {ApiKey::kElectLeaders, kClusterDenied, "allow * alter cluster",
      [](KafkaFixture& kafka) {
          return kafka.call<ElectLeadersResponse>(2, ElectLeadersRequest{}).error;

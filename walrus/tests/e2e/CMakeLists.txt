@@ -69,10 +69,12 @@ set(programs
   transactions_test
   walrusd_test
   watching_test
+  ../oauth/oauth_test
   ../objectstore/credentials_test
   ../objectstore/file_store_test
   ../objectstore/restore_test
   ../objectstore/tiering_test
+  ../share/share_groups_test
   ../upgrade/cluster_version_test
   ../upgrade/released_features_test
   ../upgrade/released_test
@@ -85,7 +87,7 @@ set(programs
 # These tests make the event loops work together, so scripts/check.sh also runs them with TSan.
 set(threaded_programs client_tls_test cluster_test data_directories_test event_loops_test
     fetch_sessions_test file_store_test ordering_test quota_throttling_test sick_broker_test
-    times_test transaction_rules_test watching_test)
+    times_test transaction_rules_test watching_test share_groups_test)
 # TSan does not intercept the C11 threads of librdkafka, and a walrus-cli that is built with it
 # crashes.
 set(WALRUS_E2E_CLI "$<TARGET_FILE:walrus-cli>" CACHE STRING "The walrus-cli of the e2e tests")

@@ -1,0 +1,158 @@
+"""OAUTHBEARER and re-authentication against a real walrusd.  The token checks have unit tests."""
+
+import os
+import struct
+import subprocess
+import time
+import unittest
+
+from identity_provider import CLIENT_ID, CLIENT_SECRET, IdentityProvider
+
+from lib.kafka_wire import METADATA, Wire, metadata, text
+from lib.one_and_three import SMALL
+from lib.server_case import ServerCase
+from lib.waiting import PATIENCE_S, until
+from lib.walrusd_process import run_walrusd
+
+SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
+TOPIC_AUTHORIZATION_FAILED = 29
+
+
+def send_token(client, token):
+    """Returns the response, or None if the broker closes the connection."""
+    client.ask(SASL_HANDSHAKE, 1, text("OAUTHBEARER"))
+    message = f"n,,\1auth=Bearer {token}\1\1".encode()
+    return client.ask(SASL_AUTHENTICATE, 1, struct.pack(">i", len(message)) + message)
+
+
+def authenticate(client, token):
+    """Returns the session's lifetime in milliseconds, or None if the token is rejected."""
+    response = send_token(client, token)
+    if response is None or response[:2] != b"\0\0" or b"status" in response:
+        return None
+    return struct.unpack(">q", response[-8:])[0]
+
+
+def is_served(client):
+    try:
+        return client.ask(METADATA, 4, metadata("t", False)) is not None
+    except ConnectionError:
+        return False
+
+
+class OAuth(ServerCase):
+    def setUp(self):
+        super().setUp()
+        self.provider = IdentityProvider(self.directory)
+        self.addCleanup(self.provider.close)
+        self.flags = (f"--sasl-oauthbearer-expected-issuer={self.provider.issuer}",
+                      "--sasl-oauthbearer-expected-audience=walrus",
+                      "--client-authentication=required")
+
+    def serve(self, *flags):
+        self.server = self.start(*SMALL, *self.flags, "--sasl-oauthbearer-allow-plaintext", *flags)
+
+    def accepts(self, token):
+        with Wire(self.server.kafka) as client:
+            return authenticate(client, token) is not None
+
+    def cli(self, *words, secret=CLIENT_SECRET, **options):
+        properties = {"security.protocol": "sasl_plaintext", "sasl.mechanism": "OAUTHBEARER",
+                      "sasl.oauthbearer.method": "oidc", "sasl.oauthbearer.client.id": CLIENT_ID,
+                      "sasl.oauthbearer.client.secret": secret,
+                      "sasl.oauthbearer.token.endpoint.url": f"{self.provider.issuer}/token"}
+        flags = [word for pair in properties.items() for word in ("-X", "=".join(pair))]
+        return self.enterContext(subprocess.Popen(
+            [os.environ["WALRUS_CLI"], "--kafka", self.server.kafka, *flags, *words], text=True,
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options))
+
+    def test_tokens_need_tls_unless_plaintext_is_allowed(self):
+        done = run_walrusd(f"--data-dir={self.data_dir}", "--check-config", *self.flags)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("sasl_oauthbearer_allow_plaintext", done.stderr)
+
+    def test_a_rejection_logs_the_check_and_not_the_token(self):
+        self.serve()
+        token = self.provider.token(aud="another-application")
+        self.assertFalse(self.accepts(token))
+        self.server.wait_for_log("another-application")
+        for part in token.split(".")[1:]:
+            self.assertNotIn(part, self.server.log())
+
+    def test_a_new_key_works_immediately_and_a_withdrawn_key_stops_working(self):
+        self.serve()
+        old = self.provider.token()
+        self.assertTrue(self.accepts(old))
+        self.provider.rotate()
+        self.provider.keys = self.provider.keys[1:]
+        self.assertTrue(self.accepts(self.provider.token()))
+        self.assertFalse(self.accepts(old))
+
+    def test_an_unknown_key_is_retriable_while_the_provider_is_down(self):
+        self.serve()
+        self.assertTrue(self.accepts(self.provider.token()))
+        self.provider.rotate()
+        self.provider.is_down = True
+        with Wire(self.server.kafka) as client:
+            self.assertIsNone(send_token(client, self.provider.token()))
+
+    def test_the_broker_starts_with_its_last_keys_while_the_provider_is_down(self):
+        self.provider.is_down = True
+        self.serve()
+        self.assertFalse(self.accepts(self.provider.token()))
+        self.provider.is_down = False
+        until("the keys", lambda: self.accepts(self.provider.token()))
+        self.server.end()
+        self.provider.is_down = True
+        self.server.start()
+        self.assertTrue(self.accepts(self.provider.token()))
+
+    def test_a_session_ends_unless_the_same_principal_authenticates_again(self):
+        self.serve("--connections-max-reauth-ms=3600000")
+        renewed, expired, changed = (self.enterContext(Wire(self.server.kafka)) for _ in range(3))
+        for client in (renewed, changed, expired):
+            self.assertLessEqual(authenticate(client, self.provider.token(exp=time.time() + 3)),
+                                 3_000)
+        self.assertEqual(authenticate(renewed, self.provider.token(exp=time.time() + 7_200)),
+                         3_600_000)
+        self.assertIsNone(authenticate(changed, self.provider.token(sub="admin")))
+        self.assertFalse(is_served(changed))
+        until("the session to expire", lambda: not is_served(expired))
+        self.assertTrue(is_served(renewed))
+
+    def test_acls_apply_to_the_prefixed_principal(self):
+        acls = self.write("acls", "allow sso:billing all topic:ours\nallow billing all topic:other\n")
+        self.serve("--sasl-oauthbearer-principal-prefix=sso:", f"--acl-file={acls}")
+        with Wire(self.server.kafka) as client:
+            authenticate(client, self.provider.token())
+            self.assertEqual([client.create_topic(name)[0] for name in ("ours", "other")],
+                             [0, TOPIC_AUTHORIZATION_FAILED])
+
+    def test_the_cli_produces_through_several_token_lifetimes(self):
+        self.serve()
+        self.provider.lifetime_s = 3
+        created = self.cli("topics", "create", "jobs")
+        self.assertEqual(created.wait(PATIENCE_S), 0, created.stderr.read())
+        producer, lines, first = self.cli("produce", "jobs"), [], self.provider.issued
+
+        def write_line():
+            lines.append(f"job{len(lines)}")
+            print(lines[-1], file=producer.stdin, flush=True)
+            return self.provider.issued >= first + 3
+        until("three tokens", write_line)
+        errors = producer.communicate(timeout=PATIENCE_S)[1]
+        self.assertEqual(producer.returncode, 0, errors)
+        consumer = self.cli("consume", "jobs", "--from", "beginning", "-n", str(len(lines)))
+        self.assertEqual(consumer.communicate(timeout=PATIENCE_S)[0].split(), lines)
+
+    def test_the_cli_explains_a_wrong_secret_without_printing_it(self):
+        self.serve()
+        listing = self.cli("topics", "list", secret="wrong-secret")
+        errors = listing.communicate(timeout=PATIENCE_S)[1]
+        self.assertNotEqual(listing.returncode, 0)
+        self.assertIn("invalid_client", errors)
+        self.assertNotIn("wrong-secret", errors)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
