@@ -160,3 +160,38 @@ tests:
           - {labels: '{alertname="WalrusObjectMissingOrCorrupt"}', value: 1}
           - {labels: '{alertname="WalrusUploadLagGrows"}', value: 1}
           - {labels: '{alertname="WalrusCheckpointStale"}', value: 1}
+
+  - name: a shrinking share lag, short failures and rare key refreshes raise no alert
+    interval: 1m
+    input_series:
+      - {series: 'walrus_share_group_lag{job="walrus", instance="a", group="g", topic="t"}', values: '20000+10x60'}
+      - {series: 'walrus_share_group_lag{job="walrus", instance="b", group="g", topic="t"}', values: '20000-20x60'}
+      - {series: 'walrus_share_dead_letter_failures_total{job="walrus", instance="a"}', values: '0x56 5x3'}
+      - {series: 'walrus_oauth_keys{job="walrus", instance="a", source="s"}', values: '0 2x59'}
+      - {series: 'walrus_oauth_keys_age_seconds{job="walrus", instance="a", source="s"}', values: '50000+60x60'}
+      - {series: 'walrus_oauth_key_refresh_failures_total{job="walrus", instance="a", source="s"}', values: '3x60'}
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertstate="firing"}) or vector(0)'
+        eval_time: 1h
+        exp_samples: [{labels: '{}', value: 0}]
+
+  - name: stalled share groups, a full share budget and missing or stale OAuth keys raise alerts
+    interval: 1m
+    input_series:
+      - {series: 'walrus_share_group_lag{job="walrus", instance="a", group="g", topic="t"}', values: '6000+10x60'}
+      - {series: 'walrus_share_group_lag{job="walrus", instance="b", group="g", topic="t"}', values: '6000x60'}
+      - {series: 'walrus_share_dead_letter_failures_total{job="walrus", instance="a"}', values: '0+60x60'}
+      - {series: 'walrus_limit_used{job="walrus", instance="a", limit="share_group_metadata_bytes"}', values: '170000000x60'}
+      - {series: 'walrus_limit_max{job="walrus", instance="a", limit="share_group_metadata_bytes"}', values: '201326592x60'}
+      - {series: 'walrus_oauth_keys{job="walrus", instance="b", source="s"}', values: '0x60'}
+      - {series: 'walrus_oauth_keys_age_seconds{job="walrus", instance="a", source="s"}', values: '0+60x60'}
+      - {series: 'walrus_oauth_key_refresh_failures_total{job="walrus", instance="a", source="s"}', values: '0+6x60'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="WalrusShareGroupFallsBehind"}', value: 1}
+          - {labels: '{alertname="WalrusDeadLettersFail"}', value: 1}
+          - {labels: '{alertname="WalrusNearLimit"}', value: 1}
+          - {labels: '{alertname="WalrusOAuthKeysMissing"}', value: 1}
+          - {labels: '{alertname="WalrusOAuthKeysStale"}', value: 1}

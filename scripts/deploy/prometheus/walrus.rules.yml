@@ -209,6 +209,44 @@ groups:
           summary: "Consumer group {{ $labels.group }} has a growing lag of {{ $value }} records"
           description: "To see the lag of each partition, run walrus-cli groups describe with the name of the group."
 
+      # Each broker reports the lag of the partitions that it leads.
+      - alert: WalrusShareGroupFallsBehind
+        expr: >-
+          sum by (job, namespace, group) (walrus_share_group_lag) > 10000
+          and deriv((sum by (job, namespace, group) (walrus_share_group_lag))[15m:1m]) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Share group {{ $labels.group }} has a growing lag of {{ $value }} records"
+          description: "Add consumers, or look for a record that holds the start offset back. To see the lag of each partition, run walrus-cli groups describe with the name of the group."
+
+      - alert: WalrusDeadLettersFail
+        expr: increase(walrus_share_dead_letter_failures_total[3m]) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Broker {{ $labels.instance }} cannot write the dead letters of a share group"
+          description: "The group stalls at its limit of record locks. The server log names the group, the topic and the cause. The topic must exist, have errors.deadletterqueue.group.enable=true, and not be compacted."
+
+      - alert: WalrusOAuthKeysMissing
+        expr: walrus_oauth_keys == 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "Broker {{ $labels.instance }} has no keys from {{ $labels.source }}, and accepts none of that provider's tokens"
+          description: "Run walrusd --check-config on the broker's host, which fetches the keys and names the cause."
+
+      # The age alone says little, because the interval between refreshes is a setting.
+      - alert: WalrusOAuthKeysStale
+        expr: >-
+          walrus_oauth_keys_age_seconds > 900
+          and increase(walrus_oauth_key_refresh_failures_total[5m]) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Broker {{ $labels.instance }} cannot refresh the keys from {{ $labels.source }}, which are {{ $value | humanizeDuration }} old"
+          description: "Tokens with a new key fail, and withdrawn keys are still accepted. Run walrusd --check-config on the broker's host, which fetches the keys and names the cause."
+
       - alert: WalrusConnectionsRefused
         expr: increase(walrus_connections_refused_total[5m]) > 0
         labels: {severity: ticket}
