@@ -1,6 +1,7 @@
 #include "walrus/client/oauth_login.h"
 
 #include <fmt/format.h>
+#include <librdkafka/rdkafka.h>
 
 #include <algorithm>
 #include <array>
