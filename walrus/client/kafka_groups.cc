@@ -1,5 +1,7 @@
 #include "walrus/client/kafka_groups.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <map>
 #include <set>
@@ -55,19 +57,48 @@ void add_unread_partitions(std::vector<GroupPosition>& positions, const ClusterI
         if (first == known.end() || first->first != topic.name) continue;
         for (const PartitionInfo& partition : topic.partitions) {
             if (!known.contains({topic.name, partition.id}))
-                positions.push_back({.topic = topic.name, .partition = partition.id, .member = ""});
+                positions.push_back({.topic = topic.name, .partition = partition.id});
         }
     }
 }
 
-Result<bool> offers_delete_groups(const KafkaOptions& options) {
+void add_assignments(GroupDescription& group) {
+    std::map<std::pair<std::string, std::int32_t>, std::vector<std::string>> assigned;
+    for (const GroupMember& member : group.members)
+        for (const auto& partition : member.partitions) assigned[partition].push_back(member.id);
+    for (GroupPosition& at : group.positions)
+        if (auto entry = assigned.extract({at.topic, at.partition}))
+            at.members = std::move(entry.mapped());
+    for (auto& [partition, members] : assigned)
+        group.positions.push_back({.topic = partition.first,
+                                   .partition = partition.second,
+                                   .members = std::move(members)});
+}
+
+// Computes each lag that the broker has not reported.
+void add_lags(GroupDescription& group) {
+    for (GroupPosition& at : group.positions)
+        if (!at.lag && (at.offset || group.type == GroupType::kConsumer))
+            at.lag = std::max<std::int64_t>(0, at.end - std::max(at.start, at.offset.value_or(0)));
+}
+
+GroupMember share_member_info(const protocol::kafka::DescribedShareMember& member) {
+    GroupMember info{member.member_id, member.client_id, member.client_host, {}};
+    for (const auto& topic : member.assignment.topics)
+        for (const std::int32_t partition : topic.partitions)
+            info.partitions.emplace_back(topic.name, partition);
+    std::ranges::sort(info.partitions);
+    return info;
+}
+
+// Sends only ApiVersions, so that it works with brokers that are too old for KafkaNodes.
+Result<bool> broker_offers(const KafkaOptions& options, protocol::kafka::ApiKey api) {
     const auto addresses = parse_addresses(options.bootstrap, kDefaultKafkaPort);
     if (!addresses) return addresses.error();
     Error last{Errc::kClosed, options.bootstrap + ": no broker accepts connections"};
     for (const Address& address : *addresses) {
         auto link = KafkaLink::connect(address, options);
-        const auto version =
-            link ? link->max_version(protocol::kafka::ApiKey::kDeleteGroups) : link.error();
+        const auto version = link ? link->max_version(api) : link.error();
         if (version) return *version >= 0;
         last = version.error();
     }
@@ -76,8 +107,39 @@ Result<bool> offers_delete_groups(const KafkaOptions& options) {
 
 }  // namespace
 
-std::int64_t GroupPosition::lag() const {
-    return std::max<std::int64_t>(0, end - std::max(start, committed.value_or(start)));
+Result<KafkaNodes*> KafkaGroups::nodes() {
+    if (nodes_ != nullptr) return nodes_.get();
+    auto opened = KafkaNodes::open(admin_.parts_->options);
+    if (!opened) return std::move(opened).error();
+    nodes_ = std::move(*opened);
+    return nodes_.get();
+}
+
+Result<KafkaNodes*> KafkaGroups::share_nodes() {
+    if (!offers_share_groups_) {
+        // librdkafka waits for a broker that is starting, and explains a failure to connect.
+        if (const auto cluster = admin_.cluster(); !cluster) return cluster.error();
+        const auto offered =
+            broker_offers(admin_.parts_->options, protocol::kafka::ApiKey::kShareGroupDescribe);
+        // Consumer groups stay usable with connection properties that only librdkafka supports.
+        if (!offered && offered.error().code != Errc::kInvalidArgument &&
+            offered.error().code != Errc::kUnsupported)
+            return offered.error();
+        if (!offered) warn_(fmt::format("share groups are ignored: {}", offered.error().message));
+        offers_share_groups_ = offered.value_or(false);
+    }
+    return *offers_share_groups_ ? nodes() : Result<KafkaNodes*>(nullptr);
+}
+
+Result<GroupType> KafkaGroups::type_of(const std::string& name) {
+    const auto cluster = share_nodes();
+    if (!cluster) return cluster.error();
+    if (*cluster == nullptr) return GroupType::kConsumer;
+    const auto group = describe_share_group(**cluster, name);
+    if (group) return GroupType::kShare;
+    if (group.error().code == Errc::kNotFound || group.error().code == Errc::kUnsupported)
+        return GroupType::kConsumer;
+    return group.error();
 }
 
 Result<std::vector<GroupListing>> KafkaGroups::list() {
@@ -104,9 +166,16 @@ Result<std::vector<GroupListing>> KafkaGroups::list() {
     const auto** groups = rd_kafka_ListConsumerGroups_result_valid(result, &count);
     std::vector<GroupListing> listed;
     for (std::size_t i = 0; i < count; ++i)
-        listed.push_back({.name = rd_kafka_ConsumerGroupListing_group_id(groups[i]),
-                          .state = rd_kafka_consumer_group_state_name(
-                              rd_kafka_ConsumerGroupListing_state(groups[i]))});
+        listed.push_back({.name = rd_kafka_ConsumerGroupListing_group_id(groups[i])});
+
+    // librdkafka leaves out every group whose protocol type is not that of consumers.
+    const auto brokers = share_nodes();
+    if (!brokers) return brokers.error();
+    if (*brokers != nullptr) {
+        const auto names = list_share_groups(**brokers);
+        if (!names) return names.error();
+        for (const std::string& name : *names) listed.push_back({name, GroupType::kShare});
+    }
     std::ranges::sort(listed, {}, &GroupListing::name);
     return listed;
 }
@@ -171,7 +240,7 @@ Result<std::vector<GroupPosition>> KafkaGroups::committed(const std::string& nam
         GroupPosition& position = positions.emplace_back();
         position.topic = partition.topic;
         position.partition = partition.partition;
-        position.committed = partition.offset;
+        position.offset = partition.offset;
     }
     return positions;
 }
@@ -196,42 +265,62 @@ Status KafkaGroups::fill_ends(std::vector<GroupPosition>& positions, const Clust
     return {};
 }
 
-Result<GroupDescription> KafkaGroups::describe(const std::string& name) {
-    auto group = describe_members(name);
+Result<GroupDescription> KafkaGroups::read_share_group(const std::string& name) {
+    const auto opened = nodes();
+    if (!opened) return opened.error();
+    KafkaNodes& cluster = **opened;
+    const auto described = describe_share_group(cluster, name);
+    if (!described) return described.error();
+    const auto coordinator = find_coordinator_id(cluster, name);
+    if (!coordinator) return coordinator.error();
+    const auto offsets = with_retries(cluster, [&]() -> Result<std::vector<ShareOffset>> {
+        const auto link = cluster.coordinator(name);
+        if (!link) return link.error();
+        return read_share_offsets(**link, name);
+    });
+    if (!offsets) return offsets.error();
+    GroupDescription group;
+    group.name = name;
+    group.type = GroupType::kShare;
+    group.state = described->state;
+    group.assignor = described->assignor;
+    group.coordinator = *coordinator;
+    for (const auto& member : described->members)
+        group.members.push_back(share_member_info(member));
+    std::ranges::sort(group.members, {}, &GroupMember::id);
+    for (const ShareOffset& at : *offsets) {
+        group.positions.push_back(
+            {.topic = at.topic, .partition = at.partition, .offset = at.start_offset});
+        if (at.lag >= 0) group.positions.back().lag = at.lag;
+    }
+    return group;
+}
+
+Result<GroupDescription> KafkaGroups::describe(const std::string& name, GroupType type) {
+    auto group = type == GroupType::kShare ? read_share_group(name) : describe_members(name);
     if (!group) return group;
     const auto cluster = admin_.cluster();
     if (!cluster) return cluster.error();
-    auto positions = committed(name, *cluster);
-    if (!positions) return std::move(positions).error();
-    group->positions = std::move(*positions);
-    add_unread_partitions(group->positions, *cluster);
-
-    for (const GroupMember& member : group->members) {
-        for (const auto& assigned : member.partitions) {
-            auto found = std::ranges::find_if(group->positions, [&](const GroupPosition& at) {
-                return at.topic == assigned.first && at.partition == assigned.second;
-            });
-            if (found == group->positions.end()) {
-                group->positions.push_back(
-                    {.topic = assigned.first, .partition = assigned.second, .member = ""});
-                found = group->positions.end() - 1;
-            }
-            found->member = member.id;
-        }
+    if (type == GroupType::kConsumer) {
+        auto positions = committed(name, *cluster);
+        if (!positions) return std::move(positions).error();
+        group->positions = std::move(*positions);
     }
+    add_unread_partitions(group->positions, *cluster);
+    add_assignments(*group);
     WALRUS_RETURN_IF_ERROR(fill_ends(group->positions, *cluster));
+    add_lags(*group);
     std::ranges::sort(group->positions, {},
                       [](const GroupPosition& at) { return std::tie(at.topic, at.partition); });
-    if (is_unknown(*group))
-        return Error{Errc::kNotFound, "consumer group " + name + " does not exist"};
+    if (is_unknown(*group)) return Error{Errc::kNotFound, "group " + name + " does not exist"};
     return group;
 }
 
 Status KafkaGroups::remove(const std::string& name) {
-    const std::string what = "cannot delete consumer group " + name;
+    const std::string what = "cannot delete group " + name;
     const auto& parts = *admin_.parts_;
     // librdkafka 2.0.2 aborts if the broker does not support this request.
-    const auto offered = offers_delete_groups(parts.options);
+    const auto offered = broker_offers(parts.options, protocol::kafka::ApiKey::kDeleteGroups);
     if (!offered) return offered.error();
     if (!*offered)
         return Error{Errc::kUnsupported, what + ": the broker does not support DeleteGroups"};
@@ -247,6 +336,68 @@ Status KafkaGroups::remove(const std::string& name) {
     if (count != 1) return Error{Errc::kIo, what + ": the broker's response contains no result"};
     if (const auto* error = rd_kafka_group_result_error(results[0])) return of(error, what);
     return {};
+}
+
+Status KafkaGroups::remove_offsets(const std::string& name, const std::string& topic) {
+    const auto type = type_of(name);
+    if (!type) return type.error();
+    const auto opened = nodes();
+    if (!opened) return opened.error();
+    if (*type == GroupType::kShare) return delete_share_offsets(**opened, name, topic);
+    const auto cluster = admin_.cluster();
+    if (!cluster) return cluster.error();
+    const auto positions = committed(name, *cluster);
+    if (!positions) return positions.error();
+    std::vector<std::pair<std::string, std::int32_t>> partitions;
+    for (const GroupPosition& at : *positions)
+        if (at.topic == topic) partitions.emplace_back(topic, at.partition);
+    if (partitions.empty())
+        return Error{Errc::kNotFound,
+                     fmt::format("group {} has no offsets in topic {}", name, topic)};
+    return delete_committed_offsets(**opened, name, partitions);
+}
+
+Result<std::vector<ConfigEntry>> KafkaGroups::config(const std::string& name) {
+    const auto opened = nodes();
+    if (!opened) return opened.error();
+    const auto described = describe_group_configs(**opened, {name});
+    if (!described) return described.error();
+    const auto& group = described->front();
+    if (group.error != protocol::kafka::ErrorCode::kNone)
+        return kafka_error(group.error, "cannot read the configs of group " + name,
+                           group.error_message.value_or(""));
+    std::vector<ConfigEntry> entries;
+    for (const auto& each : group.configs) {
+        const bool is_set = each.source == kDynamicGroupConfig;
+        // librdkafka names the sources up to DEFAULT_CONFIG.
+        const auto source = static_cast<rd_kafka_ConfigSource_t>(
+            std::clamp<int>(each.source, 0, RD_KAFKA_CONFIG_SOURCE_DEFAULT_CONFIG));
+        entries.push_back(
+            {.name = each.name,
+             .value = each.value,
+             .source = is_set ? "DYNAMIC_GROUP_CONFIG" : rd_kafka_ConfigSource_name(source),
+             .read_only = each.is_read_only,
+             .is_default = !is_set && source == RD_KAFKA_CONFIG_SOURCE_DEFAULT_CONFIG});
+    }
+    std::ranges::sort(entries, {}, &ConfigEntry::name);
+    return entries;
+}
+
+Status KafkaGroups::change_config(const std::string& name, const GroupConfigChanges& changes) {
+    const auto opened = nodes();
+    if (!opened) return opened.error();
+    return change_group_configs(**opened, name, changes);
+}
+
+Status KafkaGroups::reset(const std::string& name, GroupType type, const std::string& topic,
+                          const std::vector<std::pair<std::int32_t, std::int64_t>>& offsets) {
+    if (type == GroupType::kConsumer) return commit(name, topic, offsets);
+    const auto opened = nodes();
+    if (!opened) return opened.error();
+    std::vector<ShareOffset> starts;
+    starts.reserve(offsets.size());
+    for (const auto& [partition, offset] : offsets) starts.push_back({topic, partition, offset});
+    return set_share_offsets(**opened, name, starts);
 }
 
 Status KafkaGroups::commit(const std::string& name, const std::string& topic,

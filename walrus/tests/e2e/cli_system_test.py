@@ -12,6 +12,7 @@ import unittest
 from pathlib import Path
 
 from lib.one_and_three import SMALL
+from lib.share_member import share_member
 from lib.waiting import PATIENCE_S
 from lib.walrusd_process import Walrusd
 
@@ -235,6 +236,54 @@ class Records(Case):
         self.assertEqual((at["start_offset"], at["end_offset"], at["offset_at"]), (0, 3, 2))
         late = self.json("offsets", "times", "--at", "2030-01-01")[0]
         self.assertEqual(late["offset_at"], 3)
+
+
+class ShareGroups(Case):
+    def positions(self, group: str) -> list:
+        return [(at["topic"], at["share_start_offset"], at["lag"])
+                for at in self.json("groups", "describe", group)[0]["partitions"]]
+
+    def test_groups_of_both_types_are_listed_reset_and_deleted(self):
+        self.cli("topics", "create", "jobs", "mails", "-p", "2")
+        self.cli("produce", "jobs", "-p", "0", stdin="a\nb\nc\n")
+        reset = ("groups", "reset", "workers", "jobs", "--partition", "0", "--to")
+        self.cli(*reset, "2", "--type", "share")
+        self.assertEqual(self.cli(*reset, "1"),
+                         "share group workers reset to offset 1 of topic jobs, partition 0\n")
+        self.assertEqual(self.positions("workers"), [("jobs", 1, 2), ("jobs", None, None)])
+        self.cli("groups", "reset", "audit", "jobs", "--to", "beginning")
+        self.assertEqual([(g["group"], g["type"], g["lag"]) for g in self.json("groups", "list")],
+                         [("audit", "consumer", 3), ("workers", "share", 2)])
+        self.cli(*reset, "0", "--type", "consumer", code=1)
+        self.cli("groups", "reset", "audit", "jobs", "--to", "end", "--type", "share", code=1)
+
+        with share_member(self.server.kafka, "workers", "jobs"):
+            self.assertRegex(self.cli("groups", "describe", "workers"),
+                             r"(?s)^share group workers: Stable, members 1, lag 2\n.* jobs:0,1\n")
+            for words in ((*reset, "0"), ("groups", "delete", "workers"),
+                          ("groups", "delete-offsets", "workers", "jobs")):
+                self.cli("--yes", *words, code=1)
+        for group in ("audit", "workers"):
+            self.cli("groups", "reset", group, "mails", "--to", "end")
+            self.cli("groups", "delete-offsets", group, "jobs", code=2)
+            self.cli("--yes", "groups", "delete-offsets", group, "jobs")
+            self.cli("--yes", "groups", "delete-offsets", group, "jobs", code=3)
+            left = self.json("groups", "describe", group)[0]["partitions"]
+            self.assertEqual({at["topic"] for at in left}, {"mails"})
+            self.cli("--yes", "groups", "delete", group)
+            self.cli("groups", "describe", group, code=3)
+
+    def test_configs_are_changed_before_the_group_exists(self):
+        def changed() -> dict:
+            return {each["name"]: each["value"] for each in self.json("groups", "config", "later")
+                    if not each["default"]}
+
+        self.cli("groups", "alter", "later", "-c", "share.auto.offset.reset=earliest",
+                 "-c", "share.record.lock.duration.ms=45s")
+        self.cli("groups", "alter", "later", "-c", "share.delivery.count.limit=0", code=2)
+        self.cli("groups", "alter", "later", "--unset", "share.auto.offset.reset")
+        self.assertEqual(changed(), {"share.record.lock.duration.ms": "45000"})
+        self.cli("groups", "describe", "later", code=3)
 
 
 class Groups(Case):
