@@ -19,7 +19,9 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr std::string_view kMagic = "walrus-backup";
-constexpr std::uint32_t kVersion = 1;
+constexpr std::uint32_t kFirstVersion = 1;
+// It adds share groups and group configs, which a reader of version 1 would silently ignore.
+constexpr std::uint32_t kShareGroupsVersion = 2;
 constexpr std::string_view kManifestName = "manifest-";
 constexpr std::string_view kRecordsName = "records-";
 // Offsets and file positions up to this value can be added without overflow.
@@ -89,6 +91,23 @@ Json to_json(const Group& group) {
         put_text(offset, "metadata", at.metadata);
         json["offsets"].push_back(std::move(offset));
     }
+    return json;
+}
+
+Json share_group_json(const Group& group) {
+    Json json = to_json(group);
+    for (Json& offset : json["offsets"]) {
+        offset.erase("leader_epoch");
+        offset.erase("metadata");
+    }
+    return json;
+}
+
+Json to_json(const GroupConfigs& group) {
+    Json json = Json::object();
+    put_text(json, "name", group.name);
+    json["configs"] = Json::object();
+    for (const auto& [name, value] : group.configs) json["configs"][name] = value;
     return json;
 }
 
@@ -190,6 +209,28 @@ public:
         text(json, "name", group.name);
         list(json, "offsets", group.offsets);
     }
+    void share_groups(const Json& json, std::vector<Group>& all) {
+        const Json* const groups = find(json, "share_groups");
+        if (groups == nullptr) return;
+        if (!groups->is_array()) return fail();
+        for (const Json& element : *groups) {
+            Group& group = all.emplace_back();
+            text(element, "name", group.name);
+            const Json* const offsets = find(element, "offsets");
+            if (offsets == nullptr || !offsets->is_array()) return fail();
+            for (const Json& offset : *offsets) {
+                GroupOffset& at = group.offsets.emplace_back();
+                text(offset, "topic", at.topic);
+                number(offset, "partition", at.partition);
+                number(offset, "offset", at.offset);
+                check_range(0, at.offset);
+            }
+        }
+    }
+    void take(const Json& json, GroupConfigs& group) {
+        text(json, "name", group.name);
+        configs(json, "configs", group.configs);
+    }
     void take(const Json& json, SharedCursor& cursor) {
         text(json, "topic", cursor.topic);
         number(json, "offset", cursor.offset);
@@ -249,11 +290,11 @@ Result<std::string_view> body_of(std::string_view text) {
     if (cut_word(line) != kMagic) return damaged("it does not start with \"walrus-backup\"");
     const auto version = parse_number<std::uint32_t>(cut_word(line));
     if (!version) return damaged("its header line has no format version");
-    if (*version != kVersion)
+    if (*version != kFirstVersion && *version != kShareGroupsVersion)
         return Error{Errc::kUnsupported,
                      fmt::format("the backup has format version {}, but this walrus-cli reads only "
-                                 "version {}; use a newer walrus-cli",
-                                 *version, kVersion)};
+                                 "versions up to {}; use a newer walrus-cli",
+                                 *version, kShareGroupsVersion)};
     if (line != fmt::format("{:08x} {}", crc32c(as_bytes(body)), body.size()))
         return damaged("its checksum or length does not match");
     return body;
@@ -316,8 +357,15 @@ std::string encode(const Manifest& manifest) {
     if (!manifest.access.empty()) json["access_base64"] = protocol::base64_encode(manifest.access);
     if (manifest.offsets_retention_minutes > 0)
         json["offsets_retention_minutes"] = manifest.offsets_retention_minutes;
+    for (const Group& group : manifest.share_groups)
+        json["share_groups"].push_back(share_group_json(group));
+    for (const GroupConfigs& group : manifest.group_configs)
+        json["group_configs"].push_back(to_json(group));
+    const std::uint32_t version = manifest.share_groups.empty() && manifest.group_configs.empty()
+                                      ? kFirstVersion
+                                      : kShareGroupsVersion;
     const std::string body = json.dump() + "\n";
-    return fmt::format("{} {} {:08x} {}\n", kMagic, kVersion, crc32c(as_bytes(body)), body.size()) +
+    return fmt::format("{} {} {:08x} {}\n", kMagic, version, crc32c(as_bytes(body)), body.size()) +
            body;
 }
 
@@ -338,6 +386,8 @@ Result<Manifest> decode(std::string_view text) {
     fields.list(json, "cursors", manifest.cursors);
     if (json.contains("access_base64")) fields.text(json, "access", manifest.access);
     fields.optional_count(json, "offsets_retention_minutes", manifest.offsets_retention_minutes);
+    fields.share_groups(json, manifest.share_groups);
+    if (json.contains("group_configs")) fields.list(json, "group_configs", manifest.group_configs);
     if (!ok) return damaged("a field is missing or has an invalid value");
     if (std::ranges::adjacent_find(manifest.topics, std::greater_equal(), &Topic::name) !=
         manifest.topics.end())

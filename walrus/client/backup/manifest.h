@@ -64,11 +64,20 @@ struct GroupOffset {
     bool operator==(const GroupOffset&) const = default;
 };
 
+// A consumer group with its committed offsets, or a share group with its start offsets.
 struct Group {
     std::string name;
     std::vector<GroupOffset> offsets = {};
 
     bool operator==(const Group&) const = default;
+};
+
+// The configs that were set on a group id.  The group can be of any type, and need not exist.
+struct GroupConfigs {
+    std::string name;
+    Configs configs = {};
+
+    bool operator==(const GroupConfigs&) const = default;
 };
 
 // Where the text protocol's GET goes on in a topic.
@@ -89,12 +98,21 @@ struct Manifest {
     bool has_cursors = false;  // False: the admin port did not tell them.
     std::string access = {};   // Users, rules and limits as the server encodes them; "": none.
     std::int64_t offsets_retention_minutes = 0;  // 0 if it is unknown.
+    std::vector<Group> share_groups = {};
+    std::vector<GroupConfigs> group_configs = {};
 
     bool operator==(const Manifest&) const = default;
 };
 
 // Null: there is none of that name.  `topics` are sorted by it, as a manifest has them.
 const Topic* find_topic(const std::vector<Topic>& topics, std::string_view name);
+
+// Removes the offsets of the topics that `is_kept` rejects, and the groups that have no others.
+void keep_offsets(std::vector<Group>& groups, const auto& is_kept) {
+    for (Group& group : groups)
+        std::erase_if(group.offsets, [&](const GroupOffset& at) { return !is_kept(at.topic); });
+    std::erase_if(groups, [](const Group& group) { return group.offsets.empty(); });
+}
 
 std::vector<std::string> names_of(const std::vector<Topic>& topics);
 

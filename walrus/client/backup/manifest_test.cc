@@ -53,6 +53,24 @@ TEST(BackupManifest, IsWrittenAsTheFormatSays) {
     EXPECT_EQ(*read, small_manifest());
 }
 
+TEST(BackupManifest, ShareGroupsAndGroupConfigsNeedVersionTwo) {
+    const Manifest manifest{.number = 1,
+                            .share_groups = {{"workers", {{.topic = "jobs", .offset = 7}}}},
+                            .group_configs = {{"later", {{"share.delivery.count.limit", "3"}}}}};
+    const std::string body =
+        R"({"number":1,"taken_ms":0,"cluster_id":"","topics":[],"groups":[],"has_cursors":false,)"
+        R"("cursors":[],"share_groups":[{"name":"workers","offsets":[{"topic":"jobs",)"
+        R"("partition":0,"offset":7}]}],"group_configs":[{"name":"later","configs":)"
+        R"({"share.delivery.count.limit":"3"}}]})"
+        "\n";
+    const std::string golden =
+        fmt::format("walrus-backup 2 {:08x} {}\n{}", crc32c(as_bytes(body)), body.size(), body);
+    EXPECT_EQ(encode(manifest), golden);
+    const auto read = decode(golden);
+    ASSERT_TRUE(read) << read.error().message;
+    EXPECT_EQ(*read, manifest);
+}
+
 TEST(BackupManifest, EveryTruncationIsFound) {
     const std::string whole = encode(small_manifest());
     for (std::size_t size = 0; size < whole.size(); ++size)
@@ -70,7 +88,7 @@ TEST(BackupManifest, AFlippedBitIsFoundWhereverItIs) {
 
 TEST(BackupManifest, ANewerVersionIsRefusedByName) {
     std::string newer = encode(small_manifest());
-    newer.replace(newer.find(' ') + 1, 1, "2");
+    newer.replace(newer.find(' ') + 1, 1, "3");
     EXPECT_EQ(decode(newer).error().code, Errc::kUnsupported);
 }
 
@@ -79,6 +97,9 @@ TEST(BackupManifest, InconsistentValuesAreRejectedDespiteAValidChecksum) {
         [](Manifest& m) { m.topics.push_back({.name = "earlier"}); },
         [](Manifest& m) { m.topics.push_back({.name = "orders"}); },
         [](Manifest& m) { m.topics[0].replication_factor = 0; },
+        [](Manifest& m) {
+            m.share_groups.push_back({"workers", {{"orders", 0, -1}}});
+        },
         [](Manifest& m) { m.topics[0].partitions[0].start_offset = -1; },
         [](Manifest& m) { m.topics[0].partitions[0].start_offset = 10; },
         [](Manifest& m) { m.topics[0].partitions[0].pieces[0].end_offset = INT64_MAX; },

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "walrus/base/crc32c.h"
+#include "walrus/client/backup/copy_groups.h"
 #include "walrus/client/backup/copy_records.h"
 #include "walrus/client/backup/new_topics.h"
 #include "walrus/client/backup/send_records.h"
@@ -24,9 +25,8 @@ constexpr std::int16_t kOffsetCommitVersion = 6;
 // With what is said of them.
 void keep_topics(Manifest& manifest, const std::function<bool(const std::string&)>& is_kept) {
     std::erase_if(manifest.topics, [&](const Topic& topic) { return !is_kept(topic.name); });
-    for (Group& group : manifest.groups)
-        std::erase_if(group.offsets, [&](const GroupOffset& at) { return !is_kept(at.topic); });
-    std::erase_if(manifest.groups, [](const Group& group) { return group.offsets.empty(); });
+    keep_offsets(manifest.groups, is_kept);
+    keep_offsets(manifest.share_groups, is_kept);
     std::erase_if(manifest.cursors,
                   [&](const SharedCursor& cursor) { return !is_kept(cursor.topic); });
 }
@@ -44,6 +44,7 @@ Status choose_topics(const std::vector<std::string>& wanted, Manifest& manifest)
     keep_topics(manifest, [&](const std::string& topic) {
         return std::ranges::find(wanted, topic) != wanted.end();
     });
+    keep_configs_of(groups_of_both_types(manifest), manifest.group_configs);
     return {};
 }
 
@@ -137,9 +138,19 @@ Status finish_topics(KafkaNodes& nodes, const Manifest& manifest, NewTopics& cre
         .served_ms = std::min(static_cast<std::int64_t>(manifest.taken_ms), options.now_ms),
         .now_ms = options.now_ms,
         .defaults = creator.defaults()};
-    const auto raised =
-        review_retention(nodes, manifest.topics, manifest.groups, review, options.observer);
+    const auto raised = review_retention(nodes, manifest.topics, groups_of_both_types(manifest),
+                                         review, options.observer);
     return raised ? creator.finish(manifest.topics, *raised) : raised.error();
+}
+
+Status restore_groups(KafkaNodes& nodes, const Manifest& manifest, const Observer& observer) {
+    for (const GroupConfigs& group : manifest.group_configs)
+        WALRUS_RETURN_IF_ERROR(copy_group_configs(nodes, group, GroupConfigMode::kAdd, observer));
+    for (const Group& group : manifest.groups)
+        WALRUS_RETURN_IF_ERROR(nodes.persist([&] { return commit_offsets(nodes, group); }));
+    for (const Group& group : manifest.share_groups)
+        WALRUS_RETURN_IF_ERROR(set_start_offsets(nodes, group));
+    return {};
 }
 
 }  // namespace
@@ -164,6 +175,11 @@ Status commit_offsets(KafkaNodes& nodes, const Group& group) {
             if (error.code == Errc::kBusy)
                 error.message +=
                     "; the group has members, so stop its consumers and run the command again";
+            if (partition.error == ErrorCode::kGroupIdNotFound)
+                return Error{Errc::kAlreadyExists,
+                             fmt::format("{}; if a share group has this id, remove that group with "
+                                         "`walrus-cli groups delete`",
+                                         error.message)};
             return error;
         }
     return {};
@@ -189,6 +205,8 @@ Result<Manifest> restore(KafkaNodes& nodes, const Store& store, const RestoreOpt
         WALRUS_RETURN_IF_ERROR(check_offsets_retention(nodes, manifest.offsets_retention_minutes,
                                                        options.allows_incomplete,
                                                        options.observer));
+    WALRUS_RETURN_IF_ERROR(check_share_groups_are_supported(
+        nodes, manifest.share_groups, options.allows_incomplete, options.observer));
 
     NewTopics topics(nodes, mark, options.observer);
     ExistingTopics existing;
@@ -204,8 +222,7 @@ Result<Manifest> restore(KafkaNodes& nodes, const Store& store, const RestoreOpt
     WALRUS_RETURN_IF_ERROR(topics.wait_for_leaders(manifest.topics));
     RecordRestorer records(nodes, store, mark, options.observer);
     WALRUS_RETURN_IF_ERROR(records.run(manifest));
-    for (const Group& group : manifest.groups)
-        WALRUS_RETURN_IF_ERROR(nodes.persist([&] { return commit_offsets(nodes, group); }));
+    WALRUS_RETURN_IF_ERROR(restore_groups(nodes, manifest, options.observer));
     if (!manifest.cursors.empty()) WALRUS_RETURN_IF_ERROR(options.move_cursors(manifest));
     if (!manifest.access.empty()) WALRUS_RETURN_IF_ERROR(options.add_access(manifest.access));
     WALRUS_RETURN_IF_ERROR(finish_topics(nodes, manifest, topics, options));

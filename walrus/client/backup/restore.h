@@ -30,7 +30,8 @@ struct RestoreOptions {
     bool without_users = false;
     // The default is kExact for a backup of Walrus, whose source expires the same records.
     std::optional<RetentionMode> retention = {};
-    bool allows_incomplete = false;  // A shorter retention of offsets causes only a warning.
+    // A shorter retention of offsets, or a cluster without share groups, causes only a warning.
+    bool allows_incomplete = false;
     std::int64_t now_ms = 0;
     Observer observer = {};
 };

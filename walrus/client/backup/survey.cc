@@ -7,7 +7,9 @@
 #include <span>
 
 #include "walrus/base/text.h"
+#include "walrus/client/backup/partitions.h"
 #include "walrus/client/backup/permissions.h"
+#include "walrus/client/group_requests.h"
 #include "walrus/client/internal_topics.h"
 #include "walrus/protocol/base64.h"
 #include "walrus/protocol/kafka/config_messages.h"
@@ -127,7 +129,7 @@ Result<std::vector<Topic>> list_topics(const MetadataResponse& metadata,
     return topics;
 }
 
-// --- consumer groups ---
+// --- groups ---
 
 Result<Group> offsets_of(KafkaLink& coordinator, const std::string& name) {
     const std::string what = fmt::format("cannot read the offsets of consumer group {}", name);
@@ -154,6 +156,15 @@ Result<Group> offsets_of(KafkaLink& coordinator, const std::string& name) {
     return group;
 }
 
+Result<Group> start_offsets_of(KafkaLink& coordinator, const std::string& name) {
+    const auto offsets = read_share_offsets(coordinator, name);
+    if (!offsets) return offsets.error();
+    Group group{.name = name};
+    for (const ShareOffset& at : *offsets)
+        group.offsets.push_back({at.topic, at.partition, at.start_offset});
+    return group;
+}
+
 // Adds the groups that one broker coordinates to `survey`.
 Status add_groups_of(KafkaLink& broker, Survey& survey) {
     const auto offered = broker.max_version(ApiKey::kListGroups);
@@ -166,11 +177,13 @@ Status add_groups_of(KafkaLink& broker, Survey& survey) {
         return kafka_error(listed->error, "cannot list the consumer groups");
     for (const ListedGroup& group : listed->groups) {
         survey.listed_groups[group.group_id] = {group.protocol_type, group.state};
-        if (group.protocol_type == "share") {
-            survey.share_groups.push_back(group.group_id);
+        const bool is_share = group.protocol_type == kShareProtocolType;
+        auto found = is_share ? start_offsets_of(broker, group.group_id)
+                              : offsets_of(broker, group.group_id);
+        if (is_share && !found && found.error().code == Errc::kUnsupported) {
+            survey.unreadable_share_groups.push_back(group.group_id);
             continue;
         }
-        auto found = offsets_of(broker, group.group_id);
         if (!found) return std::move(found).error();
         // Kafka removes the offsets of a deleted topic or partition only after a while.
         std::erase_if(found->offsets, [&](const GroupOffset& at) {
@@ -183,7 +196,7 @@ Status add_groups_of(KafkaLink& broker, Survey& survey) {
         if (group.group_id.empty())
             survey.has_unnamed_group = true;
         else
-            survey.groups.push_back(std::move(*found));
+            (is_share ? survey.share_groups : survey.groups).push_back(std::move(*found));
     }
     return {};
 }
@@ -237,6 +250,28 @@ Status add_kafka_groups(KafkaNodes& nodes, Survey& survey) {
                  "cannot list the consumer groups: the group coordinators keep changing"};
 }
 
+// Moves the start offsets of `group` to the end of each partition in which it has no lag.  Kafka
+// stores a start offset late, so a drained queue would otherwise be delivered again.  The ends are
+// read before the lag, so that no record that arrives in between is skipped.
+Status skip_finished_records(KafkaNodes& nodes, Group& group) {
+    std::vector<Place> places;
+    places.reserve(group.offsets.size());
+    for (const GroupOffset& at : group.offsets) places.emplace_back(at.topic, at.partition);
+    const auto ends = offsets_at(nodes, std::move(places), Edge::kEnd);
+    if (!ends) return ends.error();
+    const auto link = nodes.coordinator(group.name);
+    const auto progress = link ? read_share_offsets(**link, group.name) : link.error();
+    if (!progress) return progress.error();
+    std::set<Place> drained;
+    for (const ShareOffset& at : *progress)
+        if (at.lag == 0) drained.emplace(at.topic, at.partition);
+    for (GroupOffset& at : group.offsets)
+        if (const auto end = ends->find({at.topic, at.partition});
+            end != ends->end() && drained.contains(end->first))
+            at.offset = std::max(at.offset, end->second);
+    return {};
+}
+
 }  // namespace
 
 Result<std::vector<Configs>> topic_configs(KafkaNodes& nodes,
@@ -249,8 +284,12 @@ Result<std::vector<Configs>> topic_configs(KafkaNodes& nodes,
     return all;
 }
 
-Status check_groups_are_named(const Survey& survey, bool allows_incomplete,
-                              const Observer& observer) {
+Status check_groups_can_be_copied(const Survey& survey, bool allows_incomplete,
+                                  const Observer& observer) {
+    for (const std::string& group : survey.unreadable_share_groups)
+        observer.warn(fmt::format(
+            "share group {} is not copied, because the source does not report its start offsets",
+            group));
     if (!survey.has_unnamed_group) return {};
     return report_omission(
         "the source has committed offsets for the empty group id, which Walrus does not support; "
@@ -288,7 +327,11 @@ Result<Survey> survey_cluster(KafkaNodes& nodes, const std::set<std::string>& se
     }
     WALRUS_RETURN_IF_ERROR(is_walrus ? add_walrus_groups(nodes, survey)
                                      : add_kafka_groups(nodes, survey));
+    if (!is_walrus)
+        for (Group& group : survey.share_groups)
+            WALRUS_RETURN_IF_ERROR(skip_finished_records(nodes, group));
     std::ranges::sort(survey.groups, {}, &Group::name);
+    std::ranges::sort(survey.share_groups, {}, &Group::name);
     return survey;
 }
 

@@ -27,19 +27,21 @@ struct GroupListing {
 struct Survey {
     std::vector<Topic> topics;  // Sorted by name.  The partitions have no offsets or pieces yet.
     std::vector<Group> groups;  // Sorted by name.  Groups without committed offsets are omitted.
-    std::vector<std::string> share_groups;  // Their state cannot be read with OffsetFetch.
+    std::vector<Group> share_groups;                   // The same, with start offsets.
+    std::vector<std::string> unreadable_share_groups;  // Kafka 4.0 does not report start offsets.
     std::map<std::string, GroupListing> listed_groups;
     bool has_unnamed_group = false;  // The group with the empty id has offsets for these topics.
 };
 
-// Describes the topics of the last refresh() of `nodes`, except internal topics, and every consumer
+// Describes the topics of the last refresh() of `nodes`, except internal topics, and every
 // group.  Never returns a partial result.  kNotLeader means that the caller should refresh the
 // metadata and retry.  If `selected` is not empty, other topics and their offsets are left out.
 Result<Survey> survey_cluster(KafkaNodes& nodes, const std::set<std::string>& selected = {});
 
-// Reports an omission (permissions.h) if the survey found offsets that Walrus cannot store.
-Status check_groups_are_named(const Survey& survey, bool allows_incomplete,
-                              const Observer& observer);
+// Reports an omission (permissions.h) if the survey found offsets that Walrus cannot store.  Warns
+// about each share group whose start offsets could not be read.
+Status check_groups_can_be_copied(const Survey& survey, bool allows_incomplete,
+                                  const Observer& observer);
 
 // Returns true if the configs of `topic` show that its cluster is Walrus.
 bool is_walrus_topic(const Topic& topic);

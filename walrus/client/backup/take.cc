@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "walrus/client/backup/between_commits.h"
+#include "walrus/client/backup/copy_groups.h"
 #include "walrus/client/backup/partitions.h"
 #include "walrus/client/backup/permissions.h"
 #include "walrus/client/backup/retention.h"
@@ -170,14 +171,13 @@ Status update_topic(KafkaNodes& nodes, RecordCopier& copier, const Manifest& las
 
 // What is said of topics that are not in the backup would be refused when it is restored.
 void forget_others(Manifest& manifest) {
-    for (Group& group : manifest.groups)
-        std::erase_if(group.offsets, [&](const GroupOffset& at) {
-            return find_topic(manifest.topics, at.topic) == nullptr;
-        });
-    std::erase_if(manifest.groups, [](const Group& group) { return group.offsets.empty(); });
-    std::erase_if(manifest.cursors, [&](const SharedCursor& cursor) {
-        return find_topic(manifest.topics, cursor.topic) == nullptr;
-    });
+    const auto is_saved = [&](const std::string& topic) {
+        return find_topic(manifest.topics, topic) != nullptr;
+    };
+    keep_offsets(manifest.groups, is_saved);
+    keep_offsets(manifest.share_groups, is_saved);
+    std::erase_if(manifest.cursors,
+                  [&](const SharedCursor& cursor) { return !is_saved(cursor.topic); });
 }
 
 Status survey(KafkaNodes& nodes, const TakeOptions& options, Manifest& manifest) {
@@ -203,24 +203,24 @@ Status survey(KafkaNodes& nodes, const TakeOptions& options, Manifest& manifest)
             fmt::format("the backup does not include users, ACLs and quotas, which require the "
                         "admin API of a Walrus broker (--admin): {}",
                         access.error().message));
-    std::vector<std::string> share_groups;
+    Survey listed;
     const auto look = [&]() -> Status {
         WALRUS_RETURN_IF_ERROR(nodes.refresh());
         auto found = survey_cluster(nodes);
         if (!found) return std::move(found).error();
         WALRUS_RETURN_IF_ERROR(
-            check_groups_are_named(*found, options.allows_incomplete, options.observer));
+            check_groups_can_be_copied(*found, options.allows_incomplete, options.observer));
         manifest.topics = std::move(found->topics);
         manifest.groups = std::move(found->groups);
-        share_groups = std::move(found->share_groups);
+        manifest.share_groups = std::move(found->share_groups);
+        listed.listed_groups = std::move(found->listed_groups);
         manifest.taken_ms = options.clock.wall_ms();
         return look_up_ends(nodes, manifest.topics);
     };
     WALRUS_RETURN_IF_ERROR(between_commits(nodes, look));
-    for (const std::string& group : share_groups)
-        options.observer.warn(fmt::format(
-            "the backup does not include share group {}; only consumer groups are supported",
-            group));
+    auto configs = survey_group_configs(nodes, listed, options.observer);
+    if (!configs) return std::move(configs).error();
+    manifest.group_configs = std::move(*configs);
     return {};
 }
 

@@ -45,12 +45,13 @@ std::string utc(std::uint64_t time_ms) {
 
 struct Totals {
     std::size_t partitions = 0;
+    std::size_t groups = 0;     // Of both types.
     std::uint64_t records = 0;  // That can be read.
     std::uint64_t bytes = 0;    // Of the files that it needs.
 };
 
 Totals totals_of(const backup::Manifest& manifest) {
-    Totals totals;
+    Totals totals{.groups = manifest.groups.size() + manifest.share_groups.size()};
     for (const backup::Topic& topic : manifest.topics)
         for (const backup::Partition& partition : topic.partitions) {
             ++totals.partitions;
@@ -67,11 +68,17 @@ Json summary_json(const backup::Manifest& manifest) {
     const Totals totals = totals_of(manifest);
     Json topics = Json::array();
     for (const backup::Topic& topic : manifest.topics) topics.push_back(topic.name);
-    return {{"number", manifest.number},        {"time", utc(manifest.taken_ms)},
-            {"time_ms", manifest.taken_ms},     {"cluster_id", manifest.cluster_id},
-            {"topics", std::move(topics)},      {"partitions", totals.partitions},
-            {"records", totals.records},        {"bytes", totals.bytes},
-            {"groups", manifest.groups.size()}, {"has_users", !manifest.access.empty()}};
+    return {{"number", manifest.number},
+            {"time", utc(manifest.taken_ms)},
+            {"time_ms", manifest.taken_ms},
+            {"cluster_id", manifest.cluster_id},
+            {"topics", std::move(topics)},
+            {"partitions", totals.partitions},
+            {"records", totals.records},
+            {"bytes", totals.bytes},
+            {"groups", totals.groups},
+            {"has_users", !manifest.access.empty()},
+            {"share_groups", manifest.share_groups.size()}};
 }
 
 constexpr const char* kAccessPage = "/v1/access";
@@ -158,7 +165,7 @@ ExitCode take_backup(const Context& context, const BackupArguments& arguments) {
             "backup {} of {}: {} topics, {} groups, {} records, of which {} are new ({:.1f} "
             "MiB){}\n",
             taken->manifest.number, utc(taken->manifest.taken_ms), taken->manifest.topics.size(),
-            taken->manifest.groups.size(), totals.records, taken->copied.records,
+            totals.groups, totals.records, taken->copied.records,
             static_cast<double>(taken->copied.bytes) / (1 << 20), users_text(taken->manifest));
     }
     return context.finish();
@@ -175,7 +182,7 @@ ExitCode list_backups(const Context& context, const BackupArguments& arguments) 
         const Totals totals = totals_of(*manifest);
         all.push_back(summary_json(*manifest));
         table.add({std::to_string(number), utc(manifest->taken_ms),
-                   std::to_string(manifest->topics.size()), std::to_string(manifest->groups.size()),
+                   std::to_string(manifest->topics.size()), std::to_string(totals.groups),
                    std::to_string(totals.records),
                    fmt::format("{:.1f}", static_cast<double>(totals.bytes) / (1 << 20))});
     }
@@ -280,8 +287,8 @@ ExitCode restore_backup(const Context& context, const BackupArguments& arguments
         const Totals totals = totals_of(*restored);
         std::cout << fmt::format(
             "restored backup {} of {}: {} topics, {} groups, {} records ({:.1f} MiB){}\n",
-            restored->number, utc(restored->taken_ms), restored->topics.size(),
-            restored->groups.size(), totals.records, static_cast<double>(totals.bytes) / (1 << 20),
+            restored->number, utc(restored->taken_ms), restored->topics.size(), totals.groups,
+            totals.records, static_cast<double>(totals.bytes) / (1 << 20),
             acls_enforced.value_or(true)
                 ? users_text(*restored)
                 : "; with users, ACLs and quotas, but the ACLs are NOT enforced on every broker");
@@ -305,7 +312,7 @@ void on_chosen(CLI::App* verb, Context& context, std::shared_ptr<BackupArguments
 void add_backup(CLI::App& app, Context& context) {
     const auto arguments = std::make_shared<BackupArguments>();
     CLI::App* taking = app.add_subcommand(
-        "backup", "Back up topics, records, consumer group offsets, users, ACLs and quotas");
+        "backup", "Back up topics, records, group offsets and configs, users, ACLs and quotas");
     taking->footer(
         "\nExamples:\n  walrus-cli backup /backups/walrus\n"
         "  walrus-cli backup verify /backups/walrus\n"
@@ -365,7 +372,8 @@ void add_backup(CLI::App& app, Context& context) {
                          "extend, or exact for a backup of Walrus");
     restoring->add_flag(
         "--allow-incomplete", arguments->allows_incomplete,
-        "Continue even if the cluster expires committed offsets sooner than the source");
+        "Continue even if the cluster expires committed offsets sooner than the source, or does "
+        "not support share groups");
     on_chosen(restoring, context, arguments, restore_backup);
 }
 

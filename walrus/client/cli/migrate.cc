@@ -170,6 +170,7 @@ private:
                 {"topics", status.topics},
                 {"partitions", status.partitions},
                 {"groups", status.groups},
+                {"share_groups", status.share_groups},
                 {"acls", status.acls},
                 {"lag", status.lag},
                 {"copied_bytes", status.copied_bytes}};
@@ -202,8 +203,12 @@ private:
             print_line("{} records are equal in both clusters, and {} offsets are not copied yet",
                        verified_records_, status.lag);
         } else {
-            print_line("migrated {} topics with {} partitions, {} consumer groups and {} ACLs",
-                       status.topics, status.partitions, status.groups, status.acls);
+            print_line("migrated {} topics with {} partitions, {} consumer groups{} and {} ACLs",
+                       status.topics, status.partitions, status.groups - status.share_groups,
+                       status.share_groups == 0
+                           ? std::string()
+                           : fmt::format(", {} share groups", status.share_groups),
+                       status.acls);
             print_line("verified all end offsets, all committed offsets and {} records",
                        verified_records_);
             for (const std::string& warning : warnings_) print_line("check: {}", warning);
@@ -330,8 +335,8 @@ void add_migrate(CLI::App& app, Context& context) {
     add_retention_option(*command, arguments->retention, "extend");
     command->add_flag("--allow-incomplete", options.allows_incomplete,
                       "Continue even if missing permissions may hide topics or consumer groups, if "
-                      "Walrus expires committed offsets sooner than the source, or if it has "
-                      "deleted records since the cut-over");
+                      "Walrus expires committed offsets sooner than the source or does not support "
+                      "share groups, or if it has deleted records since the cut-over");
     add_source_options(command, arguments.get());
     command->callback([&context, arguments] {
         context.work = [&context, arguments] { return migrate_cluster(context, *arguments); };

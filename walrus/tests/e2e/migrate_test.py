@@ -24,6 +24,7 @@ from lib.partition_requests import (EARLIEST, LATEST, alter_configs, delete_reco
                                     describe_configs, keyed_record, list_offset)
 from lib.record_batches import GZIP, batch_at, record, seal
 from lib.server_case import ServerCase
+from lib.share_member import share_member
 from lib.waiting import PATIENCE_S, until
 
 ALTER_CLIENT_QUOTAS = 49
@@ -392,6 +393,65 @@ class Migration(TwoClusters):
                      text("ANONYMOUS") + struct.pack(">i", 1) + text("consumer_byte_rate") +
                      struct.pack(">d??", 150_000, False, False))
         self.assertEqual(self.migrate("--cut-over", "--max-rate=1MB")["verified_records"], 4)
+
+
+class ShareGroups(TwoClusters):
+    RESET = "share.auto.offset.reset"
+
+    def setUp(self):
+        super().setUp()
+        self.start_source()
+        for topic, group in (("t", "workers"), ("other", "others")):
+            self.fill(*[batch(b"job")] * 3, topic=topic, configs={"walrus.start.offsets": "7"})
+            self.groups(self.source, "reset", group, topic, "--type=share", "--to=8")
+        self.groups(self.source, "alter", "workers", "later", "-c", f"{self.RESET}=earliest")
+
+    def groups(self, server, *words):
+        return self.run_command(*self.cli(server), "groups", *words, code=0)
+
+    def copied(self):
+        """Returns the lag of each share group, and the reset policy of two group ids."""
+        lags = {g["group"]: g["lag"] for g in self.groups(self.target, "list")
+                if g["type"] == "share"}
+        return lags, [each["value"] for each in self.groups(self.target, "config", "workers",
+                                                            "later") if each["name"] == self.RESET]
+
+    def test_a_restore_sets_start_offsets_and_keeps_the_configs_of_the_target(self):
+        self.start_target()
+        self.assertEqual(self.backup()["share_groups"], 2)
+        self.restore("--topics=other")
+        self.assertEqual(self.copied(), ({"others": 2}, ["latest", "latest"]))
+        delete_topic(self.new, "other")
+        self.groups(self.target, "alter", "later", "-c", f"{self.RESET}=latest")
+        self.assertIn("group later keeps its value", str(self.restore()["notes"]))
+        self.assertEqual(self.copied(), ({"others": 2, "workers": 2}, ["earliest", "latest"]))
+
+    def test_a_migration_follows_the_source_until_the_cut_over(self):
+        self.start_target()
+        with share_member(self.source.kafka, "workers", "t"):
+            self.migrate("--cut-over", "--topics=other")
+            self.assertEqual(self.copied(), ({"others": 2}, ["latest", "latest"]))
+            with subprocess.Popen([*self.command, "--cut-over", "--topics=t"], text=True,
+                                  stderr=subprocess.PIPE) as waiting:
+                said = next((line for line in waiting.stderr if "waiting" in line), "")
+                waiting.kill()
+            self.assertIn("groups workers still have members", said)
+        self.groups(self.source, "reset", "workers", "t", "--to=7")
+        self.groups(self.target, "reset", "others", "other", "--to=end")
+        self.assertEqual(self.migrate("--cut-over")["share_groups"], 2)
+        self.assertEqual(self.copied(), ({"others": 0, "workers": 3}, ["earliest", "earliest"]))
+        self.groups(self.target, "alter", "workers", "--unset", self.RESET)
+        self.assertIn("group workers keeps its value", str(self.migrate("--cut-over")["warnings"]))
+        self.assertEqual(self.copied()[1], ["latest", "earliest"])
+
+    def test_a_target_without_share_groups_is_rejected_before_anything_is_copied(self):
+        self.start_target(*SMALL, "--bootstrap", "--raft-port=0", "--hold-cluster-version")
+        self.backup()
+        for output in (self.restore(code=1), self.migrate("--cut-over", code=1)):
+            self.assertIn("share groups others, workers cannot be copied", output)
+        self.assertEqual(self.run_command(*self.cli(self.target), "topics", "list", code=0), [])
+        self.assertIn("cannot be copied", str(self.restore("--allow-incomplete")["notes"]))
+        self.assertEqual(self.groups(self.target, "list"), [])
 
 
 class DifferentBrokers(TwoClusters):

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "walrus/client/backup/partitions.h"
+#include "walrus/client/group_requests.h"
 #include "walrus/protocol/kafka/consumer_group_messages.h"
 #include "walrus/protocol/kafka/group_admin_messages.h"
 #include "walrus/protocol/kafka/offset_messages.h"
@@ -56,6 +57,23 @@ Status add_consumer_members(KafkaLink& coordinator, const std::string& name,
     return {};
 }
 
+Status add_share_members(KafkaNodes& source, const std::string& name, GroupMembership& found) {
+    const auto group = describe_share_group(source, name);
+    if (!group) return group.error().code == Errc::kUnsupported ? Status() : group.error();
+    for (const DescribedShareMember& member : group->members)
+        found.topics.insert(member.topics.begin(), member.topics.end());
+    return {};
+}
+
+Status add_group_members(KafkaNodes& source, const std::string& name, const GroupListing& listed,
+                         GroupMembership& found) {
+    if (listed.protocol_type == kShareProtocolType) return add_share_members(source, name, found);
+    const auto coordinator = source.coordinator(name);
+    if (!coordinator) return coordinator.error();
+    WALRUS_RETURN_IF_ERROR(add_classic_members(**coordinator, name, found));
+    return found.topics.empty() ? add_consumer_members(**coordinator, name, found) : Status();
+}
+
 // Returns the topics for which an open transaction has offsets of the group.
 Result<std::set<std::string>> topics_with_pending_offsets(KafkaLink& coordinator,
                                                           const std::string& name,
@@ -94,7 +112,7 @@ Result<std::vector<std::string>> groups_in_transactions(KafkaNodes& source, cons
                                                         const MigrationOptions& options) {
     std::vector<std::string> groups;
     for (const auto& [name, listed] : survey.listed_groups) {
-        if (name.empty() || listed.protocol_type == "share" ||
+        if (name.empty() || listed.protocol_type == kShareProtocolType ||
             options.ignored_groups.contains(name))
             continue;
         const auto coordinator = source.coordinator(name);
@@ -113,12 +131,8 @@ Result<std::vector<std::string>> active_groups(KafkaNodes& source, const Survey&
         if (listed.state == "Empty" || listed.state == "Dead" ||
             options.ignored_groups.contains(name))
             continue;
-        const auto coordinator = source.coordinator(name);
-        if (!coordinator) return coordinator.error();
         GroupMembership found{.has_members = !listed.state.empty()};
-        WALRUS_RETURN_IF_ERROR(add_classic_members(**coordinator, name, found));
-        if (found.topics.empty())
-            WALRUS_RETURN_IF_ERROR(add_consumer_members(**coordinator, name, found));
+        WALRUS_RETURN_IF_ERROR(add_group_members(source, name, listed, found));
         // During a rebalance, the committed offsets are the only evidence of what a group reads.
         const bool reads_selected =
             found.topics.empty() ? std::ranges::binary_search(survey.groups, name, {}, &Group::name)

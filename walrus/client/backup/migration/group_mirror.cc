@@ -2,12 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
+#include "walrus/client/backup/copy_groups.h"
 #include "walrus/client/backup/restore.h"
-#include "walrus/protocol/kafka/group_admin_messages.h"
+#include "walrus/client/group_requests.h"
 
 namespace walrus::client::backup {
-
-using namespace protocol::kafka;
 
 namespace {
 
@@ -53,24 +54,50 @@ GroupChanges changes_of_group(const std::string& group, const OffsetPairs& pairs
     return changes;
 }
 
+std::map<std::string, OffsetPairs> pair_offsets(const std::vector<Group>& of_source,
+                                                const std::vector<Group>& of_target) {
+    std::map<std::string, OffsetPairs> groups;
+    const auto add = [&](const std::vector<Group>& all, const GroupOffset* OffsetPair::*side) {
+        for (const Group& group : all)
+            for (const GroupOffset& at : group.offsets)
+                if (at.offset >= 0) groups[group.name][{at.topic, at.partition}].*side = &at;
+    };
+    add(of_source, &OffsetPair::source);
+    add(of_target, &OffsetPair::target);
+    return groups;
+}
+
+// Returns true if consumers have run in a consumer group, or are running in a share group.
+bool is_group_in_use(const Survey& of_target, const std::string& name) {
+    const auto listed = of_target.listed_groups.find(name);
+    if (listed == of_target.listed_groups.end()) return false;
+    const GroupListing& group = listed->second;
+    return group.protocol_type == kShareProtocolType ? group.state != "Empty"
+                                                     : !group.protocol_type.empty();
+}
+
 // kBusy: the group has members.
-Status delete_offsets(KafkaNodes& target, const std::string& group,
-                      const std::vector<Place>& places) {
-    OffsetDeleteRequest request{.group_id = group};
-    for (const auto& [topic, partition] : places) {
-        if (request.topics.empty() || request.topics.back().name != topic)
-            request.topics.push_back({.name = topic});
-        request.topics.back().partitions.push_back({partition});
+Status change_consumer_group(KafkaNodes& target, const GroupChanges& changes) {
+    if (!changes.commits.offsets.empty())
+        WALRUS_RETURN_IF_ERROR(commit_offsets(target, changes.commits));
+    if (changes.deletions.empty()) return {};
+    return delete_committed_offsets(target, changes.commits.name, changes.deletions);
+}
+
+// Records the outcome of changing a group.  Returns every error except kBusy.
+Status record_group_change(const std::string& name, const Status& status,
+                           GroupDifferences& differences, const Observer& observer) {
+    if (status) {
+        ++differences.corrected;
+        return {};
     }
-    const auto link = target.coordinator(group);
-    const auto response = link ? (*link)->ask<OffsetDeleteResponse>(request, 0) : link.error();
-    if (!response) return response.error();
-    ErrorCode error = response->error;
-    for (const DeletedOffsetsOfTopic& topic : response->topics)
-        for (const DeletedOffset& partition : topic.partitions)
-            if (partition.error != ErrorCode::kNone) error = partition.error;
-    if (error == ErrorCode::kNone) return {};
-    return kafka_error(error, "cannot remove the outdated offsets of consumer group " + group);
+    if (status.error().code != Errc::kBusy) return status;
+    differences.blocked.insert(name);
+    observer.warn(
+        fmt::format("the offsets of group {} are not copied, because it has members in Walrus; "
+                    "stop them until the cut-over",
+                    name));
+    return {};
 }
 
 }  // namespace
@@ -78,42 +105,52 @@ Status delete_offsets(KafkaNodes& target, const std::string& group,
 Result<GroupDifferences> mirror_groups(KafkaNodes& target, const Survey& of_source,
                                        const Survey& of_target, const MirroredTopics& topics,
                                        bool is_repeated_cut_over, const Observer& observer) {
-    std::map<std::string, OffsetPairs> groups;
-    const auto add = [&](const Survey& survey, const GroupOffset* OffsetPair::*side) {
-        for (const Group& group : survey.groups)
-            for (const GroupOffset& at : group.offsets)
-                if (at.offset >= 0) groups[group.name][{at.topic, at.partition}].*side = &at;
-    };
-    add(of_source, &OffsetPair::source);
-    add(of_target, &OffsetPair::target);
     std::set<std::string> advancing;
     for (const auto& [name, topic] : topics)
         if ((topic.mark || is_repeated_cut_over) && !topic.is_ahead()) advancing.insert(name);
 
     GroupDifferences differences;
-    for (const auto& [name, pairs] : groups) {
-        const auto listed = of_target.listed_groups.find(name);
-        const bool is_in_use =
-            listed != of_target.listed_groups.end() && !listed->second.protocol_type.empty();
-        const GroupChanges changes =
-            changes_of_group(name, pairs, is_in_use, topics, advancing, observer);
+    for (const auto& [name, pairs] : pair_offsets(of_source.groups, of_target.groups)) {
+        const GroupChanges changes = changes_of_group(name, pairs, is_group_in_use(of_target, name),
+                                                      topics, advancing, observer);
         if (changes.commits.offsets.empty() && changes.deletions.empty()) continue;
-        Status status =
-            changes.commits.offsets.empty() ? Status() : commit_offsets(target, changes.commits);
-        if (status && !changes.deletions.empty())
-            status = delete_offsets(target, name, changes.deletions);
-        if (status) {
-            ++differences.corrected;
-            continue;
-        }
-        if (status.error().code != Errc::kBusy) return status.error();
-        differences.blocked.insert(name);
-        observer.warn(
-            fmt::format("the offsets of group {} are not copied, because it has members in Walrus; "
-                        "stop them until the cut-over",
-                        name));
+        WALRUS_RETURN_IF_ERROR(record_group_change(name, change_consumer_group(target, changes),
+                                                   differences, observer));
+    }
+    for (const auto& [name, pairs] : pair_offsets(of_source.share_groups, of_target.share_groups)) {
+        const GroupChanges changes = changes_of_group(name, pairs, is_group_in_use(of_target, name),
+                                                      topics, advancing, observer);
+        // An empty share group does not show whether its consumers have run.  If they have, they
+        // would skip records without these offsets.
+        for (const Place& place : changes.deletions)
+            observer.warn(fmt::format(
+                "share group {0} has start offsets for topic {1} only in Walrus; if they are "
+                "outdated, run `walrus-cli groups delete-offsets {0} {1}`",
+                name, place.first));
+        if (changes.commits.offsets.empty()) continue;
+        WALRUS_RETURN_IF_ERROR(record_group_change(name, set_start_offsets(target, changes.commits),
+                                                   differences, observer));
     }
     return differences;
+}
+
+Status mirror_group_configs(KafkaNodes& target, const Survey& of_source,
+                            const std::vector<GroupConfigs>& configs, const MirroredTopics& topics,
+                            const Observer& observer) {
+    const bool has_new_topics = std::ranges::any_of(
+        topics, [](const auto& topic) { return topic.second.was_never_completed(); });
+    std::map<std::string, bool> reads_new_topic;
+    for (const Group& group : groups_of_both_types(of_source))
+        for (const GroupOffset& at : group.offsets)
+            reads_new_topic[group.name] |= topics.at(at.topic).was_never_completed();
+    for (const GroupConfigs& group : configs) {
+        const bool follows =
+            reads_new_topic.try_emplace(group.name, has_new_topics || topics.empty()).first->second;
+        WALRUS_RETURN_IF_ERROR(copy_group_configs(
+            target, group, follows ? GroupConfigMode::kReplace : GroupConfigMode::kCompare,
+            observer));
+    }
+    return {};
 }
 
 }  // namespace walrus::client::backup

@@ -9,6 +9,7 @@
 
 #include "walrus/base/clock.h"
 #include "walrus/base/crc32c.h"
+#include "walrus/client/backup/copy_groups.h"
 #include "walrus/client/backup/migration/active_groups.h"
 #include "walrus/client/backup/permissions.h"
 #include "walrus/client/backup/restore.h"
@@ -28,7 +29,7 @@ bool has_same_ends(const Topic& left, const Topic& right) {
 }
 
 bool shows_activity(const Survey& before, const Survey& after) {
-    return before.groups != after.groups ||
+    return before.groups != after.groups || before.share_groups != after.share_groups ||
            !std::ranges::equal(before.topics, after.topics, has_same_ends);
 }
 
@@ -89,7 +90,8 @@ Result<Survey> Migration::survey_source() {
                 check_topic_permissions(source_, topic.name, ClusterRole::kSource));
     Result<Survey> survey = survey_with_offsets(source_, options_.topics);
     if (!survey) return survey;
-    WALRUS_RETURN_IF_ERROR(check_groups_are_named(*survey, options_.allows_incomplete, observer_));
+    WALRUS_RETURN_IF_ERROR(
+        check_groups_can_be_copied(*survey, options_.allows_incomplete, observer_));
     // A topic that existed earlier in this run may be about to be recreated.
     for (const std::string& name : options_.topics)
         if (find_topic(survey->topics, name) == nullptr)
@@ -97,9 +99,8 @@ Result<Survey> Migration::survey_source() {
                          fmt::format("cannot migrate topic {}: the source does not list it; check "
                                      "--topics and the principal's permissions",
                                      name)};
-    for (const std::string& group : survey->share_groups)
-        observer_.warn(
-            fmt::format("share group {} is not copied, because Walrus has no share groups", group));
+    WALRUS_RETURN_IF_ERROR(check_share_groups_are_supported(target_, survey->share_groups,
+                                                            options_.allows_incomplete, observer_));
     return survey;
 }
 
@@ -126,6 +127,7 @@ Result<bool> Migration::synchronize() {
                       options_.step == MigrationStep::kCutOver && !has_new_topics_, observer_);
     if (!groups) return groups.error();
     blocked_groups_ = std::move(groups->blocked);
+    WALRUS_RETURN_IF_ERROR(copy_configs_of_groups());
     WALRUS_RETURN_IF_ERROR(copy_acls());
     if (options_.topics.empty()) WALRUS_RETURN_IF_ERROR(topics_.report_deleted_topics());
     return has_changed || groups->corrected > 0;
@@ -154,7 +156,7 @@ Result<ConfigsByTopic> Migration::raised_retention(const std::set<std::string>& 
     const auto now_ms = static_cast<std::int64_t>(system_clock().wall_ms());
     const RetentionReview review{
         .mode = options_.retention, .served_ms = now_ms, .now_ms = now_ms, .copy = copy};
-    return review_retention(source_, topics, survey_.groups, review, observer_);
+    return review_retention(source_, topics, groups_of_both_types(survey_), review, observer_);
 }
 
 Status Migration::protect_reopened_topics() {
@@ -199,6 +201,13 @@ Status Migration::resume_records() {
     return {};
 }
 
+Status Migration::copy_configs_of_groups() {
+    auto configs = survey_group_configs(source_, survey_, observer_);
+    if (!configs) return configs.error();
+    if (!options_.topics.empty()) keep_configs_of(groups_of_both_types(survey_), *configs);
+    return mirror_group_configs(target_, survey_, *configs, topics_.topics(), observer_);
+}
+
 Status Migration::copy_acls() {
     if (!options_.topics.empty()) {
         observer_.warn("ACLs are not copied with --topics");
@@ -229,8 +238,13 @@ Status Migration::measure_lag() {
 MigrationStatus Migration::status() const {
     std::size_t partitions = 0;
     for (const Topic& topic : survey_.topics) partitions += topic.partitions.size();
-    return {survey_.topics.size(),  partitions, survey_.groups.size(), acl_count_, lag_,
-            records_.copied_bytes()};
+    return {.topics = survey_.topics.size(),
+            .partitions = partitions,
+            .groups = survey_.groups.size() + survey_.share_groups.size(),
+            .share_groups = survey_.share_groups.size(),
+            .acls = acl_count_,
+            .lag = lag_,
+            .copied_bytes = records_.copied_bytes()};
 }
 
 Result<std::string> Migration::cut_over_obstacle() {

@@ -15,7 +15,8 @@ namespace walrus::client::backup {
 struct MigrationStatus {
     std::size_t topics = 0;
     std::size_t partitions = 0;
-    std::size_t groups = 0;
+    std::size_t groups = 0;  // Of both types.
+    std::size_t share_groups = 0;
     std::size_t acls = 0;
     std::int64_t lag = 0;            // Offsets that the target lacks, as of the last measure_lag().
     std::uint64_t copied_bytes = 0;  // By this process.
@@ -29,9 +30,9 @@ public:
               const Observer& observer, ComparisonProgress on_progress);
 
     // Checks permissions and configs, and copies new topics and partitions, start offsets,
-    // committed offsets and ACLs.  Returns true if it had to change the topics or groups of the
-    // target, or if the source's topics, end offsets or committed offsets differ from those at the
-    // previous call.
+    // the offsets and configs of groups, and ACLs.  Returns true if it had to change the topics or
+    // groups of the target, or if the source's topics, end offsets or committed offsets differ from
+    // those at the previous call.
     Result<bool> synchronize();
     // Copies further records.  Returns false if the source has none.
     Result<bool> copy_some();
@@ -64,6 +65,8 @@ private:
     Status refresh_offsets();
     // Trims the copies as the source has been trimmed, and continues at their ends.
     Status resume_records();
+    // Copies the configs of all groups, or of the groups that read the selected topics.
+    Status copy_configs_of_groups();
     Status copy_acls();
 
     KafkaNodes& source_;
