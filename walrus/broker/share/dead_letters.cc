@@ -9,6 +9,7 @@
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/partition/partition.h"
 #include "walrus/broker/share/batch_run.h"
+#include "walrus/records/batch_copy.h"
 #include "walrus/records/record_batch_builder.h"
 #include "walrus/records/record_reader.h"
 
@@ -78,12 +79,15 @@ private:
             index %= std::max(count, 1);
         }
         const cluster::Topic* const topic = core_.find(name, index);
-        if (topic == nullptr ||
-            core_.configs.setting(topic->config, kDeadLetterTargetConfig) != "true" ||
-            core_.configs.is_compacted(topic->config))
+        if (topic == nullptr)
             return Error{Errc::kNotFound,
-                         fmt::format("the topic must exist, have {}=true, and not be compacted",
+                         fmt::format("the topic does not exist; create it with {}=true",
                                      kDeadLetterTargetConfig)};
+        if (core_.configs.setting(topic->config, kDeadLetterTargetConfig) != "true")
+            return Error{Errc::kNotFound, fmt::format("the topic lacks the config {}=true",
+                                                      kDeadLetterTargetConfig)};
+        if (core_.configs.is_compacted(topic->config))
+            return Error{Errc::kNotFound, "the topic is compacted; set cleanup.policy=delete"};
         return topic;
     }
 
@@ -154,6 +158,10 @@ private:
         while (batch && batch->records > 1 && batch->data.size() > max_bytes)
             batch = build(run, end, static_cast<std::int32_t>(batch->records / 2));
         if (!batch) return done_(batch.error());
+        // The record may have fitted into its own topic only because it was compressed.
+        if (batch->data.size() > max_bytes)
+            batch->data = Payload(
+                records::compressed(std::string(batch->data.text()), records::Compression::kZstd));
         if (batch->data.size() > max_bytes)
             return done_(Error{Errc::kTooLarge,
                                fmt::format("a dead letter has {} bytes, so raise the topic's "

@@ -56,7 +56,8 @@ std::string share_config_fault(const ConfigEntry& entry, const ShareOptions& opt
         return "it must be earliest, latest, or a duration such as by_duration:PT1H";
     if (entry.name != kDeadLetterTopicConfig || value.empty()) return {};
     if (!check_topic_name(value) || value.starts_with("__"))
-        return "it must be the name of a topic that is not internal";
+        return "it must be a topic name of letters, digits, '.', '_' and '-' that does not begin "
+               "with '__'";
     if (value.starts_with(options.dead_letter_prefix)) return {};
     return fmt::format("it must begin with '{}' (errors_deadletterqueue_topic_name_prefix)",
                        options.dead_letter_prefix);

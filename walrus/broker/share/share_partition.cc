@@ -14,6 +14,7 @@ namespace walrus::broker {
 namespace {
 
 constexpr std::uint64_t kShareReadBytes = 512 << 10;
+constexpr std::uint64_t kSmallRunBytes = 8 << 10;
 constexpr std::uint64_t kShareRetryMs = 100;
 constexpr std::uint64_t kShareFailurePauseMs = 1'000;
 constexpr std::uint64_t kIdleSharePartitionMs = 60'000;
@@ -49,6 +50,15 @@ auto SharePartition::while_open(Callback callback) {
 
 // --- the stored state ---
 
+// The index entry of partition 0 has the number of partitions with which the group began.
+bool SharePartition::is_added_partition() const {
+    const cluster::Topic* const first = context_.core.find(place().name, 0);
+    if (first == nullptr) return false;
+    const std::string& count =
+        context_.core.state().note(cluster::share_use_note(first->id, group_)).text;
+    return !count.empty() && std::cmp_greater_equal(place().index, leading_number(count));
+}
+
 void SharePartition::start() {
     if (!check()) return;
     const std::string& stored = context_.core.state().note(state_note_).text;
@@ -62,7 +72,7 @@ void SharePartition::start() {
             fmt::format("the stored state of share group '{}' in partition {}-{} is "
                         "malformed, so delivery restarts at the log start offset",
                         group_, place().name, place().index));
-    if (config_.starts_at_earliest || !stored.empty())
+    if (config_.starts_at_earliest || !stored.empty() || is_added_partition())
         return on_start(Result<Offset>(context_.core.topic(place().topic)->log_start_offset()));
     if (!config_.start_age_ms) return partition_->end_offset(on_start);
     const std::uint64_t now_ms = context_.core.loop.wall_ms();
@@ -127,7 +137,10 @@ std::vector<cluster::Note> SharePartition::begin_write() {
         {state_note_, encode(window_.stored(claim_)), note_version_}};
     if (mutant_on(Mutant::kShareStateForgetsRuns))
         notes.front().text = encode(cluster::ShareState{claim_, window_.stored(claim_).start});
-    if (note_version_ == 0) notes.push_back({cluster::share_use_note(place().topic, group_), "1"});
+    if (note_version_ != 0) return notes;
+    std::int32_t count = 1;
+    while (place().index == 0 && context_.core.find(place().name, count) != nullptr) ++count;
+    notes.push_back({cluster::share_use_note(place().topic, group_), std::to_string(count)});
     return notes;
 }
 
@@ -281,9 +294,11 @@ void SharePartition::read(const Preparations& preparations) {
     const bool is_committed = config_.is_read_committed;
     const SharedRun cached = reads_.cached.lock();
     if (!from) return end_preparations(preparations, ErrorCode::kNone, nullptr);
-    if (cached != nullptr && cached->is_read_committed == is_committed && cached->find(*from))
-        return end_preparations(preparations, ErrorCode::kNone, cached);
     const Offset end = partition_->readable_offsets().high_watermark;
+    // A small run is read again together with the newer records, which fills the responses.
+    if (cached != nullptr && cached->is_read_committed == is_committed && cached->find(*from) &&
+        (cached->batches.back().end >= end || cached->bytes.size() >= kSmallRunBytes))
+        return end_preparations(preparations, ErrorCode::kNone, cached);
     auto on_read = [this, self = shared_from_this(), preparations, from = *from, end,
                     is_committed](const FetchedBatches& fetched) {
         if (!check()) return end_preparations(preparations, ErrorCode::kNone, nullptr);

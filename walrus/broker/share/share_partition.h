@@ -81,6 +81,8 @@ private:
     template <class Callback>
     auto while_open(Callback callback);
     bool has_drain_request() const;
+    // Returns true if the partition was added after the group had begun to read its topic.
+    bool is_added_partition() const;
     void claim(const cluster::ShareState& state);
     // Starts what a change of the window requires: a write, a lock timer, dead letters and fetches.
     void changed();

@@ -43,13 +43,14 @@ protected:
 
 // --- what a client asks first ---
 
+// Kafka has withdrawn version 0 of four APIs of share groups.
 TEST_F(RequestsTest, EveryVersionThatIsOfferedBeginsAtZero) {
     for (std::int16_t version = 0; version <= 4; ++version) {
         const auto response = call<ApiVersionsResponse>(version, ApiVersionsRequest{});
         EXPECT_EQ(response.error, ErrorCode::kNone);
         EXPECT_EQ(response.api_keys.size(), kApis.size());
         for (const ApiVersionRange& range : response.api_keys) {
-            EXPECT_EQ(range.min_version, 0);
+            EXPECT_EQ(range.min_version, range.key >= 76 && range.key <= 79 ? 1 : 0);
             EXPECT_EQ(range.max_version, find_api(range.key)->max_version);
         }
     }

@@ -7,7 +7,7 @@ import struct
 from confluent_kafka import Producer, TopicPartition
 
 from lib.committed import consumer_of
-from lib.kafka_wire import Wire
+from lib.kafka_wire import Wire, text
 from lib.one_and_three import on_one_and_three, run_tests
 from lib.partition_requests import EARLIEST, delete_records, list_offset
 from lib.share_client import (
@@ -23,6 +23,8 @@ from lib.share_client import (
     Member,
 )
 from lib.waiting import PATIENCE_S
+
+CREATE_PARTITIONS = 37
 
 
 @on_one_and_three
@@ -41,8 +43,8 @@ class ShareGroups:
         self.produce(topic, records)
         return Group(self.servers, topic, **configs)
 
-    def join(self, group):
-        member = Member(group)
+    def join(self, group, partition=0):
+        member = Member(group, partition)
         self.addCleanup(member.disconnect)
         return member
 
@@ -59,6 +61,28 @@ class ShareGroups:
         self.until("the lag", lambda: group.progress() == (0, 3))
         second.disconnect()
         self.assertEqual(first.acquire(2), {3: 2, 4: 2})
+
+    def test_latest_skips_old_records_but_not_those_of_an_added_partition(self):
+        topic = self.topic(2)
+
+        def append(partition):
+            producer = Producer({"bootstrap.servers": self.bootstrap, "log_level": 0})
+            self.until("the partition", lambda: partition in producer.list_topics(
+                topic, PATIENCE_S).topics[topic].partitions)
+            producer.produce(topic, "job", partition=partition)
+            self.assertEqual(producer.flush(PATIENCE_S), 0)
+        append(0)
+        append(1)
+        group = Group(self.servers, topic, share_auto_offset_reset="latest")
+        first = self.join(group)
+        self.until("the start offset", lambda: not first.fetch() and group.progress() == (1, 0))
+        with Wire(self.servers[0].kafka) as client:
+            client.ask(CREATE_PARTITIONS, 0, struct.pack(">i", 1) + text(topic) +
+                       struct.pack(">iii?", 3, -1, 30_000, False))
+        append(2)
+        self.assertEqual(self.join(group, 2).acquire(1), {0: 1})
+        second = self.join(group, 1)
+        self.assertNotIn(0, self.until("a new record", lambda: append(1) or second.fetch()))
 
     def test_an_expired_lock_counts_towards_the_delivery_limit(self):
         group = self.queue(1, share_record_lock_duration_ms="100", share_delivery_count_limit="2")
@@ -126,6 +150,20 @@ class ShareGroups:
             (letter.key(), letter.value(), headers["trace"], headers["__dlq.errors.offset"]),
             (b"key", b"job1", b"1", b"1"))
 
+    def test_a_record_that_fits_only_compressed_gets_its_dead_letter(self):
+        target = f"dlq.large.{self.id().split('.')[-2]}"
+        group = Group(self.servers, self.topic(), errors_deadletterqueue_topic_name=target,
+                      errors_deadletterqueue_copy_record_enable="true")
+        with Wire(self.servers[0].kafka) as client:
+            client.create_topic(target, 1, {"errors.deadletterqueue.group.enable": "true"})
+        producer = Producer({"bootstrap.servers": self.bootstrap, "compression.type": "zstd",
+                             "message.max.bytes": 10_000_000})
+        producer.produce(group.topic, b"x" * 3_000_000)
+        self.assertEqual(producer.flush(PATIENCE_S), 0)
+        member = self.join(group)
+        self.assertEqual(member.acknowledge(REJECT, *member.acquire(1)), 0)
+        self.until("the dead letter", lambda: group.progress() == (1, 0))
+
     def test_only_an_empty_group_is_reset_or_deleted(self):
         group = self.queue(4)
         member = self.join(group)
@@ -169,10 +207,12 @@ class ShareGroups:
         for _ in range(int(os.environ.get("WALRUS_MUTATIONS", "300"))):
             held = self.until("a session", lambda: [member.fetch(2)] if member.wire else
                               member.fetch(2) and None)[0] or {0: 1}
-            api, body = chance.choice(((SHARE_FETCH, member.fetch_body(1, 0)), (
-                SHARE_ACKNOWLEDGE, member.acknowledge_body(chance.randrange(6), held))))
-            at = chance.randrange(len(group.id) + len(member.id) + (10 if api == SHARE_FETCH else 2),
-                                  len(body))
+            api = chance.choice((SHARE_FETCH, SHARE_ACKNOWLEDGE))
+            body = (member.fetch_body(1, 0) if api == SHARE_FETCH else
+                    member.acknowledge_body(chance.randrange(6), held))
+            # The mutation spares the ids, and the time for which a fetch waits.
+            spared = len(group.id) + len(member.id) + (10 if api == SHARE_FETCH else 2)
+            at = chance.randrange(spared, len(body))
             patch = chance.choice((chance.randbytes(1), chance.choice(extremes)))
             member.wire.ask(api, 2, b"\0" + body[:at] + patch + body[at + len(patch):] + b"\0")
             member.disconnect()
