@@ -100,6 +100,10 @@ void KafkaLink::wait_for_throttle() {
         ::poll(nullptr, 0, static_cast<int>((until_ns - now_ns) / 1'000'000));
 }
 
+bool is_login_error(const Error& error) {
+    return error.message.find(": cannot authenticate as ") != std::string::npos;
+}
+
 Error KafkaLink::login_error(std::string_view why) const {
     return {Errc::kInvalidArgument,
             peer_ + ": cannot authenticate as " + sasl_.username + ": " + std::string(why)};

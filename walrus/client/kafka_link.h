@@ -24,6 +24,8 @@ namespace walrus::client {
 // kNotLeader: another node has it, or nobody for the moment; worth another try.
 Error kafka_error(protocol::kafka::ErrorCode code, std::string_view what,
                   std::string_view message = {});
+// Returns true if a broker has rejected the client's credentials or its SASL mechanism.
+bool is_login_error(const Error& error);
 
 // One thread at a time.  Requests may be sent without waiting: answers come in their order.  After
 // an error of a call the connection has lost its place: every later call fails; connect again.

@@ -1,9 +1,12 @@
 #include "walrus/client/rdkafka.h"
 
+#include <poll.h>
+
 #include <array>
 
 #include "walrus/client/address.h"
 #include "walrus/client/connection_settings.h"
+#include "walrus/client/kafka_link.h"
 #include "walrus/client/oauth_login.h"
 
 namespace walrus::client {
@@ -96,6 +99,19 @@ Status set_tls(rd_kafka_conf_t* conf, const net::TlsFiles& files) {
     return {};
 }
 
+// librdkafka reports rejected credentials only as a timeout.  The attempts last about a second,
+// because a new user may not have reached this broker yet.
+Status check_credentials(const Address& address, const KafkaOptions& options) {
+    constexpr int kAttempts = 5;
+    constexpr int kLoginPauseMs = 150;
+    for (int attempt = 1;; ++attempt) {
+        const Result<KafkaLink> link = KafkaLink::connect(address, options);
+        if (link || !is_login_error(link.error())) return {};
+        if (attempt == kAttempts) return Error{Errc::kClosed, link.error().message};
+        ::poll(nullptr, 0, kLoginPauseMs);
+    }
+}
+
 Status reach_one(const KafkaOptions& options) {
     const auto addresses = parse_addresses(options.bootstrap, kDefaultKafkaPort);
     if (!addresses) return addresses.error();
@@ -104,6 +120,8 @@ Status reach_one(const KafkaOptions& options) {
     Status reached;
     for (const Address& address : *addresses) {
         auto stream = open_stream(address, *settings, options.timeout_ms);
+        const auto configured = stream ? connection_settings(options) : stream.error();
+        if (configured && configured->sasl) return check_credentials(address, options);
         if (stream) return {};
         reached = std::move(stream).error();
     }

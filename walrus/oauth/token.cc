@@ -70,16 +70,18 @@ Result<std::uint64_t> remaining_ms(const Json& claims, const TokenRules& rules,
     const Result<std::int64_t> left_ms = time_until_ms(claims, "exp", wall_ms);
     if (!left_ms) return left_ms.error();
     if (*left_ms + skew_ms <= 0)
-        return invalid_token(fmt::format(
-            "it has expired: its exp is {}, and sasl_oauthbearer_clock_skew_seconds is {}",
-            shown(claims.at("exp")), skew_ms / 1'000));
-    if (claims.contains("nbf")) {
+        return invalid_token(
+            fmt::format("it has expired: its exp is {}, the time is {}, and "
+                        "sasl_oauthbearer_clock_skew_seconds is {}",
+                        shown(claims.at("exp")), wall_ms / 1'000, skew_ms / 1'000));
+    if (!member(claims, "nbf").is_null()) {
         const Result<std::int64_t> wait_ms = time_until_ms(claims, "nbf", wall_ms);
         if (!wait_ms) return wait_ms.error();
         if (*wait_ms > skew_ms)
-            return invalid_token(fmt::format(
-                "it is not valid yet: its nbf is {}, and sasl_oauthbearer_clock_skew_seconds is {}",
-                shown(claims.at("nbf")), skew_ms / 1'000));
+            return invalid_token(
+                fmt::format("it is not valid yet: its nbf is {}, the time is {}, and "
+                            "sasl_oauthbearer_clock_skew_seconds is {}",
+                            shown(claims.at("nbf")), wall_ms / 1'000, skew_ms / 1'000));
     }
     return static_cast<std::uint64_t>(
         std::min(kLongestSessionMs, *left_ms < kShortestSessionMs ? *left_ms + skew_ms : *left_ms));
@@ -93,7 +95,7 @@ Result<std::string> subject_of(const Json& claims, const TokenRules& rules) {
         return subject;
     return invalid_token(fmt::format(
         "its {} (sasl_oauthbearer_sub_claim_name) is {}, and must be a name of at most "
-        "{} bytes other than ANONYMOUS and *",
+        "{} bytes, without control characters, other than ANONYMOUS and *",
         rules.subject_claim, shown(member(claims, rules.subject_claim)), kMaxSubjectBytes));
 }
 
@@ -132,8 +134,11 @@ Result<TokenIdentity> verify_token(std::string_view token, const TokenRules& rul
     const auto header = decode_part(token.substr(0, first_dot));
     const auto claims = decode_part(token.substr(first_dot + 1, last_dot - first_dot - 1));
     std::optional<std::string> signature = base64url_decode(token.substr(last_dot + 1));
-    if (!header || !claims || !signature)
-        return invalid_token("its header, its claims or its signature is malformed");
+    if (!header || !claims)
+        return invalid_token(
+            fmt::format("its {} is malformed: it must be a JSON object in base64url",
+                        header ? "payload" : "header"));
+    if (!signature) return invalid_token("its signature is malformed: it must be in base64url");
     Result<SignedText> signed_text = read_header(*header);
     if (!signed_text) return signed_text.error();
     signed_text->text = token.substr(0, last_dot);

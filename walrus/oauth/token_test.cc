@@ -101,7 +101,7 @@ TEST_F(TokenTest, TheSessionLastsUntilTheExpiryOrWithinTheSkew) {
     EXPECT_EQ(verify(token(R"({"nbf":1800000030})"))->lifetime_ms, 60'000U);
     EXPECT_EQ(verify(token(R"({"exp":1800000001.5})"))->lifetime_ms, 1'500U);
     EXPECT_EQ(verify(token(R"({"exp":1799999990})"))->lifetime_ms, 20'000U);
-    EXPECT_EQ(verify(token(R"({"exp":1e300})"))->lifetime_ms, 1'000'000'000'000'000U);
+    EXPECT_EQ(verify(token(R"({"exp":1e300})"))->lifetime_ms, 366 * 86'400'000ULL);
 }
 
 TEST_F(TokenTest, ThePrincipalIsTheConfiguredClaimWithThePrefix) {

@@ -11,6 +11,7 @@
 #include "walrus/base/clock.h"
 #include "walrus/base/printable.h"
 #include "walrus/client/connection_settings.h"
+#include "walrus/client/kafka_link.h"
 
 namespace walrus::client {
 namespace {
@@ -130,8 +131,9 @@ Result<HttpAnswer> Context::post(const std::string& path, const std::string& bod
 ExitCode Context::fail(const Error& error) const {
     std::cout.flush();
     fmt::print(stderr, "walrus-cli: {}\n", printable(error.message));
-    if (const char* text = advice(error.code); text != nullptr && !quiet)
-        fmt::print(stderr, "  {}\n", text);
+    const char* const text =
+        is_login_error(error) ? "Check the sasl.* properties given with -X." : advice(error.code);
+    if (text != nullptr && !quiet) fmt::print(stderr, "  {}\n", text);
     return exit_code(error.code);
 }
 

@@ -1,4 +1,4 @@
-"""An OpenID Connect provider on loopback, whose keys a test can rotate and whose server can fail."""
+"""An OpenID Connect provider on loopback.  A test can rotate its keys and make it fail."""
 
 import base64
 import json
@@ -11,24 +11,25 @@ from pathlib import Path
 CLIENT_ID, CLIENT_SECRET = "billing", "test-secret"
 
 
-def base64url(data):
+def base64url(data: bytes) -> str:
     return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
 
 
-def openssl(*arguments, data=None):
+def openssl(*arguments: str | Path, data: bytes | None = None) -> bytes:
     return subprocess.run(["openssl", *arguments], input=data, capture_output=True,
                           check=True).stdout
 
 
 class IdentityProvider:
-    def __init__(self, directory):
-        self.directory, self.keys = Path(directory), []
+    def __init__(self, directory: str):
+        self.directory = Path(directory)
+        self.keys: list[dict[str, str]] = []
         self.is_down, self.lifetime_s, self.issued = False, 600, 0
         self.rotate()
         provider = self
 
         class Handler(BaseHTTPRequestHandler):
-            def do_GET(self):
+            def do_GET(self) -> None:
                 self.rfile.read(int(self.headers.get("Content-Length", 0)))
                 status, document = provider.respond(self.path, self.headers.get("Authorization"))
                 body = json.dumps(document).encode()
@@ -37,21 +38,21 @@ class IdentityProvider:
                 self.end_headers()
                 self.wfile.write(body)
 
-            def do_POST(self):
+            def do_POST(self) -> None:
                 self.do_GET()
 
-            def log_message(self, *_):
+            def log_message(self, format: str, *_: object) -> None:
                 pass
 
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         self.issuer = f"http://127.0.0.1:{self.server.server_port}"
         threading.Thread(target=self.server.serve_forever, args=(0.02,)).start()
 
-    def close(self):
+    def close(self) -> None:
         self.server.shutdown()
         self.server.server_close()
 
-    def rotate(self):
+    def rotate(self) -> None:
         """Adds a key, which signs all further tokens."""
         name = f"key{len(list(self.directory.glob('key*')))}"
         file = self.directory / name
@@ -60,7 +61,7 @@ class IdentityProvider:
         self.keys = [*self.keys, {"kty": "RSA", "kid": name, "e": "AQAB",
                                   "n": base64url(bytes.fromhex(modulus))}]
 
-    def token(self, **changes):
+    def token(self, **changes: object) -> str:
         key = self.keys[-1]["kid"]
         claims = {"iss": self.issuer, "aud": "walrus", "sub": CLIENT_ID,
                   "exp": int(time.time()) + self.lifetime_s, **changes}
@@ -69,7 +70,7 @@ class IdentityProvider:
         signature = openssl("dgst", "-sha256", "-sign", self.directory / key, data=signed.encode())
         return f"{signed}.{base64url(signature)}"
 
-    def respond(self, path, authorization):
+    def respond(self, path: str, authorization: str | None) -> tuple[int, object]:
         if self.is_down:
             return 503, {}
         if path == "/keys":

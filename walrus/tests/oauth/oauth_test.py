@@ -121,7 +121,8 @@ class OAuth(ServerCase):
         self.assertTrue(is_served(renewed))
 
     def test_acls_apply_to_the_prefixed_principal(self):
-        acls = self.write("acls", "allow sso:billing all topic:ours\nallow billing all topic:other\n")
+        acls = self.write("acls", "allow sso:billing all topic:ours\n"
+                                  "allow billing all topic:other\n")
         self.serve("--sasl-oauthbearer-principal-prefix=sso:", f"--acl-file={acls}")
         with Wire(self.server.kafka) as client:
             authenticate(client, self.provider.token())
@@ -144,6 +145,13 @@ class OAuth(ServerCase):
         self.assertEqual(producer.returncode, 0, errors)
         consumer = self.cli("consume", "jobs", "--from", "beginning", "-n", str(len(lines)))
         self.assertEqual(consumer.communicate(timeout=PATIENCE_S)[0].split(), lines)
+
+    def test_the_cli_reports_a_rejected_token(self):
+        self.serve("--sasl-oauthbearer-sub-claim-name=absent")
+        listing = self.cli("topics", "list")
+        errors = listing.communicate(timeout=PATIENCE_S)[1]
+        self.assertIn("the broker rejects the token", errors)
+        self.assertEqual(listing.returncode, 4)
 
     def test_the_cli_explains_a_wrong_secret_without_printing_it(self):
         self.serve()
