@@ -16,7 +16,6 @@
 #include <filesystem>
 #include <map>
 #include <memory>
-#include <new>
 #include <optional>
 #include <span>
 #include <string>
@@ -40,6 +39,7 @@
 #include "walrus/node/config/reload.h"
 #include "walrus/node/config/security_warnings.h"
 #include "walrus/node/disk_facts.h"
+#include "walrus/node/exhausted_resources.h"
 #include "walrus/node/log_output.h"
 #include "walrus/node/remote/object_store_host.h"
 #include "walrus/node/server.h"
@@ -522,34 +522,6 @@ void Running::notify_reloading() {
 
 // --- the process ---
 
-// Threads and event loops are created in many places, and report a lack of resources only by an
-// exception.  The handler allocates nothing, because memory may be what is lacking.
-void explain_exhausted_resources() {
-    static const std::terminate_handler kPrevious = std::get_terminate();
-    std::set_terminate([] {
-        const auto report = [](const char* cause) {
-            std::fprintf(stderr,
-                         "walrusd: cannot get a thread, memory or a file descriptor (%s); lower "
-                         "the settings loops and shards, or raise the limits of the process "
-                         "(ulimit -d, -v, -u and -n, or TasksMax)\n",
-                         cause);
-            ::_exit(kRuntime);
-        };
-        try {
-            if (const auto thrown = std::current_exception()) std::rethrow_exception(thrown);
-        } catch (const std::bad_alloc&) {
-            report("out of memory");
-        } catch (const std::system_error& error) {
-            const int code = error.code().value();
-            if (code == EAGAIN || code == ENOMEM || code == EMFILE || code == ENFILE)
-                report(error.what());
-        } catch (...) {
-            kPrevious();
-        }
-        kPrevious();
-    });
-}
-
 int check_config(const ResolvedConfig& config, const Arguments& arguments) {
     net::AsioLoop loop;
     const Status status = Server::check(config, loop);
@@ -568,7 +540,7 @@ int check_config(const ResolvedConfig& config, const Arguments& arguments) {
 
 int main_of(int argc, char** argv) {
     ignore_stray_signals();
-    explain_exhausted_resources();
+    explain_exhausted_resources<kRuntime>();
     hold_signals(SIG_BLOCK, {SIGHUP});
     Arguments arguments;
     if (const auto code = parse_arguments(argc, argv, arguments)) return *code;
