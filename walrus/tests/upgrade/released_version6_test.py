@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""Opens what cluster version 6 stores: a broker with a tiered topic, and its bucket.
+"""Opens what cluster version 6 stores: a tiered topic or a share group, and their bucket.
 
-released_version6_test.py --make ARCHIVE creates such an archive with the current broker.
+released_version6_test.py --make ARCHIVE and --make-share ARCHIVE create such archives with the
+current broker.
 """
 
 import os
@@ -15,12 +16,14 @@ from pathlib import Path
 from confluent_kafka import Producer, TopicPartition  # type: ignore
 
 from lib.committed import committed_offset, consumer_of, read
-from lib.kafka_wire import Wire
+from lib.kafka_wire import Wire, batch
+from lib.share_client import ACCEPT, REJECT, RELEASE, Group, Member
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import Walrusd, extract_data
 from released_version5_test import pack
 
 ARCHIVES = sorted(Path(__file__).parents[1].glob("released/*/version6.txz"))
+SHARE_ARCHIVES = sorted(Path(__file__).parents[1].glob("released/*/share.txz"))
 CONFIGS = {"remote.storage.enable": "true", "local.retention.bytes": "1", "retention.ms": "-1",
            "walrus.segment.records": "10"}
 COMMITTED = [b"%d" % number for number in range(30) if number % 3]
@@ -58,6 +61,25 @@ def make(archive: str) -> None:
         pack(archive, scratch, "data", "bucket")
 
 
+def make_share(archive: str) -> None:
+    """Of six records, 0 and 2 are accepted, 3 is released, and 4 waits for a dead-letter topic."""
+    with tempfile.TemporaryDirectory() as scratch:
+        Path(scratch, "bucket").mkdir()
+        with broker(Path(scratch), "data") as server, Wire(server.kafka) as client:
+            assert client.create_topic("t", 1, CONFIGS) == (0, None)
+            for number in range(6):
+                assert client.produce("t", batch(b"%d" % number)) == (0, number)
+            member = Member(Group([server], "t", "workers",
+                                  errors_deadletterqueue_topic_name="dlq.t"))
+            member.acquire(6)
+            for kind, offset in ((ACCEPT, 0), (ACCEPT, 2), (RELEASE, 3), (REJECT, 4)):
+                assert member.acknowledge(kind, offset) == 0
+            subprocess.run([os.environ["WALRUS_CLI"], "cluster", "checkpoint"], check=True,
+                           env=server.cli_environment())
+            server.kill()
+        pack(archive, scratch, "data", "bucket")
+
+
 def local_segments(server: Walrusd) -> int:
     [line] = [line for line in server.get("/metrics").splitlines()
               if line.startswith("walrus_segment_replicas ")]
@@ -80,9 +102,26 @@ class Released(unittest.TestCase):
     def test_an_empty_broker_restores_the_checkpoint(self) -> None:
         self.check("empty", "--restore-from-object-store")
 
+    def test_a_share_group_continues_after_a_restart_and_after_a_restore(self) -> None:
+        [archive] = SHARE_ARCHIVES
+        for data, *flags in (("data",), ("empty", "--restore-from-object-store")):
+            scratch = Path(self.enterContext(tempfile.TemporaryDirectory()))
+            extract_data(archive, scratch)
+            with broker(scratch, data, *flags) as server, Wire(server.kafka) as client:
+                group = Group([server], "t", "workers")
+                member = Member(group)
+                self.assertEqual(member.acquire(3), {1: 1, 3: 2, 5: 1})
+                self.assertEqual(member.acknowledge(ACCEPT, 1, 3, 5), 0)
+                client.create_topic("dlq.t", 1, {"errors.deadletterqueue.group.enable": "true"})
+                until("the dead letter", lambda group=group: group.progress() == (6, 0))
+                self.assertEqual(len(read(server.kafka, "dlq.t")), 1)
+                member.disconnect()
+
 
 if __name__ == "__main__":
     if len(sys.argv) == 3 and sys.argv[1] == "--make":
         make(sys.argv[2])
+    elif len(sys.argv) == 3 and sys.argv[1] == "--make-share":
+        make_share(sys.argv[2])
     else:
         unittest.main()
