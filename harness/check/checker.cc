@@ -32,6 +32,8 @@ std::string_view anomaly_name(AnomalyKind kind) {
         case AnomalyKind::kStaleRead: return "stale-read";
         case AnomalyKind::kOpenVisible: return "G1b";
         case AnomalyKind::kHalfTransaction: return "half-transaction";
+        case AnomalyKind::kRedelivery: return "redelivery";
+        case AnomalyKind::kUnfinished: return "unfinished";
     }
     return "unknown";
 }

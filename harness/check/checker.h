@@ -32,10 +32,13 @@ enum class AnomalyKind {
     kStaleRead,            // Acknowledged, not there for a read, and there for a later one.
     kOpenVisible,          // Read before its transaction was asked to end (G1b).
     kHalfTransaction,      // Some of its records are there, and some are not.
+    kRedelivery,           // A share group got a record after its ACCEPT, or twice without a fault.
+    kUnfinished,           // A share group received a record, and never finished it.
 };
 inline constexpr std::size_t kAnomalyKinds = 8;  // A benchmark's verdict has the first kinds.
 inline constexpr std::size_t kHistoryAnomalyKinds = 11;
 inline constexpr std::size_t kTransactionAnomalyKinds = 13;  // In a history with transactions.
+inline constexpr std::size_t kShareAnomalyKinds = 15;        // In a history with share groups.
 std::string_view anomaly_name(AnomalyKind kind);
 
 struct Anomaly {

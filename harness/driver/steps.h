@@ -5,10 +5,12 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <stop_token>
 #include <string>
 #include <vector>
 
+#include "harness/driver/share_group.h"
 #include "harness/driver/streams.h"
 
 namespace walrus::harness {
@@ -25,6 +27,7 @@ enum class StepAction {
     kDescribeGroups,
     kDescribeTransactions,
     kDeleteGroups,
+    kShareConsume,
     // The harness does the rest itself.
     kCreateTopics,
     kDeleteTopics,
@@ -64,6 +67,8 @@ struct Step {
     bool stalls = false;
     std::vector<std::string> metrics = {};
     std::vector<std::string> expect = {};
+    bool commit_sync = false;  // See ShareConsumerOptions.
+    bool measured = true;      // The step counts towards the totals of its row.
 
     bool operator==(const Step&) const = default;
 };
@@ -93,6 +98,10 @@ public:
     // Connects to one broker.  Returns a function that sends a trivial request and awaits the
     // response.  Any thread may call it.
     virtual Result<std::function<Status()>> make_ping(const std::string& address) const = 0;
+    // Configures a new share group that starts at the earliest offsets, and waits until every
+    // broker has the configs.  `topics` must outlive the result.
+    virtual Result<std::unique_ptr<ShareGroup>> open_share_group(const TopicSet& topics,
+                                                                 const std::string& name) const = 0;
 };
 
 }  // namespace walrus::harness

@@ -70,6 +70,20 @@ struct IncomingRecord {
     std::uint64_t omitted_bytes = 0;
 };
 
+// The outcome of the ACCEPT with which a member of a share group answered one delivery.
+enum class AcceptOutcome : std::uint8_t {
+    kConfirmed,
+    kFailed,   // It was never sent, or the broker rejected it without any effect.
+    kUnknown,  // The response was lost, or its error leaves the effect open.
+};
+
+struct Acceptance {
+    std::uint32_t partition = 0;
+    std::int64_t offset = 0;
+    std::uint32_t delivery_count = 1;  // As the broker reported it with the record.
+    AcceptOutcome outcome = AcceptOutcome::kConfirmed;
+};
+
 class ConsumerListener {
 public:
     virtual ~ConsumerListener() = default;
@@ -83,6 +97,8 @@ public:
     virtual bool needs_details() const { return false; }
     // Reports that the broker has confirmed the commit of `offset`, the next offset to read.
     virtual void committed(std::uint32_t /*partition*/, std::int64_t /*offset*/) {}
+    // A member of a share group calls this once for each record that it has received.
+    virtual void accepted(const Acceptance& /*acceptance*/) {}
 };
 
 // One member of a consumer group.  It commits the offsets of the records that it has received.

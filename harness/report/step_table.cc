@@ -13,9 +13,10 @@
 namespace walrus::harness {
 namespace {
 
-constexpr std::array<std::pair<const char*, const char*>, 14> kStepColumns = {{
+constexpr std::array<std::pair<const char*, const char*>, 15> kStepColumns = {{
     {"time", "time_ns"},
     {"operations", "operations"},
+    {"records/s", "records_per_s"},
     {"p99", "p99_ns"},
     {"MB/s", "mb_per_s"},
     {"CPU", "cpu_ns"},

@@ -7,6 +7,9 @@ namespace {
 
 constexpr std::uint32_t kGroupPollMs = 50;
 constexpr std::uint64_t kRejoinBackoffNs = 200'000'000;
+// A member learns its assignment from heartbeats, and a run is too short for the usual interval.
+constexpr ShareConsumerOptions kShareMemberOptions{
+    .max_records = 20, .heartbeat_ms = 500, .timeout_ms = 10'000};
 
 }  // namespace
 
@@ -50,7 +53,7 @@ void GroupMember::run() {
                            .end_ns = now_ns,
                            .error = polled.error().message,
                            .group = plan_.group});
-            leave();
+            if (plan_.share_group == nullptr) leave();
             clock_.wait_until(now_ns + kRejoinBackoffNs);
         } else if (period_ns > 0 && now_ns >= turn_ns && has_received && !staying_) {
             // Leaving only after a delivery lets the group progress, however short the interval is.
@@ -62,6 +65,12 @@ void GroupMember::run() {
 }
 
 Status GroupMember::join() {
+    if (plan_.share_group != nullptr) {
+        ShareConsumerOptions options = kShareMemberOptions;
+        options.commit_sync = plan_.member % 2 == 1;  // A group uses both ways to acknowledge.
+        client_ = plan_.share_group->consumer(options, *this);
+        return {};
+    }
     auto consumer = streams_.consumer(topics_, topics_.all(), topics_.groups[plan_.group], *this);
     if (!consumer) return std::move(consumer).error();
     client_ = std::move(*consumer);
@@ -104,6 +113,13 @@ void GroupMember::committed(std::uint32_t partition, std::int64_t offset) {
                      .topic = partition,
                      .offset = static_cast<std::uint64_t>(offset),
                      .at_ns = clock_.monotonic_ns()});
+}
+
+void GroupMember::accepted(const Acceptance& acceptance) {
+    history_.accept(
+        {.group = plan_.group, .at_ns = clock_.monotonic_ns(), .acceptance = acceptance});
+    if (acceptance.outcome == AcceptOutcome::kConfirmed)
+        committed(acceptance.partition, acceptance.offset + 1);
 }
 
 void GroupMember::assigned(const std::vector<std::uint32_t>& partitions) {

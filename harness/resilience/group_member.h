@@ -1,4 +1,4 @@
-// GroupMember: one member of a consumer group in a resilience run.
+// GroupMember: one member of a consumer group or a share group in a resilience run.
 #pragma once
 
 #include <atomic>
@@ -8,6 +8,7 @@
 #include <thread>
 #include <vector>
 
+#include "harness/driver/share_group.h"
 #include "harness/driver/streams.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/resilience/clients/run_builder.h"
@@ -23,12 +24,16 @@ struct GroupMemberPlan {
     std::uint64_t rebalance_every_ns = 0;
     std::uint64_t run_id = 0;
     bool records_commits = false;
+    const ShareGroup* share_group = nullptr;  // Null for a consumer group.
 };
 
 // Polls on its own thread and writes its assignments and records to the history.  When its turn
 // comes, and after an error, it leaves the group and joins again as a new client.  The new client
 // has the id member + members in the history, and knows only the committed offsets.  All
 // constructor arguments must outlive the member.
+//
+// A member of a share group also writes the outcome of each ACCEPT, and keeps its client after an
+// error.
 class GroupMember final : private ConsumerListener {
 public:
     GroupMember(Streams& streams, const TopicSet& topics, HistoryWriter& history, PacedClock& clock,
@@ -72,6 +77,7 @@ private:
     void revoked() override {}
     bool needs_details() const override { return true; }
     void committed(std::uint32_t partition, std::int64_t offset) override;
+    void accepted(const Acceptance& acceptance) override;
 
     Streams& streams_;
     const TopicSet& topics_;

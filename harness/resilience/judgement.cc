@@ -89,8 +89,9 @@ void judge_safety(const History& history, const ResilienceCheck& check, ProofJud
             continue;
         }
         // A consumer that has not caught up may only be late.
-        const bool may_be_late = kind == AnomalyKind::kUnseen && history.header.rules >= 2 &&
-                                 (!history.busy.empty() || !history.slow_client.empty());
+        const bool may_be_late =
+            (kind == AnomalyKind::kUnseen || kind == AnomalyKind::kUnfinished) &&
+            history.header.rules >= 2 && (!history.busy.empty() || !history.slow_client.empty());
         reasons.add(
             may_be_late ? ProofOutcome::kLiveness : ProofOutcome::kSafety,
             fmt::format("{}: {} ({}{})", name, anomaly.count, fmt::join(anomaly.examples, "; "),
@@ -264,6 +265,14 @@ void add_workload_json(const HistoryHeader& header, const HistoryVerdict& verdic
                                       {"assignments", group.assignments},
                                       {"handovers", group.handovers}});
     }
+    for (const ShareFigures& group : verdict.share_groups) {
+        document["share_groups"].push_back({{"members", header.members},
+                                            {"received", group.received},
+                                            {"redelivered", group.redelivered},
+                                            {"confirmed", group.confirmed},
+                                            {"unconfirmed", group.unconfirmed},
+                                            {"archived", group.archived}});
+    }
 }
 
 // Returns a line about lost records that were acknowledged without an offset, or "".  Such records
@@ -294,7 +303,7 @@ std::string refusal_text(const History& history, const ProofJudgement& judgement
            "back\n";
 }
 
-// Returns one line for each consumer group.
+// Returns one line for each consumer group or share group.
 std::string groups_text(const HistoryVerdict& verdict) {
     std::string text;
     for (std::size_t i = 0; i < verdict.groups.size(); ++i) {
@@ -304,6 +313,15 @@ std::string groups_text(const HistoryVerdict& verdict) {
             "after a rebalance\n",
             i, format_count(group.received), format_count(group.redelivered),
             format_count(group.handovers));
+    }
+    for (std::size_t i = 0; i < verdict.share_groups.size(); ++i) {
+        const ShareFigures& group = verdict.share_groups[i];
+        text += fmt::format(
+            "  share group {}: received {} records, {} redelivered; {} accepted, {} accepted "
+            "without a confirmation, {} archived\n",
+            i, format_count(group.received), format_count(group.redelivered),
+            format_count(group.confirmed), format_count(group.unconfirmed),
+            format_count(group.archived));
     }
     return text;
 }
@@ -386,6 +404,9 @@ std::string_view anomaly_meaning(AnomalyKind kind) {
         case AnomalyKind::kStaleRead: return "a read missed records that were already acknowledged";
         case AnomalyKind::kOpenVisible: return "records of an open transaction were read";
         case AnomalyKind::kHalfTransaction: return "only part of a transaction is in the log";
+        case AnomalyKind::kRedelivery:
+            return "a share group got records again after their ACCEPT, or before any fault";
+        case AnomalyKind::kUnfinished: return "a share group never finished records that it got";
     }
     return "";
 }
@@ -432,8 +453,10 @@ json judgement_json(const History& history, const ProofJudgement& judgement) {
     const HistoryVerdict& verdict = judgement.verdict;
     json anomalies = json::object();
     const bool has_transactions = std::ranges::any_of(history.appends, &AppendOp::ending_ns);
-    for (std::size_t i = 0;
-         i < (has_transactions ? kTransactionAnomalyKinds : kHistoryAnomalyKinds); ++i) {
+    const std::size_t kinds = history.header.has_share_groups() ? kShareAnomalyKinds
+                              : has_transactions                ? kTransactionAnomalyKinds
+                                                                : kHistoryAnomalyKinds;
+    for (std::size_t i = 0; i < kinds; ++i) {
         const Anomaly& anomaly = verdict.anomalies[i];
         anomalies[std::string(anomaly_name(static_cast<AnomalyKind>(i)))] = {
             {"count", anomaly.count}, {"examples", anomaly.examples}};

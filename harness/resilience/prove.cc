@@ -35,6 +35,7 @@ namespace {
 
 constexpr std::uint64_t kLookNs = 5'000'000;
 constexpr std::uint64_t kPatienceForLateNs = 5'000'000'000;
+constexpr std::uint64_t kShareProgressPollNs = 200'000'000;
 constexpr std::uint64_t kReadAgainNs = 1'000'000'000;
 // Final reads mostly wait for the broker, up to 10 s each if their topic is gone.
 constexpr std::uint32_t kParallelReads = 32;
@@ -115,6 +116,10 @@ private:
             return Error{Errc::kUnsupported,
                          "retention and [churn] need Kafka brokers that the harness starts"};
         }
+        if (scenario_.load.has_share_groups && (nodes == nullptr || !nodes->request_client())) {
+            return Error{Errc::kUnsupported,
+                         "share_groups needs Kafka brokers that the harness starts"};
+        }
         if (std::ranges::any_of(scenario_.faults, &FaultPlan::await_may_stop) &&
             (nodes == nullptr || nodes->broker_admin() == nullptr)) {
             return Error{Errc::kUnsupported,
@@ -178,7 +183,8 @@ private:
                    .nodes = nodes == nullptr ? 0 : nodes->count(),
                    .has_lagging_reads = request_.has_synchronous_reads,
                    .lacks_node_reads =
-                       nodes != nullptr && nodes->count() > 1 && !nodes->has_node_readers()};
+                       nodes != nullptr && nodes->count() > 1 && !nodes->has_node_readers(),
+                   .delivery_limit = load.has_share_groups ? kShareDeliveryLimit : 0};
         auto history = HistoryWriter::create(request_.history, header_);
         if (!history) return std::move(history).error();
         history_ = std::move(*history);
@@ -223,13 +229,21 @@ private:
 
     Status start_group(std::uint32_t group) {
         const ResilienceLoad& load = scenario_.load;
+        const ShareGroup* share_group = nullptr;
+        if (load.has_share_groups) {
+            auto opened =
+                system_.nodes()->request_client()->open_share_group(topics_, topics_.groups[group]);
+            if (!opened) return std::move(opened).error();
+            share_group = share_groups_.emplace_back(std::move(*opened)).get();
+        }
         for (std::uint32_t member = 0; member < load.stream.consumers; ++member) {
             const GroupMemberPlan plan{.group = group,
                                        .member = member,
                                        .members = load.stream.consumers,
                                        .rebalance_every_ns = load.stream.rebalance_every_ns,
                                        .run_id = request_.run_id,
-                                       .records_commits = scenario_.check.availability.has_value()};
+                                       .records_commits = scenario_.check.availability.has_value(),
+                                       .share_group = share_group};
             members_.push_back(std::make_unique<GroupMember>(*system_.streams(), topics_, *history_,
                                                              clock_, plan));
             WALRUS_RETURN_IF_ERROR(members_.back()->start());
@@ -334,9 +348,26 @@ private:
                 clock_.wait_until(clock_.monotonic_ns() + kLookNs);
             }
         }
+        for (std::uint32_t group = 0; group < share_groups_.size(); ++group)
+            await_share_group(group, deadline_ns);
         for (const auto& member : members_) member->begin_stop();
         for (const auto& member : members_) member->stop();
         for (const auto& consumer : consumers_) consumer->stop();
+    }
+
+    // Waits until the coordinator reports no lag, and writes its last report to the history.  The
+    // members keep polling meanwhile, so they receive any record whose ACCEPT the brokers lost.
+    void await_share_group(std::uint32_t group, std::uint64_t deadline_ns) {
+        const auto has_no_lag = [](const ShareProgress& partition) { return partition.lag == 0; };
+        auto progress = share_groups_[group]->progress();
+        while (!(progress && std::ranges::all_of(*progress, has_no_lag)) &&
+               clock_.monotonic_ns() < deadline_ns) {
+            clock_.wait_until(clock_.monotonic_ns() + kShareProgressPollNs);
+            progress = share_groups_[group]->progress();
+        }
+        if (progress) return history_->share_progress({group, std::move(*progress)});
+        history_->stall(fmt::format("cannot describe the offsets of share group {}: {}", group,
+                                    progress.error().message));
     }
 
     // Reads every partition through every node.  Returns the end offset of each partition.
@@ -493,6 +524,7 @@ private:
     std::string phase_ = "start";
     ValuePool payloads_;
     TopicSet topics_;  // Empty unless the load needs streams.
+    std::vector<std::unique_ptr<ShareGroup>> share_groups_;
     // Clients end before the history that they write to.
     std::vector<std::unique_ptr<GroupMember>> members_;
     std::vector<std::unique_ptr<ProofConsumer>> consumers_;

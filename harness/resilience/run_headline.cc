@@ -29,6 +29,8 @@ std::string anomaly_clause(AnomalyKind kind, std::uint64_t count) {
         case AnomalyKind::kStaleRead: return "left " + counted("record") + " out of a read";
         case AnomalyKind::kOpenVisible: return "served " + counted("uncommitted record");
         case AnomalyKind::kHalfTransaction: return "stored only part of " + counted("transaction");
+        case AnomalyKind::kRedelivery: return "wrongly redelivered " + counted("record");
+        case AnomalyKind::kUnfinished: return "left " + counted("record") + " unfinished";
     }
     return "";
 }

@@ -42,7 +42,8 @@ std::string workload_sentence(const HistoryHeader& header) {
     if (header.keys > 0) text += ", " + with_noun(header.keys, "key");
     if (header.groups == 0)
         return fmt::format("{}, {}.", text, with_noun(header.consumers, "consumer"));
-    return fmt::format("{}, {} of {}.", text, with_noun(header.groups, "consumer group"),
+    const char* const group = header.has_share_groups() ? "share group" : "consumer group";
+    return fmt::format("{}, {} of {}.", text, with_noun(header.groups, group),
                        with_noun(header.members, "member"));
 }
 
@@ -94,6 +95,10 @@ bool can_occur(const ProofRun& run, AnomalyKind kind) {
     if (kind == AnomalyKind::kOpenVisible || kind == AnomalyKind::kHalfTransaction) {
         return std::ranges::any_of(run.history.appends, &AppendOp::ending_ns);
     }
+    const bool has_share_groups = run.history.header.has_share_groups();
+    if (kind == AnomalyKind::kRedelivery || kind == AnomalyKind::kUnfinished)
+        return has_share_groups;
+    if (kind == AnomalyKind::kPollSkip && has_share_groups) return false;
     if (kind == AnomalyKind::kPollSkip || kind == AnomalyKind::kUnseen) {
         return run.history.header.readers() > 0;
     }
@@ -154,7 +159,7 @@ std::string checks_table(const PageRuns& runs) {
         if (!availability || !availability->values.at(key.measure).limit) continue;
         add_row(key.key, key.title, [&](const ProofRun& run) { return limit_cell(run, key); });
     }
-    for (std::size_t i = 0; i < kTransactionAnomalyKinds; ++i) {
+    for (std::size_t i = 0; i < kShareAnomalyKinds; ++i) {
         const auto kind = static_cast<AnomalyKind>(i);
         if (std::ranges::none_of(runs, [&](const ProofRun* run) { return can_occur(*run, kind); }))
             continue;

@@ -162,6 +162,7 @@ struct ResilienceLoad : Workload {
     std::uint64_t settle_ns = 20'000'000'000;  // For consumers to get everything, at the end.
     std::uint64_t retention_ns = 0;  // The topics' retention.ms.  0 means that no record expires.
     ChurnPlan churn = {};
+    bool has_share_groups = false;  // The groups are share groups instead of consumer groups.
 
     // Returns the number of partitions of all topics together.
     std::uint32_t partition_count() const { return topics * stream.partitions; }

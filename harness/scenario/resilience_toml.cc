@@ -63,10 +63,10 @@ constexpr std::array kNetworks = {NetworkKind::kNone, NetworkKind::kNamespaces, 
                                   NetworkKind::kAuto};
 constexpr std::array<std::string_view, 2> kDirections = {"in", "out"};
 constexpr std::uint64_t kLeastBytesPerS = 1'000;
-constexpr std::array<std::string_view, 13> kAnomalies = {
-    "lost-write", "duplicate", "nonmonotonic-poll",    "corrupt", "phantom",
-    "G1a",        "poll-skip", "inconsistent-offsets", "unseen",  "replica-divergence",
-    "stale-read", "G1b",       "half-transaction"};
+constexpr std::array<std::string_view, 15> kAnomalies = {
+    "lost-write", "duplicate", "nonmonotonic-poll",    "corrupt",    "phantom",
+    "G1a",        "poll-skip", "inconsistent-offsets", "unseen",     "replica-divergence",
+    "stale-read", "G1b",       "half-transaction",     "redelivery", "unfinished"};
 constexpr std::array<std::string_view, 4> kKinds = {"measure", "resilience", "suite", "driver"};
 
 constexpr std::uint64_t kMostTopics = 1'000;
@@ -99,6 +99,9 @@ void read_load_groups(TomlTable& table, ResilienceLoad& load) {
                         load.stream.partitions, format_count(kMaxLoadPartitions)));
     }
     load.readers = small(table.count("groups", load.readers, 0, kMostClients));
+    load.has_share_groups = table.flag("share_groups", load.has_share_groups);
+    if (load.has_share_groups && load.readers == 0)
+        table.problem("share_groups", "needs groups (the number of share groups)");
     load.stream.rebalance_every_ns =
         table.duration_ns("rebalance_every", load.stream.rebalance_every_ns);
     if (load.readers > 0 && load.stream.consumers == 0) {
@@ -528,6 +531,8 @@ Status check_load(const ResilienceLoad& load, const Capabilities& capabilities) 
         return Error{Errc::kUnsupported,
                      "does not support retention or [churn]; use the driver kafka or walrusd"};
     }
+    if (load.needs_transient_clients() && load.has_share_groups)
+        return Error{Errc::kUnsupported, "cannot combine share_groups with retention or [churn]"};
     if (load.needs_streams() && !capabilities.streams) {
         return Error{Errc::kUnsupported,
                      "does not support partitions, keys or consumer groups; use the driver kafka "

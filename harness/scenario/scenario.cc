@@ -105,6 +105,7 @@ std::string_view step_action_name(StepAction action) {
                                                                           "describe-groups",
                                                                           "describe-transactions",
                                                                           "delete-groups",
+                                                                          "share-consume",
                                                                           "create-topics",
                                                                           "delete-topics",
                                                                           "wait",

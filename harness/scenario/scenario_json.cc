@@ -108,6 +108,8 @@ WALRUS_JSON_KEYS(Step) {
     io("stalls", v.stalls);
     io("metrics", v.metrics);
     io("expect", v.expect);
+    io.later("commit_sync", v.commit_sync, v.commit_sync);
+    io.later("measured", v.measured, !v.measured);
 }
 
 WALRUS_JSON_KEYS(Row) {

@@ -26,7 +26,7 @@ void read_action_keys(TomlTable& table, Step& step) {
             name == "connections" || name == "request_partitions" || name == "in_flight";
         value = static_cast<Count>(table.count(key, value, is_positive ? 1 : 0, max));
     };
-    if (is(kProduce, kConsume, kTransact, kCommit, kInitTransactions))
+    if (is(kProduce, kConsume, kTransact, kCommit, kInitTransactions, kShareConsume))
         count("count", step.count, kMaxStepCount);
     if (is(kJoinGroup)) count("count", step.count, kMaxConnections);
     if (is(kProduce, kConsume, kTransact, kCommit, kInitTransactions))
@@ -46,10 +46,12 @@ void read_action_keys(TomlTable& table, Step& step) {
     if (is(kConsume)) step.rack = table.text("rack", step.rack);
     if (is(kInitTransactions)) count("open", step.open, kMaxStepCount);
     if (is(kJoinGroup)) step.protocol = table.text("protocol", step.protocol);
+    if (is(kJoinGroup)) step.commit_sync = table.flag("commit_sync", step.commit_sync);
     if (is(kKill, kStop, kRemove)) step.brokers = table.text("brokers", step.brokers);
     step.duration_ns = table.duration_ns("duration", step.duration_ns);
     step.until = table.text("until", step.until);
     step.stalls = table.flag("stalls", step.stalls);
+    step.measured = table.flag("measured", step.measured);
     for (auto [key, list] :
          {std::pair("metrics", &step.metrics), std::pair("expect", &step.expect)})
         if (auto given = table.texts(key); table.has(key)) *list = std::move(given);
@@ -74,8 +76,11 @@ void check_step(const Step& step, std::uint64_t partitions, TomlTable& table) {
     if (step.open > std::max<std::uint64_t>(step.count, 1))
         table.problem("open", "must not be more than count");
     if (step.brokers.empty()) table.problem("brokers", "must not be empty");
-    if (step.protocol != "consumer" && step.protocol != "pattern" && step.protocol != "classic")
-        table.problem("protocol", "must be \"consumer\", \"pattern\" or \"classic\"");
+    if (step.protocol != "consumer" && step.protocol != "pattern" && step.protocol != "classic" &&
+        step.protocol != "share")
+        table.problem("protocol", "must be \"consumer\", \"pattern\", \"classic\" or \"share\"");
+    if (step.commit_sync && step.protocol != "share")
+        table.problem("commit_sync", "needs protocol = \"share\"");
     if (step.repeat && (step.count > 0 || (step.duration_ns == 0 && step.until.empty())))
         table.problem("repeat", "needs duration or until, and cannot be combined with count");
     if (step.repeat && step.clients > 0 && step.action == StepAction::kProduce)
@@ -90,6 +95,19 @@ void check_step(const Step& step, std::uint64_t partitions, TomlTable& table) {
         if (limit && limit->name == "stall_ns" && !step.stalls)
             table.problem("expect", "a limit for the stall needs stalls = true");
     }
+}
+
+// Checks that an action on the members of a group comes after a join-group of the right protocol.
+void check_group(const Step& step, const std::vector<Step>& earlier, TomlTable& table) {
+    const auto has_joined = [&](bool is_share) {
+        return std::ranges::any_of(earlier, [&](const Step& each) {
+            return each.action == StepAction::kJoinGroup && (each.protocol == "share") == is_share;
+        });
+    };
+    if (step.action == StepAction::kHeartbeat && !has_joined(false))
+        table.problem("do", "heartbeat needs an earlier step join-group for a consumer group");
+    if (step.action == StepAction::kShareConsume && !has_joined(true))
+        table.problem("do", "share-consume needs an earlier join-group with protocol = \"share\"");
 }
 
 }  // namespace
@@ -134,9 +152,7 @@ void read_steps(TomlTable& row_table, const StepDefaults& defaults, Row& row, Pr
                 (step.partitions + step.topics - 1) / step.topics * step.topics;
         }
         check_step(step, partitions, table);
-        if (step.action == StepAction::kHeartbeat &&
-            std::ranges::count(row.steps, StepAction::kJoinGroup, &Step::action) == 0)
-            table.problem("do", "heartbeat needs an earlier step join-group");
+        check_group(step, row.steps, table);
         if (step.action == StepAction::kDeleteTopics) partitions = 0;
         row.steps.push_back(std::move(step));
     }
@@ -145,6 +161,8 @@ void read_steps(TomlTable& row_table, const StepDefaults& defaults, Row& row, Pr
             row_table.problem("steps", "is required by this measure");
         return;
     }
+    if (std::ranges::none_of(row.steps, &Step::measured))
+        row_table.problem("steps", "needs at least one step without measured = false");
     if (row.measure != Measure::kSteps && row_table.has("measure"))
         row_table.problem("measure", "cannot be combined with steps");
     for (const char* key : {"workload", "ending", "expect", "p99"})

@@ -54,6 +54,8 @@ TEST(StepsToml, AMistakeIsReportedWithItsCause) {
         {R"({ do = "create-topics", name = "x", partitions = 7, topics = 3 })",
          "multiple of topics"},
         {R"({ do = "heartbeat" })", "earlier step join-group"},
+        {R"({ do = "join-group" }, { do = "share-consume" })", "with protocol = \"share\""},
+        {R"({ do = "join-group", commit_sync = true })", "needs protocol = \"share\""},
         {R"({ do = "init-transactions", count = 2, open = 5 })", "more than count"},
         {R"({ do = "produce", partitions = 9000 })", "the topics have 2502 partitions"},
         {R"({ do = "produce", batch_bytes = "1MB" })", "100 MiB"},

@@ -4,6 +4,7 @@
 #include <signal.h>
 
 #include <algorithm>
+#include <cmath>
 #include <future>
 #include <mutex>
 #include <set>
@@ -57,12 +58,18 @@ public:
         if (!metrics) return metrics.error();
         figures.values.merge(*metrics);
         const BrokerCost cost = watch.finish(figures);
-        write.broker.cpu_ns += cost.cpu_ns;
-        write.broker.compiler_cpu_ns += cost.compiler_cpu_ns;
-        write.broker.written_bytes += cost.written_bytes;
-        write.window_ns += time_ns;
-        write.latency_ns.merge(latency_);
-        write.appends = write.records = write.latency_ns.count();
+        if (step.action == StepAction::kShareConsume) {
+            figures.values["records_per_s"] = std::round(static_cast<double>(latency_.count()) *
+                                                         1e9 / static_cast<double>(time_ns));
+        }
+        if (step.measured) {
+            write.broker.cpu_ns += cost.cpu_ns;
+            write.broker.compiler_cpu_ns += cost.compiler_cpu_ns;
+            write.broker.written_bytes += cost.written_bytes;
+            write.window_ns += time_ns;
+            write.latency_ns.merge(latency_);
+            write.appends = write.records = write.latency_ns.count();
+        }
         write.steps.push_back(std::move(figures));
         if (step.action == StepAction::kCreateTopics)
             write.effective_config = system_.effective_config();

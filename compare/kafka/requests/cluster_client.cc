@@ -67,12 +67,16 @@ Status ClusterClient::retry(const std::function<Status()>& attempt) {
         if (status || status.error().code != Errc::kNotLeader) return status;
         if (now_ns() > deadline_ns)
             return Error{Errc::kTimeout, "retried for two minutes: " + status.error().message};
-        close_busy_links();
-        leaders_.clear();
-        coordinator_.reset();
-        if (backoff_ns > 0) addresses_.clear();
+        forget_routes(backoff_ns > 0);
         harness::machine_clock().wait_until(now_ns() + backoff_ns);
     }
+}
+
+void ClusterClient::forget_routes(bool with_brokers) {
+    close_busy_links();
+    leaders_.clear();
+    coordinator_.reset();
+    if (with_brokers) addresses_.clear();
 }
 
 void ClusterClient::close_busy_links() {

@@ -77,6 +77,10 @@ public:
     Result<std::int32_t> coordinator(const std::string& key, bool is_transaction);
     // Closes the connections that still wait for a response.
     void close_busy_links();
+    void close_link(std::int32_t broker) { links_.erase(broker); }
+    // Closes the busy connections, and makes the next calls look up the leaders and the coordinator
+    // again.  With `with_brokers`, they also look up the brokers.
+    void forget_routes(bool with_brokers);
 
     // Sends one request without retries.  An error in the response is returned as an error.
     template <class Response, class Request>

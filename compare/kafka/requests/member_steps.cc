@@ -97,6 +97,7 @@ Status join_classic_group(RequestState& state, const harness::StepCall& call,
 }  // namespace
 
 Status join_group_step(RequestState& state, const harness::StepCall& call) {
+    if (call.step.protocol == "share") return join_share_group_step(state, call);
     const auto count = static_cast<std::uint32_t>(std::max<std::uint64_t>(call.step.count, 1));
     state.group = "members-" + call.step.name;
     state.is_classic = call.step.protocol == "classic";

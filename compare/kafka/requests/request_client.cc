@@ -4,6 +4,7 @@
 #include <array>
 
 #include "compare/kafka/requests/request_state.h"
+#include "compare/kafka/requests/share_client.h"
 #include "walrus/protocol/kafka/cluster_messages.h"
 
 namespace walrus::compare {
@@ -24,6 +25,7 @@ public:
         if (codec != kCodecs.end())
             state_.codec = static_cast<records::Compression>(codec - kCodecs.begin());
         state_.is_idempotent = producer["enable.idempotence"] == "true";
+        state_.is_read_committed = options.transactional;
     }
 
     void prepare(const harness::Step& step) override {
@@ -45,6 +47,7 @@ public:
             case kInitTransactions: return init_transactions_step(state_, call);
             case kJoinGroup: return join_group_step(state_, call);
             case kHeartbeat: return heartbeat_step(state_, call);
+            case kShareConsume: return share_consume_step(state_, call);
             case kDescribeGroups:
             case kDeleteGroups: return administer_groups_step(state_, call);
             case kDescribeTransactions: return describe_transactions_step(state_, call);
@@ -67,6 +70,11 @@ public:
                     open->ask<kafka::ApiVersionsResponse>(kafka::ApiVersionsRequest{}, 0));
                 return {};
             });
+    }
+
+    Result<std::unique_ptr<harness::ShareGroup>> open_share_group(
+        const harness::TopicSet& topics, const std::string& name) const override {
+        return open_kafka_share_group(state_.options, topics, name, state_.is_read_committed);
     }
 
 private:

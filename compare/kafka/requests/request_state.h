@@ -16,10 +16,13 @@ struct JoinedMember {
     std::vector<kafka::HeldTopic> owned = {};
 };
 
+class ShareMembers;
+
 struct RequestState {
     client::KafkaOptions options;
     records::Compression codec = records::Compression::kNone;
     bool is_idempotent = true;
+    bool is_read_committed = false;  // For share groups.
 
     // For each partition, one past the highest acknowledged offset.
     std::vector<std::atomic<std::int64_t>> ends = {};
@@ -29,6 +32,7 @@ struct RequestState {
     std::string group = {};              // The group of `members`.
     bool is_classic = false;
     std::vector<JoinedMember> members = {};
+    std::shared_ptr<ShareMembers> share_members = {};  // Those of the last joined share group.
 };
 
 // Returns the number of partitions that the step uses, and the number in each of its requests.
@@ -55,5 +59,7 @@ Status describe_transactions_step(RequestState& state, const harness::StepCall& 
 Status administer_groups_step(RequestState& state, const harness::StepCall& call);
 Status join_group_step(RequestState& state, const harness::StepCall& call);
 Status heartbeat_step(RequestState& state, const harness::StepCall& call);
+Status join_share_group_step(RequestState& state, const harness::StepCall& call);
+Status share_consume_step(RequestState& state, const harness::StepCall& call);
 
 }  // namespace walrus::compare

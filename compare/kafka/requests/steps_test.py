@@ -69,6 +69,20 @@ class Steps(unittest.TestCase):
         described = steps["describe-transactions"]
         self.assertIn(25, [value for name, value in described.items() if "@" in name])
 
+    def test_a_share_group_accepts_every_record_once(self):
+        for commit_sync in ("false", "true"):
+            with self.subTest(commit_sync=commit_sync):
+                self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+                steps = self.run_steps(f"""
+                    {{ do = "produce", count = 50, measured = false }},
+                    {{ do = "join-group", protocol = "share", count = 5, \
+                       commit_sync = {commit_sync} }},
+                    {{ do = "share-consume", name = "some", count = 100 }},
+                    {{ do = "share-consume", name = "rest" }}""")
+                self.assertGreaterEqual(steps["some"]["operations"], 100)
+                self.assertEqual(steps["some"]["operations"] + steps["rest"]["operations"], 600)
+                self.assertIn("records/s", self.output)
+
     def test_a_broker_is_replaced(self):
         steps = self.run_steps("""
             { do = "produce", batch_bytes = "100KB" }, { do = "kill", brokers = "n3" },

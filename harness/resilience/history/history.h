@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "harness/driver/leadership.h"
+#include "harness/driver/share_group.h"
 #include "harness/resilience/history/power_cut.h"
 #include "harness/workload/journal.h"
 #include "walrus/base/result.h"
@@ -83,6 +84,19 @@ struct CommitOp {
     std::uint32_t topic = 0;
     std::uint64_t offset = 0;
     std::uint64_t at_ns = 0;
+};
+
+// A member of a share group learned the outcome of an ACCEPT at `at_ns`.
+struct AcceptOp {
+    std::uint32_t group = 0;
+    std::uint64_t at_ns = 0;
+    Acceptance acceptance = {};
+};
+
+// The coordinator's report about a share group at the end of the run.
+struct ShareProgressOp {
+    std::uint32_t group = 0;
+    std::vector<ShareProgress> partitions = {};
 };
 
 struct LeaderSample {
@@ -202,7 +216,10 @@ struct HistoryHeader {
     bool has_lagging_reads = false;
     // The system has several nodes, but its client cannot be directed to one of them.
     bool lacks_node_reads = false;
+    // The delivery count at which a share group gives a record up.  0: they are consumer groups.
+    std::uint32_t delivery_limit = 0;
 
+    bool has_share_groups() const { return delivery_limit > 0; }
     // Returns the number of consumers and groups that must each receive every record.
     std::uint32_t readers() const { return consumers + groups; }
     // Returns the number, below readers(), of the consumer or group that made the poll.
@@ -223,6 +240,8 @@ struct History {
     std::vector<PollOp> audits = {};
     std::vector<AssignmentOp> assignments = {};
     std::vector<CommitOp> commits = {};
+    std::vector<AcceptOp> accepts = {};
+    std::vector<ShareProgressOp> share_progress = {};
     std::vector<LeaderSample> leaders = {};
     std::vector<TrafficSample> traffic = {};
     std::vector<TimeSpan> host_pauses = {};  // Times in which the harness itself could not run.

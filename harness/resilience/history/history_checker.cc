@@ -9,11 +9,10 @@
 #include <unordered_set>
 
 #include "harness/resilience/history/retention.h"
+#include "harness/resilience/history/share_checker.h"
 
 namespace walrus::harness {
 namespace {
-
-constexpr std::size_t kHistoryExamples = 5;
 
 // Which record: writer and sequence in one number.
 using RecordId = std::uint64_t;
@@ -103,9 +102,7 @@ private:
     };
 
     void note(AnomalyKind kind, std::uint64_t count, const std::string& example) {
-        Anomaly& anomaly = verdict_.anomalies[static_cast<std::size_t>(kind)];
-        anomaly.count += count;
-        if (anomaly.examples.size() < kHistoryExamples) anomaly.examples.push_back(example);
+        verdict_.note(kind, count, example);
     }
 
     // Counts an anomaly of one record.
@@ -526,6 +523,7 @@ private:
 
     // Checks that each consumer group received every record of the final log, in order.
     void check_groups() {
+        if (history_.header.has_share_groups()) return check_share_groups(history_, verdict_);
         const GroupDeliveries deliveries(history_);
         verdict_.groups = deliveries.figures();
         for (const auto& [poll, offset] : deliveries.rewinds()) {

@@ -6,7 +6,8 @@
 //   - a failed one is nowhere; an unknown one may be there once, and must stay after it was read;
 //   - an offset holds one record, whoever asks: acknowledgements, polls, final reads, every node;
 //   - a consumer goes forward, is led past no record, and in the end has got everything;
-//   - a consumer group receives every record at least once, and none before an earlier one.
+//   - a consumer group receives every record at least once, and none before an earlier one;
+//   - a share group finishes every record, and gets none again after its ACCEPT (share_checker.h).
 //
 // With retention, these rules hold for a record until it may have expired (retention.h).
 #pragma once
@@ -32,6 +33,16 @@ enum class RecordFate : std::uint8_t {
 };
 inline constexpr std::size_t kRecordFates = 5;
 
+// What became of the records that one share group received.
+struct ShareFigures {
+    std::uint64_t received = 0;     // Distinct records.
+    std::uint64_t redelivered = 0;  // Deliveries of records that the group had already received.
+    std::uint64_t confirmed = 0;    // Records with a confirmed ACCEPT.
+    // Records without one, which the coordinator reports as finished after an ACCEPT was sent.
+    std::uint64_t unconfirmed = 0;
+    std::uint64_t archived = 0;  // Records that reached the delivery limit without an ACCEPT.
+};
+
 struct HistoryVerdict {
     // Records.
     std::uint64_t acknowledged = 0;
@@ -39,7 +50,7 @@ struct HistoryVerdict {
     std::uint64_t unknown = 0;
     std::uint64_t in_log = 0;         // Of this run, in the final reads.
     std::uint64_t unknown_found = 0;  // Of unknown outcome, and there.
-    std::array<Anomaly, kTransactionAnomalyKinds> anomalies;
+    std::array<Anomaly, kShareAnomalyKinds> anomalies;
     // Topics of which no final read reached the end: whether anything of them is lost is not known.
     std::vector<std::uint32_t> unread_topics;
     // Acknowledged records of the unread topics, and those of `expired_unread`.
@@ -53,12 +64,20 @@ struct HistoryVerdict {
     std::uint64_t read_stale = 0;
     std::vector<RecordFate> fates;     // One for each of History::appends.
     std::vector<GroupFigures> groups;  // One for each consumer group.
+    std::vector<ShareFigures> share_groups;
 
     const Anomaly& operator[](AnomalyKind kind) const {
         return anomalies[static_cast<std::size_t>(kind)];
     }
     std::uint64_t lost_acknowledged() const {
         return (*this)[AnomalyKind::kLostWrite].count - lost_unacknowledged;
+    }
+    // Counts an anomaly, and keeps the first few examples.
+    void note(AnomalyKind kind, std::uint64_t count, const std::string& example) {
+        constexpr std::size_t kExamples = 5;
+        Anomaly& anomaly = anomalies[static_cast<std::size_t>(kind)];
+        anomaly.count += count;
+        if (anomaly.examples.size() < kExamples) anomaly.examples.push_back(example);
     }
     // Found, in the order of AnomalyKind.
     std::vector<AnomalyKind> found() const;

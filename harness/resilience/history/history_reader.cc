@@ -26,6 +26,8 @@ public:
         if (op == "unknown") return done(line, Outcome::kUnknown);
         if (op == "poll" || op == "final" || op == "audit") return poll(line, op);
         if (op == "assign") return assign(line);
+        if (op == "accept") return accept(line);
+        if (op == "share-progress") return share_progress(line);
         if (op == "fault") return fault(line);
         if (op == "sample") return sample(line);
         if (op == "leaders") return leaders(line);
@@ -114,7 +116,8 @@ private:
                            .rules = line.value("rules", 1U),
                            .nodes = line.value("nodes", 0U),
                            .has_lagging_reads = line.value("lagging_reads", false),
-                           .lacks_node_reads = line.value("lacks_node_reads", false)};
+                           .lacks_node_reads = line.value("lacks_node_reads", false),
+                           .delivery_limit = line.value("delivery_limit", 0U)};
         const HistoryHeader& header = history_.header;
         if (header.partitions == 0 || header.topics % header.partitions != 0) {
             return "has a number of partitions that does not fit its topics";
@@ -232,6 +235,35 @@ private:
         }
         note_time(assignment.at_ns);
         history_.assignments.push_back(std::move(assignment));
+        return "";
+    }
+
+    std::string accept(const json& line) {
+        const auto outcome = line.at("outcome").get<std::string>();
+        const AcceptOp accept{
+            .group = line.at("g"),
+            .at_ns = line.at("at"),
+            .acceptance = {.partition = line.at("t"),
+                           .offset = line.at("o"),
+                           .delivery_count = line.at("d"),
+                           .outcome = outcome == "ok"     ? AcceptOutcome::kConfirmed
+                                      : outcome == "fail" ? AcceptOutcome::kFailed
+                                                          : AcceptOutcome::kUnknown}};
+        if (accept.group >= history_.header.groups ||
+            accept.acceptance.partition >= history_.header.topics)
+            return "names a share group or topic that does not take part";
+        note_time(accept.at_ns);
+        history_.accepts.push_back(accept);
+        return "";
+    }
+
+    std::string share_progress(const json& line) {
+        ShareProgressOp progress{.group = line.at("g")};
+        for (const json& pair : line.at("t"))
+            progress.partitions.push_back({pair.at(0), pair.at(1)});
+        if (progress.partitions.size() != history_.header.topics)
+            return "does not list every partition";
+        history_.share_progress.push_back(std::move(progress));
         return "";
     }
 

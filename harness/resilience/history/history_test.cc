@@ -66,6 +66,30 @@ TEST_F(HistoryTest, ConsumerGroupsAreWrittenAndRead) {
     EXPECT_EQ(history->polls.at(0).assignment, 3u);
 }
 
+TEST_F(HistoryTest, ShareGroupsAreWrittenAndRead) {
+    EXPECT_THAT(problem_of(R"({"op":"accept","g":0,"t":0,"o":0,"d":1,"outcome":"ok","at":11})"),
+                HasSubstr("names a share group or topic that does not take part"));
+    HistoryHeader header = kHeader;
+    header.groups = 1;
+    header.delivery_limit = 10;
+    const std::string file = directory_.path() + "/share.jsonl";
+    auto writer = HistoryWriter::create(file, header);
+    ASSERT_TRUE(writer);
+    const std::vector outcomes = {AcceptOutcome::kConfirmed, AcceptOutcome::kFailed,
+                                  AcceptOutcome::kUnknown};
+    for (const AcceptOutcome outcome : outcomes)
+        (*writer)->accept({.at_ns = 11, .acceptance = {1, 7, 2, outcome}});
+    (*writer)->share_progress({0, {{}, {.start_offset = 7, .lag = 1}}});
+    const auto history = read_history(file);
+    ASSERT_TRUE(history) << history.error().message;
+    EXPECT_EQ(history->header.delivery_limit, 10u);
+    for (std::size_t i = 0; i < outcomes.size(); ++i)
+        EXPECT_EQ(history->accepts.at(i).acceptance.outcome, outcomes[i]);
+    EXPECT_EQ(history->accepts.at(0).acceptance.delivery_count, 2u);
+    EXPECT_EQ(history->share_progress.at(0).partitions.at(0).lag, -1);
+    EXPECT_EQ(history->share_progress.at(0).partitions.at(1).start_offset, 7);
+}
+
 TEST_F(HistoryTest, EverythingSurvivesTheWayThroughTheFile) {
     writer_->phase("steady", 11);
     writer_->append_sent(

@@ -40,13 +40,13 @@ Result<std::unique_ptr<HistoryWriter>> HistoryWriter::create(const std::string& 
                     R"("version":{},"topics":{},"writers":{},"consumers":{},"network":{},)"
                     R"("at":{},"wall_ms":{},"partitions":{},"keys":{},"groups":{},)"
                     R"("members":{},"retention_ns":{},"churn_writers":{},"rules":{},)"
-                    R"("nodes":{},"lagging_reads":{},"lacks_node_reads":{}}})",
+                    R"("nodes":{},"lagging_reads":{},"lacks_node_reads":{},"delivery_limit":{}}})",
                     kHistorySchema, header.run_id, json_text(header.scenario),
                     json_text(header.system), json_text(header.version), header.topics,
                     header.writers, header.consumers, json_text(header.network), header.begin_ns,
                     header.wall_ms, header.partitions, header.keys, header.groups, header.members,
                     header.retention_ns, header.churn_writers, header.rules, header.nodes,
-                    header.has_lagging_reads, header.lacks_node_reads),
+                    header.has_lagging_reads, header.lacks_node_reads, header.delivery_limit),
         true);
     WALRUS_RETURN_IF_ERROR(writer->status());
     return writer;
@@ -105,6 +105,24 @@ void HistoryWriter::commit(const CommitOp& commit) {
     add(fmt::format(R"({{"op":"commit","g":{},"t":{},"o":{},"at":{}}})", commit.group, commit.topic,
                     commit.offset, commit.at_ns),
         false);
+}
+
+void HistoryWriter::accept(const AcceptOp& accept) {
+    const Acceptance& record = accept.acceptance;
+    add(fmt::format(R"({{"op":"accept","g":{},"t":{},"o":{},"d":{},"outcome":"{}","at":{}}})",
+                    accept.group, record.partition, record.offset, record.delivery_count,
+                    record.outcome == AcceptOutcome::kConfirmed ? "ok"
+                    : record.outcome == AcceptOutcome::kFailed  ? "fail"
+                                                                : "unknown",
+                    accept.at_ns),
+        false);
+}
+
+void HistoryWriter::share_progress(const ShareProgressOp& progress) {
+    nlohmann::ordered_json line = {{"op", "share-progress"}, {"g", progress.group}};
+    for (const auto& [start_offset, lag] : progress.partitions)
+        line["t"].push_back({start_offset, lag});
+    add(line.dump(), true);
 }
 
 void HistoryWriter::leaders(const LeaderSample& sample) {

@@ -33,6 +33,8 @@ public:
     void poll(const PollOp& poll);
     void assignment(const AssignmentOp& assignment);
     void commit(const CommitOp& commit);
+    void accept(const AcceptOp& accept);
+    void share_progress(const ShareProgressOp& progress);
     void leaders(const LeaderSample& sample);
     void traffic(const TrafficSample& sample);
     void host_pause(TimeSpan time);
