@@ -59,10 +59,10 @@ public:
         start_background_work();
         const ResiliencePhases& phases = scenario_.phases;
         begin_phase("warm-up", phases.warm_up_ns);
-        if (scenario_.check.availability) {
-            await_warm_clients();
+        // A fault proves nothing about a share group that has not started, which can take seconds.
+        if (scenario_.check.availability || scenario_.load.has_share_groups) await_warm_clients();
+        if (scenario_.check.availability)
             monitor_.emplace(system_.nodes(), request_.network, *history_, clock_);
-        }
         begin_phase("steady", phases.steady_ns);
         WALRUS_RETURN_IF_ERROR(system_.check_client());
         // Faults make every client wait, so its speed is judged before the first one.

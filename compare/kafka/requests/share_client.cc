@@ -332,7 +332,7 @@ private:
                 acquired[offset] = {static_cast<std::uint32_t>(count)};
         }
         if (acquired.empty()) return {};
-        const Status read = read_records(fetched.records, partition, acquired);
+        Status read = read_records(fetched.records, partition, acquired);
         // An offset that could not be read must not be acknowledged as a gap.
         if (!read) std::erase_if(acquired, [](const auto& at) { return !at.second.has_record; });
         if (!acquired.empty()) session.unsent[partition].merge(acquired);
