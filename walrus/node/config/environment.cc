@@ -28,6 +28,7 @@ bool is_service_link(std::string_view name, std::string_view value) {
         return true;
     if (name.ends_with("_SERVICE_HOST") || has("_SERVICE_PORT")) return true;
     if (has("_PORT_") && (has("_TCP") || has("_UDP") || has("_SCTP"))) return true;
+    if (name.ends_with("_CLAIM_NAME")) return false;
     return has("_ENV_") || (name.ends_with("_NAME") && value.starts_with('/'));  // Docker only.
 }
 

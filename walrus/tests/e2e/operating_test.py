@@ -132,9 +132,10 @@ class Configuring(ServerCase):
         self.assertIn("data_dir", names)
         switches = ("auto_create_topics", "disable_io_uring", "bootstrap", "admin_tls_only",
                     "hold_cluster_version", "balance_replicas", "forget_offline_data_dirs",
-                    "object_store_read_only", "restore_from_object_store")
+                    "object_store_read_only", "restore_from_object_store",
+                    "errors_deadletterqueue_auto_create_topics_enable")
         for name in ("config", *names):
-            if name in switches:
+            if name in switches or name.startswith("sasl_oauthbearer_allow_"):
                 continue
             flag = "--" + name.replace("_", "-")
             for rest in (["--check-config"], ["--node-id=3"], ["--no-such-flag"], []):

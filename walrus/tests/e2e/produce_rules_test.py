@@ -84,10 +84,11 @@ class ProduceRules:
     def test_api_versions_announces_the_features_of_kafka_4_4(self) -> None:
         with Wire(self.servers[0].kafka) as client:
             response = client.ask(API_VERSIONS, 3, b"\0" + b"\x05test" + b"\x021" + b"\0")
-        feature = b"\x04\x0egroup.version" + struct.pack(">hh", 1, 1) + b"\0"
+        feature = b"\x05\x0egroup.version" + struct.pack(">hh", 1, 1) + b"\0"
         feature += b"\x11metadata.version" + struct.pack(">hh", 33, 33) + b"\0"
+        feature += b"\x0eshare.version" + struct.pack(">hh", 2, 2) + b"\0"
         feature += b"\x14transaction.version" + struct.pack(">hh", 2, 2) + b"\0"
-        epoch = struct.pack(">q", 1)
+        epoch = struct.pack(">q", 2)
         size = bytes([len(feature)])
         tags = b"\x03" + b"\0" + size + feature + b"\x01\x08" + epoch + b"\x02" + size + feature
         self.assertEqual(response[-len(tags):], tags)
