@@ -23,7 +23,9 @@ constexpr std::int32_t kLeavesShareGroup = -1;
 constexpr std::int8_t kGroupConfigResource = 32;
 constexpr std::uint32_t kShareDescribeTimeoutMs = 10'000;
 constexpr std::uint32_t kShareJoinPollMs = 200;
-constexpr std::int32_t kShareFetchMaxBytes = 50 << 20;
+// Kafka's cost of a fetch grows with its byte limit, however few records it acquires.
+constexpr std::int32_t kShareFetchBytesPerRecord = 8 << 10;
+constexpr std::int32_t kShareFetchSizedRecords = 128;
 // A longer range of acquired offsets is beyond any broker's limit of record locks.
 constexpr std::int64_t kMaxAcquiredOffsets = 1'000'000;
 
@@ -291,7 +293,7 @@ private:
             .session_epoch = session.epoch,
             .max_wait_ms = static_cast<std::int32_t>(timeout_ms),
             .min_bytes = 1,
-            .max_bytes = kShareFetchMaxBytes,
+            .max_bytes = std::min(max_records, kShareFetchSizedRecords) * kShareFetchBytesPerRecord,
             .max_records = max_records,
             .batch_size = max_records,
             .acquire_mode = kafka::ShareAcquireMode::kRecordLimit,
