@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "walrus/broker/remote/bucket.h"
@@ -61,16 +62,20 @@ bool ExtentCache::is_backing_off(const Entry& entry) const {
 
 // --- memory ---
 
-bool ExtentCache::evict_read_ahead(cluster::TopicId topic) {
+// A block may be the one that another reader has just waited for.  Evicting it in vain would let
+// the two readers block each other for ever.
+bool ExtentCache::evict_read_ahead(cluster::TopicId topic, std::uint64_t bytes) {
     constexpr std::size_t kSearchedBlocks = 64;
+    std::vector<BlockList::value_type> victims;
     auto at = unread_.rbegin();
-    for (std::size_t i = 0; i < kSearchedBlocks && at != unread_.rend(); ++i, ++at) {
-        const auto [entry, number] = *at;
-        if (entry->topic != topic) continue;
-        evict(*entry, number);
-        return true;
+    for (std::size_t i = 0; i < kSearchedBlocks && at != unread_.rend() && bytes > 0; ++i, ++at) {
+        if (at->first->topic != topic) continue;
+        victims.push_back(*at);
+        bytes -= std::min<std::uint64_t>(bytes, at->first->blocks[at->second].bytes.size());
     }
-    return false;
+    if (bytes > 0) return false;
+    for (const auto& [entry, number] : victims) evict(*entry, number);
+    return true;
 }
 
 bool ExtentCache::reserve(cluster::TopicId topic, std::uint64_t bytes, Need need) {
@@ -83,7 +88,8 @@ bool ExtentCache::reserve(cluster::TopicId topic, std::uint64_t bytes, Need need
         const Block& block = entry->blocks[number];
         if (block.was_read || core_.loop.now_ms() >= block.loaded_ms + kUnreadProtectionMs)
             evict(*entry, number);
-        else if (need == Need::kAhead || !evict_read_ahead(topic))
+        else if (need == Need::kAhead ||
+                 !evict_read_ahead(topic, std::min(used_bytes_, used_bytes_ + bytes - limit)))
             return false;
     }
     used_bytes_ += bytes;

@@ -78,9 +78,9 @@ private:
 
     // Evicts blocks until `bytes` more fit, and then counts them.
     bool reserve(cluster::TopicId topic, std::uint64_t bytes, Need need);
-    // Evicts a recent unread block of the partition, so that no reader waits for its own
-    // read-ahead.
-    bool evict_read_ahead(cluster::TopicId topic);
+    // Evicts recent unread blocks of the partition, so that no reader waits for its own read-ahead.
+    // Evicts nothing, and returns false, if they have less than `bytes`.
+    bool evict_read_ahead(cluster::TopicId topic, std::uint64_t bytes);
     void evict(Entry& entry, std::size_t block);
     void finish(Entry& entry, Download download);
     // Decides whether the error is the object's fault, and passes it to the readers.

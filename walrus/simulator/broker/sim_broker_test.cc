@@ -155,6 +155,14 @@ TEST_F(SimBroker, ACrashedBrokerAcknowledgesNothing) {
     EXPECT_TRUE(run_seed(48'021'884, 3, false));
 }
 
+// In this run, two readers of one partition compete for a cache that has space for only one.
+TEST_F(SimBroker, ReadersOfRemoteHistoryDoNotEvictEachOthersBlocksForEver) {
+    SimulationOptions options = options_for_seed(212'024);
+    options.gray_failure.reset();
+    options.has_object_store = options.is_sharded = true;
+    EXPECT_EQ(replayable_run(options).violation.value_or(""), "");
+}
+
 TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
     const std::uint64_t first = test_number("WALRUS_SEED", 1);
     const std::uint64_t max_seeds = test_number("WALRUS_SIM_SEEDS", 300);
@@ -167,7 +175,9 @@ TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
     while (run_seed(first + seeds()) && seeds() < max_seeds && elapsed_s() < max_s) continue;
     print_progress(first);
     for (const auto& [event, count] : counts()) fmt::print("{:>10} {}\n", count, event);
-    if (HasFailure() || seeds() < 150) return;
+    const bool is_narrow =
+        test_switch("WALRUS_SIM_OBJECT_STORE") || test_switch("WALRUS_SIM_QUEUE");
+    if (HasFailure() || seeds() < 150 || is_narrow) return;
     // A run in which nothing happens proves nothing.
     for (const std::string_view event : {"reads from followers",
                                          "limited links",
