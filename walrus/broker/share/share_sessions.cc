@@ -78,7 +78,7 @@ std::shared_ptr<ShareSession> ShareSessions::enter(const ShareRequest& request,
         found = sessions_.emplace(key, std::make_shared<ShareSession>(fresh)).first;
         by_connection_.emplace(request.connection, found->second);
     }
-    const std::shared_ptr<ShareSession> session = found->second;
+    std::shared_ptr<ShareSession> session = found->second;
     if (epoch != kOpensShareSession && epoch != kClosesShareSession && epoch != session->next_epoch)
         return fail(ErrorCode::kInvalidShareSessionEpoch,
                     fmt::format("the share session expects epoch {}", session->next_epoch));

@@ -86,8 +86,8 @@ void handle(const Context& context, wire::ShareGroupDescribeRequest request, Cal
 
 // share/share_offset_requests.cc
 void handle(const Context& context, wire::DescribeShareGroupOffsetsRequest request, Call call);
-void handle(const Context& context, wire::AlterShareGroupOffsetsRequest request, Call call);
-void handle(const Context& context, wire::DeleteShareGroupOffsetsRequest request, Call call);
+void handle(const Context& context, const wire::AlterShareGroupOffsetsRequest& request, Call call);
+void handle(const Context& context, const wire::DeleteShareGroupOffsetsRequest& request, Call call);
 
 // share/share_fetch_requests.cc
 struct ShareConnection {

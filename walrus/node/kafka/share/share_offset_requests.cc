@@ -96,7 +96,7 @@ void handle(const Context& context, wire::DescribeShareGroupOffsetsRequest reque
         std::make_shared<const std::vector<wire::ShareOffsetsQuery>>(std::move(request.groups)));
 }
 
-void handle(const Context& context, wire::AlterShareGroupOffsetsRequest request, Call call) {
+void handle(const Context& context, const wire::AlterShareGroupOffsetsRequest& request, Call call) {
     const std::string& group = request.group_id;
     ErrorCode error = share_coordinator_error(context, call.asker, Operation::kRead, group);
     if (error == ErrorCode::kNone && !is_share_group(context, group) &&
@@ -122,7 +122,8 @@ void handle(const Context& context, wire::AlterShareGroupOffsetsRequest request,
         group, offsets, respond_when_written(std::move(call), std::move(response)));
 }
 
-void handle(const Context& context, wire::DeleteShareGroupOffsetsRequest request, Call call) {
+void handle(const Context& context, const wire::DeleteShareGroupOffsetsRequest& request,
+            Call call) {
     const std::string& group = request.group_id;
     const ErrorCode error = share_coordinator_error(context, call.asker, Operation::kDelete, group);
     wire::DeleteShareGroupOffsetsResponse response;
