@@ -15,7 +15,7 @@ EPOCH_END = r"OffsetForLeaderEpoch\.Topics\.Partitions\."
 PRODUCERS = r"DescribeProducers\.Topics\.Partitions\.ActiveProducers"
 CONFIGS = r"(CreateTopics\.Topics|DescribeConfigs\.Results)\.Configs"
 CONFIG_ERROR = r"(CreateTopics|\w*AlterConfigs)\.\w+\.ErrorCode"
-UNSUPPORTED_APIS = r"Share|Streams|DelegationToken|UpdateFeatures|Unregister|RaftVoter"
+UNSUPPORTED_APIS = r"ShareGroupState|Streams|DelegationToken|UpdateFeatures|Unregister|RaftVoter"
 WIDER_RANGES = (r"value (1000|3000000000) for configuration (segment|max.message).bytes"
                 r"|value (0|-1) for configuration segment.ms")
 
@@ -235,12 +235,20 @@ ALLOWED = [
             lambda d: (asked(d, "IsolationLevel"), asked(d, "Timestamp")) == (1, -1)
             and after(d, "records deleted") and d.kafka < d.walrus),
 
+    # Share groups
+    Allowed("Fetch sizes", r"ShareFetch\.Acquired",
+            lambda d: d.walrus == ABSENT and d.structs[1]
+            and (after(d, "restarted") or d.kafka["DeliveryCount"] > 3), ends_case=True),
+    Allowed("Acknowledging an undelivered offset", r"ShareAcknowledge\.Errors",
+            lambda d: {*d.kafka, *d.walrus} == {"INVALID_REQUEST", "INVALID_RECORD_STATE"}
+            and d.kafka and d.walrus),
+
     # Protocol details
     Allowed("APIs and features", r"ApiVersions\.ApiKeys",
             lambda d: re.search(UNSUPPORTED_APIS, d.path)),
     Allowed("APIs and features", r"ApiVersions\.ApiKeys\.MinVersion", lambda d: d.walrus < d.kafka),
     Allowed("APIs and features", r"ApiVersions\.\w+Features",
-            lambda d: re.search(r"\[(share|streams|eligible|kraft)\.", d.path)),
+            lambda d: re.search(r"\[(streams|eligible|kraft)\.", d.path)),
     Allowed("APIs and features", r"ApiVersions\.SupportedFeatures\.MinVersion"),
     Allowed("APIs and features", r"ApiVersions\.SupportedFeatures",
             lambda d: d.kafka == ABSENT and d.exchange.version == 3),

@@ -4,7 +4,7 @@ import random
 from collections.abc import Callable
 
 from differential.actions import (classic_group, consumer_group, groups, lifecycle, log, placement,
-                                  topics, transactions)
+                                  share_group, topics, transactions)
 from differential.client import Client
 from differential.shrink import Case
 
@@ -41,6 +41,10 @@ TRANSACTIONS: Weights = {
     transactions.init_producer: 2, transactions.add_partitions: 1, transactions.resend: 2,
     transactions.commit_in_transaction: 4, transactions.describe_transaction: 3,
     transactions.list_transactions: 1, transactions.describe_producers: 2, groups.fetch_offsets: 3}
+SHARE: Weights = {
+    share_group.share_produce: 5, share_group.share_fetch: 8, share_group.share_acknowledge: 14,
+    share_group.share_invalid: 2, share_group.share_describe: 1, share_group.share_reset: 0.5,
+    share_group.leave_all: 0.5}
 
 # A case draws its steps from the first table of its theme, and from about half of the others.
 THEMES: dict[str, list[Weights]] = {
@@ -53,6 +57,7 @@ THEMES: dict[str, list[Weights]] = {
                 {classic_group.expire_classic_member: 0.4}],
     "consumer": [CONSUMER | OFFSETS, TOPICS, TRANSACTIONS, {consumer_group.expire_consumers: 0.3}],
     "migration": [CLASSIC | CONSUMER | OFFSETS],
+    "share": [SHARE],
 }
 ACTIONS = {action.__name__: action for action in (
     *(action for tables in THEMES.values() for table in tables for action in table),

@@ -69,6 +69,8 @@ class Member:
     previous_epoch: int = -1
     topics: list[str] = field(default_factory=list)
     assignment: list[Message] = field(default_factory=list)
+    session_epoch: int = 0  # These two belong to a member of a share group.
+    held: set[int] = field(default_factory=set)
 
 
 class Client:

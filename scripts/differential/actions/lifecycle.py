@@ -1,7 +1,7 @@
 """The first and last step of every case, and the steps that concern all parts of its state."""
 
-from differential.actions import (classic_group, consumer_group, groups, log, placement, topics,
-                                  transactions)
+from differential.actions import (classic_group, consumer_group, groups, log, placement,
+                                  share_group, topics, transactions)
 from differential.client import GROUP_KEY, TIMEOUT_MS, Client, values_of
 
 
@@ -33,6 +33,7 @@ def idle(c: Client) -> None:
 
 
 def prepare_restart(c: Client) -> None:
+    share_group.leave_all(c)
     classic_group.stabilize(c)
     c.facts.add(f"restarted while {groups.description(c, 'ConsumerGroupDescribe')['GroupState']}")
 
@@ -49,6 +50,7 @@ def reconnect(c: Client) -> None:
 
 
 def read_final_state(c: Client) -> None:
+    share_group.leave_all(c)
     names = sorted(c.topic_ids)
     c.call("Metadata", 1, 12, Topics=[{"Name": name} for name in names])
     c.call("DescribeConfigs", 1, 4, Resources=[
