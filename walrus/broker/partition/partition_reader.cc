@@ -372,6 +372,9 @@ void PartitionReader::read_as_follower(const std::weak_ptr<const void>& reader, 
                                        std::uint64_t max_bytes, bool is_read_committed,
                                        FetchCallback done) {
     const cluster::Topic* const found = partition_.topic();
+    // A leader's high watermark can be ahead of the transactions that its own replica knows.
+    if (is_read_committed && core_.leads(*found))
+        return fetch_committed(reader, from, max_bytes, std::move(done));
     Offset end = partition_.high_watermark(*found);
     const records::TransactionLedger* const known = core_.member->replica_transactions(found->id);
     if (is_read_committed && known != nullptr &&

@@ -163,6 +163,15 @@ TEST_F(SimBroker, ReadersOfRemoteHistoryDoNotEvictEachOthersBlocksForEver) {
     EXPECT_EQ(replayable_run(options).violation.value_or(""), "");
 }
 
+// In this run, the leader serves a read_committed fetch that was routed to it as a follower.
+TEST_F(SimBroker, ALeaderHidesOpenTransactionsFromAFetchForAFollower) {
+    SimulationOptions options = options_for_seed(301'977);
+    options.gray_failure.reset();
+    options.workload = WorkloadKind::kTransactions;
+    options.has_object_store = options.is_sharded = true;
+    EXPECT_EQ(replayable_run(options).violation.value_or(""), "");
+}
+
 TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
     const std::uint64_t first = test_number("WALRUS_SEED", 1);
     const std::uint64_t max_seeds = test_number("WALRUS_SIM_SEEDS", 300);
