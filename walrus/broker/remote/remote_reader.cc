@@ -103,10 +103,16 @@ ExtentCache::Entry* RemoteReader::load(const Reading& reading, Offset remote_end
             extents.push_back(at->second);
     }
     std::uint64_t left_bytes = window_bytes;
-    for (const cluster::Extent& extent : extents)
-        if (!load_extent(cache_.open(reading.topic, extent), reading.from, remote_end, window_bytes,
-                         left_bytes))
-            break;
+    auto next = extents.begin();
+    for (bool continues = true; continues && next != extents.end(); ++next)
+        continues = load_extent(cache_.open(reading.topic, *next), reading.from, remote_end,
+                                window_bytes, left_bytes);
+    // Without its index, the next extent would stall the read-ahead for a round trip.
+    if (next != extents.end() && stream.consumed_bytes >= std::min(kRangeBytes, share_bytes)) {
+        ExtentCache::Entry& entry = cache_.open(reading.topic, *next);
+        if (entry.index == nullptr && entry.downloads == 0 && !cache_.is_backing_off(entry))
+            cache_.load_index(entry, ExtentCache::Need::kAhead);
+    }
     return &cache_.open(reading.topic, extents.front());
 }
 

@@ -203,5 +203,26 @@ TEST(RemoteReads, ASequentialReadDownloadsEachByteOnceInFewRequests) {
     EXPECT_LT(gets.calls - calls, 60U);
 }
 
+TEST(RemoteReads, ALongReadRequestsTheNextIndexBeforeItsReadAheadGetsThere) {
+    TestBucket bucket;
+    ClusterBrokerOptions options = bucket.options(0, 8 << 20);
+    options.remote_cache_bytes = 3 << 20;
+    RemoteCluster cluster(options);
+    cluster.make_tiered("t", {{"walrus.segment.records", "150"}});
+    for (int i = 0; i < 451; ++i) cluster.append("t", {std::string(50'000, 'x')});
+    ASSERT_TRUE(cluster.await_offload("t", 300));
+    cluster.world_.run_for(2'000);
+    std::vector<std::string> keys;
+    bucket.store.fault_of = [&keys](const std::string& key) {
+        if (key.starts_with("objects/")) keys.push_back(key);
+        return testing::MemoryObjectStore::Fault::kNone;
+    };
+    EXPECT_EQ(cluster.committed("t").size(), 451U);
+    bucket.set_down(false);
+    ASSERT_FALSE(keys.empty());
+    const auto of_second = std::ranges::find_if(keys, [&](auto& key) { return key != keys[0]; });
+    EXPECT_GE(std::count(of_second, keys.end(), keys[0]), 2);
+}
+
 }  // namespace
 }  // namespace walrus::broker
