@@ -15,8 +15,8 @@
 #                 except for the slow ones of walrus-cli and of the oldest releases
 #     threads     the end-to-end tests of the event loops against a walrusd that is built with TSan
 #     java        the Java load generator (downloads Kafka's jars, even with --no-setup)
-#     object-store  tiering, restores and faults on a real MinIO (installs it with micromamba, even
-#                 with --no-setup)
+#     object-store  tiering, restores, capacity steps and faults on a real MinIO (installs it with
+#                 micromamba, even with --no-setup)
 #     clang-tidy  every C++ file that is not in scripts/clang_tidy_older.txt
 #     dev, tsan   all tests with ASan and UBSan; the unit and stress tests with TSan
 #     headers     each public header compiles alone
@@ -205,7 +205,7 @@ ctest_into() {
 
 # The steps slow and object-store run these tests, and the step gate runs all others.
 slow_tests='^(compare\.|harness\.|bench\.|Search/|Servers/|e2e\.released_test$)'
-minio_tests='^e2e\.(tiering|restore)_test$'
+minio_tests='^(e2e\.(tiering|restore)_test|compare\.object_store_steps)$'
 
 build_gate() { cmake --preset gate && cmake --build --preset gate; }
 
@@ -217,7 +217,7 @@ gate() {
 slow() {
     rm -f build/slow/junit.xml
     build_gate && WALRUS_SIM_SECONDS=$long_simulation_s \
-        ctest_into slow gate -R "$slow_tests|^SimSegments\.WholeNodes"
+        ctest_into slow gate -R "$slow_tests|^SimSegments\.WholeNodes" -E "$minio_tests"
 }
 
 upgrade() {

@@ -72,6 +72,11 @@ if(WALRUS_BUILD_TESTS AND TARGET walrusd AND TARGET walrus-cli)
            COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/requests/steps_test.py
                    $<TARGET_FILE:walrus-harness> ${PROJECT_SOURCE_DIR})
   set_tests_properties(compare.steps PROPERTIES LABELS system TIMEOUT 900)
+  add_test(NAME compare.object_store_steps
+           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/requests/object_store_test.py
+                   $<TARGET_FILE:walrus-harness> $<TARGET_FILE:walrusd> ${PROJECT_SOURCE_DIR})
+  set_tests_properties(compare.object_store_steps PROPERTIES LABELS system TIMEOUT 600
+                       SKIP_RETURN_CODE 77)
   foreach(group IN ITEMS OnACluster WithSaslOverTls OnStartedBrokers)
     add_test(NAME compare.kafka_workload.${group}
              COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/kafka_workload_test.py

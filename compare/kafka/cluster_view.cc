@@ -7,6 +7,8 @@
 #include <nlohmann/json.hpp>
 
 #include "compare/kafka/kafka_admin.h"
+#include "compare/kafka/wait_until.h"
+#include "harness/driver/supervised_process.h"
 
 namespace walrus::compare {
 namespace {
@@ -120,6 +122,34 @@ Status ask_may_stop(const std::string& host, std::uint16_t admin_port) {
     return Error{Errc::kBusy, fmt::format("{}: HTTP {}: {}", what, answer->status,
                                           document.contains("reasons") ? document["reasons"].dump()
                                                                        : answer->body)};
+}
+
+Status ask_for_checkpoint(const std::string& host, std::uint16_t admin_port,
+                          std::uint64_t timeout_ms) {
+    httplib::Client client(host, admin_port);
+    client.set_connection_timeout(kAdminTimeoutS);
+    client.set_read_timeout(kOperationTimeoutS);
+    const auto document_of = [&](const httplib::Result& response) -> Result<nlohmann::json> {
+        auto document = nlohmann::json::parse(response ? response->body : "", nullptr, false);
+        if (response && response->status == 200 && document.is_object()) return document;
+        return Error{Errc::kIo,
+                     fmt::format("cannot take a checkpoint at {}:{}: {}", host, admin_port,
+                                 response ? harness::output_excerpt(response->body)
+                                          : httplib::to_string(response.error()))};
+    };
+    auto status = document_of(client.Post("/v1/object-store/checkpoint"));
+    if (!status) return status.error();
+    const auto index = status->value("index", std::uint64_t{0});
+    const bool has_ended = wait_until(timeout_ms * 1'000'000, [&] {
+        status = document_of(client.Get("/v1/object-store"));
+        if (!status) return true;
+        const nlohmann::json last = status->value("last_checkpoint", nlohmann::json());
+        return last.is_object() && last.value("index", std::uint64_t{0}) > index;
+    });
+    if (!status) return status.error();
+    if (has_ended) return {};
+    return Error{Errc::kTimeout, fmt::format("the checkpoint was not complete after {} ms: {}",
+                                             timeout_ms, status->value("checkpoint_progress", ""))};
 }
 
 std::string ask_metrics(const std::string& host, std::uint16_t admin_port) {

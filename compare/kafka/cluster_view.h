@@ -47,6 +47,11 @@ Result<std::string> ask_what_is_missing(const std::string& host, std::uint16_t a
 // and with kIo if it does not respond.
 Status ask_may_stop(const std::string& host, std::uint16_t admin_port);
 
+// Asks a walrusd for a checkpoint in the object store, and waits until it is complete.  Fails with
+// kIo if the broker rejects the request or does not respond, and with kTimeout and its progress.
+Status ask_for_checkpoint(const std::string& host, std::uint16_t admin_port,
+                          std::uint64_t timeout_ms);
+
 // Returns the metrics of a walrusd, or "" if it does not respond.
 std::string ask_metrics(const std::string& host, std::uint16_t admin_port);
 

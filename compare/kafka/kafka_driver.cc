@@ -282,6 +282,13 @@ private:
         return group_->await_may_stop(node, timeout_ms);
     }
     std::string metrics(std::uint32_t node) const override { return group_->metrics(node); }
+    Status take_checkpoint(std::uint32_t node, std::uint64_t timeout_ms) override {
+        return group_->take_checkpoint(node, timeout_ms);
+    }
+    Status start_restore(std::uint32_t node) override {
+        const std::lock_guard lock(processes_mutex_);
+        return group_->start_restore(node);
+    }
 
     std::unique_ptr<harness::RequestClient> request_client() override {
         return make_request_client(parts_.options);

@@ -247,6 +247,19 @@ std::string ServerGroup::metrics(std::uint32_t node) const {
     return ask_metrics(spec.place.host, spec.ports.admin);
 }
 
+Status ServerGroup::take_checkpoint(std::uint32_t node, std::uint64_t timeout_ms) const {
+    const ServerSpec& spec = servers_[node];
+    return ask_for_checkpoint(spec.place.host, spec.ports.admin, timeout_ms);
+}
+
+Status ServerGroup::start_restore(std::uint32_t node) {
+    choose_entry(node);
+    auto prepared = prepare_broker(kind_, servers_[node], node);
+    if (!prepared) return std::move(prepared).error();
+    prepared->arguments.emplace_back("--restore-from-object-store");
+    return nodes_.start(node, std::move(*prepared));
+}
+
 std::optional<harness::LeadershipView> ServerGroup::leadership(
     std::uint32_t node, const std::vector<std::string>& topics, std::uint32_t partitions) const {
     return query_leadership(kind_, servers_[node], topics, partitions);

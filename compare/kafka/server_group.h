@@ -49,6 +49,8 @@ public:
     // These implement harness::BrokerAdmin, for walrusd only.
     Status await_may_stop(std::uint32_t node, std::uint64_t timeout_ms);
     std::string metrics(std::uint32_t node) const;
+    Status take_checkpoint(std::uint32_t node, std::uint64_t timeout_ms) const;
+    Status start_restore(std::uint32_t node);
 
     // Implements harness::Nodes::leadership().
     std::optional<harness::LeadershipView> leadership(std::uint32_t node,

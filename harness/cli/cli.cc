@@ -281,7 +281,10 @@ int run_command_line(int argc, char** argv, const Registry& registry, Prover* pr
     terminal.progress = !quiet && !environment.dumb_terminal && ::isatty(STDERR_FILENO) == 1;
     terminal.colours =
         !environment.no_colour && !environment.dumb_terminal && ::isatty(STDOUT_FILENO) == 1;
-    if (app.got_subcommand("child")) return run_child(registry, prove_job(prover));
+    if (app.got_subcommand("child")) {
+        return run_child(registry, prove_job(prover),
+                         prover == nullptr ? nullptr : prover->object_store_factory());
+    }
     const auto code = [&] {
         if (app.got_subcommand("run")) return run_command(run, registry, prover, terminal);
         if (app.got_subcommand("bench")) return bench.run(registry, terminal);

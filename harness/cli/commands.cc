@@ -186,6 +186,11 @@ ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const 
         complain(usable.error());
         return ExitCode::kUsage;
     }
+    if (prover == nullptr && std::ranges::any_of(scenario.rows, &Row::has_object_store)) {
+        complain(
+            {Errc::kUnsupported, "cannot run a row with object_store: " + no_prover().message});
+        return ExitCode::kSetupFailed;
+    }
     if (prover != nullptr) options->make_testbed = prover->testbed_factory();
     const std::string& data = options->data_directory;
     const Status fits =

@@ -110,6 +110,8 @@ public:
                              const Terminal& terminal) = 0;
     // Returns the function that sets up a benchmark's named conditions.
     virtual TestbedFactory testbed_factory() = 0;
+    // Returns the function that starts the object store of a row with steps.
+    virtual RowObjectStoreFactory object_store_factory() = 0;
     // The child's side of run(), as ProveJob.
     virtual Status do_job(const Registry& registry, const Job& job,
                           std::shared_ptr<void>& held) = 0;

@@ -75,6 +75,12 @@ public:
     virtual Status await_may_stop(std::uint32_t node, std::uint64_t timeout_ms) = 0;
     // Returns the node's metrics, or "" if it does not respond.  Any thread may call it.
     virtual std::string metrics(std::uint32_t node) const = 0;
+    // Asks the node for a checkpoint in the object store, and returns when it is complete.  Fails
+    // with kTimeout and the system's reasons.
+    virtual Status take_checkpoint(std::uint32_t node, std::uint64_t timeout_ms) = 0;
+    // Starts a node whose data directory is empty, and makes it restore the cluster from the newest
+    // checkpoint.  Returns without waiting for the node.
+    virtual Status start_restore(std::uint32_t node) = 0;
 };
 
 class TransientClients;

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/driver/node_place.h"
 #include "harness/driver/share_group.h"
 #include "harness/driver/streams.h"
 
@@ -37,10 +38,20 @@ enum class StepAction {
     kStart,
     kRemove,
     kAdd,
+    kCheckpoint,
+    kRestoreFromObjectStore,
+    // The RowObjectStore does these.
+    kSlowObjectStore,
+    kCutObjectStore,
+    kDownloadObjects,
 };
 
 inline bool sends_requests(StepAction action) {
     return action < StepAction::kCreateTopics;
+}
+
+inline bool needs_row_object_store(StepAction action) {
+    return action >= StepAction::kSlowObjectStore;
 }
 
 struct Step {
@@ -67,8 +78,12 @@ struct Step {
     bool stalls = false;
     std::vector<std::string> metrics = {};
     std::vector<std::string> expect = {};
-    bool commit_sync = false;  // See ShareConsumerOptions.
-    bool measured = true;      // The step counts towards the totals of its row.
+    bool commit_sync = false;       // See ShareConsumerOptions.
+    bool measured = true;           // The step counts towards the totals of its row.
+    std::uint64_t bytes_per_s = 0;  // The rate at which a produce step's batches are due, or 0.
+    std::uint64_t max_bytes = 0;    // A consumer stops when it has this many bytes.  0 means never.
+    std::uint64_t delay_ns = 0;
+    std::string prefix = {};
 
     bool operator==(const Step&) const = default;
 };
@@ -103,5 +118,21 @@ public:
     virtual Result<std::unique_ptr<ShareGroup>> open_share_group(const TopicSet& topics,
                                                                  const std::string& name) const = 0;
 };
+
+// The object store that the harness starts for one repetition of a row with `object_store = true`.
+// It is used by the thread that started it.
+class RowObjectStore {
+public:
+    virtual ~RowObjectStore() = default;
+
+    // Does the step's action.  A download reports each object to `call.completed`.
+    virtual Status run(const StepCall& call) = 0;
+    // Fails if the server has exited, for which no system is to blame.
+    virtual Status check_alive() = 0;
+};
+
+// Starts an object store in `directory`, and changes each place so that its broker finds the store.
+using RowObjectStoreFactory = std::function<Result<std::unique_ptr<RowObjectStore>>(
+    const std::string& directory, std::vector<NodePlace>& places)>;
 
 }  // namespace walrus::harness

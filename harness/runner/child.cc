@@ -67,8 +67,8 @@ void send_progress(const std::string& text) {
 }
 
 // Fills `answer` and keeps the system open in `system`, so that the parent decides how it ends.
-Status do_write(const Registry& registry, const Job& job, Answer& answer,
-                std::unique_ptr<System>& system) {
+Status do_write(const Registry& registry, const Job& job, RowObjectStore* object_store,
+                Answer& answer, std::unique_ptr<System>& system) {
     PacedClock& clock = machine_clock();
     const BlockDevice device = BlockDevice::under(job.directory);
     const Activity before = observe_activity(device);
@@ -89,7 +89,8 @@ Status do_write(const Registry& registry, const Job& job, Answer& answer,
                               .before = before,
                               .begin_ns = begin_ns};
     if (!job.row.steps.empty()) raise_open_file_limit();
-    auto load = !job.row.steps.empty() ? run_steps(*system, request, clock, send_progress)
+    auto load = !job.row.steps.empty()
+                    ? run_steps(*system, object_store, request, clock, send_progress)
                 : job.row.workload.stream.enabled()
                     ? run_stream_load(*system, job, request, send_progress, answer)
                     : run_load(*system, request, clock);
@@ -245,10 +246,23 @@ Status do_turns(const Registry& registry, const Job& job) {
         [&](Turn turn) { return take_turn(**session, job.row, turn.warmup_ns, turn.duration_ns); });
 }
 
-Status do_job(const Registry& registry, const Job& job, Answer& answer,
-              std::unique_ptr<System>& system) {
+// Starts the object store of the job's row if it has one, and leads the job's brokers to it.
+Status set_up_object_store(const RowObjectStoreFactory& start, Job& job,
+                           std::unique_ptr<RowObjectStore>& object_store) {
+    if (job.kind != JobKind::kWrite || !job.row.has_object_store) return {};
+    if (!start) return Error{Errc::kUnsupported, "object_store needs a build with fault injection"};
+    const Settings settings = scenario_settings(job);
+    job.places.resize(SettingsReader(settings).number("nodes", 1));
+    auto started = start(job.directory + "/object-store", job.places);
+    if (!started) return std::move(started).error();
+    object_store = std::move(*started);
+    return {};
+}
+
+Status do_job(const Registry& registry, const Job& job, RowObjectStore* object_store,
+              Answer& answer, std::unique_ptr<System>& system) {
     switch (job.kind) {
-        case JobKind::kWrite: return do_write(registry, job, answer, system);
+        case JobKind::kWrite: return do_write(registry, job, object_store, answer, system);
         case JobKind::kReadBack: return do_read_back(registry, job, answer, system);
         case JobKind::kFloor: return do_floor(job, answer);
         case JobKind::kServe: return serve(registry, job, send_progress, answer, system);
@@ -287,7 +301,8 @@ std::string version_of(const Registry& registry, const Job& job) {
     return driver ? (*driver)->version(scenario_settings(job)) : "unknown";
 }
 
-int run_child(const Registry& registry, const ProveJob& prove) {
+int run_child(const Registry& registry, const ProveJob& prove,
+              const RowObjectStoreFactory& start_object_store) {
     std::string line;
     if (!std::getline(std::cin, line)) return 1;
     Job job;
@@ -298,11 +313,15 @@ int run_child(const Registry& registry, const ProveJob& prove) {
         return 1;
     }
     Answer answer;
+    std::unique_ptr<RowObjectStore> object_store;
     std::unique_ptr<System> system;
     std::shared_ptr<void> held;
-    const Status status = job.kind == JobKind::kProve && prove
-                              ? prove(registry, job, held)
-                              : do_job(registry, job, answer, system);
+    Status status = set_up_object_store(start_object_store, job, object_store);
+    if (status) {
+        status = job.kind == JobKind::kProve && prove
+                     ? prove(registry, job, held)
+                     : do_job(registry, job, object_store.get(), answer, system);
+    }
     if (!status) {
         answer.error =
             job.kind == JobKind::kInspect ? status.error().message : status.error().to_string();

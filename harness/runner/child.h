@@ -16,7 +16,9 @@ using ProveJob = std::function<Status(const Registry&, const Job&, std::shared_p
 
 // Reads a job from standard input, does it, answers, and for a write job waits to be ended.
 // Returns the process's exit code: 0 when an answer was given, even one with an error.
-int run_child(const Registry& registry, const ProveJob& prove);
+// `start_object_store` is null in a build that only measures.
+int run_child(const Registry& registry, const ProveJob& prove,
+              const RowObjectStoreFactory& start_object_store);
 
 // The system of a job, opened as the job says.
 Result<std::unique_ptr<System>> open_system(const Registry& registry, const Job& job);

@@ -68,6 +68,8 @@ void read_conditions(TomlTable& table, Scenario& scenario) {
 
 Status check_conditions(const Scenario& scenario, const SystemSpec& system, const Row& row) {
     if (scenario.conditions.empty()) return {};
+    if (row.has_object_store)
+        return Error{Errc::kInvalidArgument, "conditions cannot be combined with object_store"};
     if (!external_address(merged_settings(system.settings, row.settings)).empty()) {
         return Error{Errc::kInvalidArgument,
                      "conditions cannot apply to a running cluster; remove the setting address"};

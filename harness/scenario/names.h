@@ -17,7 +17,7 @@ inline constexpr std::array kMeasures = {Measure::kAppend,  Measure::kScan,     
                                          Measure::kMaxRate, Measure::kTail,      Measure::kCatchUp,
                                          Measure::kDrain,   Measure::kFootprint, Measure::kSteps};
 inline constexpr auto kStepActions = [] {
-    std::array<StepAction, static_cast<std::size_t>(StepAction::kAdd) + 1> all{};
+    std::array<StepAction, static_cast<std::size_t>(StepAction::kDownloadObjects) + 1> all{};
     for (std::size_t i = 0; i < all.size(); ++i) all[i] = static_cast<StepAction>(i);
     return all;
 }();

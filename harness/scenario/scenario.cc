@@ -95,25 +95,31 @@ std::string_view measure_name(Measure measure) {
 }
 
 std::string_view step_action_name(StepAction action) {
-    constexpr std::array<std::string_view, kStepActions.size()> kNames = {"produce",
-                                                                          "consume",
-                                                                          "transact",
-                                                                          "commit",
-                                                                          "init-transactions",
-                                                                          "join-group",
-                                                                          "heartbeat",
-                                                                          "describe-groups",
-                                                                          "describe-transactions",
-                                                                          "delete-groups",
-                                                                          "share-consume",
-                                                                          "create-topics",
-                                                                          "delete-topics",
-                                                                          "wait",
-                                                                          "kill",
-                                                                          "stop",
-                                                                          "start",
-                                                                          "remove",
-                                                                          "add"};
+    constexpr std::array<std::string_view, kStepActions.size()> kNames = {
+        "produce",
+        "consume",
+        "transact",
+        "commit",
+        "init-transactions",
+        "join-group",
+        "heartbeat",
+        "describe-groups",
+        "describe-transactions",
+        "delete-groups",
+        "share-consume",
+        "create-topics",
+        "delete-topics",
+        "wait",
+        "kill",
+        "stop",
+        "start",
+        "remove",
+        "add",
+        "checkpoint",
+        "restore-from-object-store",
+        "slow-object-store",
+        "cut-object-store",
+        "download-objects"};
     return kNames[static_cast<std::size_t>(action)];
 }
 

@@ -134,6 +134,7 @@ struct Row {
     std::vector<std::string> expect;  // Limits for each system's results (expectation.h).
     std::uint64_t line = 0;
     std::vector<Step> steps = {};
+    bool has_object_store = false;  // The harness starts an object store for the steps.
 
     bool operator==(const Row&) const = default;
 };

@@ -110,6 +110,10 @@ WALRUS_JSON_KEYS(Step) {
     io("expect", v.expect);
     io.later("commit_sync", v.commit_sync, v.commit_sync);
     io.later("measured", v.measured, !v.measured);
+    io.later("bytes_per_s", v.bytes_per_s, v.bytes_per_s > 0);
+    io.later("max_bytes", v.max_bytes, v.max_bytes > 0);
+    io.later("delay_ns", v.delay_ns, v.delay_ns > 0);
+    io.later("prefix", v.prefix, !v.prefix.empty());
 }
 
 WALRUS_JSON_KEYS(Row) {
@@ -126,6 +130,7 @@ WALRUS_JSON_KEYS(Row) {
     io.later("p99_ns", v.p99_ns);
     io.later("expect", v.expect, !v.expect.empty());
     io.later("steps", v.steps, !v.steps.empty());
+    io.later("object_store", v.has_object_store, v.has_object_store);
 }
 
 WALRUS_JSON_KEYS(Scenario) {

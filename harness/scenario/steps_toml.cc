@@ -15,6 +15,7 @@ constexpr std::uint64_t kMaxConnections = 10'000;
 constexpr std::uint64_t kMaxStepPartitions = 10'000'000;
 constexpr std::uint64_t kMaxRequestBytes = 100 << 20;  // Kafka's socket.request.max.bytes.
 constexpr std::uint64_t kMaxInFlight = 5;              // An idempotent producer's limit.
+constexpr std::uint64_t kMaxDownloads = 300;           // The limit of curl's --parallel-max.
 
 // Reads the keys of the step's action, so that any other key is reported as unknown.
 void read_action_keys(TomlTable& table, Step& step) {
@@ -44,6 +45,11 @@ void read_action_keys(TomlTable& table, Step& step) {
     if (is(kProduce)) count("consumers", step.consumers, kMaxConnections);
     if (is(kProduce, kConsume)) step.pause_ns = table.duration_ns("pause", step.pause_ns);
     if (is(kConsume)) step.rack = table.text("rack", step.rack);
+    if (is(kProduce)) step.bytes_per_s = table.bytes("bytes_per_s", step.bytes_per_s);
+    if (is(kConsume)) step.max_bytes = table.bytes("max_bytes", step.max_bytes);
+    if (is(kSlowObjectStore)) step.delay_ns = table.duration_ns("delay", step.delay_ns);
+    if (is(kDownloadObjects)) count("connections", step.connections, kMaxDownloads);
+    if (is(kDownloadObjects)) step.prefix = table.text("prefix", step.prefix);
     if (is(kInitTransactions)) count("open", step.open, kMaxStepCount);
     if (is(kJoinGroup)) step.protocol = table.text("protocol", step.protocol);
     if (is(kJoinGroup)) step.commit_sync = table.flag("commit_sync", step.commit_sync);
@@ -97,6 +103,18 @@ void check_step(const Step& step, std::uint64_t partitions, TomlTable& table) {
     }
 }
 
+// Checks that nothing but `bytes_per_s` decides when the step's operations are sent.
+void check_rate(const Step& step, TomlTable& table) {
+    if (step.bytes_per_s == 0) return;
+    if (step.count == 0 && step.duration_ns == 0)
+        table.problem("bytes_per_s", "needs count or duration");
+    if (step.repeat || step.clients > 0 || step.pause_ns > 0 || step.in_flight > 1) {
+        table.problem("bytes_per_s",
+                      "cannot be combined with repeat, clients, pause or in_flight; raise "
+                      "connections to have more requests in flight");
+    }
+}
+
 // Checks that an action on the members of a group comes after a join-group of the right protocol.
 void check_group(const Step& step, const std::vector<Step>& earlier, TomlTable& table) {
     const auto has_joined = [&](bool is_share) {
@@ -131,6 +149,7 @@ StepDefaults read_step_defaults(const toml::table* node, Problems& problems) {
 void read_steps(TomlTable& row_table, const StepDefaults& defaults, Row& row, Problems& problems) {
     std::uint64_t partitions = 0;
     bool has_created = false;
+    row.has_object_store = row_table.flag("object_store", false);
     for (const toml::table* node : row_table.tables("steps")) {
         TomlTable table(*node, fmt::format("[[row]] steps.{}", row.steps.size()), problems);
         if (!table.has("do")) table.required_text("do");
@@ -153,12 +172,16 @@ void read_steps(TomlTable& row_table, const StepDefaults& defaults, Row& row, Pr
         }
         check_step(step, partitions, table);
         check_group(step, row.steps, table);
+        check_rate(step, table);
+        if (needs_row_object_store(step.action) && !row.has_object_store)
+            table.problem("do", "needs object_store = true in its row");
         if (step.action == StepAction::kDeleteTopics) partitions = 0;
         row.steps.push_back(std::move(step));
     }
     if (row.steps.empty()) {
         if (row.measure == Measure::kSteps)
             row_table.problem("steps", "is required by this measure");
+        if (row.has_object_store) row_table.problem("object_store", "needs a row with steps");
         return;
     }
     if (std::ranges::none_of(row.steps, &Step::measured))

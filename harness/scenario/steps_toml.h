@@ -12,7 +12,8 @@ using StepDefaults = std::map<StepAction, Step>;
 // Reads the table [step_defaults], which has a table for each action.  It may be null.
 StepDefaults read_step_defaults(const toml::table* node, Problems& problems);
 
-// Reads the key `steps` of the row's table.  A row that has it gets Measure::kSteps.
+// Reads the keys `steps` and `object_store` of the row's table.  A row with steps gets
+// Measure::kSteps.
 void read_steps(TomlTable& row_table, const StepDefaults& defaults, Row& row, Problems& problems);
 
 }  // namespace walrus::harness

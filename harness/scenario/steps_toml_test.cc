@@ -60,6 +60,9 @@ TEST(StepsToml, AMistakeIsReportedWithItsCause) {
         {R"({ do = "produce", partitions = 9000 })", "the topics have 2502 partitions"},
         {R"({ do = "produce", batch_bytes = "1MB" })", "100 MiB"},
         {R"({ do = "produce", repeat = true })", "needs duration or until"},
+        {R"({ do = "produce", bytes_per_s = "1MB" })", "needs count or duration"},
+        {R"({ do = "produce", bytes_per_s = 9, count = 9, in_flight = 2 })", "raise connections"},
+        {R"({ do = "cut-object-store" })", "needs object_store = true"},
         {R"({ do = "wait", until = "walrus_segments" })", "< or >"},
         {R"({ do = "wait", expect = ["stall<5ms"] })", "needs stalls = true"},
         {R"({ do = "wait", expect = ["tme<5ms"] })", "unknown metric"}};

@@ -5,10 +5,12 @@
 
 #include <algorithm>
 #include <cmath>
+#include <filesystem>
 #include <future>
 #include <mutex>
 #include <set>
 
+#include "harness/driver/file_descriptor.h"
 #include "harness/driver/settings.h"
 #include "harness/scenario/expectation.h"
 #include "harness/steps/broker_watch.h"
@@ -25,10 +27,11 @@ using StepProgress = std::function<void(const std::string&)>;
 
 class StepRunner {
 public:
-    StepRunner(System& system, RequestClient& client, PacedClock& clock,
-               const StepProgress& progress)
+    StepRunner(System& system, RowObjectStore* object_store, RequestClient& client,
+               PacedClock& clock, const StepProgress& progress)
         : system_(system),
           nodes_(*system.nodes()),
+          object_store_(object_store),
           client_(client),
           clock_(clock),
           progress_(progress),
@@ -36,11 +39,9 @@ public:
 
     // Runs the step, and adds its figures to `write`.
     Status run(const Step& step, WriteFigures& write) {
-        if (nodes_in(State::kRunning).empty() && step.action <= StepAction::kDeleteTopics)
-            return Error{Errc::kClosed, "no broker is running; add a step start before this one"};
+        WALRUS_RETURN_IF_ERROR(prepare(step));
         latency_ = {};
         bytes_ = 0;
-        client_.prepare(step);
         BrokerWatch watch(system_, clock_);
         for (const std::uint32_t node : nodes_in(State::kRunning))
             if (step.stalls) WALRUS_RETURN_IF_ERROR(watch.probe(nodes_.facts(node), client_));
@@ -98,6 +99,36 @@ private:
         return found;
     }
 
+    // Checks that the step can run, and does the work that must not count towards its time.
+    Status prepare(const Step& step) {
+        const bool checkpoints = step.action == StepAction::kCheckpoint;
+        const bool restores = step.action == StepAction::kRestoreFromObjectStore;
+        if ((checkpoints || restores) && nodes_.broker_admin() == nullptr)
+            return Error{Errc::kUnsupported, "checkpoints and restores need the driver walrusd"};
+        if (nodes_in(State::kRunning).empty() &&
+            (checkpoints || step.action <= StepAction::kDeleteTopics))
+            return Error{Errc::kClosed, "no broker is running; add a step start before this one"};
+        client_.prepare(step);
+        return restores ? delete_data() : Status();
+    }
+
+    // Empties the data directories of all brokers.  Fails unless all of them are down.
+    Status delete_data() {
+        if (nodes_in(State::kDown).size() < states_.size()) {
+            return Error{Errc::kInvalidArgument,
+                         "a restore needs all brokers to be down, and none to be removed; add a "
+                         "step kill with brokers = \"all\" before this one"};
+        }
+        for (std::uint32_t node = 0; node < states_.size(); ++node) {
+            const std::string data = nodes_.facts(node).data;
+            std::error_code error;
+            for (const auto& entry : std::filesystem::directory_iterator(data, error))
+                if (!error) std::filesystem::remove_all(entry.path(), error);
+            if (error) return os_error("empty", data, error.value());
+        }
+        return {};
+    }
+
     // Returns the nodes that the key `brokers` selects.
     Result<std::vector<std::uint32_t>> select(const std::string& brokers) {
         std::vector<std::uint32_t> chosen =
@@ -142,8 +173,22 @@ private:
             case StepAction::kRemove: return take_down(step);
             case StepAction::kStart: return bring_up(State::kDown);
             case StepAction::kAdd: return bring_up(State::kRemoved);
-            default: return {};
+            case StepAction::kCheckpoint:
+                return nodes_.broker_admin()->take_checkpoint(nodes_in(State::kRunning).front(),
+                                                              kStepTimeoutMs);
+            case StepAction::kRestoreFromObjectStore: return restore();
+            default:
+                if (!needs_row_object_store(step.action)) return {};
+                return object_store_->run(call_of(step, {}));
         }
+    }
+
+    // Restores the cluster on the first broker, and lets the others join it.
+    Status restore() {
+        WALRUS_RETURN_IF_ERROR(nodes_.broker_admin()->start_restore(0));
+        states_[0] = State::kRunning;
+        WALRUS_RETURN_IF_ERROR(nodes_.wait_ready(0, kStepTimeoutMs));
+        return bring_up(State::kDown);
     }
 
     Status take_down(const Step& step) {
@@ -218,17 +263,22 @@ private:
         return std::string();
     }
 
-    // Lets the client send the step's requests, and waits for the end of the step.
-    Status send_and_wait(const Step& step, std::uint64_t begin_ns) {
+    // Returns a call whose operations count towards the current step.
+    StepCall call_of(const Step& step, std::stop_token stop) {
         const auto completed = [this](std::uint64_t latency_ns, std::uint64_t bytes) {
             const std::lock_guard lock(mutex_);
             latency_.record(latency_ns);
             bytes_ += bytes;
         };
+        return {step, topics_, std::move(stop), completed};
+    }
+
+    // Lets the client send the step's requests, and waits for the end of the step.
+    Status send_and_wait(const Step& step, std::uint64_t begin_ns) {
         std::stop_source stop;
         std::future<Status> sending = std::async(std::launch::async, [&] {
             if (!sends_requests(step.action)) return Status();
-            return client_.run({step, topics_, stop.get_token(), completed});
+            return client_.run(call_of(step, stop.get_token()));
         });
         Status waited = wait_for_end(step, begin_ns, sending);
         stop.request_stop();
@@ -268,6 +318,7 @@ private:
 
     System& system_;
     Nodes& nodes_;
+    RowObjectStore* const object_store_;
     RequestClient& client_;
     PacedClock& clock_;
     const StepProgress& progress_;
@@ -280,17 +331,19 @@ private:
 
 }  // namespace
 
-Result<LoadReport> run_steps(System& system, const LoadRequest& request, PacedClock& clock,
+Result<LoadReport> run_steps(System& system, RowObjectStore* object_store,
+                             const LoadRequest& request, PacedClock& clock,
                              const StepProgress& progress) {
     const auto client = system.nodes() == nullptr ? nullptr : system.nodes()->request_client();
     if (client == nullptr)
         return Error{Errc::kUnsupported, "steps need Kafka brokers that the harness starts"};
-    StepRunner runner(system, *client, clock, progress);
+    StepRunner runner(system, object_store, *client, clock, progress);
     LoadReport report;
     const Activity before = observe_activity(request.device);
     for (const Step& step : request.row.steps) {
         progress(step.name);
         const Status status = runner.run(step, report.write);
+        if (object_store != nullptr) WALRUS_RETURN_IF_ERROR(object_store->check_alive());
         if (status) continue;
         return Error{status.error().code,
                      fmt::format("step \"{}\": {}", step.name, status.error().message)};

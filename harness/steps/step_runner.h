@@ -4,14 +4,17 @@
 #include <functional>
 #include <string>
 
+#include "harness/driver/steps.h"
 #include "harness/workload/load.h"
 
 namespace walrus::harness {
 
 // Returns the figures of each step in LoadReport::write.  The first step that fails ends the row,
 // and the error names it.  `progress` gets a line about once a second.  Fails with kUnsupported
-// unless the harness has started the brokers and they speak Kafka's protocol.
-Result<LoadReport> run_steps(System& system, const LoadRequest& request, PacedClock& clock,
+// unless the harness has started the brokers and they speak Kafka's protocol.  `object_store` is
+// null unless the row has one.
+Result<LoadReport> run_steps(System& system, RowObjectStore* object_store,
+                             const LoadRequest& request, PacedClock& clock,
                              const std::function<void(const std::string&)>& progress);
 
 }  // namespace walrus::harness

@@ -21,7 +21,7 @@ ROOT = Path(__file__).resolve().parents[2]
 BROKER, TOPIC = "system.*.settings.broker.", "row.*.steps.create-topics."
 MISSED_LIMIT = 13
 RECORD_BYTES = 600  # The size of the smallest prepared batch.
-IGNORED_FLAGS = ("client", "commits", "idle-partitions", "timeout")
+IGNORED_FLAGS = ("client", "commits", "idle-partitions", "timeout", "bucket-dir", "idle-bucket")
 
 # For each script: its scenarios, its rows, and the keys that each flag sets.  "KEY*N" multiplies
 # the value, and "KEY+s" appends a unit.  A flag without a key is handled below, or is ignored.
@@ -74,6 +74,10 @@ SCRIPTS: dict[str, tuple[str, str, dict[str, str]]] = {
     "zones": ("cluster", "{what}", {"partitions": TOPIC + "partitions"}),
     "processor_time": ("cluster", "large batches*", {}),
     "three_copies": ("cluster disk-limit", "*three*", {}),
+    "object_storage": ("object-store", "", {
+        "only": "", "rounds": "repetitions", "seconds": "row.*.steps.steady.duration+s",
+        "delay-ms": "row.read.steps.slow-object-store.delay+ms", "gigabytes": "", "bucket-dir": "",
+        "idle-bucket": ""}),
     "pause_time": ("../resilience/cluster-kill-leader ../resilience/cluster-rolling-restart",
                    "", {}),
 }
@@ -81,6 +85,11 @@ FLAG_KINDS: dict[str, dict[str, Any]] = {
     "loops": {"nargs": "+"}, "workloads": {"nargs": "+"}, "flag": {"action": "append"},
     "memory-budget": {"default": "auto"},
     "kafka": {"action": "store_true"}, "stalls": {"action": "store_const", "const": "true"}}
+OBJECT_STORAGE_ROWS = ["produce", "read", "quiet", "restore"]
+OBJECT_STORAGE_FLAG_KINDS: dict[str, dict[str, Any]] = {
+    "only": {"nargs": "+", "choices": OBJECT_STORAGE_ROWS, "default": OBJECT_STORAGE_ROWS},
+    "seconds": {"default": "20"}, "gigabytes": {"nargs": "+", "type": float, "default": [1, 10]},
+    "idle-bucket": {"action": "store_true"}}
 
 
 def parse_options(script: str) -> dict[str, Any]:
@@ -90,7 +99,7 @@ def parse_options(script: str) -> dict[str, Any]:
                     "The files are in scenarios/capacity, and harness/docs/capacity.md explains "
                     "their steps and the results. Each repetition starts a new cluster.",
         epilog=str(__doc__).partition("\n\n")[2])
-    if script in ("zones", "processor_time", "three_copies", "pause_time"):
+    if script in ("zones", "processor_time", "three_copies", "pause_time", "object_storage"):
         parser.add_argument("walrusd")
     else:
         parser.add_argument("--walrusd", default=os.environ.get("WALRUSD"))
@@ -100,10 +109,13 @@ def parse_options(script: str) -> dict[str, Any]:
         parser.add_argument("workloads", nargs="*", metavar="LOAD")
     if script == "processor_time":
         parser.add_argument("older", nargs="?")
+    if script == "object_storage":
+        parser.add_argument("walrus_cli", help="ignored")
+    kinds = OBJECT_STORAGE_FLAG_KINDS if script == "object_storage" else FLAG_KINDS
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
     for flag, keys in flags.items():
         effect = "ignored" if flag in IGNORED_FLAGS else f"sets {keys}" if keys else None
-        parser.add_argument(f"--{flag}", dest=flag, help=effect, **FLAG_KINDS.get(flag, {}))
+        parser.add_argument(f"--{flag}", dest=flag, help=effect, **kinds.get(flag, {}))
     options = vars(parser.parse_args())
     for flag in filter(options.get, IGNORED_FLAGS):
         print(f"warning: --{flag} has no effect on the scenario", file=sys.stderr)
@@ -179,6 +191,27 @@ def overrides_of(script: str, options: dict[str, Any]) -> list[str]:
     return changes
 
 
+def runs_of(script: str, options: dict[str, Any]) -> list[tuple[str, list[str], list[str]]]:
+    """Returns the scenario, the row patterns and the overrides of each harness command."""
+    scenarios, rows, _ = SCRIPTS[script]
+    changes = overrides_of(script, options)
+    if script != "object_storage":
+        patterns = options.get("workloads") or [rows.format_map(options)] * bool(rows)
+        return [(scenario, patterns, [] if scenario == "disk-limit" else changes)
+                for scenario in scenarios.split()]
+    runs, once = [], [*changes, "repetitions=1"]
+    for row in options["only"]:
+        if row != "restore":
+            runs.append((scenarios, [f"{row}*"], once if row == "quiet" else changes))
+            continue
+        for size in options["gigabytes"]:
+            name = f"restore: {size:g} GB"
+            resized = [f"row.restore: 1 GB.steps.fill.count={max(1, round(size * 1000))}",
+                       "row.restore: 10 GB.name=unused", f"row.restore: 1 GB.name={name}"]
+            runs.append((scenarios, [name], once + resized))
+    return runs
+
+
 def results_of(bundle: Path) -> list[dict[str, Any]]:
     """Returns the figures in the form in which the scripts printed theirs."""
     results = []
@@ -195,8 +228,8 @@ def main() -> int:
     script = Path(sys.argv[0]).stem
     if script not in SCRIPTS:
         sys.exit(f"{__doc__}\nThe scripts are: {', '.join(SCRIPTS)}.")
-    scenarios, rows, _ = SCRIPTS[script]
     options = parse_options(script)
+    os.environ["PATH"] += f":{ROOT}/build/tools"  # scripts/setup.sh puts MinIO there.
     harness = os.environ.get("WALRUS_HARNESS", ROOT / "build/gate/harness/walrus-harness")
     if not Path(harness).exists():
         sys.exit(f"{harness} does not exist; build it with: cmake --preset gate && "
@@ -206,10 +239,11 @@ def main() -> int:
         for _ in range(int(options.get("busy-loops") or 0)):
             loop = stack.enter_context(subprocess.Popen(["sh", "-c", "while :; do :; done"]))
             stack.callback(loop.kill)
-        for scenario in scenarios.split():
-            changes = [] if scenario == "disk-limit" else overrides_of(script, options)
-            patterns = options.get("workloads") or [rows.format_map(options)] * bool(rows)
-            command = [str(harness), "run", "--no-gate", f"--out={bundle / Path(scenario).name}",
+        for number, (scenario, patterns, changes) in enumerate(runs_of(script, options), 1):
+            out = bundle / Path(scenario).name
+            if out.exists():
+                out = out.with_name(f"{out.name}-{number}")
+            command = [str(harness), "run", "--no-gate", f"--out={out}",
                        *(f"--row={pattern}" for pattern in patterns),
                        *(f"--set={change}" for change in changes),
                        os.path.normpath(ROOT / f"scenarios/capacity/{scenario}.toml")]

@@ -21,6 +21,7 @@ public:
 
     Status run(const std::atomic<bool>& is_growing) {
         std::uint64_t progress_ns = now_ns();
+        std::uint64_t total_bytes = 0;
         for (std::uint64_t fetches = 0; is_growing || !has_caught_up();) {
             const std::uint64_t begin_ns = now_ns();
             bytes_ = 0;
@@ -31,6 +32,8 @@ public:
             }));
             call_.completed(now_ns() - begin_ns, bytes_);
             if (++fetches == call_.step.count) break;
+            total_bytes += bytes_;
+            if (call_.step.max_bytes > 0 && total_bytes >= call_.step.max_bytes) break;
             if (bytes_ > 0 || is_growing) progress_ns = now_ns();
             if (now_ns() < progress_ns + std::uint64_t{kRequestTimeoutMs} * 1'000'000) continue;
             return Error{Errc::kTimeout,

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <deque>
 #include <future>
+#include <latch>
+#include <mutex>
 
 #include "compare/kafka/requests/request_state.h"
 #include "walrus/protocol/kafka/produce_messages.h"
@@ -11,6 +13,29 @@
 
 namespace walrus::compare {
 namespace {
+
+// The times at which the rounds of a step with `bytes_per_s` are due.  It is thread-safe.
+class RoundSchedule {
+public:
+    RoundSchedule(double interval_ns, std::uint64_t producers)
+        : interval_ns_(interval_ns), unready_(static_cast<std::ptrdiff_t>(producers)) {}
+
+    // Returns when every producer has called it.  The first round is due at that moment, so that
+    // the time to connect is not part of any latency.
+    void await_start() {
+        unready_.arrive_and_wait();
+        std::call_once(started_, [this] { start_ns_ = now_ns(); });
+    }
+    std::uint64_t due_ns(std::uint64_t round) const {
+        return start_ns_ + static_cast<std::uint64_t>(static_cast<double>(round) * interval_ns_);
+    }
+
+private:
+    const double interval_ns_;
+    std::latch unready_;
+    std::once_flag started_;
+    std::uint64_t start_ns_ = 0;
+};
 
 // One producer.  Its unit of work is a round: one batch for each of some partitions, in one request
 // for each of their leaders.
@@ -22,11 +47,22 @@ public:
             id_ = fmt::format("transact-{}", number);
     }
 
-    // Sends the rounds that `next` deals out, but at most `limit` of them.
-    Status run(std::atomic<std::uint64_t>& next, std::uint64_t limit) {
-        WALRUS_RETURN_IF_ERROR(init());
+    // Sends the rounds that `next` deals out, but at most `limit` of them.  With a schedule, a
+    // round's latency counts from the time at which it is due, even if it is sent later.
+    Status run(std::atomic<std::uint64_t>& next, std::uint64_t limit, RoundSchedule* schedule) {
+        Status ready = init();
+        if (schedule != nullptr) {
+            if (ready) ready = connect();
+            schedule->await_start();  // The other producers wait for this one even after an error.
+        }
+        WALRUS_RETURN_IF_ERROR(ready);
         for (; limit > 0 && !call_.stop.stop_requested(); --limit) {
-            rounds_.push_back(make_round(next++));
+            const std::uint64_t number = next++;
+            rounds_.push_back(make_round(number));
+            if (schedule != nullptr) {
+                const std::uint64_t due_ns = rounds_.back().begin_ns = schedule->due_ns(number);
+                while (now_ns() < due_ns) harness::machine_clock().wait_until(due_ns);
+            }
             if (id_) WALRUS_RETURN_IF_ERROR(add_partitions());
             is_failing_ = !send(rounds_.back());
             WALRUS_RETURN_IF_ERROR(await(call_.step.in_flight - 1));
@@ -56,6 +92,18 @@ private:
                 id_ ? client_.coordinator(*id_, true) : client_.leader(0), request, 1);
             if (!response) return response.error();
             producer_ = {response->producer_id, response->producer_epoch, 0};
+            return {};
+        });
+    }
+
+    // Opens the connections to the leaders of the step's partitions.
+    Status connect() {
+        return client_.retry([&]() -> Status {
+            for (std::uint32_t partition = 0; partition < partitions_of(call_); ++partition) {
+                const auto leader = client_.leader(partition);
+                if (!leader) return leader.error();
+                WALRUS_RETURN_IF_ERROR(client_.link(*leader));
+            }
             return {};
         });
     }
@@ -181,12 +229,31 @@ private:
     bool is_failing_ = false;
 };
 
+// Returns the time between two rounds that gives the step's `bytes_per_s`.
+double round_interval_ns(const RequestState& state, const harness::StepCall& call) {
+    double bytes = 0;
+    for (const PreparedBatch& batch : state.batches)
+        bytes += static_cast<double>(batch.uncompressed_bytes);
+    const double round_bytes =
+        bytes / static_cast<double>(state.batches.size()) * request_partitions_of(call);
+    return round_bytes / static_cast<double>(call.step.bytes_per_s) * 1e9;
+}
+
+// Returns the number of rounds that all producers of the step send together.
+std::uint64_t round_count(const RequestState& state, const harness::StepCall& call) {
+    const harness::Step& step = call.step;
+    if (step.repeat) return UINT64_MAX;
+    if (step.count > 0) return step.count;
+    if (step.bytes_per_s == 0) return (partitions_of(call) - 1) / request_partitions_of(call) + 1;
+    return 1 + static_cast<std::uint64_t>(static_cast<double>(step.duration_ns) /
+                                          round_interval_ns(state, call));
+}
+
 }  // namespace
 
 Status produce_step(RequestState& state, const harness::StepCall& call) {
     const harness::Step& step = call.step;
-    const std::uint64_t one_pass = (partitions_of(call) - 1) / request_partitions_of(call) + 1;
-    const std::uint64_t rounds = step.repeat ? UINT64_MAX : step.count > 0 ? step.count : one_pass;
+    const std::uint64_t rounds = round_count(state, call);
     const std::uint64_t producers =
         std::min(rounds, step.clients > 0 ? step.clients : step.connections);
     std::atomic<bool> is_growing = true;
@@ -200,9 +267,12 @@ Status produce_step(RequestState& state, const harness::StepCall& call) {
         });
     });
     std::atomic<std::uint64_t> next{0};
+    std::optional<RoundSchedule> schedule;
+    if (step.bytes_per_s > 0) schedule.emplace(round_interval_ns(state, call), producers);
     const Status produced = run_in_parallel(producers, step.connections, [&](std::uint64_t number) {
         const std::uint64_t share = rounds / producers + (number < rounds % producers ? 1 : 0);
-        return PreparedProducer(state, call, number).run(next, share);
+        return PreparedProducer(state, call, number)
+            .run(next, share, schedule ? &*schedule : nullptr);
     });
     is_growing = false;
     const Status read = consumed.get();

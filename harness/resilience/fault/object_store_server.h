@@ -1,4 +1,4 @@
-// The MinIO server that the harness starts for a scenario with `object_store = true`.
+// The MinIO server that the harness starts for a scenario or a row with `object_store = true`.
 #pragma once
 
 #include <memory>
@@ -6,12 +6,13 @@
 #include <vector>
 
 #include "harness/driver/ports.h"
+#include "harness/driver/steps.h"
 #include "harness/driver/supervised_process.h"
 #include "harness/resilience/network/object_store_proxy.h"
 
 namespace walrus::harness {
 
-class ObjectStoreServer {
+class ObjectStoreServer final : public RowObjectStore {
 public:
     // Fails with kUnsupported if MinIO is not on PATH.
     static Status check_present();
@@ -23,18 +24,28 @@ public:
     static Result<std::unique_ptr<ObjectStoreServer>> start(Network* network,
                                                             const std::string& directory,
                                                             std::vector<NodePlace>& places);
+    // Implements RowObjectStoreFactory.
+    static Result<std::unique_ptr<RowObjectStore>> start_for_row(const std::string& directory,
+                                                                 std::vector<NodePlace>& places);
     explicit ObjectStoreServer(std::string directory) : directory_(std::move(directory)) {}
 
     ObjectStoreProxy& proxy() { return *proxy_; }
-    // Fails if the server has exited, for which no system is to blame.
-    Status check_alive();
+    Status run(const StepCall& call) override;
+    Status check_alive() override;
 
 private:
-    Status launch(std::uint16_t port, const std::string& secret);
+    // Starts MinIO, and waits until it accepts connections.
+    Status launch(std::uint16_t port);
+    // Returns the sorted keys of the bucket's objects that start with `prefix`.
+    std::vector<std::string> keys(const std::string& prefix) const;
+    // Downloads the step's objects with curl, through the first node's proxy.
+    Status download(const StepCall& call);
 
     const std::string directory_;
     SystemRandom random_;
     PortPicker ports_{random_};
+    std::string secret_;
+    std::uint32_t nodes_ = 0;
     std::unique_ptr<SupervisedProcess> process_;
     std::unique_ptr<ObjectStoreProxy> proxy_;
 };

@@ -81,6 +81,11 @@ public:
             gate_.set(std::array{Link{store_, node}}, state);
         });
     }
+    void delay_requests(std::uint32_t node, std::uint64_t delay_ns) override {
+        run_on_loop(loop_, [&] {
+            gate_.set(std::array{Link{node, store_}}, {.delay_ns = delay_ns});
+        });
+    }
     std::uint64_t activity(std::uint32_t node) override {
         const auto count = [&] {
             const auto sent = gate_.peer_bytes().find(node);

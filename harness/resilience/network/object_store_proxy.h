@@ -22,6 +22,9 @@ public:
     // The delay applies to the responses, and everything else to both directions.  With `resets`,
     // an open connection loses its next response, and new ones get the HTTP status 503.
     virtual void set(std::uint32_t node, const LinkState& state) = 0;
+    // Forwards the node's requests after `delay_ns`.  Unlike delayed responses, that does not limit
+    // the rate of a download.  The next set() removes the delay.
+    virtual void delay_requests(std::uint32_t node, std::uint64_t delay_ns) = 0;
     // Returns a number that grows whenever the node's traffic is forwarded, held or rejected.
     virtual std::uint64_t activity(std::uint32_t node) = 0;
 };

@@ -12,6 +12,7 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/resilience/conditions/emulated_testbed.h"
 #include "harness/resilience/explore/explorer.h"
+#include "harness/resilience/fault/object_store_server.h"
 #include "harness/resilience/losses/loss_table.h"
 #include "harness/resilience/matrix.h"
 #include "harness/resilience/outages/outage_picture.h"
@@ -184,6 +185,9 @@ public:
     }
 
     TestbedFactory testbed_factory() override { return make_emulated_testbed; }
+    RowObjectStoreFactory object_store_factory() override {
+        return ObjectStoreServer::start_for_row;
+    }
     Result<std::string> draw_outages(const std::vector<std::string>& bundles) override {
         std::vector<OutageBar> bars;
         for (const std::string& bundle : bundles) {
