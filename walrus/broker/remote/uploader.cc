@@ -126,23 +126,26 @@ void Uploader::visit(const cluster::Topic& topic) {
     if (!rules.is_tiered) return;
     pass_lag_bytes_ += upload_lag_bytes(*partition);
     if (const auto first_kept = plan_offload(*partition, rules, core_.loop.wall_ms()))
-        offloads_[topic.id] = *first_kept;
+        unchecked_offloads_[topic.id] = *first_kept;
     consider(topic.id);
 }
 
 // --- uploading ---
 
 bool Uploader::is_owner() {
-    if (core_.loop.now_ms() < owner_until_ms_) return true;
-    if (std::exchange(is_checking_owner_, true)) return false;
-    jobs_.run([&store = remote_.store(), claim = *claim_] { return check_ownership(store, claim); },
-              [this](const Status& status) {
-                  is_checking_owner_ = false;
-                  if (!status) return note_result(status);
-                  owner_until_ms_ = core_.loop.now_ms() + kOwnershipCacheMs;
-                  resume();
-              });
-    return false;
+    const bool is_recent = core_.loop.now_ms() < owner_until_ms_;
+    if ((is_recent && unchecked_offloads_.empty()) || std::exchange(is_checking_owner_, true))
+        return is_recent;
+    jobs_.run(
+        [&store = remote_.store(), claim = *claim_] { return check_ownership(store, claim); },
+        [this, offloads = std::exchange(unchecked_offloads_, {})](const Status& status) {
+            is_checking_owner_ = false;
+            (status ? offloads_ : unchecked_offloads_).insert(offloads.begin(), offloads.end());
+            if (!status) return note_result(status);
+            owner_until_ms_ = core_.loop.now_ms() + kOwnershipCacheMs;
+            resume();
+        });
+    return is_recent;
 }
 
 // The queue waits for the end of a pass, so that the small segments of all partitions share
@@ -152,8 +155,9 @@ void Uploader::resume() {
     if (core_.member == nullptr || !claim_ || pass_next_ || running_cuts_ > 0 ||
         core_.loop.now_ms() < retry_at_ms_)
         return;
-    if (queue_.empty() && offloads_.empty()) {
-        if (running_uploads_ == 0 && filler_ == nullptr) remote_.forget("upload");
+    if (queue_.empty() && offloads_.empty() && unchecked_offloads_.empty()) {
+        if (running_uploads_ == 0 && filler_ == nullptr && !is_checking_owner_)
+            remote_.forget("upload");
         return;
     }
     if (!is_owner()) return;

@@ -48,8 +48,8 @@ private:
 
     void continue_pass();
     void visit(const cluster::Topic& topic);
-    // Returns true if the bucket was recently found to be this cluster's.  Otherwise it starts a
-    // check, which calls resume().
+    // Returns true if the bucket was recently found to be this cluster's.  Starts a check, which
+    // calls resume(), if that is not so or if offloads wait for one.
     bool is_owner();
 
     std::optional<UploadTask> next_task();
@@ -68,7 +68,10 @@ private:
     std::deque<cluster::TopicId> queue_;
     std::set<cluster::TopicId> queued_;
     std::set<cluster::TopicId> uploading_;
-    std::map<cluster::TopicId, cluster::SegmentNumber> offloads_;  // They wait for is_owner().
+    // A restored cluster deletes what this one uploads after the restore.  So an offload waits for
+    // a check of the ownership that starts after its upload.
+    std::map<cluster::TopicId, cluster::SegmentNumber> unchecked_offloads_;
+    std::map<cluster::TopicId, cluster::SegmentNumber> offloads_;
     std::shared_ptr<ObjectFiller> filler_;  // Only one object is filled at a time.
     std::uint32_t running_uploads_ = 0;
 
