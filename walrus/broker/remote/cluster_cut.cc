@@ -70,7 +70,7 @@ void ClusterCut::copy_offsets(cluster::TopicId next) {
         if (topic.is_companion()) continue;
         entries_[topic.id].partition = {.id = topic.id,
                                         .name = topic.name,
-                                        .config = topic.config,
+                                        .config = core_.configs.with_cleanup_defaults(topic.config),
                                         .cursors = {topic.cursors.begin(), topic.cursors.end()}};
         entries_[topic.id].log_start = topic.log_start_offset();
         for (const std::string_view group : share_groups_of(core_.state().data(), topic.id)) {

@@ -13,8 +13,7 @@
 namespace walrus::broker {
 namespace {
 
-// The old cluster may have issued further ids and epochs after the checkpoint.
-constexpr std::uint32_t kRestoreSkipsEpochs = 1'000;
+// The old cluster may have issued further ids after the checkpoint.
 constexpr std::uint64_t kRestoreSkipsPartitionIds = std::uint64_t{1} << 20;
 constexpr std::uint64_t kRestoreSkipsProducerIds = std::uint64_t{1} << 32;
 constexpr cluster::Index kRestoredIndex = 1;

@@ -11,6 +11,9 @@
 
 namespace walrus::broker {
 
+// A restore skips the leader epochs that the old cluster may have issued after the checkpoint.
+inline constexpr std::uint32_t kRestoreSkipsEpochs = 1'000;
+
 struct RestoreRequest {
     std::optional<CheckpointId> checkpoint = {};  // The newest one is the default.
     // The number of the new cluster.  With 0, the cluster never writes to the bucket.

@@ -153,6 +153,31 @@ TEST_F(Restore, TheOldClusterCanNoLongerChangeTheBucket) {
     EXPECT_TRUE(next->world_.run_until([&] { return bucket_.names("objects").empty(); }));
 }
 
+TEST_F(Restore, TheOldClusterKeepsTheRecordsThatItAcknowledgesAfterTheRestore) {
+    old_.make_tiered("t");
+    old_.fill("t", 35);
+    ASSERT_TRUE(old_.await_offload("t", 20));
+    ASSERT_NE(old_.checkpoint(), 0U);
+    const auto next = restore();
+    old_.fill("t", 60, 35);
+    old_.world_.run_for(10'000);
+    EXPECT_LE(old_.led("t").info().local_start_offset, Offset{35});
+}
+
+TEST_F(Restore, ATopicKeepsTheCleanupPolicyThatItHadFromTheBrokersDefaults) {
+    TestBucket bucket;
+    ClusterBrokerOptions options = bucket.options(kOnlyOnRequestMs);
+    options.topic_defaults = {{"cleanup.policy", "compact"}};
+    RemoteCluster original(options);
+    original.make("t", {{"retention.ms", "1000"}});
+    original.append("t", {"key=1"});
+    ASSERT_NE(original.checkpoint(), 0U);
+    RemoteCluster next(bucket.options(kOnlyOnRequestMs), RestoreRequest{.owner = 1}, 1);
+    EXPECT_EQ(next.topic("t").config.settings.at("cleanup.policy"), "compact");
+    next.world_.run_for(10'000);
+    EXPECT_EQ(next.committed("t"), Texts{"key=1"});
+}
+
 TEST_F(Restore, ADrillWritesNothingAndLeavesTheOldClusterInCharge) {
     old_.make_tiered("t");
     const Texts written = old_.fill("t", 35);

@@ -191,6 +191,15 @@ bool ClusterConfigs::allows_deletion(const cluster::TopicConfig& config) const {
     return is_deleted_by_age(setting(config, kCleanupConfig));
 }
 
+cluster::TopicConfig ClusterConfigs::with_cleanup_defaults(cluster::TopicConfig config) const {
+    for (const char* name : {"cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms"}) {
+        const std::string* const value = broker_default(name);
+        const bool is_added = value != nullptr && config.settings.emplace(name, *value).second;
+        if (is_added && cluster::fault_of(config) != nullptr) config.settings.erase(name);
+    }
+    return config;
+}
+
 TimestampLimits ClusterConfigs::timestamp_limits(const cluster::TopicConfig& config) const {
     const auto value = [&](std::string_view name) {
         return config_number(setting(config, name)).value_or(INT64_MAX);

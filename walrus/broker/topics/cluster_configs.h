@@ -71,6 +71,9 @@ public:
     }
     // Returns true if cleanup.policy includes "delete".  Only then does retention apply.
     bool allows_deletion(const cluster::TopicConfig& config) const;
+    // Returns `config` with those topic defaults as its own settings that keep records from being
+    // deleted, for a cluster that may have other defaults.
+    cluster::TopicConfig with_cleanup_defaults(cluster::TopicConfig config) const;
     TimestampLimits timestamp_limits(const cluster::TopicConfig& config) const;
 
 private:

@@ -1,5 +1,7 @@
 #include "walrus/node/kafka/errors.h"
 
+#include "walrus/broker/remote/restore.h"
+
 namespace walrus::node::kafka {
 namespace {
 
@@ -108,7 +110,10 @@ ErrorCode admin_error(const Status& status) {
 }
 
 ErrorCode epoch_error(std::int32_t theirs, std::int32_t ours) {
-    return ours < 0 || theirs <= ours ? ErrorCode::kNone : ErrorCode::kUnknownLeaderEpoch;
+    constexpr std::int32_t kFencedEpochLag = broker::kRestoreSkipsEpochs / 2;
+    if (ours < 0 || theirs < 0) return ErrorCode::kNone;
+    if (theirs > ours) return ErrorCode::kUnknownLeaderEpoch;
+    return ours - theirs < kFencedEpochLag ? ErrorCode::kNone : ErrorCode::kFencedLeaderEpoch;
 }
 
 }  // namespace walrus::node::kafka

@@ -18,8 +18,9 @@ ErrorCode append_error(const broker::AppendResult& result);
 bool is_sent_again(ErrorCode error);
 // Of Fetch, ListOffsets and DeleteRecords.
 ErrorCode read_error(const Status& status);
-// Of a client that says which leader epoch it knows; on either side -1 says nothing.  Only one from
-// the future is refused: who does not lead any more says so anyway.
+// Checks the leader epoch that a client knows.  On either side, -1 means unknown.  An outdated
+// epoch is accepted, because offsets are not reused, unless it is so old that it may predate a
+// restore.
 ErrorCode epoch_error(std::int32_t theirs, std::int32_t ours);
 // Of CreateTopics, DeleteTopics and InitProducerId.
 ErrorCode admin_error(const Status& status);

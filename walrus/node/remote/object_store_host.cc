@@ -107,7 +107,9 @@ Status ObjectStoreHost::restore(const Config& config, const member::MemberOption
         const std::uint64_t owner = config.object_store_read_only ? 0 : (*file)->cluster;
         auto restored = broker::restore_cluster(*store_, restore_request(config, owner));
         if (!restored)
-            return Error{restored.error().code,
+            // The advice for corruption is about WALs, whereas the remedy here is a setting.
+            return Error{restored.error().code == Errc::kCorruption ? Errc::kInvalidArgument
+                                                                    : restored.error().code,
                          "cannot restore the cluster: " + restored.error().message};
         const std::uint64_t now_ms = std::max(system_clock().wall_ms(), restored->checkpoint_ms);
         log(LogLevel::kInfo,
@@ -143,7 +145,12 @@ Result<std::string> check_object_store(const Config& config) {
                             broker::remote_name(drill->checkpoint), missing->size(), store.url(),
                             missing->front())};
     }
-    if (config.object_store_read_only) return std::string();
+    const std::string unchecked =
+        is_new || !config.restore_from_object_store
+            ? ""
+            : "the checkpoint was not checked, because only a broker with an empty data_dir and "
+              "without join restores a cluster";
+    if (config.object_store_read_only) return unchecked;
     Result<std::string> warning =
         objectstore::probe(store, fmt::format("{:016x}", SystemRandom().next()));
     if (warning && is_new && *generation != 0 && !config.restore_from_object_store)
@@ -151,7 +158,7 @@ Result<std::string> check_object_store(const Config& config) {
             "{} belongs to an existing cluster, so a new cluster cannot use it; choose another "
             "prefix, join that cluster, or pass --restore-from-object-store",
             store.url());
-    return warning;
+    return warning && !unchecked.empty() ? unchecked : warning;
 }
 
 }  // namespace walrus::node

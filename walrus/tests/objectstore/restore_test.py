@@ -13,13 +13,14 @@ from confluent_kafka import Producer, TopicPartition  # type: ignore
 from bucket_case import TIERED, BucketCase
 from buckets import KEYS, exit_without_minio
 from lib.committed import committed_offset, consumer_of, read
-from lib.kafka_wire import text
+from lib.kafka_wire import FETCH, text
 from lib.one_and_three import SMALL
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import ANY_PORTS, run_walrusd
 
 ACCOUNTS = ("checking", "savings", "brokerage")
 OFFSET_FOR_LEADER_EPOCH = 23
+FENCED_LEADER_EPOCH = 74
 RESTORE = "--restore-from-object-store"
 
 
@@ -112,7 +113,10 @@ class Restore(BucketCase):
         with self.leader_of(7, "t") as client:  # An old consumer validates its position.
             response = client.ask(OFFSET_FOR_LEADER_EPOCH, 2, struct.pack(">i", 1) + text("t") +
                                   struct.pack(">iiii", 1, 0, -1, 1)) or b""
+            old_fetch = client.ask(FETCH, 9, struct.pack(">iiiibiii", -1, 0, 0, 1, 0, 0, -1, 1) +
+                                   text("t") + struct.pack(">iiiqqii", 1, 0, 1, 455, -1, 1, 0))
         self.assertEqual(struct.unpack(">q", response[-8:]), (450,))
+        self.assertIn(text("t") + struct.pack(">iih", 1, 0, FENCED_LEADER_EPOCH), old_fetch)
         self.checkpoint(7)
         self.destroy(7)
         self.broker(8, RESTORE, first=8)
@@ -163,6 +167,8 @@ class Restore(BucketCase):
         self.bucket.delete(key)
         check = (f"--data-dir={self.data_dir}-new", *self.bucket.flags, RESTORE, "--check-config")
         self.assertIn(key, run_walrusd(*check, **KEYS).stderr)
+        in_use = run_walrusd(f"--data-dir={self.data_dir}", "--node-id=1", *check[1:], **KEYS)
+        self.assertIn("the checkpoint was not checked", in_use.stderr)
         self.nodes[1].start()
         self.nodes[1].wait_for_log(key, "uploaded again")
         self.checkpoint(1)
