@@ -9,6 +9,10 @@ bool is_internal_topic(std::string_view name) {
            name == "__share_group_state";
 }
 
+bool is_selected_topic(const std::string& name, const std::set<std::string>& selected) {
+    return selected.empty() ? name != "__remote_log_metadata" : selected.contains(name);
+}
+
 Error offline_coordinator(std::int32_t partition) {
     return {Errc::kNotLeader,
             fmt::format("cannot list all consumer groups: partition {} of {} has no leader, so its "

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
+#include <string>
 #include <string_view>
 
 #include "walrus/base/result.h"
@@ -12,6 +14,10 @@ inline constexpr std::string_view kConsumerOffsetsTopic = "__consumer_offsets";
 
 // Returns true if Kafka reserves `name` for an internal topic.
 bool is_internal_topic(std::string_view name);
+
+// Returns true if a backup or a migration of `selected` topics, or of all if there are none,
+// includes the topic.  Kafka keeps writing to __remote_log_metadata, but does not mark it internal.
+bool is_selected_topic(const std::string& name, const std::set<std::string>& selected);
 
 // Returns the kNotLeader error for a partition of kConsumerOffsetsTopic that has no leader.
 Error offline_coordinator(std::int32_t partition);

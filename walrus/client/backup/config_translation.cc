@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 namespace walrus::client::backup {
 namespace {
 
@@ -29,6 +31,15 @@ Configs with_overrides(Configs configs, const Configs& overrides) {
     });
     configs.insert(configs.end(), overrides.begin(), overrides.end());
     return configs;
+}
+
+Configs with_retention(Configs configs, Configs retention) {
+    const std::string* const disabled = find_config(configs, "remote.log.copy.disable");
+    for (const std::string total : {"retention.ms", "retention.bytes"})
+        if (disabled != nullptr && *disabled == "true" && find_config(retention, total) != nullptr)
+            if (find_config(configs, "local." + total) != nullptr)
+                retention.emplace_back("local." + total, "-2");
+    return with_overrides(std::move(configs), retention);
 }
 
 Configs wanted_configs(const Topic& topic, const Configs& defaults) {
@@ -60,7 +71,11 @@ Result<Configs> accepted_configs(const std::string& topic, const Configs& wanted
     Configs accepted;
     Configs substitutes;
     // The configs are added one by one, because two valid configs can conflict with each other.
-    for (const auto& [name, value] : wanted) {
+    // The limits of tiered storage are checked against the retention, so the retention comes first.
+    Configs ordered = wanted;
+    std::ranges::stable_partition(
+        ordered, [](const auto& config) { return config.first.starts_with("retention."); });
+    for (const auto& [name, value] : ordered) {
         accepted.emplace_back(name, value);
         const Status status = validate(accepted);
         if (status) continue;
@@ -72,7 +87,7 @@ Result<Configs> accepted_configs(const std::string& topic, const Configs& wanted
                                   rejection_reason(status.error().message, name),
                                   substitute.empty() ? "" : "; no limit applies in its place"));
     }
-    return with_overrides(std::move(accepted), substitutes);
+    return with_retention(std::move(accepted), std::move(substitutes));
 }
 
 }  // namespace walrus::client::backup

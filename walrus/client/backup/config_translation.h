@@ -20,4 +20,8 @@ Result<Configs> accepted_configs(const std::string& topic, const Configs& wanted
 // Returns `configs` with the entries of `overrides` added or replaced.
 Configs with_overrides(Configs configs, const Configs& overrides);
 
+// Like with_overrides(), for overrides of the retention.  In a topic that has stopped its uploads,
+// the local retention follows, because a broker requires it to equal the total retention.
+Configs with_retention(Configs configs, Configs retention);
+
 }  // namespace walrus::client::backup

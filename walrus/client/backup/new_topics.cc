@@ -197,7 +197,7 @@ Status NewTopics::send_alter(const std::map<std::string, Changes>& topics, bool 
 
 Status NewTopics::create(const Topic& topic) {
     const Plan& planned = plans_.at(topic.name);
-    Configs configs = with_overrides(with_overrides(planned.accepted, unlimited_retention()),
+    Configs configs = with_overrides(with_retention(planned.accepted, unlimited_retention()),
                                      copy_configs({id_hash_of(topic)}));
     // This limit also bounds the offsets of a batch, so finish() sets it.
     std::erase_if(configs,
@@ -256,7 +256,7 @@ Status NewTopics::finish(const std::vector<Topic>& topics, const ConfigsByTopic&
     for (std::size_t i = 0; i < topics.size(); ++i) {
         Configs real = plans_.at(topics[i].name).accepted;
         if (const auto at = overrides.find(topics[i].name); at != overrides.end())
-            real = with_overrides(std::move(real), at->second);
+            real = with_retention(std::move(real), at->second);
         pending[topics[i].name] = final_changes((*current)[i], real);
         if (pending.size() < kTopicsPerAlter && i + 1 < topics.size()) continue;
         WALRUS_RETURN_IF_ERROR(nodes_.persist([&] { return send_alter(pending, false); }));

@@ -113,7 +113,7 @@ Result<std::vector<Topic>> list_topics(const MetadataResponse& metadata,
     std::vector<Topic> topics;
     for (const MetadataTopicResponse& topic : metadata.topics) {
         if (topic.is_internal || topic.error == ErrorCode::kUnknownTopicOrPartition) continue;
-        if (!selected.empty() && !selected.contains(topic.name)) continue;
+        if (!is_selected_topic(topic.name, selected)) continue;
         if (topic.partitions.empty())
             return kafka_error(
                 topic.error == ErrorCode::kNone ? ErrorCode::kLeaderNotAvailable : topic.error,

@@ -63,6 +63,22 @@ class Tiering(BucketCase):
         self.bucket.write("generations/00001", claim)
         self.assert_holds(1, "t", range(600))
 
+    def test_a_backup_restores_a_topic_that_has_stopped_its_uploads(self) -> None:
+        self.broker(1, NO_CHECKPOINTS)
+        century_ms = str(100 * 365 * 86_400_000)
+        self.create(1, "t", {"remote.storage.enable": "true", "remote.log.copy.disable": "true",
+                             "retention.ms": century_ms, "local.retention.ms": century_ms})
+        self.create(1, "__remote_log_metadata", {})
+        self.fill(1, "t", range(10))
+        configs = self.try_cli(1, "topics", "config", "t").stdout
+        self.cli(1, "backup", f"{self.directory}/backup")
+        for topic in ("t", "__remote_log_metadata"):
+            self.cli(1, "--yes", "topics", "delete", topic)
+        self.cli(1, "restore", f"{self.directory}/backup")
+        self.assert_holds(1, "t", range(10))
+        self.assertEqual(self.try_cli(1, "topics", "config", "t").stdout, configs)
+        self.assertNotIn("__remote_log_metadata", self.try_cli(1, "topics", "list").stdout)
+
     def test_deleting_the_topic_empties_the_bucket_and_spares_foreign_objects(self) -> None:
         self.bucket.write("notes.txt", b"not ours")
         self.start_with_history()

@@ -13,6 +13,7 @@
 #include "walrus/client/backup/migration/active_groups.h"
 #include "walrus/client/backup/permissions.h"
 #include "walrus/client/backup/restore.h"
+#include "walrus/client/internal_topics.h"
 
 namespace walrus::client::backup {
 namespace {
@@ -85,7 +86,7 @@ Result<Survey> Migration::survey_source() {
     WALRUS_RETURN_IF_ERROR(check_nothing_is_hidden(source_, options_.topics.empty(),
                                                    options_.allows_incomplete, observer_));
     for (const auto& topic : source_.metadata().topics)
-        if (!topic.is_internal && (options_.topics.empty() || options_.topics.contains(topic.name)))
+        if (!topic.is_internal && is_selected_topic(topic.name, options_.topics))
             WALRUS_RETURN_IF_ERROR(
                 check_topic_permissions(source_, topic.name, ClusterRole::kSource));
     Result<Survey> survey = survey_with_offsets(source_, options_.topics);
