@@ -78,6 +78,15 @@ private:
         return static_cast<double>(system_clock().monotonic_ns() - begin_ns) / 1e6;
     }
 
+    // Returns true if /v1/node lists the broker's listeners, and the text listener is not one.
+    bool is_text_listener_off() const {
+        const auto response = context_.get("/v1/node");
+        const Json node = Json::parse(response ? response->body : "", nullptr, false);
+        return node.contains("doors") && std::ranges::none_of(node["doors"], [](const Json& each) {
+                   return field_text(each, "name") == "client";
+               });
+    }
+
     void check_text() {
         const auto address = parse_address(context_.text_address, kDefaultTextPort);
         if (!address) return add_error("text", address.error());
@@ -86,6 +95,8 @@ private:
         const std::uint64_t begin = system_clock().monotonic_ns();
         auto client = TextClient::connect(
             *address, {.timeout_ms = context_.timeout_ms, .connection = *settings});
+        if (!client && is_text_listener_off())
+            return add("text", Verdict::kOk, "the broker's text listener is turned off");
         if (!client) return add_error("text", client.error());
         const auto reply = client->send({.command = protocol::TextCommand::kMetrics});
         if (!reply) return add_error("text", reply.error());

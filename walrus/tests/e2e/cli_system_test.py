@@ -375,6 +375,13 @@ class Looking(Case):
         self.assertNotIn("walrus-doctor", self.cli("topics", "list", "--names"))
         self.assertIn("librdkafka", self.cli("doctor"))
 
+    def test_doctor_accepts_a_text_listener_that_is_turned_off(self):
+        server = Walrusd(os.environ["WALRUSD"], "--text-port=off")
+        self.addCleanup(server.close)
+        others = ("--addr", "127.0.0.1:1", "--kafka", server.kafka, "--admin", server.admin)
+        self.assertIn("text listener is turned off", self.cli(*others, "doctor"))
+        self.cli("--addr", "127.0.0.1:1", "doctor", code=4)
+
     def test_the_admin_port_may_be_a_url_and_a_forgotten_value_is_told(self):
         url = f"http://{self.server.admin}/"
         self.assertEqual(self.cli("--admin", url, "health"), "ready\n")
