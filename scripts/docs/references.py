@@ -12,6 +12,13 @@ DESCRIPTIONS = Path(__file__).with_name("topic_configs.toml")
 CONFIG_TYPES = {1: "boolean", 2: "string", 3: "int", 5: "long", 6: "double", 7: "list"}
 # Each config that accepts a value other than its default accepts one of these.
 PROBE_VALUES = ("1", "5", "true", "gzip", "*", "compact", "LogAppendTime", "process")
+# The labels of the metrics that have no series until a feature is used.
+UNUSED_FEATURE_LABELS = {
+    "walrus_share_group_.*": ["group", "topic"],
+    "walrus_object_store_(requests|request_errors|transferred_bytes)_total": ["operation"],
+    "walrus_oauth_key.*": ["source"],
+    "walrus_replication_throttled_rate_bytes_per_second": ["side"],
+}
 
 
 def page(title: str, source: str, *parts: str) -> str:
@@ -54,6 +61,8 @@ def setting_rows(section: str) -> Iterator[list[str]]:
         flags, value, description, default = found.groups()
         names = [flag[2:].replace("-", "_") for flag in flags.split(",")]
         older = f" Older name: {code(names[1])}." if len(names) > 1 else ""
+        if names[0] == "topic_default":  # Only the flag, which sets one config, is singular.
+            names, older = names[1:], f" The flag is {code(flags.partition(',')[0])}."
         yield [code(names[0]), code(value or "true|false"),
                default if default == "not set" else code(default), prose(description) + older]
 
@@ -125,6 +134,9 @@ def metrics_page(programs: Programs, broker: Broker) -> str:
         first, second, *samples = family.splitlines()
         name, _, description = first.partition(" ")
         labels = sorted(set(re.findall(r'[{,](\w+)="', "".join(samples))) - {"le"})
+        if not samples:
+            labels = [label for pattern, known in UNUSED_FEATURE_LABELS.items()
+                      if re.fullmatch(pattern, name) for label in known]
         rows.append([code(name), second.split()[-1], ", ".join(map(code, labels)),
                      prose(description)])
     return page(

@@ -33,9 +33,10 @@ void add_node(const AdminSource& source, Exposition& out) {
             source.is_draining ? 1 : 0);
     const DiskWatch& disk = source.disk();
     out.one("walrus_disk_free_bytes", kGauge,
-            "Free bytes on the file system of the data directory.", disk.space().free_bytes);
+            "Free bytes on the file system of the fullest data directory.",
+            disk.space().free_bytes);
     out.one("walrus_disk_size_bytes", kGauge,
-            "Total size in bytes of the file system of the data directory.",
+            "Total size in bytes of the file system of the fullest data directory.",
             disk.space().size_bytes);
     out.one("walrus_disk_full", kGauge,
             "1 while this broker cannot write because its disk is full, otherwise 0.",

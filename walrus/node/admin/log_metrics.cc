@@ -26,7 +26,7 @@ void add_logs(const std::vector<broker::LogStats>& logs, Exposition& out) {
          "Bytes of live records that were rewritten from old WAL files.", &S::sorted_bytes);
     out.alias("walrus_sorted_bytes_total");
     each("walrus_wal_rewrite_pending_bytes", kGauge,
-         "Bytes in old WAL files that are waiting to be rewritten.", &S::sort_waiting_bytes);
+         "Live bytes in old WAL files that are waiting to be rewritten.", &S::sort_waiting_bytes);
     out.alias("walrus_sort_waiting_bytes");
     each("walrus_wal_rewrite_freed_bytes_total", kCounter,
          "Bytes of disk space reclaimed by rewriting old WAL files.", &S::sort_freed_bytes);

@@ -21,7 +21,7 @@ std::vector<Setting> maintenance_settings() {
             "replace this rate for the replicas that they name."),
         number<&Config::repair_concurrency, 1, 256>(
             "repair_concurrency",
-            "Number of segments that this broker copies from other brokers at a time. Segments "
+            "Number of segments that each shard copies from other brokers at a time. Segments "
             "smaller than 256 KiB count in proportion to their size."),
         number<&Config::scrub_interval_ms, 0, 365 * kOneDayMs>(
             "scrub_interval_ms",

@@ -428,8 +428,8 @@ std::vector<Setting> storage_settings() {
                        "Unrelated to log_file.")),
         number<&C::max_segment_replicas, 100, 100'000'000>(
             "max_segment_replicas",
-            "Maximum number of segment replicas on this broker, per durability class. At the "
-            "limit, the broker rejects new partitions and writes that start a segment."),
+            "Maximum number of segment replicas in each data directory, per durability class. At "
+            "the limit, the broker rejects new partitions and writes that start a segment."),
         also_named("wal_rewrite_percent",
                    number<&C::sort_percent, 0, 100>(
                        "sort_percent",
@@ -455,8 +455,8 @@ std::vector<Setting> storage_settings() {
             "shards",
             "Number of shards over which the partitions are spread. Each shard runs on one event "
             "loop, and all shards share the WAL of each data directory. With 0, each loop except "
-            "the first gets a shard if there are three or more loops. With 1, the first loop owns "
-            "all partitions."),
+            "the first gets a shard if there are three or more loops, up to one shard per 128 MiB "
+            "of the memory budget. With 1, the first loop owns all partitions."),
         {.name = "extra_data_dirs",
          .value_name = "DIR",
          .help = "Further data directories, usually one per disk. Partitions are spread over these "

@@ -15,7 +15,8 @@ PartitionOutcome check_election(const broker::Partition* partition, std::int32_t
     const broker::BrokerId leader = partition->info().leader;
     if (is_unclean && leader < 0)
         return {index, ErrorCode::kEligibleLeadersNotAvailable,
-                "records are given up with a reason only: walrus-cli cluster --help"};
+                "an unclean election can lose records, so Walrus does not perform it; see "
+                "`walrus-cli cluster unclean-seal --help`"};
     const broker::Assignment assignment = partition->assignment();
     const std::vector<broker::BrokerId>& nodes = assignment.nodes;
     const bool is_needed = !is_unclean && !nodes.empty() && nodes.front() != leader;
@@ -33,12 +34,13 @@ PartitionOutcome check_reassignment(const broker::Partition* partition,
                                  ? ErrorCode::kNone
                                  : ErrorCode::kNoReassignmentInProgress};
     if (asked.replicas->empty())
-        return {asked.index, ErrorCode::kInvalidReplicaAssignment, "name at least one node"};
+        return {asked.index, ErrorCode::kInvalidReplicaAssignment,
+                "the list of replicas must name at least one broker"};
     const std::size_t assigned = partition->assignment().nodes.size();
     const std::size_t factor = assigned > 0 ? assigned : partition->info().replicas.size();
     if (!may_change_factor && asked.replicas->size() != factor)
         return {asked.index, ErrorCode::kInvalidReplicationFactor,
-                "it has another number of copies"};
+                "the assignment would change the replication factor, which the request forbids"};
     return {asked.index};
 }
 
