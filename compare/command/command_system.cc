@@ -180,9 +180,6 @@ private:
     bool has_node_readers() const override {
         return plan_.node_clients.empty() || plan_.node_clients.front() != plan_.client;
     }
-    Result<harness::CopyComparison> compare_copies() override {
-        return Error{Errc::kUnsupported, "the harness cannot read this system's files"};
-    }
 
     // The leader of the first topic also counts as the controller.
     Result<std::vector<std::uint32_t>> find(harness::Role role) override {

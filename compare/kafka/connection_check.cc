@@ -72,12 +72,7 @@ Status check_connection(const harness::Settings& properties) {
         const int timeout_ms =
             kConnectAttemptMs *
             (failure.code == RD_KAFKA_RESP_ERR_NO_ERROR ? kSilentAttempts - attempts_left : 1);
-        const rd_kafka_metadata_t* metadata = nullptr;
-        if (rd_kafka_metadata(client->get(), 0, nullptr, &metadata, timeout_ms) ==
-            RD_KAFKA_RESP_ERR_NO_ERROR) {
-            rd_kafka_metadata_destroy(metadata);
-            return {};
-        }
+        if (request_metadata(**client, false, timeout_ms) == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
         rd_kafka_poll(client->get(), 0);
         if (failure.code != RD_KAFKA_RESP_ERR_NO_ERROR) {
             attempts_left = std::min(attempts_left, kFailedAttempts);

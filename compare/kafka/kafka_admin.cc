@@ -4,8 +4,8 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <set>
-#include <span>
 #include <string_view>
 #include <utility>
 
@@ -61,24 +61,15 @@ Status remove_group(rd_kafka_t& client, rd_kafka_queue_t& queue, const std::stri
     return rd_error(code, "delete consumer group " + group);
 }
 
-// Sends one ListOffsets request to each leader of `partitions`, and returns the first error.
-rd_kafka_resp_err_t probe_partitions(rd_kafka_t& client,
-                                     const rd_kafka_topic_partition_list_t& partitions) {
-    const client::RdPartitions list(rd_kafka_topic_partition_list_copy(&partitions));
-    const auto code = rd_kafka_offsets_for_times(&client, list.get(), kPartitionProbeMs);
-    if (code != RD_KAFKA_RESP_ERR_NO_ERROR) return code;
-    for (const auto& partition : std::span(list->elems, list->elems + list->cnt)) {
-        if (partition.err != RD_KAFKA_RESP_ERR_NO_ERROR) return partition.err;
-        if (partition.offset < 0) return RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;
-    }
-    return RD_KAFKA_RESP_ERR_NO_ERROR;
-}
-
-// Replaces the client's cached metadata, which may come from a broker that lacked the new topics.
-void refresh_leaders(rd_kafka_t& client) {
-    const rd_kafka_metadata_t* metadata = nullptr;
-    const auto code = rd_kafka_metadata(&client, 1, nullptr, &metadata, kPartitionProbeMs);
-    if (code == RD_KAFKA_RESP_ERR_NO_ERROR) rd_kafka_metadata_destroy(metadata);
+// Repeats a query about a new topic until the broker that responds has heard of the topic.
+template <class Query>
+auto await_topic(const Query& query) {
+    std::optional<decltype(query())> result;
+    harness::machine_clock().poll_until(kLeadersNs, kRetryNs, [&] {
+        result = query();
+        return *result || result->error().code != Errc::kNotFound;
+    });
+    return std::move(*result);
 }
 
 }  // namespace
@@ -142,13 +133,14 @@ Status wait_for_partitions(const KafkaOptions& options, const std::vector<std::s
         const client::RdPartitions list(rd_kafka_topic_partition_list_new(kPartitionsPerRequest));
         for (std::size_t i = first; i < std::min(total, first + kPartitionsPerRequest); ++i) {
             rd_kafka_topic_partition_list_add(list.get(), names[i / partitions].c_str(),
-                                              static_cast<std::int32_t>(i % partitions))
-                ->offset = RD_KAFKA_OFFSET_END;
+                                              static_cast<std::int32_t>(i % partitions));
         }
         rd_kafka_resp_err_t code = RD_KAFKA_RESP_ERR_NO_ERROR;
         const bool is_settled = wait_until(options.start_timeout_ms * 1'000'000, [&] {
-            if (code != RD_KAFKA_RESP_ERR_NO_ERROR) refresh_leaders(**client);
-            code = probe_partitions(**client, *list);
+            // The cached metadata may come from a broker that lacked the new topics.
+            if (code != RD_KAFKA_RESP_ERR_NO_ERROR)
+                request_metadata(**client, true, kPartitionProbeMs);
+            code = look_up_offsets(**client, *list, RD_KAFKA_OFFSET_END, kPartitionProbeMs);
             return code == RD_KAFKA_RESP_ERR_NO_ERROR ||
                    code == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED;
         });
@@ -163,12 +155,7 @@ Status wait_for_partitions(const KafkaOptions& options, const std::vector<std::s
 }
 
 Result<client::TopicInfo> wait_for_topic(KafkaAdmin& admin, const std::string& name) {
-    Result<client::TopicInfo> topic = client::TopicInfo{};
-    wait_until(kLeadersNs, [&] {
-        topic = admin.topic(name);
-        return topic || topic.error().code != Errc::kNotFound;
-    });
-    return topic;
+    return await_topic([&] { return admin.topic(name); });
 }
 
 Status remove_groups(const Settings& properties, const std::vector<std::string>& groups) {
@@ -204,14 +191,7 @@ Result<Settings> told_topic_config(KafkaAdmin& admin, const std::string& topic) 
 }
 
 Result<Settings> told_new_topic_config(KafkaAdmin& admin, const std::string& topic) {
-    harness::PacedClock& clock = harness::machine_clock();
-    const std::uint64_t deadline_ns = clock.monotonic_ns() + kLeadersNs;
-    for (;;) {
-        Result<Settings> config = told_topic_config(admin, topic);
-        const bool is_unknown = !config && config.error().code == Errc::kNotFound;
-        if (!is_unknown || clock.monotonic_ns() >= deadline_ns) return config;
-        clock.wait_until(clock.monotonic_ns() + kRetryNs);
-    }
+    return await_topic([&] { return told_topic_config(admin, topic); });
 }
 
 Result<Settings> told_broker_config(KafkaAdmin& admin, bool with_defaults) {

@@ -11,7 +11,9 @@
 #include "compare/kafka/kafka_driver.h"
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/nodes.h"
+#include "harness/driver/process_tree.h"
 #include "harness/driver/scratch_directory.h"
+#include "harness/driver/test_records.h"
 #include "harness/metrics/paced_clock.h"
 
 namespace walrus::compare {
@@ -19,7 +21,7 @@ namespace {
 
 using harness::Durability;
 using harness::Settings;
-using Texts = std::vector<std::string>;
+using namespace harness::test_records;
 
 constexpr std::uint64_t kPatienceNs = 30'000'000'000;
 
@@ -45,35 +47,6 @@ protected:
             {.directory = directory_.path(), .durability = durability, .settings = settings});
         EXPECT_TRUE(system) << system.error().message;
         return system ? std::move(*system) : nullptr;
-    }
-
-    static void append(harness::System& system, const Texts& records) {
-        auto producer = system.producer(0);
-        ASSERT_TRUE(producer) << producer.error().message;
-        std::vector<Bytes> bytes;
-        for (const std::string& record : records) bytes.push_back(walrus::as_bytes(record));
-        const Status status = (*producer)->append(0, bytes);
-        ASSERT_TRUE(status) << status.error().message;
-    }
-
-    static Texts read_all(harness::System& system) {
-        auto reader = system.reader(0);
-        EXPECT_TRUE(reader) << reader.error().message;
-        return read_all(**reader);
-    }
-    static Texts read_all(harness::Reader& reader) {
-        Texts records;
-        for (;;) {
-            const auto got =
-                reader.read([&](Bytes record) { records.emplace_back(as_text(record)); });
-            EXPECT_TRUE(got) << got.error().message;
-            if (!got || *got == 0) return records;
-        }
-    }
-
-    static bool is_gone(pid_t pid) {
-        const auto stat = harness::read_whole_file("/proc/" + std::to_string(pid) + "/stat");
-        return !stat || stat->find(") Z ") != std::string::npos;
     }
 
     const Settings settings_ = {{"warm_up", "0s"}};
@@ -166,19 +139,15 @@ TEST_P(RealServerTest, AServerDiesWithTheProcessThatOwnsIt) {
         ::_exit(1);
     }
     harness::PacedClock& clock = harness::machine_clock();
-    const std::uint64_t deadline_ns = clock.monotonic_ns() + 2 * kPatienceNs;
     pid_t pid = 0;
-    while (pid <= 0 && clock.monotonic_ns() < deadline_ns) {
+    clock.poll_until(2 * kPatienceNs, 1'000'000, [&] {
         pid = std::atoi(harness::read_whole_file(pid_file).value_or("").c_str());
-        clock.wait_until(clock.monotonic_ns() + 1'000'000);
-    }
+        return pid > 0;
+    });
     ::kill(owner, SIGKILL);
     ::waitpid(owner, nullptr, 0);
     ASSERT_GT(pid, 0);
-    while (!is_gone(pid) && clock.monotonic_ns() < deadline_ns) {
-        clock.wait_until(clock.monotonic_ns() + 1'000'000);
-    }
-    EXPECT_TRUE(is_gone(pid));
+    EXPECT_TRUE(clock.poll_until(kPatienceNs, 1'000'000, [&] { return harness::has_ended(pid); }));
 }
 
 // --- clusters ---

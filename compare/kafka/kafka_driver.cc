@@ -51,7 +51,6 @@ struct Parts {
 
 class KafkaSystem final : public harness::System,
                           private harness::Nodes,
-                          private harness::Membership,
                           private harness::BrokerAdmin {
 public:
     KafkaSystem(Parts parts, const KafkaParts& machine)
@@ -257,8 +256,7 @@ private:
     }
 
     Result<harness::CopyComparison> compare_copies() override {
-        if (group_ != nullptr) return group_->compare_copies();
-        return Error{Errc::kUnsupported, "the harness cannot read this system's files"};
+        return group_ == nullptr ? Nodes::compare_copies() : group_->compare_copies();
     }
 
     std::optional<harness::LeadershipView> leadership(std::uint32_t node) const override {
@@ -267,12 +265,7 @@ private:
     }
 
     harness::Membership* membership() override {
-        return group_ != nullptr && group_->can_change_members() ? this : nullptr;
-    }
-    Result<std::string> remove(std::uint32_t node) override { return group_->remove(node); }
-    Result<std::string> join(std::uint32_t node) override { return group_->join(node); }
-    Result<std::string> await_whole(std::uint32_t node, std::uint64_t timeout_ms) override {
-        return group_->await_whole(node, timeout_ms);
+        return group_ != nullptr && group_->can_change_members() ? group_.get() : nullptr;
     }
 
     harness::BrokerAdmin* broker_admin() override {
@@ -503,11 +496,11 @@ KafkaParts find_kafka_parts(const std::string& path, const std::string& cache) {
     // A download is the user's explicit choice, so it comes before the jars of the source tree.
     const bool has_download = !cache.empty() && !kafka_version(downloads + "/libs").empty();
     return {
-        .java = find_program("java", path),
+        .java = harness::find_program("java", path),
         .libs = has_download ? downloads + "/libs" : WALRUS_KAFKA_LIBS,
         .walrusd = harness::find_shipped_program("walrusd", WALRUS_WALRUSD_PATH, path),
         .replicas = harness::find_shipped_program("walrus-replicas", WALRUS_REPLICAS_PATH, path),
-        .maven = find_program("mvn", path),
+        .maven = harness::find_program("mvn", path),
         .download_directory = downloads};
 }
 

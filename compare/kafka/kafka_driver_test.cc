@@ -5,11 +5,9 @@
 #include <librdkafka/rdkafka_mock.h>
 
 #include <algorithm>
-#include <condition_variable>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
-#include <mutex>
 #include <set>
 #include <string>
 #include <vector>
@@ -22,6 +20,7 @@
 #include "compare/kafka/rdkafka_handle.h"
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/scratch_directory.h"
+#include "harness/driver/test_records.h"
 #include "walrus/base/random.h"
 
 namespace walrus::compare {
@@ -29,32 +28,7 @@ namespace {
 
 using harness::Durability;
 using harness::Settings;
-using Texts = std::vector<std::string>;
-
-class Completions final : public harness::Completion {
-public:
-    void done(const Status& status) override {
-        const std::lock_guard lock(mutex_);
-        ++count_;
-        if (!status) errors_.push_back(status.error().to_string());
-        changed_.notify_all();
-    }
-    Texts wait_for(std::size_t count) {
-        std::unique_lock lock(mutex_);
-        changed_.wait(lock, [&] { return count_ >= count; });
-        return errors_;
-    }
-    std::size_t acknowledged() {
-        const std::lock_guard lock(mutex_);
-        return count_ - errors_.size();
-    }
-
-private:
-    std::mutex mutex_;
-    std::condition_variable changed_;
-    std::size_t count_ = 0;
-    Texts errors_;
-};
+using namespace harness::test_records;
 
 // librdkafka's own broker in memory: shows that the adapters are right, and nothing about speed.
 class MockClusterTest : public ::testing::Test {
@@ -85,25 +59,6 @@ protected:
         return std::move(*reader);
     }
 
-    static std::vector<Bytes> bytes_of(const Texts& records) {
-        std::vector<Bytes> bytes;
-        for (const std::string& record : records) bytes.push_back(walrus::as_bytes(record));
-        return bytes;
-    }
-    static void append(harness::Producer& producer, const Texts& records, std::uint32_t topic = 0) {
-        const Status status = producer.append(topic, bytes_of(records));
-        ASSERT_TRUE(status) << status.error().message;
-    }
-    static Texts read_to_end(harness::Reader& reader) {
-        Texts records;
-        for (;;) {
-            const auto got =
-                reader.read([&](Bytes record) { records.emplace_back(as_text(record)); });
-            EXPECT_TRUE(got) << got.error().message;
-            if (!got || *got == 0) return records;
-        }
-    }
-
     const std::vector<std::string> topics_ = {"one", "two"};
     RdHandle host_;
     std::unique_ptr<rd_kafka_mock_cluster_t, client::RdFree<rd_kafka_mock_cluster_destroy>>
@@ -115,8 +70,8 @@ TEST_F(MockClusterTest, WhatWasAcknowledgedIsReadBackInOrder) {
     const auto writer = producer();
     append(*writer, {"a"});
     append(*writer, {"b", "", "c"});
-    EXPECT_EQ(read_to_end(*reader()), (Texts{"a", "b", "", "c"}));
-    EXPECT_EQ(read_to_end(*reader()), (Texts{"a", "b", "", "c"}));  // Nothing is left behind.
+    EXPECT_EQ(read_all(*reader()), (Texts{"a", "b", "", "c"}));
+    EXPECT_EQ(read_all(*reader()), (Texts{"a", "b", "", "c"}));  // Nothing is left behind.
 }
 
 TEST_F(MockClusterTest, APartitionWithALeaderIsNotReadyUntilListOffsetsSucceeds) {
@@ -145,12 +100,12 @@ TEST_F(MockClusterTest, TopicsDoNotMix) {
     const auto writer = producer();
     append(*writer, {"first"}, 0);
     append(*writer, {"second"}, 1);
-    EXPECT_EQ(read_to_end(*reader(0)), Texts{"first"});
-    EXPECT_EQ(read_to_end(*reader(1)), Texts{"second"});
+    EXPECT_EQ(read_all(*reader(0)), Texts{"first"});
+    EXPECT_EQ(read_all(*reader(1)), Texts{"second"});
 }
 
 TEST_F(MockClusterTest, AnEmptyTopicEndsAtOnce) {
-    EXPECT_EQ(read_to_end(*reader()), Texts{});
+    EXPECT_EQ(read_all(*reader()), Texts{});
 }
 
 TEST_F(MockClusterTest, AsynchronousAppendsCompleteOnceEachAndAreReadInOrder) {
@@ -165,19 +120,19 @@ TEST_F(MockClusterTest, AsynchronousAppendsCompleteOnceEachAndAreReadInOrder) {
     }
     ASSERT_TRUE(writer->drain());
     EXPECT_EQ(completions.wait_for(500), Texts{});
-    EXPECT_EQ(read_to_end(*reader()), all);
+    EXPECT_EQ(read_all(*reader()), all);
     EXPECT_TRUE(writer->drain());  // Nothing to wait for.
 }
 
 TEST_F(MockClusterTest, AReaderFollowsTheWriter) {
     const auto writer = producer();
     const auto follower = reader();
-    EXPECT_EQ(read_to_end(*follower), Texts{});
+    EXPECT_EQ(read_all(*follower), Texts{});
     append(*writer, {"later"});
     Texts seen;
     while (seen.empty()) {
         EXPECT_TRUE(follower->wait(100));
-        seen = read_to_end(*follower);
+        seen = read_all(*follower);
     }
     EXPECT_EQ(seen, Texts{"later"});
 }
@@ -230,7 +185,7 @@ TEST_F(MockClusterTest, ATooLargeRecordIsRefusedAndTheOthersOfItsAppendAreNotLos
     Completions completions;
     ASSERT_TRUE(writer->append_async(0, bytes_of({large}), completions));
     EXPECT_EQ(completions.wait_for(1).size(), 1u);
-    EXPECT_EQ(read_to_end(*reader()), Texts{"small"});
+    EXPECT_EQ(read_all(*reader()), Texts{"small"});
 }
 
 TEST_F(MockClusterTest, APropertyThatLibrdkafkaDoesNotKnowIsNamed) {
@@ -442,12 +397,6 @@ TEST(KafkaDriver, ThePortOfWalrusdIsInItsReadyLine) {
     EXPECT_EQ(walrusd_kafka_port("msg=\"holds node 1 already: goes on\"\nready client=1 kafka=2\n"),
               2);
     EXPECT_EQ(walrusd_kafka_port("ready kafka=127.0.0.1:9093 admin=127.0.0.1:1\n"), 9093);
-}
-
-TEST(KafkaDriver, ProgramsAreFoundInTheDirectoriesOfThePath) {
-    EXPECT_EQ(find_program("sh", "/nowhere:/bin"), "/bin/sh");
-    EXPECT_EQ(find_program("no-such-program", "/bin:/usr/bin"), "");
-    EXPECT_EQ(find_program("sh", ""), "");
 }
 
 }  // namespace

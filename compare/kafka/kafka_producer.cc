@@ -81,10 +81,8 @@ public:
         topics_.emplace(*handle_, topics, awaited.value_or(topics.all()));
         if (awaited) {
             transaction_ms_ = kMetadataMs;
-            const rd_kafka_metadata_t* metadata = nullptr;
-            const auto code = rd_kafka_metadata(handle_.get(), 0, nullptr, &metadata, kMetadataMs);
+            const auto code = request_metadata(*handle_, false, kMetadataMs);
             if (code != RD_KAFKA_RESP_ERR_NO_ERROR) return rd_error(code, "request topic metadata");
-            rd_kafka_metadata_destroy(metadata);
         }
         is_transactional_ = properties.contains("transactional.id");
         if (!is_transactional_) return {};

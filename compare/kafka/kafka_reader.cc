@@ -100,36 +100,26 @@ private:
         }
     }
 
-    // Looks up the offset for a special timestamp of ListOffsets.  In librdkafka 2.0,
-    // rd_kafka_query_watermark_offsets() ignores its timeout while the leader is unreachable.
-    rd_kafka_resp_err_t list_offset(std::int64_t timestamp, std::int64_t& offset) {
-        const client::RdPartitions list(rd_kafka_topic_partition_list_new(1));
-        rd_kafka_topic_partition_list_add(list.get(), name_.c_str(), partition_)->offset =
-            timestamp;
-        const rd_kafka_resp_err_t code =
-            rd_kafka_offsets_for_times(handle_.get(), list.get(), kQueryMs);
-        if (code != RD_KAFKA_RESP_ERR_NO_ERROR) return code;
-        offset = list->elems[0].offset;
-        return list->elems[0].err;
-    }
-
     Status ask_for_watermarks() {
+        const client::RdPartitions list(rd_kafka_topic_partition_list_new(1));
+        const auto* entry =
+            rd_kafka_topic_partition_list_add(list.get(), name_.c_str(), partition_);
         harness::PacedClock& clock = harness::machine_clock();
-        const std::uint64_t begin_ns = clock.monotonic_ns();
-        for (;;) {
-            rd_kafka_resp_err_t code = list_offset(RD_KAFKA_OFFSET_BEGINNING, position_);
+        const std::uint64_t unknown_until_ns = clock.monotonic_ns() + kUnknownPatienceNs;
+        rd_kafka_resp_err_t code = RD_KAFKA_RESP_ERR_NO_ERROR;
+        clock.poll_until(kPatienceNs, kPollAgainNs, [&] {
+            code = look_up_offsets(*handle_, *list, RD_KAFKA_OFFSET_BEGINNING, kQueryMs);
+            position_ = entry->offset;
             if (code == RD_KAFKA_RESP_ERR_NO_ERROR)
-                code = list_offset(RD_KAFKA_OFFSET_END, asked_end_);
-            if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
-            const std::uint64_t patience_ns =
-                is_unknown_topic(code) ? kUnknownPatienceNs : kPatienceNs;
-            if (!is_passing(code) || clock.monotonic_ns() >= begin_ns + patience_ns) {
-                Error error = rd_error(code, "query the end offset of " + name_);
-                if (is_unknown_topic(code)) error.code = Errc::kNotFound;
-                return error;
-            }
-            clock.wait_until(clock.monotonic_ns() + kPollAgainNs);
-        }
+                code = look_up_offsets(*handle_, *list, RD_KAFKA_OFFSET_END, kQueryMs);
+            return !is_passing(code) ||
+                   (is_unknown_topic(code) && clock.monotonic_ns() >= unknown_until_ns);
+        });
+        asked_end_ = entry->offset;
+        if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
+        Error error = rd_error(code, "query the end offset of " + name_);
+        if (is_unknown_topic(code)) error.code = Errc::kNotFound;
+        return error;
     }
 
     // One past the last record that is known to be there.

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <charconv>
@@ -317,16 +316,6 @@ std::uint16_t walrusd_kafka_port(const std::string& output) {
         return port;
     }
     return 0;
-}
-
-std::string find_program(const std::string& name, const std::string& path) {
-    for (std::size_t begin = 0; begin <= path.size();) {
-        const std::size_t end = std::min(path.find(':', begin), path.size());
-        const std::string candidate = path.substr(begin, end - begin) + "/" + name;
-        if (end > begin && ::access(candidate.c_str(), X_OK) == 0) return candidate;
-        begin = end + 1;
-    }
-    return "";
 }
 
 }  // namespace walrus::compare

@@ -40,7 +40,4 @@ std::vector<std::string> walrusd_command(const KafkaOptions& options, const Serv
 // The "kafka" port in the line with which walrusd says that it is ready; 0: none yet.
 std::uint16_t walrusd_kafka_port(const std::string& output);
 
-// The first `name` in the directories of `path`, separated by colons; "" when there is none.
-std::string find_program(const std::string& name, const std::string& path);
-
 }  // namespace walrus::compare

@@ -23,7 +23,7 @@ struct GroupPlan {
 };
 
 // Used by the thread that started it; `nodes` and what `plan` refers to must outlive it.
-class ServerGroup {
+class ServerGroup final : public harness::Membership {
 public:
     // Starts them and returns when all serve clients, as full members.  kTimeout, kClosed: one did
     // not come up.
@@ -42,9 +42,9 @@ public:
 
     // As harness::Membership has it; of clusters of walrusd.
     bool can_change_members() const { return kind_.brand == Brand::kWalrusd && count() > 1; }
-    Result<std::string> remove(std::uint32_t node);
-    Result<std::string> join(std::uint32_t node);
-    Result<std::string> await_whole(std::uint32_t node, std::uint64_t timeout_ms);
+    Result<std::string> remove(std::uint32_t node) override;
+    Result<std::string> join(std::uint32_t node) override;
+    Result<std::string> await_whole(std::uint32_t node, std::uint64_t timeout_ms) override;
 
     // These implement harness::BrokerAdmin, for walrusd only.
     Status await_may_stop(std::uint32_t node, std::uint64_t timeout_ms);

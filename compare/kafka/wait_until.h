@@ -11,13 +11,7 @@ namespace walrus::compare {
 template <class IsDone>
 bool wait_until(std::uint64_t patience_ns, IsDone is_done) {
     constexpr std::uint64_t kLookNs = 20'000'000;
-    harness::PacedClock& clock = harness::machine_clock();
-    const std::uint64_t deadline_ns = clock.monotonic_ns() + patience_ns;
-    while (!is_done()) {
-        if (clock.monotonic_ns() >= deadline_ns) return false;
-        clock.wait_until(clock.monotonic_ns() + kLookNs);
-    }
-    return true;
+    return harness::machine_clock().poll_until(patience_ns, kLookNs, is_done);
 }
 
 }  // namespace walrus::compare

@@ -25,7 +25,7 @@ rocksdb::Slice as_slice(Bytes bytes) {
     return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
 }
 
-class RocksProducer final : public harness::Producer {
+class RocksProducer final : public harness::BlockingProducer {
 public:
     RocksProducer(rocksdb::DB& db, Profile profile, bool sync, std::uint32_t writer)
         : db_(db),
@@ -49,11 +49,6 @@ public:
         if (!status.ok()) return to_error("write", status);
         return {};
     }
-
-    Status append_async(std::uint32_t, std::span<const Bytes>, harness::Completion&) override {
-        return Error{Errc::kUnsupported, "RocksDB has no asynchronous write"};
-    }
-    Status drain() override { return {}; }
 
 private:
     rocksdb::Slice next_key(std::uint32_t topic) {

@@ -11,12 +11,14 @@
 #include "harness/driver/in_short.h"
 #include "harness/driver/preallocation.h"
 #include "harness/driver/scratch_directory.h"
+#include "harness/driver/test_records.h"
 
 namespace walrus::compare {
 namespace {
 
 using harness::Durability;
 using harness::Settings;
+using namespace harness::test_records;
 
 // Every profile, in both classes.
 class RocksDriverTest
@@ -30,25 +32,6 @@ protected:
                                      .writers = 2});
         EXPECT_TRUE(system) << system.error().message;
         return std::move(*system);
-    }
-
-    static void append(harness::Producer& producer, const std::vector<std::string>& records) {
-        std::vector<Bytes> bytes;
-        for (const std::string& record : records) bytes.push_back(walrus::as_bytes(record));
-        const Status status = producer.append(0, bytes);
-        ASSERT_TRUE(status) << status.error().message;
-    }
-
-    static std::vector<std::string> read_all(harness::System& system) {
-        std::vector<std::string> records;
-        auto reader = system.reader(0);
-        EXPECT_TRUE(reader) << reader.error().message;
-        for (;;) {
-            const auto got =
-                (*reader)->read([&](Bytes record) { records.emplace_back(as_text(record)); });
-            EXPECT_TRUE(got) << got.error().message;
-            if (!got || *got == 0) return records;
-        }
     }
 
     const std::unique_ptr<harness::Driver> driver_ = make_rocksdb_driver();

@@ -117,7 +117,7 @@ struct Topic {
     std::mutex batching;  // Held while a batch is appended.
 };
 
-class UpstreamProducer final : public harness::Producer {
+class UpstreamProducer final : public harness::BlockingProducer {
 public:
     UpstreamProducer(UpstreamLog& log, std::deque<Topic>& topics) : log_(log), topics_(topics) {}
 
@@ -136,11 +136,6 @@ public:
         const std::lock_guard lock(to.batching);
         return log_.append(to.name, records);
     }
-
-    Status append_async(std::uint32_t, std::span<const Bytes>, harness::Completion&) override {
-        return Error{Errc::kUnsupported, "the original Rust Walrus has no asynchronous append"};
-    }
-    Status drain() override { return {}; }
 
 private:
     UpstreamLog& log_;

@@ -15,13 +15,14 @@
 #include <vector>
 
 #include "harness/driver/scratch_directory.h"
+#include "harness/driver/test_records.h"
 
 namespace walrus::compare {
 namespace {
 
 using harness::Durability;
 using harness::Settings;
-using Texts = std::vector<std::string>;
+using namespace harness::test_records;
 
 // How a child that runs `body` ends, as waitpid says it; exit code 0 when no expectation failed.
 int end_of_child(const std::function<void()>& body) {
@@ -63,21 +64,7 @@ protected:
     }
 
     static Status append(harness::System& system, const Texts& records, std::uint32_t topic = 0) {
-        std::vector<Bytes> bytes;
-        for (const std::string& record : records) bytes.push_back(walrus::as_bytes(record));
-        return (*system.producer(0))->append(topic, bytes);
-    }
-
-    static Texts read_all(harness::System& system, std::uint32_t topic = 0) {
-        Texts records;
-        auto reader = system.reader(topic);
-        EXPECT_TRUE(reader) << reader.error().message;
-        for (;;) {
-            const auto got =
-                (*reader)->read([&](Bytes record) { records.emplace_back(as_text(record)); });
-            EXPECT_TRUE(got) << got.error().message;
-            if (!got || *got == 0) return records;
-        }
+        return (*system.producer(0))->append(topic, bytes_of(records));
     }
 
     const std::unique_ptr<harness::Driver> driver_ = make_upstream_driver();

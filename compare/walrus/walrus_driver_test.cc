@@ -2,42 +2,18 @@
 
 #include <gtest/gtest.h>
 
-#include <condition_variable>
-#include <mutex>
 #include <string>
 #include <vector>
 
 #include "harness/driver/scratch_directory.h"
+#include "harness/driver/test_records.h"
 
 namespace walrus::compare {
 namespace {
 
 using harness::Durability;
 using harness::Settings;
-using Texts = std::vector<std::string>;
-
-// Counts completions, which come on any thread.
-class Completions final : public harness::Completion {
-public:
-    void done(const Status& status) override {
-        const std::lock_guard lock(mutex_);
-        ++count_;
-        if (!status) errors_.push_back(status.error().to_string());
-        changed_.notify_all();
-    }
-    // Waits until `count` have come; returns the errors among them.
-    Texts wait_for(std::size_t count) {
-        std::unique_lock lock(mutex_);
-        changed_.wait(lock, [&] { return count_ >= count; });
-        return errors_;
-    }
-
-private:
-    std::mutex mutex_;
-    std::condition_variable changed_;
-    std::size_t count_ = 0;
-    Texts errors_;
-};
+using namespace harness::test_records;
 
 class WalrusDriverTest : public ::testing::Test {
 protected:
@@ -57,28 +33,6 @@ protected:
         const Status created = system->create_topics(topics);
         EXPECT_TRUE(created) << created.error().message;
         return system;
-    }
-
-    static std::vector<Bytes> bytes_of(const Texts& records) {
-        std::vector<Bytes> bytes;
-        for (const std::string& record : records) bytes.push_back(walrus::as_bytes(record));
-        return bytes;
-    }
-    static void append(harness::Producer& producer, const Texts& records, std::uint32_t topic = 0) {
-        const Status status = producer.append(topic, bytes_of(records));
-        ASSERT_TRUE(status) << status.error().message;
-    }
-
-    static Texts read_all(harness::System& system, std::uint32_t topic = 0) {
-        Texts records;
-        auto reader = system.reader(topic);
-        EXPECT_TRUE(reader) << reader.error().message;
-        for (;;) {
-            const auto got =
-                (*reader)->read([&](Bytes record) { records.emplace_back(as_text(record)); });
-            EXPECT_TRUE(got) << got.error().message;
-            if (!got || *got == 0) return records;
-        }
     }
 
     const std::unique_ptr<harness::Driver> driver_ = make_walrus_driver();

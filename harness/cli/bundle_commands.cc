@@ -4,7 +4,6 @@
 
 #include <CLI/CLI.hpp>
 #include <cstdio>
-#include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "harness/cli/prover.h"
@@ -105,9 +104,7 @@ Status deliver(const std::vector<ExportFile>& files, const std::string& out) {
         return {};
     }
     if (files.size() == 1) return write_whole_file(out, files.front().text);
-    std::error_code error;
-    std::filesystem::create_directories(out, error);
-    if (error) return os_error("create", out, error.value());
+    WALRUS_RETURN_IF_ERROR(make_directories(out));
     for (const ExportFile& file : files) {
         WALRUS_RETURN_IF_ERROR(write_whole_file(out + "/" + file.name, file.text));
     }

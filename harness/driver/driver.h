@@ -128,6 +128,18 @@ public:
     virtual void work(bool wait) { static_cast<void>(wait); }
 };
 
+// A producer whose system has only blocking appends, so that no append is ever in flight.
+class BlockingProducer : public Producer {
+public:
+    Status append_async(std::uint32_t topic, std::span<const Bytes> records,
+                        Completion& completion) final {
+        Status status = append(topic, records);
+        if (status) completion.done(status);
+        return status;
+    }
+    Status drain() final { return {}; }
+};
+
 // Reads one topic from its start, in log order (a writer's records in order, at least).  Used by
 // one thread at a time, beside producers where `live_read` is offered.
 class Reader {

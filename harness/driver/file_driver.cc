@@ -111,20 +111,13 @@ private:
     std::uint64_t records_ = 0;
 };
 
-class FileProducer final : public Producer {
+class FileProducer final : public BlockingProducer {
 public:
     explicit FileProducer(std::vector<std::unique_ptr<TopicFile>>& topics) : topics_(topics) {}
 
     Status append(std::uint32_t topic, std::span<const Bytes> records) override {
         return topics_.at(topic)->append(records);
     }
-    Status append_async(std::uint32_t topic, std::span<const Bytes> records,
-                        Completion& completion) override {
-        const Status status = append(topic, records);
-        if (status) completion.done(status);
-        return status;
-    }
-    Status drain() override { return {}; }
 
 private:
     std::vector<std::unique_ptr<TopicFile>>& topics_;

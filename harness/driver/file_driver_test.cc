@@ -6,9 +6,12 @@
 #include <vector>
 
 #include "harness/driver/scratch_directory.h"
+#include "harness/driver/test_records.h"
 
 namespace walrus::harness {
 namespace {
+
+using namespace test_records;
 
 class FileDriverTest : public ::testing::Test {
 protected:
@@ -20,23 +23,6 @@ protected:
         EXPECT_TRUE(system);
         EXPECT_TRUE((*system)->create_topics(1));
         return std::move(*system);
-    }
-
-    static void append(System& system, const std::vector<std::string>& records) {
-        auto producer = system.producer(0);
-        ASSERT_TRUE(producer);
-        for (const std::string& record : records) {
-            const Bytes bytes = as_bytes(record);
-            ASSERT_TRUE((*producer)->append(0, {&bytes, 1}));
-        }
-    }
-
-    static std::vector<std::string> read_all(System& system) {
-        std::vector<std::string> records;
-        auto reader = system.reader(0);
-        EXPECT_TRUE(reader);
-        while (*(*reader)->read([&](Bytes r) { records.emplace_back(as_text(r)); }) > 0) continue;
-        return records;
     }
 
     ScratchDirectory directory_;

@@ -111,7 +111,9 @@ public:
     virtual bool has_node_readers() const { return true; }
     // Stops all nodes that run and compares what they hold, byte for byte.  kUnsupported: the
     // system has no way to do that.
-    virtual Result<CopyComparison> compare_copies() = 0;
+    virtual Result<CopyComparison> compare_copies() {
+        return Error{Errc::kUnsupported, "the harness cannot read this system's files"};
+    }
     // Returns the node's view of the leaders, or nothing if the node does not respond or the driver
     // cannot ask it.  Any thread may call it after the topics were created.
     virtual std::optional<LeadershipView> leadership(std::uint32_t /*node*/) const {

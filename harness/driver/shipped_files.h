@@ -6,6 +6,11 @@
 
 namespace walrus::harness {
 
+// Returns true if `path` is an executable regular file.
+bool is_program(const std::string& path);
+// Returns the first such program in `path`, whose directories are separated by colons, or "".
+std::string find_program(std::string_view name, std::string_view path);
+
 // The program `name`: beside this one (or in libexec/walrus, for those that only this one starts),
 // else `built`, where the build put it, else on `path`, as PATH is written.  If it is nowhere:
 // `built`, for the message.

@@ -43,5 +43,11 @@ TEST_F(ShippedFilesTest, AFileThatIsNotHereMayHaveComeWithTheProgram) {
     fs::remove(share.parent_path());
 }
 
+TEST(FindProgram, ProgramsAreFoundInTheDirectoriesOfThePath) {
+    EXPECT_EQ(find_program("sh", "/nowhere:/bin"), "/bin/sh");
+    EXPECT_EQ(find_program("no-such-program", "/bin:/usr/bin"), "");
+    EXPECT_EQ(find_program("sh", ""), "");
+}
+
 }  // namespace
 }  // namespace walrus::harness

@@ -5,7 +5,6 @@
 #include <fmt/ranges.h>
 #include <poll.h>
 #include <signal.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -168,13 +167,11 @@ Result<std::unique_ptr<SupervisedProcess>> SupervisedProcess::start(const Proces
     std::vector<std::string> words = command.arguments;
     std::vector<char*> arguments(words.size() + 1, nullptr);
     std::ranges::transform(words, arguments.begin(), [](std::string& word) { return word.data(); });
-    std::array<int, 2> ends{};
-    if (::pipe2(ends.data(), O_CLOEXEC) != 0) return os_error("start", program, errno);
-    FileDescriptor read_end(ends[0]);
-    FileDescriptor write_end(ends[1]);
+    auto reports = make_pipe();
+    if (!reports) return std::move(reports).error();
     const Launch launch{.command = command,
                         .arguments = arguments.data(),
-                        .reports = write_end.get(),
+                        .reports = reports->write_end.get(),
                         .harness = ::getpid(),
                         .harness_group = ::getpgrp()};
     sigset_t all;
@@ -186,9 +183,9 @@ Result<std::unique_ptr<SupervisedProcess>> SupervisedProcess::start(const Proces
     const int fork_error = errno;
     ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
     if (supervisor < 0) return os_error("start", program, fork_error);
-    write_end.reset();
+    reports->write_end.reset();
     std::unique_ptr<SupervisedProcess> process(
-        new SupervisedProcess(supervisor, std::move(read_end)));
+        new SupervisedProcess(supervisor, std::move(reports->read_end)));
     StartReport started;
     if (!read_report(process->reports_.get(), started)) return os_error("start", program, EAGAIN);
     if (started.error_number != 0) return os_error("start", program, started.error_number);
@@ -221,16 +218,46 @@ void SupervisedProcess::collect() {
     exit_ = ended;
 }
 
+Result<PipedProcess> PipedProcess::start(ProcessCommand command, int ProcessCommand::*responses) {
+    auto input = make_pipe();
+    auto output = make_pipe();
+    if (!input || !output) return (input ? output : input).error();
+    command.input = input->read_end.get();
+    command.*responses = output->write_end.get();
+    auto process = SupervisedProcess::start(command);
+    if (!process) return std::move(process).error();
+    PipedProcess piped;
+    piped.process_ = std::move(*process);
+    piped.input_ = std::move(input->write_end);
+    piped.output_ = std::move(output->read_end);
+    return piped;
+}
+
+Result<std::string> PipedProcess::read_line(int timeout_ms) {
+    while (received_.find('\n') == std::string::npos) {
+        pollfd wanted{.fd = output_.get(), .events = POLLIN, .revents = 0};
+        if (::poll(&wanted, 1, timeout_ms) <= 0) return Error{Errc::kTimeout, "does not respond"};
+        std::array<char, 65536> piece;
+        const ssize_t got = ::read(output_.get(), piece.data(), piece.size());
+        if (got < 0 && errno == EINTR) continue;
+        if (got <= 0) return Error{Errc::kClosed, "has ended"};
+        received_.append(piece.data(), static_cast<std::size_t>(got));
+    }
+    std::string line = received_.substr(0, received_.find('\n'));
+    received_.erase(0, line.size() + 1);
+    return line;
+}
+
 Result<std::string> run_to_end(ProcessCommand command, std::uint64_t timeout_ms,
                                std::string* whole_output) {
-    const FileDescriptor file(::memfd_create("walrus-harness", MFD_CLOEXEC));
-    if (!file.valid()) return os_error("create", "a file in memory", errno);
-    command.output = command.error = file.get();
+    const auto file = make_memory_file();
+    if (!file) return file.error();
+    command.output = command.error = file->get();
     const auto process = SupervisedProcess::start(command);
     if (!process) return process.error();
     const auto ended = (*process)->wait(timeout_ms);
     (*process)->kill();
-    std::string output = read_whole_file(fmt::format("/proc/self/fd/{}", file.get())).value_or("");
+    std::string output = read_descriptor(*file);
     if (whole_output != nullptr) *whole_output = output;
     if (ended && ended->succeeded()) return output;
     const std::string quoted = output.empty() ? "" : "; its last output: " + output_excerpt(output);

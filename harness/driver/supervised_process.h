@@ -74,6 +74,29 @@ private:
     std::optional<ProcessExit> exit_;
 };
 
+// A supervised program that reads requests from its standard input and responds with lines.
+class PipedProcess {
+public:
+    // Connects pipes to `input` and to the descriptor of `command` that `responses` names.
+    static Result<PipedProcess> start(ProcessCommand command,
+                                      int ProcessCommand::*responses = &ProcessCommand::output);
+
+    // Returns null after a move.
+    SupervisedProcess* process() const { return process_.get(); }
+    // Writes all of `text`.  Fails if the program has closed its input.
+    Status send(std::string_view text) { return write_all(input_.get(), text); }
+    void close_input() { input_.reset(); }
+    // Returns the next line without its line break.  Fails with kClosed at the end of the output,
+    // and with kTimeout if nothing arrives for `timeout_ms` or a signal interrupts the wait.
+    Result<std::string> read_line(int timeout_ms);
+
+private:
+    std::unique_ptr<SupervisedProcess> process_;
+    FileDescriptor input_;
+    FileDescriptor output_;
+    std::string received_;  // The bytes after the last whole line.
+};
+
 // Runs a program to its end, and returns its standard output and error together.  Fails with kIo
 // if its exit code is not 0, and with kTimeout if it runs too long.  Both errors quote its output.
 // `whole_output`, if given, receives the output after a failure too.

@@ -1,7 +1,6 @@
 #include "harness/gate/build.h"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <filesystem>
 #include <system_error>
@@ -9,6 +8,7 @@
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/program.h"
+#include "harness/driver/shipped_files.h"
 #include "harness/report/bundle.h"
 
 namespace walrus::harness {
@@ -51,11 +51,6 @@ constexpr const char* kTarget =
     "target_compile_features(walrus-engine-load PRIVATE cxx_std_20)\n"
     "target_link_libraries(walrus-engine-load PRIVATE walrus::wal)\n";
 
-bool is_program(const fs::path& path) {
-    std::error_code error;
-    return fs::is_regular_file(path, error) && ::access(path.c_str(), X_OK) == 0;
-}
-
 // In a cache, an installation, a build folder.
 std::string find_in(const fs::path& folder, const std::string& program) {
     for (const char* place : {"", "bin", "walrus/node", "compare/walrus/load"}) {
@@ -96,8 +91,7 @@ Result<std::string> commit_of(const std::string& repository, const std::string& 
 }
 
 Status write_engine_load(const std::string& folder) {
-    std::error_code error;
-    fs::create_directories(folder + "/load", error);
+    WALRUS_RETURN_IF_ERROR(make_directories(folder + "/load"));
     WALRUS_RETURN_IF_ERROR(write_whole_file(folder + "/load/include.cmake", kInclude));
     WALRUS_RETURN_IF_ERROR(write_whole_file(folder + "/load/target.cmake", kTarget));
     return write_whole_file(folder + "/load/engine_load_main.cc", engine_load_source());
@@ -147,8 +141,7 @@ Result<Build> Builder::build(const std::string& revision) const {
     const std::string done = folder.string() + "/built";
     if (!fs::exists(done, error)) {
         fs::remove_all(folder, error);
-        fs::create_directories(folder, error);
-        if (error) return os_error("make", folder.string(), error.value());
+        WALRUS_RETURN_IF_ERROR(make_directories(folder));
         const bool ours = options_.command.empty();
         if (ours) WALRUS_RETURN_IF_ERROR(write_engine_load(folder.string()));
         const std::string steps = ours ? fmt::format("FLAGS=\"{}\"\n{}", kFlags, kBuildWalrus)

@@ -1,12 +1,11 @@
 #include "harness/gate/calibration.h"
 
 #include <gtest/gtest.h>
-#include <stdlib.h>
 
-#include <filesystem>
 #include <string>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/driver/scratch_directory.h"
 #include "harness/gate/calibration_file.h"
 #include "walrus/testing/seed.h"
 
@@ -72,10 +71,8 @@ TEST(CalibrationTest, ABuildThatIsReallySlowerIsFoundAsOftenAsItsPairsSay) {
 
 class CalibrationFileTest : public ::testing::Test {
 protected:
-    CalibrationFileTest() { EXPECT_NE(::mkdtemp(place_.data()), nullptr); }
-    ~CalibrationFileTest() override { std::filesystem::remove_all(place_); }
-
-    std::string place_ = ::testing::TempDir() + "calibration-XXXXXX";
+    ScratchDirectory directory_;
+    const std::string place_ = directory_.path();
 };
 
 TEST_F(CalibrationFileTest, WhatWasWrittenIsReadWithItsPairs) {

@@ -179,11 +179,8 @@ Result<Costs> Counter::server(const Build& build) const {
                                       {"warm_up", "0s"}}};
                      auto server = jobs_.start(job, log);
                      if (!server) return std::move(server).error();
-                     auto serving = ChildJobs::read_answer(*server, log, kToolPatienceMs);
+                     auto serving = ChildJobs::read_success(*server, log, kToolPatienceMs);
                      if (!serving) return std::move(serving).error();
-                     if (!serving->error.empty()) {
-                         return ChildJobs::with_last_words({Errc::kIo, serving->error}, log);
-                     }
                      pid_t pid = 0;
                      std::istringstream(serving->attachment["pid"]) >> pid;
 

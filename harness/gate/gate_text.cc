@@ -64,25 +64,19 @@ std::vector<Measured> costs_of(const GateResult& result) {
     return lines;
 }
 
-std::string markdown_line(const Cells& cells) {
-    std::string line = "|";
-    for (const std::string& cell : cells) line += " " + markdown_text(cell) + " |";
-    return line + "\n";
-}
-
 std::string markdown_table(const std::string& title, const std::vector<Measured>& lines,
                            bool with_errors) {
     if (lines.empty()) return "";
     Cells titles = kTitles;
     titles[0] = title;
     if (with_errors) titles.emplace_back(kErrorsTitle);
-    std::string text = "\n" + markdown_line(titles) + "|";
+    std::string text = "\n" + markdown_row(titles) + "|";
     for (std::size_t i = 0; i < titles.size(); ++i) text += i >= 1 && i <= 3 ? "--:|" : "---|";
     text += "\n";
     for (const Measured& line : lines) {
         Cells cells = line.cells;
         if (with_errors) cells.push_back(line.errors);
-        text += markdown_line(cells);
+        text += markdown_row(cells);
     }
     return text;
 }

@@ -40,6 +40,14 @@ Result<Reading> reading_of(const Row& row, const Repetition& repetition,
     return Reading{.figure = is_time(row.measure) ? 1 / figure : figure};
 }
 
+Result<Reading> reading_of(const Row& row, Result<Answer> answer, std::uint64_t duration_ns) {
+    if (!answer) return std::move(answer).error();
+    Repetition repetition;
+    repetition.write = std::move(answer->write);
+    repetition.read = std::move(answer->read);
+    return reading_of(row, repetition, duration_ns);
+}
+
 // What both kinds of running sides have.
 class RunningSide : public Side {
 public:
@@ -135,9 +143,7 @@ public:
         const std::string log = tools.workspace.log_path(plan.label + ".log");
         auto child = tools.jobs.start(job, log);
         if (!child) return std::move(child).error();
-        const auto open = ChildJobs::read_answer(*child, log, kPatienceMs);
-        if (!open) return open.error();
-        if (!open->error.empty()) return ChildJobs::with_last_words({Errc::kIo, open->error}, log);
+        WALRUS_RETURN_IF_ERROR(ChildJobs::read_success(*child, log, kPatienceMs));
         return std::unique_ptr<Side>(
             new SystemSide(plan, tools, std::move(directory), std::move(*child)));
     }
@@ -146,15 +152,8 @@ public:
         WALRUS_RETURN_IF_ERROR(
             child_.send_line(turn_line({.warmup_ns = warmup_ns, .duration_ns = duration_ns})));
         const std::uint64_t planned_ms = (warmup_ns + duration_ns) / 1'000'000;
-        auto answer = ChildJobs::read_answer(child_, log_, planned_ms + kPatienceMs);
-        if (!answer) return std::move(answer).error();
-        if (!answer->error.empty()) {
-            return ChildJobs::with_last_words({Errc::kIo, answer->error}, log_);
-        }
-        Repetition repetition;
-        repetition.write = std::move(answer->write);
-        repetition.read = std::move(answer->read);
-        return reading_of(row_.row, repetition, duration_ns);
+        return reading_of(row_.row, ChildJobs::read_success(child_, log_, planned_ms + kPatienceMs),
+                          duration_ns);
     }
 
 private:
@@ -192,11 +191,7 @@ private:
         const Directory directory(job, tools_);
         auto answer = tools_.jobs.ask(job, tools_.workspace.log_path(label_ + ".log"),
                                       longest_load_ns(row_.row) / 1'000'000 + kPatienceMs);
-        if (!answer) return std::move(answer).error();
-        Repetition repetition;
-        repetition.write = std::move(answer->write);
-        repetition.read = std::move(answer->read);
-        return reading_of(row_.row, repetition, row_.row.workload.duration_ns);
+        return reading_of(row_.row, std::move(answer), row_.row.workload.duration_ns);
     }
 
     const GateRow& row_;

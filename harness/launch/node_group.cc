@@ -27,11 +27,8 @@ std::string log_path_of(const NodeLaunch& launch) {
 }
 
 Status prepare_directories(const NodeLaunch& launch) {
-    for (const std::string& directory : {launch.directory, launch.data}) {
-        std::error_code error;
-        std::filesystem::create_directories(directory, error);
-        if (error) return os_error("create", directory, error.value());
-    }
+    WALRUS_RETURN_IF_ERROR(make_directories(launch.directory));
+    WALRUS_RETURN_IF_ERROR(make_directories(launch.data));
     for (const auto& [name, content] : launch.config_files) {
         WALRUS_RETURN_IF_ERROR(write_whole_file(launch.directory + "/" + name, content));
     }
@@ -144,22 +141,18 @@ std::vector<pid_t> NodeGroup::processes() const {
 }
 
 Status NodeGroup::wait_ready(std::uint32_t node, std::uint64_t timeout_ms) {
-    PacedClock& clock = machine_clock();
     const NodeLaunch& launch = nodes_[node].launch;
-    const std::uint64_t deadline_ns = clock.monotonic_ns() + timeout_ms * 1'000'000;
-    for (;;) {
-        const std::string unmet = unmet_condition(node);
-        WALRUS_RETURN_IF_ERROR(check_alive(node));
-        if (unmet.empty()) return {};
-        if (clock.monotonic_ns() >= deadline_ns) {
-            return Error{Errc::kTimeout,
-                         fmt::format("node {} was not ready within {} (the setting start_timeout): "
-                                     "{}; {}",
-                                     launch.name, format_duration(timeout_ms * 1'000'000), unmet,
-                                     quoted_log(recent_log(node)))};
-        }
-        clock.wait_until(clock.monotonic_ns() + launch.ready_poll_ns);
-    }
+    std::string unmet;
+    machine_clock().poll_until(timeout_ms * 1'000'000, launch.ready_poll_ns, [&] {
+        unmet = unmet_condition(node);
+        return unmet.empty() || !check_alive(node);
+    });
+    WALRUS_RETURN_IF_ERROR(check_alive(node));
+    if (unmet.empty()) return {};
+    return Error{Errc::kTimeout,
+                 fmt::format("node {} was not ready within {} (the setting start_timeout): {}; {}",
+                             launch.name, format_duration(timeout_ms * 1'000'000), unmet,
+                             quoted_log(recent_log(node)))};
 }
 
 Status NodeGroup::check_alive(std::uint32_t node) {

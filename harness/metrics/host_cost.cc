@@ -1,7 +1,6 @@
 #include "harness/metrics/host_cost.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -139,12 +138,6 @@ double lowest_price(std::span<const HostWindow> windows, Traffic traffic, double
 
 std::string_view traffic_name(Traffic traffic) {
     return kTrafficNames.at(static_cast<std::size_t>(traffic));
-}
-
-Result<Traffic> parse_traffic(std::string_view name) {
-    const auto found = std::ranges::find(kTrafficNames, name);
-    if (found != kTrafficNames.end()) return static_cast<Traffic>(found - kTrafficNames.begin());
-    return Error{Errc::kInvalidArgument, fmt::format("\"{}\" is no kind of traffic", name)};
 }
 
 double HostCost::explained_us(const DeviceCounters& device) const {

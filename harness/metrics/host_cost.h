@@ -25,8 +25,6 @@ enum class Traffic {
     kSynced,  // Writes of 4 KiB, durable one by one.
 };
 std::string_view traffic_name(Traffic traffic);
-// kInvalidArgument: no such word.
-Result<Traffic> parse_traffic(std::string_view name);
 
 // A stretch of time in which every processor was busy.
 struct HostWindow {

@@ -88,13 +88,5 @@ TEST(HostWindows, ADirectoryThatIsNotThereIsAnError) {
               Errc::kNotFound);
 }
 
-TEST(Traffic, IsReadAsItIsWritten) {
-    for (const Traffic traffic :
-         {Traffic::kNone, Traffic::kBulk, Traffic::kSmall, Traffic::kSynced}) {
-        EXPECT_EQ(*parse_traffic(traffic_name(traffic)), traffic);
-    }
-    EXPECT_EQ(parse_traffic("heavy").error().code, Errc::kInvalidArgument);
-}
-
 }  // namespace
 }  // namespace walrus::harness

@@ -68,24 +68,7 @@ void add_mount_facts(const std::string& directory, Settings& facts) {
 
 // "some ... total=N" of a file in /proc/pressure, microseconds.
 std::uint64_t pressure_us(const std::string& resource) {
-    const std::string line = line_of("/proc/pressure/" + resource);
-    const auto total = line.find("total=");
-    return total == std::string::npos ? 0 : leading_number(line.substr(total + 6));
-}
-
-// Of all processors together.
-struct ProcessorTimes {
-    std::uint64_t busy_us = 0;
-    std::uint64_t steal_us = 0;
-};
-
-ProcessorTimes processor_times() {
-    // "cpu user nice system idle iowait irq softirq steal ..."
-    std::istringstream words(line_of("/proc/stat"));
-    std::string label;
-    std::uint64_t user = 0, nice = 0, system = 0, idle = 0, wait = 0, irq = 0, soft = 0, steal = 0;
-    words >> label >> user >> nice >> system >> idle >> wait >> irq >> soft >> steal;
-    return {.busy_us = ticks_to_us(user + nice + system), .steal_us = ticks_to_us(steal)};
+    return number_after(line_of("/proc/pressure/" + resource), "total=");
 }
 
 // Adds up who worked from look to look.  Totals of one moment would fall with every process that
@@ -167,17 +150,26 @@ Settings machine_facts(const std::string& data_directory) {
     return facts;
 }
 
+ProcessorTimes processor_times() {
+    // "cpu user nice system idle iowait irq softirq steal ..."
+    std::istringstream words(line_of("/proc/stat"));
+    std::string label;
+    std::uint64_t user = 0, nice = 0, system = 0, idle = 0, wait = 0, irq = 0, soft = 0, steal = 0;
+    words >> label >> user >> nice >> system >> idle >> wait >> irq >> soft >> steal;
+    return {.busy_us = ticks_to_us(user + nice + system),
+            .steal_us = ticks_to_us(steal),
+            .idle_us = ticks_to_us(idle + wait),
+            .total_us = ticks_to_us(user + nice + system + idle + wait + irq + soft + steal)};
+}
+
 std::uint64_t stolen_time_us() {
     return processor_times().steal_us;
 }
 
 pid_t harness_root() {
     // The parent of a child process is its supervisor, and the harness is the parent of that.
-    const std::string status =
-        read_whole_file(fmt::format("/proc/{}/status", ::getppid())).value_or("");
-    const std::size_t at = status.find("PPid:\t");
-    const pid_t above =
-        at == std::string::npos ? 0 : static_cast<pid_t>(leading_number(status.substr(at + 6)));
+    const auto above = static_cast<pid_t>(
+        number_after(text_of(fmt::format("/proc/{}/status", ::getppid())), "PPid:"));
     // Below an init everything on the machine is; in a container it may be the harness itself.
     std::error_code error;
     const auto is_harness = [&](pid_t pid) {

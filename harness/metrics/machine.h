@@ -65,4 +65,14 @@ struct ActivityDelta {
 
 ActivityDelta activity_between(const Activity& begin, const Activity& end);
 
+// The times of all processors together.
+struct ProcessorTimes {
+    std::uint64_t busy_us = 0;
+    std::uint64_t steal_us = 0;
+    std::uint64_t idle_us = 0;  // It includes the wait for I/O.
+    std::uint64_t total_us = 0;
+};
+// Reads only /proc/stat, so it is much faster than observe_activity(), which lists all processes.
+ProcessorTimes processor_times();
+
 }  // namespace walrus::harness

@@ -16,6 +16,17 @@ public:
     virtual void wait_until(std::uint64_t deadline_ns) = 0;
     // How it reads the time; for the result file.
     virtual const char* source() const = 0;
+
+    // Calls `is_done` every `interval_ns` until it returns true.  Returns false after the timeout.
+    template <class IsDone>
+    bool poll_until(std::uint64_t timeout_ns, std::uint64_t interval_ns, IsDone is_done) {
+        const std::uint64_t deadline_ns = monotonic_ns() + timeout_ns;
+        while (!is_done()) {
+            if (monotonic_ns() >= deadline_ns) return false;
+            wait_until(monotonic_ns() + interval_ns);
+        }
+        return true;
+    }
 };
 
 // The machine's clock.  Reads the processor's time stamp counter directly when it is constant and

@@ -7,30 +7,24 @@
 #include <atomic>
 #include <cerrno>
 #include <filesystem>
-#include <mutex>
 #include <system_error>
-#include <thread>
 #include <vector>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/driver/parallel.h"
 #include "walrus/base/aligned_buffer.h"
 
 namespace walrus::harness {
 namespace {
 
 constexpr std::uint64_t kReadBytes = 1 << 20;
-constexpr int kDepth = 4;
+constexpr std::uint32_t kDepth = 4;
 constexpr std::uint64_t kLeastFileBytes = 4096;  // Smaller ones hold no records.
 
-std::vector<std::string> files_below(const std::string& directory) {
+std::vector<std::string> record_files(const std::string& directory) {
     std::vector<std::string> paths;
-    std::error_code error;
-    for (const auto& entry : std::filesystem::recursive_directory_iterator(directory, error)) {
-        if (entry.is_regular_file(error) && entry.file_size(error) >= kLeastFileBytes) {
-            paths.push_back(entry.path());
-        }
-    }
-    std::ranges::sort(paths);
+    for (const auto& [path, size] : files_below(directory))
+        if (size >= kLeastFileBytes) paths.push_back(path);
     return paths;
 }
 
@@ -56,46 +50,10 @@ void add_written_pieces(int fd, const std::string& path, std::vector<Piece>& pie
     }
 }
 
-// Reads pieces until none is left; the first failure stops everybody.
-class PieceReader {
-public:
-    explicit PieceReader(const std::vector<Piece>& pieces) : pieces_(pieces) {}
-
-    void run() {
-        AlignedBuffer buffer(kReadBytes);
-        for (;;) {
-            const std::size_t at = next_.fetch_add(1);
-            if (at >= pieces_.size() || failed_.load()) return;
-            const Piece& piece = pieces_[at];
-            const ssize_t got = ::pread(piece.fd, buffer.data(), align_up(piece.length, 4096),
-                                        static_cast<off_t>(piece.position));
-            if (got < 0) return fail(os_error("read", *piece.path, errno));
-            bytes_.fetch_add(static_cast<std::uint64_t>(got));
-        }
-    }
-
-    std::uint64_t bytes() const { return bytes_.load(); }
-    Status status() const { return status_; }
-
-private:
-    void fail(Error error) {
-        const std::lock_guard lock(mutex_);
-        if (status_) status_ = std::move(error);
-        failed_.store(true);
-    }
-
-    const std::vector<Piece>& pieces_;
-    std::atomic<std::size_t> next_{0};
-    std::atomic<std::uint64_t> bytes_{0};
-    std::atomic<bool> failed_{false};
-    std::mutex mutex_;
-    Status status_;
-};
-
 }  // namespace
 
 Result<PlainRead> read_files_plainly(const std::string& directory, PacedClock& clock) {
-    const std::vector<std::string> paths = files_below(directory);
+    const std::vector<std::string> paths = record_files(directory);
     std::vector<FileDescriptor> files;
     std::vector<Piece> pieces;
     for (const std::string& path : paths) {
@@ -104,18 +62,22 @@ Result<PlainRead> read_files_plainly(const std::string& directory, PacedClock& c
         add_written_pieces(fd->get(), path, pieces);
         files.push_back(std::move(*fd));
     }
-    PieceReader reader(pieces);
+    std::atomic<std::uint64_t> bytes{0};
     const std::uint64_t begin_ns = clock.monotonic_ns();
-    std::vector<std::thread> threads;
-    for (int i = 0; i < kDepth; ++i) threads.emplace_back([&reader] { reader.run(); });
-    for (std::thread& thread : threads) thread.join();
-    const std::uint64_t elapsed_ns = clock.monotonic_ns() - begin_ns;
-    WALRUS_RETURN_IF_ERROR(reader.status());
-    return PlainRead{.bytes = reader.bytes(), .elapsed_ns = elapsed_ns};
+    WALRUS_RETURN_IF_ERROR(run_in_parallel(pieces.size(), kDepth, [&](std::uint64_t at) -> Status {
+        thread_local AlignedBuffer buffer(kReadBytes);
+        const Piece& piece = pieces[at];
+        const ssize_t got = ::pread(piece.fd, buffer.data(), align_up(piece.length, 4096),
+                                    static_cast<off_t>(piece.position));
+        if (got < 0) return os_error("read", *piece.path, errno);
+        bytes += static_cast<std::uint64_t>(got);
+        return {};
+    }));
+    return PlainRead{.bytes = bytes, .elapsed_ns = clock.monotonic_ns() - begin_ns};
 }
 
 void drop_open_files(std::span<const pid_t> processes, const std::string& directory) {
-    std::vector<std::string> paths = files_below(directory);
+    std::vector<std::string> paths = record_files(directory);
     for (const pid_t pid : processes) {
         std::error_code error;
         for (std::filesystem::directory_iterator

@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/metrics/process_times.h"
 #include "walrus/base/text.h"
 
 namespace walrus::harness {
@@ -36,12 +37,7 @@ std::uint64_t cpu_ns_of(pid_t pid) {
 
 // Returns the user and system time in the text of a process's or thread's `stat` file, or 0.
 std::uint64_t cpu_ns_in_stat(const std::string& stat) {
-    constexpr std::size_t kUserTimeField = 11;  // Counted from the field after the command name.
-    const auto tick_ns = static_cast<std::uint64_t>(1'000'000'000 / ::sysconf(_SC_CLK_TCK));
-    const std::vector<std::string> fields = split_words(stat.substr(stat.rfind(')') + 1));
-    if (fields.size() <= kUserTimeField + 1) return 0;
-    return tick_ns *
-           (leading_number(fields[kUserTimeField]) + leading_number(fields[kUserTimeField + 1]));
+    return 1000 * parse_stat(stat).value_or(ProcessTimes{}).cpu_us;
 }
 
 // Adds the live threads of a process, and the CPU time of HotSpot's compiler threads.
@@ -60,11 +56,6 @@ void add_threads(pid_t pid, ProcessTotals& totals) {
             cpu.name, [](char c) { return c < ' ' || c > '~'; }, '?');
         totals.threads[static_cast<pid_t>(leading_number(stat))] = std::move(cpu);
     }
-}
-
-std::uint64_t number_after(const std::string& text, std::string_view key) {
-    const std::size_t at = text.find(key);
-    return at == std::string::npos ? 0 : leading_number(text.substr(at + key.size()));
 }
 
 }  // namespace
@@ -92,8 +83,7 @@ std::uint64_t process_cpu_ns(pid_t pid) {
 }
 
 ProcessMemory observe_process_memory(pid_t pid) {
-    std::string status = read_whole_file(fmt::format("/proc/{}/status", pid)).value_or("");
-    std::erase_if(status, [](char c) { return c == ' ' || c == '\t'; });
+    const std::string status = read_whole_file(fmt::format("/proc/{}/status", pid)).value_or("");
     return {1024 * number_after(status, "\nVmRSS:"), 1024 * number_after(status, "\nVmHWM:")};
 }
 

@@ -6,7 +6,6 @@
 #include <filesystem>
 #include <map>
 #include <optional>
-#include <sstream>
 #include <string>
 #include <system_error>
 
@@ -23,43 +22,6 @@ constexpr std::size_t kParent = 1;
 constexpr std::size_t kFlags = 6;
 constexpr std::size_t kUserTicks = 11;  // Then system, user of reaped children, system of them.
 constexpr std::size_t kStartTicks = 19;
-
-std::vector<std::uint64_t> stat_fields(const std::string& directory) {
-    const std::string text = read_whole_file(directory + "/stat").value_or("");
-    const auto name_end = text.rfind(')');  // The name may contain spaces and parentheses.
-    std::vector<std::uint64_t> fields;
-    if (name_end == std::string::npos) return fields;
-    std::istringstream words(text.substr(name_end + 2));
-    for (std::string word; words >> word;) fields.push_back(leading_number(word));
-    return fields;
-}
-
-// "read_bytes: n" and "write_bytes: n" of /proc/<pid>/io: what went to and came from devices.
-std::uint64_t io_bytes(const std::string& directory) {
-    const std::string text = read_whole_file(directory + "/io").value_or("");
-    std::uint64_t total = 0;
-    for (const std::string_view key : {"\nread_bytes: ", "\nwrite_bytes: "}) {
-        const auto at = text.find(key);
-        if (at == std::string::npos) continue;
-        total += leading_number(std::string_view(text).substr(at + key.size()));
-    }
-    return total;
-}
-
-// Empty when the process ended meanwhile.
-std::optional<ProcessTimes> look_at(const std::string& directory, std::uint64_t pid) {
-    const std::vector<std::uint64_t> fields = stat_fields(directory);
-    if (fields.size() <= kStartTicks) return std::nullopt;
-    ProcessTimes process;
-    process.pid = static_cast<pid_t>(pid);
-    process.parent = static_cast<pid_t>(fields[kParent]);
-    process.kernel_thread = (fields[kFlags] & kKernelThreadFlag) != 0;
-    process.started_ticks = fields[kStartTicks];
-    process.cpu_us = ticks_to_us(fields[kUserTicks] + fields[kUserTicks + 1]);
-    process.reaped_us = ticks_to_us(fields[kUserTicks + 2] + fields[kUserTicks + 3]);
-    if (!process.kernel_thread) process.io_bytes = io_bytes(directory);
-    return process;
-}
 
 // The processes of one moment, by pid.
 class ProcessTree {
@@ -130,15 +92,44 @@ std::uint64_t ticks_to_us(std::uint64_t ticks) {
     return ticks * (1'000'000 / per_second);
 }
 
+std::uint64_t number_after(std::string_view text, std::string_view key) {
+    const std::size_t at = text.find(key);
+    if (at == std::string_view::npos) return 0;
+    return leading_number(
+        text.substr(std::min(text.find_first_not_of(" \t", at + key.size()), text.size())));
+}
+
+std::optional<ProcessTimes> parse_stat(const std::string& text) {
+    std::vector<std::uint64_t> fields;
+    // The name may contain spaces and parentheses.
+    for (const std::string& word : split_words(text.substr(text.rfind(')') + 1)))
+        fields.push_back(leading_number(word));
+    if (fields.size() <= kStartTicks) return std::nullopt;
+    ProcessTimes process;
+    process.pid = static_cast<pid_t>(leading_number(text));
+    process.parent = static_cast<pid_t>(fields[kParent]);
+    process.kernel_thread = (fields[kFlags] & kKernelThreadFlag) != 0;
+    process.started_ticks = fields[kStartTicks];
+    process.cpu_us = ticks_to_us(fields[kUserTicks] + fields[kUserTicks + 1]);
+    process.reaped_us = ticks_to_us(fields[kUserTicks + 2] + fields[kUserTicks + 3]);
+    return process;
+}
+
 std::vector<ProcessTimes> list_processes() {
     std::vector<ProcessTimes> processes;
     std::error_code error;
     for (const auto& entry : std::filesystem::directory_iterator("/proc", error)) {
         const std::string name = entry.path().filename();
         if (name.find_first_not_of("0123456789") != std::string::npos) continue;
-        if (auto process = look_at(entry.path(), leading_number(name))) {
-            processes.push_back(*process);
+        auto process = parse_stat(read_whole_file(entry.path() / "stat").value_or(""));
+        if (!process) continue;
+        if (!process->kernel_thread) {
+            // These two count what went to and came from devices.
+            const std::string io = read_whole_file(entry.path() / "io").value_or("");
+            process->io_bytes =
+                number_after(io, "\nread_bytes:") + number_after(io, "\nwrite_bytes:");
         }
+        processes.push_back(*process);
     }
     return processes;
 }

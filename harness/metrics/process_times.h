@@ -4,6 +4,9 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 namespace walrus::harness {
@@ -15,6 +18,9 @@ std::uint64_t ticks_to_us(std::uint64_t ticks);
 inline std::uint64_t growth(std::uint64_t begin, std::uint64_t end) {
     return end > begin ? end - begin : 0;
 }
+
+// Returns the number that follows `key` and any blanks in the text of a file in /proc, or 0.
+std::uint64_t number_after(std::string_view text, std::string_view key);
 
 // One process at one moment.
 struct ProcessTimes {
@@ -28,6 +34,9 @@ struct ProcessTimes {
     std::uint64_t io_bytes = 0;
 };
 
+// Reads the times from the text of a process's or thread's `stat` file, without `io_bytes`.
+// Returns nothing if the process has ended.
+std::optional<ProcessTimes> parse_stat(const std::string& text);
 // All processes this one can see.
 std::vector<ProcessTimes> list_processes();
 

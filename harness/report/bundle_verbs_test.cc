@@ -1,13 +1,11 @@
 // The verbs report, verify and compare (cli/bundle_commands.h) from outside.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
-#include <sys/wait.h>
 
-#include <array>
-#include <cstdio>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
+#include "harness/cli/test_program.h"
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/scratch_directory.h"
 #include "harness/report/exports/exports.h"
@@ -20,26 +18,12 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
-struct Outcome {
-    int exit_code = -1;
-    std::string output;  // Both streams.
-};
-
 class BundleCommandsTest : public ::testing::Test {
 protected:
     BundleCommandsTest() { write_bundle("old", sample_result(7)); }
 
-    static Outcome run(const std::string& arguments) {
-        const std::string command = std::string(WALRUS_HARNESS_PATH) + " " + arguments + " 2>&1";
-        Outcome outcome;
-        FILE* pipe = ::popen(command.c_str(), "r");
-        std::array<char, 4096> piece;
-        for (std::size_t got; (got = std::fread(piece.data(), 1, piece.size(), pipe)) > 0;) {
-            outcome.output.append(piece.data(), got);
-        }
-        const int status = ::pclose(pipe);
-        outcome.exit_code = WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
-        return outcome;
+    static ShellResult run(const std::string& arguments) {
+        return run_shell(std::string(WALRUS_HARNESS_PATH) + " " + arguments);
     }
 
     std::string path(const std::string& name) const { return directory_.path() + "/" + name; }
@@ -57,7 +41,7 @@ protected:
         }
         write_bundle(name, result);
     }
-    Outcome compare(const std::string& options = "") const {
+    ShellResult compare(const std::string& options = "") const {
         return run("compare " + path("old") + " " + path("new") + " " + options);
     }
 
@@ -65,19 +49,19 @@ protected:
 };
 
 TEST_F(BundleCommandsTest, ReportPrintsTablesByDefault) {
-    const Outcome outcome = run("report " + path("old"));
+    const ShellResult outcome = run("report " + path("old"));
     EXPECT_EQ(outcome.exit_code, 0);
     EXPECT_THAT(outcome.output, HasSubstr("class disk: "));
     EXPECT_THAT(outcome.output, HasSubstr("faster"));
 }
 
 TEST_F(BundleCommandsTest, EveryFormatThatIsListedWorks) {
-    const Outcome help = run("report --format help");
+    const ShellResult help = run("report --format help");
     EXPECT_EQ(help.exit_code, 0);
     for (const std::string format : {"text", "md", "html", "figures", "json", "omb", "gbench",
                                      "github-bigger", "github-smaller", "bmf", "csv", "hgrm"}) {
         EXPECT_THAT(help.output, HasSubstr("  " + format + " "));
-        const Outcome outcome =
+        const ShellResult outcome =
             run("report " + path("old") + " --format " + format + " --out " + path(format));
         EXPECT_EQ(outcome.exit_code, 0) << format << ": " << outcome.output;
         EXPECT_TRUE(std::filesystem::exists(path(format))) << format;
@@ -88,14 +72,14 @@ TEST_F(BundleCommandsTest, EveryFormatThatIsListedWorks) {
 
 TEST_F(BundleCommandsTest, OneChartShowsTheRowsOfSeveralBundles) {
     write_bundle("brokers", sample_stream_result(6, true));
-    const Outcome chart = run("report --format svg " + path("old") + " " + path("brokers"));
+    const ShellResult chart = run("report --format svg " + path("old") + " " + path("brokers"));
     EXPECT_EQ(chart.exit_code, 0);
     EXPECT_THAT(chart.output, StartsWith("<svg xmlns="));
     EXPECT_THAT(chart.output, HasSubstr("fast vs slow"));
     EXPECT_THAT(chart.output, HasSubstr("ours vs theirs"));
     EXPECT_EQ(run("report " + path("old") + " " + path("brokers")).exit_code, 2);
     write_bundle("alone", sample_stream_result(1, false));
-    const Outcome alone = run("report --format svg " + path("alone"));
+    const ShellResult alone = run("report --format svg " + path("alone"));
     EXPECT_EQ(alone.exit_code, 1);
     EXPECT_THAT(alone.output, HasSubstr("no row compares a system with a baseline"));
 }
@@ -103,21 +87,21 @@ TEST_F(BundleCommandsTest, OneChartShowsTheRowsOfSeveralBundles) {
 TEST_F(BundleCommandsTest, TheReportOfAKafkaWorkloadVerifies) {
     write_bundle("brokers", sample_stream_result(6, true));
     ASSERT_EQ(run("report --write " + path("brokers")).exit_code, 0);
-    const Outcome verified = run("verify " + path("brokers"));
+    const ShellResult verified = run("verify " + path("brokers"));
     EXPECT_EQ(verified.exit_code, 0) << verified.output;
 }
 
 TEST_F(BundleCommandsTest, SeveralFilesNeedADirectory) {
-    const Outcome outcome = run("report " + path("old") + " --format hgrm");
+    const ShellResult outcome = run("report " + path("old") + " --format hgrm");
     EXPECT_EQ(outcome.exit_code, 2);
     EXPECT_THAT(outcome.output, HasSubstr("writes 2 files; pass a directory with --out"));
 }
 
 TEST_F(BundleCommandsTest, WhatReportWritesVerifies) {
-    const Outcome written = run("report --write " + path("old"));
+    const ShellResult written = run("report --write " + path("old"));
     EXPECT_EQ(written.exit_code, 0) << written.output;
     EXPECT_THAT(written.output, HasSubstr("report.html"));
-    const Outcome verified = run("verify " + path("old"));
+    const ShellResult verified = run("verify " + path("old"));
     EXPECT_EQ(verified.exit_code, 0) << verified.output;
     EXPECT_THAT(verified.output, HasSubstr(": verified: 4 files hashed"));
     EXPECT_TRUE(nlohmann::json::parse(run("-o json verify " + path("old")).output).at("ok"));
@@ -130,7 +114,7 @@ TEST_F(BundleCommandsTest, VerifyFailsOnAChangedNumberAndSaysWhich) {
     nlohmann::json document = nlohmann::json::parse(*figures);
     document["/lines/1/figures/p50_ns/value"_json_pointer] = 5;
     ASSERT_TRUE(write_whole_file(path("old") + "/figures.json", document.dump(1)));
-    const Outcome outcome = run("verify " + path("old"));
+    const ShellResult outcome = run("verify " + path("old"));
     EXPECT_EQ(outcome.exit_code, 1);
     EXPECT_THAT(outcome.output, HasSubstr("figures.json: /lines/1/figures/p50_ns/value: is 5"));
     EXPECT_THAT(outcome.output, HasSubstr("NOT VERIFIED"));
@@ -159,10 +143,10 @@ TEST_F(BundleCommandsTest, CompareRefusesWhatIsUnlike) {
     RunResult other = sample_result(7);
     other.rows[0].row.durability = Durability::kProcess;
     write_bundle("new", other);
-    const Outcome refused = compare();
+    const ShellResult refused = compare();
     EXPECT_EQ(refused.exit_code, 2);
     EXPECT_THAT(refused.output, HasSubstr("--allow-unlike-classes"));
-    const Outcome labelled = compare("--allow-unlike-classes");
+    const ShellResult labelled = compare("--allow-unlike-classes");
     EXPECT_EQ(labelled.exit_code, 0) << labelled.output;
     EXPECT_THAT(labelled.output, HasSubstr("UNLIKE"));
 }
@@ -178,12 +162,12 @@ TEST_F(BundleCommandsTest, HistoryDrawsAPageAndNamesWhatItLeftOut) {
     write_bundle("runs/below/two", sample_result(3));
     std::filesystem::create_directories(path("runs/torn"));
     ASSERT_TRUE(write_whole_file(path("runs/torn/result.json"), "{\"schema\": "));
-    const Outcome drawn = run("history --out " + path("page.html") + " " + path("runs"));
+    const ShellResult drawn = run("history --out " + path("page.html") + " " + path("runs"));
     EXPECT_EQ(drawn.exit_code, 0) << drawn.output;
     EXPECT_THAT(drawn.output, HasSubstr("left out: " + path("runs/torn") + ": "));
     EXPECT_THAT(drawn.output, HasSubstr("page: " + path("page.html")));
     EXPECT_THAT(*read_whole_file(path("page.html")), StartsWith("<!DOCTYPE html>"));
-    const Outcome json = run("-o json history " + path("runs/below"));
+    const ShellResult json = run("-o json history " + path("runs/below"));
     EXPECT_EQ(json.exit_code, 0);
     EXPECT_EQ(nlohmann::json::parse(json.output)["runs"].size(), 1u);
 }
@@ -191,12 +175,12 @@ TEST_F(BundleCommandsTest, HistoryDrawsAPageAndNamesWhatItLeftOut) {
 TEST_F(BundleCommandsTest, HistoryOfNothingSaysWhatMakesABundle) {
     EXPECT_EQ(run("history " + path("nowhere")).exit_code, 2);
     std::filesystem::create_directories(path("empty"));
-    const Outcome empty = run("history " + path("empty"));
+    const ShellResult empty = run("history " + path("empty"));
     EXPECT_EQ(empty.exit_code, 2);
     EXPECT_THAT(empty.output, HasSubstr("walrus-harness run --out"));
     std::filesystem::create_directories(path("torn"));
     ASSERT_TRUE(write_whole_file(path("torn/result.json"), "no JSON"));
-    const Outcome torn = run("history --out " + path("page.html") + " " + path("torn"));
+    const ShellResult torn = run("history --out " + path("page.html") + " " + path("torn"));
     EXPECT_EQ(torn.exit_code, 1) << torn.output;
 }
 

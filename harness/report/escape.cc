@@ -46,6 +46,12 @@ std::string markdown_text(std::string_view text) {
     return escaped;
 }
 
+std::string markdown_row(const std::vector<std::string>& cells) {
+    std::string row = "|";
+    for (const std::string& cell : cells) row += " " + markdown_text(cell) + " |";
+    return row + "\n";
+}
+
 std::string markdown_code_block(std::string_view text) {
     std::string fence = "```";
     while (text.find(fence) != kNone) fence += '`';

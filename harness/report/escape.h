@@ -3,12 +3,16 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace walrus::harness {
 
 // Returns `text` as one line of Markdown that renders as the same plain text.  The result is safe
 // in a heading, a paragraph, a list item and a table cell.
 std::string markdown_text(std::string_view text);
+
+// Returns one row of a Markdown table, with its line break.
+std::string markdown_row(const std::vector<std::string>& cells);
 
 // Returns a fenced code block that contains `text`.  No line of `text` can close the fence.
 std::string markdown_code_block(std::string_view text);

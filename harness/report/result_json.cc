@@ -55,20 +55,12 @@ WALRUS_JSON_KEYS(ThreadCpu) {
     io("cpu_ns", v.cpu_ns);
 }
 
-void to_json(nlohmann::json& document, const BrokerCost& cost) {
-    document = {{"cpu_ns", cost.cpu_ns}, {"written_bytes", cost.written_bytes}};
-    if (cost.read_bytes) document["read_bytes"] = *cost.read_bytes;
-    if (cost.compiler_cpu_ns > 0) document["compiler_cpu_ns"] = cost.compiler_cpu_ns;
-    if (!cost.threads.empty()) document["threads"] = cost.threads;
-}
-
-void from_json(const nlohmann::json& document, BrokerCost& cost) {
-    JsonIn in{document};
-    in("cpu_ns", cost.cpu_ns);
-    in("written_bytes", cost.written_bytes);
-    if (in.has("read_bytes")) in("read_bytes", cost.read_bytes.emplace());
-    in.later("compiler_cpu_ns", cost.compiler_cpu_ns);
-    in.later("threads", cost.threads);
+WALRUS_JSON_KEYS(BrokerCost) {
+    io("cpu_ns", v.cpu_ns);
+    io("written_bytes", v.written_bytes);
+    io.optional("read_bytes", v.read_bytes);
+    io.later("compiler_cpu_ns", v.compiler_cpu_ns, v.compiler_cpu_ns > 0);
+    io.later("threads", v.threads, !v.threads.empty());
 }
 
 WALRUS_JSON_KEYS(Repetition) {
@@ -125,42 +117,6 @@ std::vector<Histogram::Bucket> parse_buckets(std::string_view text) {
     return buckets;
 }
 
-json window_json(const HostWindow& window) {
-    return {{"traffic", traffic_name(window.traffic)},
-            {"elapsed_ns", window.elapsed_ns},
-            {"steal_us", window.steal_us},
-            {"device", window.device}};
-}
-
-HostWindow window_from(const json& document) {
-    const auto traffic = parse_traffic(document.at("traffic").get<std::string>());
-    if (!traffic) reject(traffic.error().message);
-    return {.traffic = *traffic,
-            .elapsed_ns = document.at("elapsed_ns"),
-            .steal_us = document.at("steal_us"),
-            .device = document.at("device")};
-}
-
-json system_json(const SystemResult& system) {
-    return {{"system", system.system},
-            {"level", level_name(system.level)},
-            {"skipped", system.skipped},
-            {"no_verdict", system.no_verdict},
-            {"repetitions", system.repetitions}};
-}
-
-SystemResult system_from(const json& document) {
-    SystemResult system;
-    document.at("system").get_to(system.system);
-    document.at("skipped").get_to(system.skipped);
-    JsonIn{document}.later("no_verdict", system.no_verdict);
-    std::string level;
-    JsonIn{document}.later("level", level);
-    if (level == level_name(Level::kServer)) system.level = Level::kServer;
-    document.at("repetitions").get_to(system.repetitions);
-    return system;
-}
-
 }  // namespace
 
 void to_json(json& document, const Histogram& histogram) {
@@ -205,30 +161,19 @@ WALRUS_JSON_KEYS(ActivityDelta) {
     io.later("sync_calls", v.total.sync_calls);
 }
 
-void to_json(json& document, const Verdict& verdict) {
-    json anomalies = json::object();
-    for (std::size_t i = 0; i < verdict.anomalies.size(); ++i) {
-        const Anomaly& anomaly = verdict.anomalies[i];
-        if (anomaly.count == 0) continue;
-        anomalies[std::string(anomaly_name(static_cast<AnomalyKind>(i)))] = {
-            {"count", anomaly.count}, {"examples", anomaly.examples}};
-    }
-    document = {{"acknowledged", verdict.acknowledged},
-                {"read", verdict.read},
-                {"unknown_found", verdict.unknown_found},
-                {"anomalies", anomalies}};
+WALRUS_JSON_KEYS(Anomaly) {
+    io("count", v.count);
+    io("examples", v.examples);
 }
 
-void from_json(const json& document, Verdict& verdict) {
-    document.at("acknowledged").get_to(verdict.acknowledged);
-    document.at("read").get_to(verdict.read);
-    document.at("unknown_found").get_to(verdict.unknown_found);
-    for (std::size_t i = 0; i < verdict.anomalies.size(); ++i) {
+WALRUS_JSON_KEYS(Verdict) {
+    io("acknowledged", v.acknowledged);
+    io("read", v.read);
+    io("unknown_found", v.unknown_found);
+    auto anomalies = io.inside("anomalies");
+    for (std::size_t i = 0; i < v.anomalies.size(); ++i) {
         const std::string name(anomaly_name(static_cast<AnomalyKind>(i)));
-        if (!document.at("anomalies").contains(name)) continue;
-        const json& anomaly = document.at("anomalies").at(name);
-        anomaly.at("count").get_to(verdict.anomalies[i].count);
-        anomaly.at("examples").get_to(verdict.anomalies[i].examples);
+        anomalies.later(name.c_str(), v.anomalies[i], v.anomalies[i].count > 0);
     }
 }
 
@@ -288,16 +233,19 @@ WALRUS_JSON_KEYS(ReadFigures) {
     io.later("broker", v.broker, v.broker.cpu_ns > 0);
 }
 
-void to_json(json& document, const FloorResult& floor) {
-    document = {{"overwrite_ns", floor.overwrite_ns}, {"append_ns", floor.append_ns}};
-    for (const HostWindow& window : floor.host) document["host"].push_back(window_json(window));
+WALRUS_JSON_KEYS(HostWindow) {
+    named(io, "traffic", v.traffic,
+          std::array{Traffic::kNone, Traffic::kBulk, Traffic::kSmall, Traffic::kSynced},
+          traffic_name);
+    io("elapsed_ns", v.elapsed_ns);
+    io("steal_us", v.steal_us);
+    io("device", v.device);
 }
 
-void from_json(const json& document, FloorResult& floor) {
-    document.at("overwrite_ns").get_to(floor.overwrite_ns);
-    document.at("append_ns").get_to(floor.append_ns);
-    if (!document.contains("host")) return;
-    for (const json& window : document.at("host")) floor.host.push_back(window_from(window));
+WALRUS_JSON_KEYS(FloorResult) {
+    io("overwrite_ns", v.overwrite_ns);
+    io("append_ns", v.append_ns);
+    io.later("host", v.host, !v.host.empty());
 }
 
 WALRUS_JSON_KEYS(ReadBackFigures) {
@@ -312,52 +260,37 @@ WALRUS_JSON_KEYS(ReadBackFigures) {
     io.later("activity", v.activity);
 }
 
-void to_json(json& document, const RunResult& result) {
-    json rows = json::array();
-    for (const RowResult& row : result.rows) {
-        json systems = json::array();
-        for (const SystemResult& system : row.systems) systems.push_back(system_json(system));
-        rows.push_back({{"row", row.row}, {"systems", systems}});
-    }
-    document = {{"schema", kResultSchema},
-                {"run",
-                 {{"uuid", result.uuid},
-                  {"started_at", result.started_at},
-                  {"finished_at", result.finished_at},
-                  {"revision", result.revision},
-                  {"command_line", result.command_line},
-                  {"quick", result.quick},
-                  {"complete", result.complete},
-                  {"notes", result.notes}}},
-                {"host", result.host},
-                {"scenario", result.scenario},
-                {"floor", result.floor},
-                {"rows", rows}};
+WALRUS_JSON_KEYS(SystemResult) {
+    io("system", v.system);
+    if (io.has("level"))
+        named(io, "level", v.level, std::array{Level::kEngine, Level::kServer}, level_name);
+    io("skipped", v.skipped);
+    io.later("no_verdict", v.no_verdict);
+    io("repetitions", v.repetitions);
 }
 
-void from_json(const json& document, RunResult& result) {
-    if (document.at("schema").get<std::string>() != kResultSchema) {
-        reject(fmt::format("schema is not {}", kResultSchema));
-    }
-    const json& run = document.at("run");
-    run.at("uuid").get_to(result.uuid);
-    run.at("started_at").get_to(result.started_at);
-    run.at("finished_at").get_to(result.finished_at);
-    run.at("revision").get_to(result.revision);
-    run.at("command_line").get_to(result.command_line);
-    run.at("quick").get_to(result.quick);
-    run.at("complete").get_to(result.complete);
-    run.at("notes").get_to(result.notes);
-    document.at("host").get_to(result.host);
-    document.at("scenario").get_to(result.scenario);
-    document.at("floor").get_to(result.floor);
-    for (const json& row : document.at("rows")) {
-        RowResult& added = result.rows.emplace_back();
-        row.at("row").get_to(added.row);
-        for (const json& system : row.at("systems")) {
-            added.systems.push_back(system_from(system));
-        }
-    }
+WALRUS_JSON_KEYS(RowResult) {
+    io("row", v.row);
+    io("systems", v.systems);
+}
+
+WALRUS_JSON_KEYS(RunResult) {
+    std::string schema = kResultSchema;
+    io("schema", schema);
+    if (schema != kResultSchema) reject(fmt::format("schema is not {}", kResultSchema));
+    auto run = io.inside("run");
+    run("uuid", v.uuid);
+    run("started_at", v.started_at);
+    run("finished_at", v.finished_at);
+    run("revision", v.revision);
+    run("command_line", v.command_line);
+    run("quick", v.quick);
+    run("complete", v.complete);
+    run("notes", v.notes);
+    io("host", v.host);
+    io("scenario", v.scenario);
+    io("floor", v.floor);
+    io("rows", v.rows);
 }
 
 Result<RunResult> parse_result(const std::string& text) {

@@ -65,19 +65,14 @@ bool FaultRunner::is_obstructed() const {
 }
 
 void FaultRunner::wait_for_acks(std::uint64_t count) {
-    PacedClock& clock = parts_.clock;
     const std::uint64_t target = parts_.acknowledged() + count;
-    const std::uint64_t deadline_ns =
-        clock.monotonic_ns() + write_timeout_ns(parts_.request.scenario.check);
-    while (parts_.acknowledged() < target && !must_stop()) {
-        if (clock.monotonic_ns() >= deadline_ns) {
-            parts_.history.note(
-                fmt::format("after_acks = {}: timed out waiting for the acknowledgements", count));
-            has_stalled_ = true;
-            return;
-        }
-        clock.wait_until(clock.monotonic_ns() + kAckPollNs);
-    }
+    const auto is_over = [&] { return parts_.acknowledged() >= target || must_stop(); };
+    if (parts_.clock.poll_until(write_timeout_ns(parts_.request.scenario.check), kAckPollNs,
+                                is_over))
+        return;
+    parts_.history.note(
+        fmt::format("after_acks = {}: timed out waiting for the acknowledgements", count));
+    has_stalled_ = true;
 }
 
 Result<std::vector<FaultRunner::Target>> FaultRunner::find_targets(const FaultPlan& plan) {

@@ -9,6 +9,7 @@
 
 #include "harness/driver/scratch_directory.h"
 #include "harness/resilience/history/group_deliveries.h"
+#include "harness/streams/test_streams.h"
 #include "harness/workload/payload.h"
 
 namespace walrus::harness {
@@ -16,7 +17,7 @@ namespace {
 
 // One partition that always has another record.  Each poll returns one record, and a new client
 // starts `resume_error` records after the committed offset.
-class ScriptedGroup final : public Streams {
+class ScriptedGroup final : public MemoryStreams {
 public:
     static constexpr std::int64_t kRecords = 12;
 
@@ -54,20 +55,6 @@ private:
         ConsumerListener& listener_;
         bool is_assigned_ = false;
     };
-
-    static Error unused() { return {Errc::kUnsupported, "not used by a group member"}; }
-    Result<std::vector<pid_t>> client_processes() override { return std::vector<pid_t>(); }
-    Settings client_settings() const override { return {}; }
-    Result<TopicFacts> inspect(const std::string&) override { return unused(); }
-    Result<TopicSet> open_topics(const TopicPlan&) override { return unused(); }
-    Result<std::vector<std::int64_t>> end_offsets(const TopicSet&) override { return unused(); }
-    Result<std::unique_ptr<Producer>> producer(const TopicSet&, TopicRange) override {
-        return unused();
-    }
-    Result<ScanOutcome> scan(const TopicSet&,
-                             const std::function<void(const IncomingRecord&)>&) override {
-        return unused();
-    }
 
     const std::int64_t resume_error_;
     std::int64_t position_ = 0;

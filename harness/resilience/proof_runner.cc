@@ -47,8 +47,7 @@ public:
         result_.scenario = task_.scenario.name;
         result_.title = task_.scenario.title;
         const std::string begun = utc_now();
-        std::error_code error;
-        std::filesystem::create_directories(workspace_.bundle() + "/histories", error);
+        WALRUS_RETURN_IF_ERROR(make_directories(workspace_.bundle() + "/histories"));
         WALRUS_RETURN_IF_ERROR(write_whole_file(workspace_.bundle() + "/scenario.toml",
                                                 mask_scenario_text(task_.text)));
         for (const SystemSpec& system : task_.scenario.systems) {

@@ -3,18 +3,18 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <atomic>
 #include <filesystem>
 #include <memory>
 #include <optional>
 #include <set>
 #include <span>
-#include <thread>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/nodes.h"
+#include "harness/driver/parallel.h"
 #include "harness/driver/streams.h"
 #include "harness/resilience/availability/cluster_monitor.h"
 #include "harness/resilience/clients/recovery_wait.h"
@@ -251,20 +251,23 @@ private:
         return {};
     }
 
+    // Waits until `is_done` returns true.  Returns false if the deadline comes first.
+    bool await(std::uint64_t deadline_ns, const std::function<bool()>& is_done) {
+        return clock_.poll_until(deadline_ns - std::min(deadline_ns, clock_.monotonic_ns()),
+                                 kLookNs, is_done);
+    }
+
     // Extends the warm-up until the consumers have received what was acknowledged, so that a slow
     // start does not count as an outage.
     void await_warm_clients() {
         const std::uint64_t deadline_ns = clock_.monotonic_ns() + write_timeout_ns(scenario_.check);
-        const auto await = [&](const auto& is_done) {
-            while (!is_done() && clock_.monotonic_ns() < deadline_ns)
-                clock_.wait_until(clock_.monotonic_ns() + kLookNs);
-            return is_done();
-        };
-        bool is_warm = await([&] { return acknowledged() > 0; });
-        for (std::uint32_t topic = 0; is_warm && topic < header_.topics; ++topic) {
-            const std::uint64_t end = writers_.front()->acknowledged_end(topic);
-            is_warm = await([&] { return is_consumed(topic, end); });
-        }
+        bool is_warm = await(deadline_ns, [&] { return acknowledged() > 0; });
+        // All ends are read first, or the lags of the partitions would add up.
+        std::vector<std::uint64_t> ends(header_.topics);
+        for (std::uint32_t topic = 0; topic < header_.topics; ++topic)
+            ends[topic] = writers_.front()->acknowledged_end(topic);
+        for (std::uint32_t topic = 0; is_warm && topic < header_.topics; ++topic)
+            is_warm = await(deadline_ns, [&] { return is_consumed(topic, ends[topic]); });
         if (!is_warm) history_->note("the clients were not working by the end of the warm-up");
     }
 
@@ -344,9 +347,7 @@ private:
         const std::vector<std::uint64_t> ends = read_all_partitions();
         const std::uint64_t deadline_ns = clock_.monotonic_ns() + scenario_.load.settle_ns;
         for (std::uint32_t topic = 0; topic < ends.size(); ++topic) {
-            while (!is_consumed(topic, ends[topic]) && clock_.monotonic_ns() < deadline_ns) {
-                clock_.wait_until(clock_.monotonic_ns() + kLookNs);
-            }
+            await(deadline_ns, [&] { return is_consumed(topic, ends[topic]); });
         }
         for (std::uint32_t group = 0; group < share_groups_.size(); ++group)
             await_share_group(group, deadline_ns);
@@ -375,17 +376,12 @@ private:
         const std::uint32_t count = scenario_.load.partition_count();
         const std::vector<Source> all = sources();
         std::vector<std::uint64_t> ends(count, 0);
-        std::atomic<std::uint32_t> next{0};
-        const auto work = [&] {
-            for (std::uint32_t topic = next++; topic < count; topic = next++) {
-                for (const Source& source : all) {
-                    ends[topic] = std::max(ends[topic], read_to_end(topic, source));
-                }
-            }
-        };
-        std::vector<std::jthread> threads;
-        while (threads.size() < std::min(count, kParallelReads)) threads.emplace_back(work);
-        threads.clear();
+        std::ignore = run_in_parallel(count, kParallelReads, [&](std::uint64_t job) {
+            const auto topic = static_cast<std::uint32_t>(job);
+            for (const Source& source : all)
+                ends[topic] = std::max(ends[topic], read_to_end(topic, source));
+            return Status();  // The history has the errors.
+        });
         return ends;
     }
 
@@ -429,12 +425,11 @@ private:
         for (const auto& writer : writers_) {
             acknowledged_end = std::max(acknowledged_end, writer->acknowledged_end(topic));
         }
-        const std::uint64_t deadline_ns = clock_.monotonic_ns() + kPatienceForLateNs;
-        std::uint64_t end = final_read(topic, source);
-        while (end < acknowledged_end && clock_.monotonic_ns() < deadline_ns) {
-            clock_.wait_until(clock_.monotonic_ns() + kReadAgainNs);
+        std::uint64_t end = 0;
+        clock_.poll_until(kPatienceForLateNs, kReadAgainNs, [&] {
             end = std::max(end, final_read(topic, source));
-        }
+            return end >= acknowledged_end;
+        });
         return end;
     }
 

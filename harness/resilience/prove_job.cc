@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "harness/driver/file_descriptor.h"
 #include "harness/driver/settings.h"
 #include "harness/resilience/fault/data_fault.h"
 #include "harness/resilience/fault/fault.h"
@@ -45,8 +46,7 @@ Status give_disks(const std::string& directory, std::uint64_t size_bytes,
                   std::vector<NodePlace>& places) {
     for (NodePlace& place : places) {
         place.data = fmt::format("{}/disk-{}", directory, &place - places.data() + 1);
-        std::error_code error;
-        std::filesystem::create_directories(place.data, error);
+        WALRUS_RETURN_IF_ERROR(make_directories(place.data));
         WALRUS_RETURN_IF_ERROR(mount_private_disk(place.data, size_bytes));
     }
     return {};

@@ -1,9 +1,7 @@
 #include "harness/runner/child.h"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
-#include <cerrno>
 #include <filesystem>
 #include <iostream>
 #include <memory>
@@ -13,6 +11,7 @@
 
 #include "harness/check/checker.h"
 #include "harness/driver/external_cluster.h"
+#include "harness/driver/file_descriptor.h"
 #include "harness/driver/preallocation.h"
 #include "harness/driver/settings.h"
 #include "harness/metrics/device_floor.h"
@@ -48,14 +47,7 @@ PlannedLoad planned_load(const Row& row) {
 }
 
 bool send_line(const std::string& text) {
-    const std::string line = text + "\n";
-    for (std::size_t sent = 0; sent < line.size();) {
-        const ssize_t written = ::write(kAnswerDescriptor, line.data() + sent, line.size() - sent);
-        if (written < 0 && errno == EINTR) continue;
-        if (written < 0) return false;
-        sent += static_cast<std::size_t>(written);
-    }
-    return true;
+    return write_all(kAnswerDescriptor, text + "\n").has_value();
 }
 
 bool send_answer(const Answer& answer) {

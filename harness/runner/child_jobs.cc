@@ -34,15 +34,21 @@ Result<Answer> ChildJobs::read_answer(ChildProcess& child, const std::string& lo
     }
 }
 
+Result<Answer> ChildJobs::read_success(ChildProcess& child, const std::string& log,
+                                       std::uint64_t timeout_ms, OnSignal on_signal,
+                                       const ChildProgress& progress) {
+    auto answer = read_answer(child, log, timeout_ms, on_signal, progress);
+    if (answer && !answer->error.empty()) return with_last_words({Errc::kIo, answer->error}, log);
+    return answer;
+}
+
 Result<Answer> ChildJobs::ask(const Job& job, const std::string& log, std::uint64_t timeout_ms,
                               OnSignal on_signal, const ChildProgress& progress) const {
     auto child = start(job, log);
     if (!child) return std::move(child).error();
-    auto answer = read_answer(*child, log, timeout_ms, on_signal, progress);
+    auto answer = read_success(*child, log, timeout_ms, on_signal, progress);
     child->kill();
-    if (!answer) return answer;
-    if (!answer->error.empty()) return with_last_words({Errc::kIo, answer->error}, log);
-    remove_if_empty(log);
+    if (answer) remove_if_empty(log);
     return answer;
 }
 

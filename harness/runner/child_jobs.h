@@ -27,8 +27,12 @@ public:
                                       std::uint64_t timeout_ms,
                                       OnSignal on_signal = OnSignal::kStopWaiting,
                                       const ChildProgress& progress = {});
-    // A job that needs no orderly end: starts, waits for the answer, kills.  An error in the answer
-    // is returned as kIo.
+    // As read_answer(), but an error in the answer is returned as kIo.
+    static Result<Answer> read_success(ChildProcess& child, const std::string& log,
+                                       std::uint64_t timeout_ms,
+                                       OnSignal on_signal = OnSignal::kStopWaiting,
+                                       const ChildProgress& progress = {});
+    // A job that needs no orderly end: starts, waits as read_success() does, kills.
     Result<Answer> ask(const Job& job, const std::string& log, std::uint64_t timeout_ms,
                        OnSignal on_signal = OnSignal::kStopWaiting,
                        const ChildProgress& progress = {}) const;

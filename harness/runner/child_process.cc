@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <poll.h>
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -10,7 +9,6 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
-#include <cerrno>
 #include <cstring>
 #include <utility>
 
@@ -53,17 +51,6 @@ void replace_group(pid_t from, pid_t to) {
     }
 }
 
-struct Pipe {
-    FileDescriptor read_end;
-    FileDescriptor write_end;
-};
-
-Result<Pipe> make_pipe() {
-    std::array<int, 2> ends{};
-    if (::pipe2(ends.data(), O_CLOEXEC) != 0) return os_error("make", "a pipe", errno);
-    return Pipe{FileDescriptor(ends[0]), FileDescriptor(ends[1])};
-}
-
 std::uint64_t now_ms() {
     return machine_clock().monotonic_ns() / 1'000'000;
 }
@@ -87,23 +74,12 @@ Result<ChildProcess> ChildProcess::start(const std::string& executable,
                                          const std::string& log_path) {
     auto log = open_file(log_path, O_WRONLY | O_CREAT | O_APPEND);
     if (!log) return std::move(log).error();
-    auto input = make_pipe();
-    if (!input) return std::move(input).error();
-    auto answer = make_pipe();
-    if (!answer) return std::move(answer).error();
-
-    auto process = SupervisedProcess::start({.arguments = {executable, "child"},
-                                             .input = input->read_end.get(),
-                                             .output = log->get(),
-                                             .error = log->get(),
-                                             .results = answer->write_end.get()});
-    if (!process) return std::move(process).error();
-    ChildProcess child;
-    child.process_ = std::move(*process);
-    replace_group(0, child.process_->pid());
-    child.input_ = std::move(input->write_end);
-    child.answer_ = std::move(answer->read_end);
-    return child;
+    auto pipes = PipedProcess::start(
+        {.arguments = {executable, "child"}, .output = log->get(), .error = log->get()},
+        &ProcessCommand::results);
+    if (!pipes) return std::move(pipes).error();
+    replace_group(0, pipes->process()->pid());
+    return ChildProcess(std::move(*pipes));
 }
 
 ChildProcess::~ChildProcess() {
@@ -111,31 +87,23 @@ ChildProcess::~ChildProcess() {
 }
 
 Status ChildProcess::send_line(const std::string& line) {
-    Bytes rest = as_bytes(line);
-    while (!rest.empty()) {
-        const ssize_t written = ::write(input_.get(), rest.data(), rest.size());
-        if (written < 0 && errno == EINTR) continue;
-        if (written < 0) return ended_early();
-        rest = rest.subspan(static_cast<std::size_t>(written));
-    }
-    return {};
+    return pipes_.send(line) ? Status() : ended_early();
 }
 
 Result<std::string> ChildProcess::read_line(std::uint64_t timeout_ms, OnSignal on_signal) {
     const std::uint64_t deadline = now_ms() + timeout_ms;
-    for (;;) {
-        if (const auto end = received_.find('\n'); end != std::string::npos) {
-            std::string line = received_.substr(0, end);
-            received_.erase(0, end + 1);
-            return line;
-        }
+    // The first look does not wait, so a line that has arrived comes before a signal or a timeout.
+    for (int wait_ms = 0;; wait_ms = kPollMs) {
+        auto line = pipes_.read_line(wait_ms);
+        if (line) return line;
+        if (line.error().code == Errc::kClosed) return ended_early();
         if (noted_signal() != 0 && on_signal == OnSignal::kStopWaiting) {
             return Error{Errc::kFenced, "interrupted"};
         }
         if (noted_signal() != 0 && on_signal == OnSignal::kForward) {
-            if (forwarded_ms_ == 0 && !process_->wait(0)) {
+            if (forwarded_ms_ == 0 && !process().wait(0)) {
                 forwarded_ms_ = now_ms();
-                ::kill(process_->pid(), noted_signal());
+                ::kill(process().pid(), noted_signal());
             }
             if (now_ms() >= forwarded_ms_ + kForwardedSignalTimeoutMs) {
                 return Error{Errc::kFenced, "interrupted"};
@@ -146,25 +114,18 @@ Result<std::string> ChildProcess::read_line(std::uint64_t timeout_ms, OnSignal o
                 Errc::kTimeout,
                 fmt::format("the worker process did not respond within {} s", timeout_ms / 1000)};
         }
-        pollfd wanted{.fd = answer_.get(), .events = POLLIN, .revents = 0};
-        if (::poll(&wanted, 1, static_cast<int>(kPollMs)) <= 0) continue;
-        std::array<char, 65536> piece;
-        const ssize_t got = ::read(answer_.get(), piece.data(), piece.size());
-        if (got < 0 && errno == EINTR) continue;
-        if (got <= 0) return ended_early();
-        received_.append(piece.data(), static_cast<std::size_t>(got));
     }
 }
 
 void ChildProcess::kill() {
-    if (process_ == nullptr) return;
-    if (!process_->wait(0)) ::kill(-process_->pid(), SIGKILL);
-    process_->kill();
-    replace_group(process_->pid(), 0);
+    if (pipes_.process() == nullptr) return;
+    if (!process().wait(0)) ::kill(-process().pid(), SIGKILL);
+    process().kill();
+    replace_group(process().pid(), 0);
 }
 
 Status ChildProcess::wait(std::uint64_t timeout_ms) {
-    for (const std::uint64_t deadline = now_ms() + timeout_ms; !process_->wait(kPollMs);) {
+    for (const std::uint64_t deadline = now_ms() + timeout_ms; !process().wait(kPollMs);) {
         if (noted_signal() != 0) return Error{Errc::kFenced, "interrupted"};
         if (now_ms() < deadline) continue;
         kill();
@@ -172,12 +133,12 @@ Status ChildProcess::wait(std::uint64_t timeout_ms) {
                      fmt::format("the worker process did not stop within {} s", timeout_ms / 1000)};
     }
     kill();
-    return process_->wait(0)->succeeded() ? Status() : Error{Errc::kIo, ended_early().message};
+    return process().wait(0)->succeeded() ? Status() : Error{Errc::kIo, ended_early().message};
 }
 
 Error ChildProcess::ended_early() {
     constexpr std::uint64_t kExitMs = 1'000;
-    const auto ended = process_->wait(kExitMs);
+    const auto ended = process().wait(kExitMs);
     if (!ended) return {Errc::kClosed, "the worker process closed its pipe but did not exit"};
     kill();
     const int status = ended->wait_status;

@@ -5,10 +5,9 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <string>
+#include <utility>
 
-#include "harness/driver/file_descriptor.h"
 #include "harness/driver/supervised_process.h"
 #include "walrus/base/result.h"
 
@@ -43,15 +42,13 @@ public:
     Status wait(std::uint64_t timeout_ms);
 
 private:
-    ChildProcess() = default;
+    explicit ChildProcess(PipedProcess pipes) : pipes_(std::move(pipes)) {}
+    SupervisedProcess& process() const { return *pipes_.process(); }
     // Returns the error for a child that has closed a pipe.
     Error ended_early();
 
-    std::unique_ptr<SupervisedProcess> process_;
+    PipedProcess pipes_;
     std::uint64_t forwarded_ms_ = 0;  // When a signal was forwarded, or 0.
-    FileDescriptor input_;            // The child's standard input.
-    FileDescriptor answer_;
-    std::string received_;  // Bytes after the last whole line.
 };
 
 // That run at the same time.

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include <array>
-#include <cerrno>
 
+#include "harness/driver/process_tree.h"
 #include "harness/driver/scratch_directory.h"
 #include "harness/metrics/paced_clock.h"
 
@@ -30,13 +30,6 @@ protected:
 
     ScratchDirectory directory_;
 };
-
-// Gone, or waiting to be reaped by somebody else.
-bool has_ended(pid_t pid) {
-    if (::kill(pid, 0) != 0) return errno == ESRCH;
-    const auto stat = read_whole_file("/proc/" + std::to_string(pid) + "/stat");
-    return !stat || stat->find(") Z ") != std::string::npos;
-}
 
 TEST_F(ChildProcessTest, AnswersAreLinesOnDescriptorThree) {
     auto child = start("read job; echo \"did $job\" >&3; read word; exit 0");

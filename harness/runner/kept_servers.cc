@@ -66,15 +66,13 @@ Result<Settings> KeptServers::attach(const SystemSpec& system, const Row& row,
     const std::string log = workspace_.log_path(label + ".log");
     auto child = jobs_.start(job, log);
     if (!child) return std::move(child).error();
-    auto answer = ChildJobs::read_answer(*child, log, timeout_ms_ + start_allowance_ms(job),
-                                         OnSignal::kStopWaiting, progress);
-    const bool serves = answer && answer->error.empty();
-    if (!serves) {
+    auto answer = ChildJobs::read_success(*child, log, timeout_ms_ + start_allowance_ms(job),
+                                          OnSignal::kStopWaiting, progress);
+    if (!answer) {
         child->kill();
         workspace_.keep_server_logs(*directory, label);
         workspace_.remove_directory(*directory);
-        if (!answer) return std::move(answer).error();
-        return ChildJobs::with_last_words({Errc::kIo, answer->error}, log);
+        return std::move(answer).error();
     }
     Settings attachment = std::move(answer->attachment);
     servers_.emplace(system.name, Server{.child = std::move(*child),

@@ -21,13 +21,6 @@ constexpr std::uint64_t kSettleNs = 10'000'000'000;
 constexpr int kLogDepth = 2;                   // A server of a cluster has a directory of its own.
 constexpr std::uint64_t kCalmNs = 60'000'000;  // Longer than a server rests between two files.
 
-Status make_directories(const std::string& path) {
-    std::error_code error;
-    fs::create_directories(path, error);
-    if (error) return os_error("create", path, error.value());
-    return {};
-}
-
 }  // namespace
 
 Result<Workspace> Workspace::create(const std::string& bundle, const std::string& data,

@@ -1,5 +1,5 @@
 walrus_room(harness_scenario COLD
-  HEADERS conditions.h
+  HEADERS conditions.h names.h
           expectation.h json_keys.h network_kind.h resilience.h scale.h scenario.h scenario_json.h
           resilience_secrets.h stream_workload.h toml_text.h driver_file.h without_faults.h
           availability_limits.h

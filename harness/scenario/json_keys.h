@@ -8,6 +8,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "harness/scenario/names.h"
+
 namespace walrus::harness {
 
 struct JsonOut {
@@ -17,6 +19,10 @@ struct JsonOut {
     void later(const char* key, const auto& value, bool is_written = true) {
         if (is_written) object[key] = value;
     }
+    void optional(const char* key, const auto& value) {
+        if (value) object[key] = *value;
+    }
+    JsonOut inside(const char* key) { return {object[key] = nlohmann::json::object()}; }
 };
 
 struct JsonIn {
@@ -26,7 +32,24 @@ struct JsonIn {
     void later(const char* key, auto& value, bool = true) {
         if (has(key)) (*this)(key, value);
     }
+    void optional(const char* key, auto& value) {
+        if (has(key)) (*this)(key, value.emplace());
+    }
+    JsonIn inside(const char* key) const { return {object.at(key)}; }
 };
+
+// An enumerator by its name.  An unknown name throws nlohmann::json::exception.
+void named(JsonOut io, const char* key, auto value, const auto& /*all*/, auto name_of) {
+    io(key, name_of(value));
+}
+void named(JsonIn io, const char* key, auto& value, const auto& all, auto name_of) {
+    const std::string name = io.object.at(key);
+    const auto* found = find_named(all, name_of, name);
+    if (found == nullptr)
+        throw nlohmann::json::other_error::create(599, "unknown value \"" + name + "\"",
+                                                  &io.object);
+    value = *found;
+}
 
 }  // namespace walrus::harness
 

@@ -25,40 +25,53 @@
 namespace walrus::harness {
 namespace {
 
-constexpr std::array kFaultKinds = {FaultKind::kKill,
-                                    FaultKind::kTerm,
-                                    FaultKind::kPause,
-                                    FaultKind::kRestartStorm,
-                                    FaultKind::kWipe,
-                                    FaultKind::kBitFlip,
-                                    FaultKind::kDiskFull,
-                                    FaultKind::kIsolate,
-                                    FaultKind::kCutPeers,
-                                    FaultKind::kCutClients,
-                                    FaultKind::kHalves,
-                                    FaultKind::kRing,
-                                    FaultKind::kOneWay,
-                                    FaultKind::kSlow,
-                                    FaultKind::kPowerLoss,
-                                    FaultKind::kEioOnSync,
-                                    FaultKind::kSlowDisk,
-                                    FaultKind::kWipedFirst,
-                                    FaultKind::kRecycle,
-                                    FaultKind::kDelayConnection,
-                                    FaultKind::kHungDisk,
-                                    FaultKind::kThrottleDisk,
-                                    FaultKind::kThrottleLink,
-                                    FaultKind::kClosePort,
-                                    FaultKind::kSlowDns,
-                                    FaultKind::kCorrupt,
-                                    FaultKind::kDestroy,
-                                    FaultKind::kClockJump,
-                                    FaultKind::kClockSkew,
-                                    FaultKind::kCommand,
-                                    FaultKind::kLoadBurst,
-                                    FaultKind::kSlowObjectStore,
-                                    FaultKind::kFailObjectStore,
-                                    FaultKind::kCutObjectStore};
+struct FaultKindFacts {
+    FaultKind kind;
+    std::string_view name;
+    std::uint32_t nodes_to_cut = 0;  // The nodes that a network fault needs; 0 for other faults.
+};
+constexpr auto kFaultKindFacts = std::to_array<FaultKindFacts>({
+    {FaultKind::kKill, "kill"},
+    {FaultKind::kTerm, "term"},
+    {FaultKind::kPause, "pause"},
+    {FaultKind::kRestartStorm, "restart-storm"},
+    {FaultKind::kWipe, "wipe"},
+    {FaultKind::kBitFlip, "bit-flip"},
+    {FaultKind::kDiskFull, "disk-full"},
+    {FaultKind::kIsolate, "isolate", 2},
+    {FaultKind::kCutPeers, "cut-peers", 2},
+    {FaultKind::kCutClients, "cut-clients", 1},
+    {FaultKind::kHalves, "partition-halves", 2},
+    {FaultKind::kRing, "partition-ring", 3},
+    {FaultKind::kOneWay, "one-way", 2},
+    {FaultKind::kSlow, "slow-network", 1},
+    {FaultKind::kPowerLoss, "power-loss"},
+    {FaultKind::kEioOnSync, "eio-on-sync"},
+    {FaultKind::kSlowDisk, "slow-disk"},
+    {FaultKind::kWipedFirst, "wiped-first"},
+    {FaultKind::kRecycle, "recycle"},
+    {FaultKind::kDelayConnection, "delay-connection", 1},
+    {FaultKind::kHungDisk, "hung-disk"},
+    {FaultKind::kThrottleDisk, "throttle-disk"},
+    {FaultKind::kThrottleLink, "throttle-link", 1},
+    {FaultKind::kClosePort, "close-port", 2},
+    {FaultKind::kSlowDns, "slow-dns", 2},
+    {FaultKind::kCorrupt, "corrupt"},
+    {FaultKind::kDestroy, "destroy"},
+    {FaultKind::kClockJump, "clock-jump"},
+    {FaultKind::kClockSkew, "clock-skew"},
+    {FaultKind::kCommand, "command"},
+    {FaultKind::kLoadBurst, "load-burst"},
+    {FaultKind::kSlowObjectStore, "slow-object-store"},
+    {FaultKind::kFailObjectStore, "fail-object-store"},
+    {FaultKind::kCutObjectStore, "cut-object-store"},
+});
+static_assert(kFaultKindFacts.size() == static_cast<std::size_t>(FaultKind::kCutObjectStore) + 1);
+constexpr auto kFaultKinds = [] {
+    std::array<FaultKind, kFaultKindFacts.size()> kinds{};
+    std::ranges::transform(kFaultKindFacts, kinds.begin(), &FaultKindFacts::kind);
+    return kinds;
+}();
 constexpr std::array kNetworks = {NetworkKind::kNone, NetworkKind::kNamespaces, NetworkKind::kProxy,
                                   NetworkKind::kAuto};
 constexpr std::array<std::string_view, 2> kDirections = {"in", "out"};
@@ -343,43 +356,7 @@ std::string_view network_name(NetworkKind kind) {
 }
 
 std::string_view fault_name(FaultKind kind) {
-    switch (kind) {
-        case FaultKind::kKill: return "kill";
-        case FaultKind::kTerm: return "term";
-        case FaultKind::kPause: return "pause";
-        case FaultKind::kRestartStorm: return "restart-storm";
-        case FaultKind::kWipe: return "wipe";
-        case FaultKind::kWipedFirst: return "wiped-first";
-        case FaultKind::kRecycle: return "recycle";
-        case FaultKind::kBitFlip: return "bit-flip";
-        case FaultKind::kDiskFull: return "disk-full";
-        case FaultKind::kIsolate: return "isolate";
-        case FaultKind::kCutPeers: return "cut-peers";
-        case FaultKind::kCutClients: return "cut-clients";
-        case FaultKind::kHalves: return "partition-halves";
-        case FaultKind::kRing: return "partition-ring";
-        case FaultKind::kOneWay: return "one-way";
-        case FaultKind::kSlow: return "slow-network";
-        case FaultKind::kPowerLoss: return "power-loss";
-        case FaultKind::kEioOnSync: return "eio-on-sync";
-        case FaultKind::kSlowDisk: return "slow-disk";
-        case FaultKind::kHungDisk: return "hung-disk";
-        case FaultKind::kThrottleDisk: return "throttle-disk";
-        case FaultKind::kThrottleLink: return "throttle-link";
-        case FaultKind::kClosePort: return "close-port";
-        case FaultKind::kSlowDns: return "slow-dns";
-        case FaultKind::kCorrupt: return "corrupt";
-        case FaultKind::kDestroy: return "destroy";
-        case FaultKind::kDelayConnection: return "delay-connection";
-        case FaultKind::kClockJump: return "clock-jump";
-        case FaultKind::kClockSkew: return "clock-skew";
-        case FaultKind::kCommand: return "command";
-        case FaultKind::kLoadBurst: return "load-burst";
-        case FaultKind::kSlowObjectStore: return "slow-object-store";
-        case FaultKind::kFailObjectStore: return "fail-object-store";
-        case FaultKind::kCutObjectStore: return "cut-object-store";
-    }
-    return "unknown";
+    return std::ranges::find(kFaultKindFacts, kind, &FaultKindFacts::kind)->name;
 }
 
 Result<FaultKind> parse_fault_kind(std::string_view name) {
@@ -390,43 +367,7 @@ Result<FaultKind> parse_fault_kind(std::string_view name) {
 }
 
 std::uint32_t least_nodes_to_cut(FaultKind kind) {
-    switch (kind) {
-        case FaultKind::kKill:
-        case FaultKind::kTerm:
-        case FaultKind::kPause:
-        case FaultKind::kRestartStorm:
-        case FaultKind::kWipe:
-        case FaultKind::kWipedFirst:
-        case FaultKind::kRecycle:
-        case FaultKind::kBitFlip:
-        case FaultKind::kDiskFull:
-        case FaultKind::kHungDisk:
-        case FaultKind::kThrottleDisk:
-        case FaultKind::kCorrupt:
-        case FaultKind::kDestroy:
-        case FaultKind::kPowerLoss:
-        case FaultKind::kEioOnSync:
-        case FaultKind::kClockJump:
-        case FaultKind::kClockSkew:
-        case FaultKind::kCommand:
-        case FaultKind::kLoadBurst:
-        case FaultKind::kSlowObjectStore:
-        case FaultKind::kFailObjectStore:
-        case FaultKind::kCutObjectStore:
-        case FaultKind::kSlowDisk: return 0;
-        case FaultKind::kDelayConnection:
-        case FaultKind::kCutClients:
-        case FaultKind::kThrottleLink:
-        case FaultKind::kSlow: return 1;
-        case FaultKind::kIsolate:
-        case FaultKind::kCutPeers:
-        case FaultKind::kHalves:
-        case FaultKind::kClosePort:
-        case FaultKind::kSlowDns:
-        case FaultKind::kOneWay: return 2;
-        case FaultKind::kRing: return 3;
-    }
-    return 0;
+    return std::ranges::find(kFaultKindFacts, kind, &FaultKindFacts::kind)->nodes_to_cut;
 }
 
 std::uint32_t least_nodes(FaultKind kind) {

@@ -1,7 +1,5 @@
 #include "harness/scenario/scenario_json.h"
 
-#include <fmt/format.h>
-
 #include <stdexcept>
 
 #include "harness/scenario/json_keys.h"
@@ -9,19 +7,6 @@
 
 namespace walrus::harness {
 namespace {
-
-// An enumerator by its name; throws what the header says.
-void named(JsonOut io, const char* key, auto value, const auto& /*all*/, auto name_of) {
-    io(key, name_of(value));
-}
-void named(JsonIn io, const char* key, auto& value, const auto& all, auto name_of) {
-    const std::string name = io.object.at(key);
-    const auto* found = find_named(all, name_of, name);
-    if (found == nullptr)
-        throw nlohmann::json::other_error::create(599, fmt::format("unknown value \"{}\"", name),
-                                                  &io.object);
-    value = *found;
-}
 
 void named(JsonOut io, const char* key, Durability value) {
     io(key, durability_name(value));

@@ -9,7 +9,6 @@
 #include "harness/driver/settings.h"
 #include "harness/metrics/plain_read.h"
 #include "harness/streams/record_source.h"
-#include "harness/workload/rate_search.h"
 
 namespace walrus::harness {
 namespace {
@@ -322,31 +321,18 @@ Result<PhaseReport> StreamSession::search_max_rate() {
     // At a lower rate, the wait for the rest of its transaction would make a record too late.
     const std::uint64_t filling_per_s = 2 * std::uint64_t{workload_.stream.transaction} *
                                         kOneSecondNs / row.p99_ns * producer_count(workload_);
-    RateSearch search(
-        {.start_per_s = std::max<std::uint64_t>({workload_.rate_per_s, filling_per_s, 1'000}),
-         .most_steps = kMostSearchSteps});
-    std::vector<SearchStep> steps;
-    PhaseReport last;
-    while (search.next_rate() > 0 && last.first_error.empty()) {
+    const auto run_step = [&](std::uint64_t rate_per_s, bool confirms) -> Result<PhaseReport> {
         // Only the step that confirms a rate, and so gives the figures, needs the full window.
-        const std::uint64_t limit_ns = search.confirming() ? kUntimedWindowNs : kSearchStepNs;
+        const std::uint64_t limit_ns = confirms ? kUntimedWindowNs : kSearchStepNs;
         StreamPhase phase = next_phase(std::min(workload_.warmup_ns, limit_ns / 4),
                                        std::min(workload_.duration_ns, limit_ns));
-        phase.rate_per_s = search.next_rate();
+        phase.rate_per_s = rate_per_s;
         const auto result = run_phase(phase);
         if (!result) return result.error();
-        last = result->report(request_);
-        SearchStep& step = steps.emplace_back(judge_search_step(last, row, phase.rate_per_s));
-        step.confirms = search.confirming();
-        // The consumers must keep up too: at the end they lag by less than a second.
-        const auto& lag = last.read.backlog;
-        if (!lag.empty() && lag.back() > phase.rate_per_s * workload_.readers)
-            step.sustained = false;
-        if (last.first_error.empty()) search.observe(step.sustained);
-    }
-    last.write.search = std::move(steps);
-    last.write.sustained_rate_per_s = search.found();
-    return last;
+        return result->report(request_);
+    };
+    return harness::search_max_rate(
+        row, std::max<std::uint64_t>({workload_.rate_per_s, filling_per_s, 1'000}), run_step);
 }
 
 Result<PhaseReport> StreamSession::run_measure() {

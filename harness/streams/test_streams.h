@@ -21,7 +21,7 @@ struct StoredRecord {
 };
 
 // Supports scan() only.  Tests fill `partitions` directly.
-class MemoryStreams final : public Streams {
+class MemoryStreams : public Streams {
 public:
     // Appends an intact record of the run `run_id`.
     void append(std::uint64_t run_id, std::uint32_t partition, std::uint32_t producer,

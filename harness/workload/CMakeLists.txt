@@ -1,5 +1,5 @@
 walrus_room(harness_workload
-  HEADERS figures.h journal.h latency_series.h load.h payload.h rate_search.h scan.h schedule.h
+  HEADERS figures.h journal.h latency_series.h load.h payload.h scan.h schedule.h
           session.h window.h writer.h
   SOURCES figures.cc footprint.cc journal.cc latency_series.cc load.cc payload.cc rate_search.cc
           reader.cc scan.cc schedule.cc session.cc slowed_producer.cc writer.cc

@@ -38,27 +38,14 @@ Result<PhaseReport> run_with_backlog(LoadSession& session, const LoadRequest& re
     return read;
 }
 
-// The figures of the last step, which is the confirming one when there is one.
-Result<PhaseReport> search_max_rate(LoadSession& session, const Row& row) {
-    RateSearch search(
-        {.start_per_s = row.workload.rate_per_s > 0 ? row.workload.rate_per_s : kSearchStartPerS,
-         .most_steps = kMostSearchSteps});
-    std::vector<SearchStep> steps;
-    PhaseReport last;
-    while (search.next_rate() > 0) {
-        PhasePlan phase{.workload = row.workload};
-        phase.workload.rate_per_s = search.next_rate();
-        auto report = session.run(phase);
-        if (!report) return report;
-        last = std::move(*report);
-        SearchStep& step = steps.emplace_back(judge_search_step(last, row, search.next_rate()));
-        step.confirms = search.confirming();
-        if (!last.first_error.empty()) break;
-        search.observe(step.sustained);
-    }
-    last.write.search = std::move(steps);
-    last.write.sustained_rate_per_s = search.found();
-    return last;
+Result<PhaseReport> run_search(LoadSession& session, const Row& row) {
+    PhasePlan phase{.workload = row.workload};
+    const std::uint64_t start_per_s = row.workload.rate_per_s;
+    return search_max_rate(row, start_per_s > 0 ? start_per_s : kSearchStartPerS,
+                           [&](std::uint64_t rate_per_s, bool /*confirms*/) {
+                               phase.workload.rate_per_s = rate_per_s;
+                               return session.run(phase);
+                           });
 }
 
 Result<PhaseReport> run_measure(LoadSession& session, const LoadRequest& request) {
@@ -68,7 +55,7 @@ Result<PhaseReport> run_measure(LoadSession& session, const LoadRequest& request
         case Measure::kScan:
         case Measure::kRestart:
         case Measure::kTail: return run_window(session, row);
-        case Measure::kMaxRate: return search_max_rate(session, row);
+        case Measure::kMaxRate: return run_search(session, row);
         case Measure::kCatchUp:
         case Measure::kDrain: return run_with_backlog(session, request);
         case Measure::kSteps:
@@ -76,8 +63,6 @@ Result<PhaseReport> run_measure(LoadSession& session, const LoadRequest& request
     }
     return Error{Errc::kInvalidArgument, "unknown measure"};
 }
-
-}  // namespace
 
 SearchStep judge_search_step(const PhaseReport& phase, const Row& row, std::uint64_t rate_per_s) {
     const WriteFigures& write = phase.write;
@@ -94,6 +79,31 @@ SearchStep judge_search_step(const PhaseReport& phase, const Row& row, std::uint
     // What may be in flight at any moment is no growth.
     const std::uint64_t slack = std::uint64_t{row.workload.writers} * row.workload.batch;
     return judge_step(step, row.p99_ns, slack);
+}
+
+}  // namespace
+
+Result<PhaseReport> search_max_rate(const Row& row, std::uint64_t start_per_s,
+                                    const RunSearchStep& run_step) {
+    RateSearch search({.start_per_s = start_per_s, .most_steps = kMostSearchSteps});
+    std::vector<SearchStep> steps;
+    PhaseReport last;
+    while (search.next_rate() > 0) {
+        auto report = run_step(search.next_rate(), search.confirming());
+        if (!report) return report;
+        last = std::move(*report);
+        SearchStep& step = steps.emplace_back(judge_search_step(last, row, search.next_rate()));
+        step.confirms = search.confirming();
+        // The consumers must keep up too: at the end they lag by less than a second.
+        const auto& lag = last.read.backlog;
+        if (!lag.empty() && lag.back() > search.next_rate() * row.workload.readers)
+            step.sustained = false;
+        if (!last.first_error.empty()) break;
+        search.observe(step.sustained);
+    }
+    last.write.search = std::move(steps);
+    last.write.sustained_rate_per_s = search.found();
+    return last;
 }
 
 Result<LoadReport> run_load(System& system, const LoadRequest& request, PacedClock& clock) {

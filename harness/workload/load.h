@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -47,8 +48,11 @@ struct LoadReport {
 //   footprint                     one record, then nothing (footprint.h)
 Result<LoadReport> run_load(System& system, const LoadRequest& request, PacedClock& clock);
 
-// Judges one step, at `rate_per_s`, of the search for the highest sustained rate.
-SearchStep judge_search_step(const PhaseReport& phase, const Row& row, std::uint64_t rate_per_s);
+// Searches for the highest sustained rate.  Returns the figures of the last step, which is the
+// confirming one when there is one.
+using RunSearchStep = std::function<Result<PhaseReport>(std::uint64_t rate_per_s, bool confirms)>;
+Result<PhaseReport> search_max_rate(const Row& row, std::uint64_t start_per_s,
+                                    const RunSearchStep& run_step);
 
 // A load in turns, for rows whose measure is one window (kAppend, kTail): the system rests between
 // them.  `system`, `request` and `clock` outlive the session.

@@ -59,7 +59,7 @@ private:
 };
 
 // Takes `service_ns`, but acknowledges nothing during the first `stall_ns` of every `period_ns`.
-class StallingProducer final : public Producer {
+class StallingProducer final : public BlockingProducer {
 public:
     StallingProducer(VirtualClock& clock, std::uint64_t service_ns, std::uint64_t stall_ns,
                      std::uint64_t period_ns)
@@ -72,13 +72,6 @@ public:
         clock_.advance(service_ns_);
         return {};
     }
-    Status append_async(std::uint32_t topic, std::span<const Bytes> records,
-                        Completion& completion) override {
-        WALRUS_RETURN_IF_ERROR(append(topic, records));
-        completion.done({});
-        return {};
-    }
-    Status drain() override { return {}; }
 
 private:
     VirtualClock& clock_;

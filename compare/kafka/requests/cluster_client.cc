@@ -3,9 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <atomic>
-#include <mutex>
-#include <thread>
 
 #include "walrus/protocol/kafka/cluster_messages.h"
 #include "walrus/protocol/kafka/group_messages.h"
@@ -36,26 +33,6 @@ Result<std::uint32_t> partition_number(const harness::TopicSet& topics, const st
                      fmt::format("a response names the unknown partition {}-{}", name, index)};
     return static_cast<std::uint32_t>(found - topics.names.begin()) * topics.partitions +
            within_topic;
-}
-
-Status run_in_parallel(std::uint64_t count, std::uint32_t threads,
-                       const std::function<Status(std::uint64_t job)>& run) {
-    std::atomic<std::uint64_t> next{0};
-    std::mutex mutex;
-    Status first;
-    const auto work = [&] {
-        for (std::uint64_t job = next++; job < count; job = next++) {
-            const Status status = run(job);
-            if (status) continue;
-            next = count;
-            const std::lock_guard lock(mutex);
-            if (first) first = status;
-        }
-    };
-    std::vector<std::jthread> running;
-    while (running.size() < std::min<std::uint64_t>(count, threads)) running.emplace_back(work);
-    running.clear();
-    return first;
 }
 
 Status ClusterClient::retry(const std::function<Status()>& attempt) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/driver/parallel.h"
 #include "harness/driver/steps.h"
 #include "harness/metrics/paced_clock.h"
 #include "walrus/client/kafka_link.h"
@@ -52,9 +53,7 @@ auto& add_partition(std::vector<Topic>& entries, const harness::TopicSet& topics
 Result<std::uint32_t> partition_number(const harness::TopicSet& topics, const std::string& name,
                                        std::int32_t index);
 
-// Runs the jobs [0, count) on `threads` threads, and returns the first error.
-Status run_in_parallel(std::uint64_t count, std::uint32_t threads,
-                       const std::function<Status(std::uint64_t job)>& run);
+using harness::run_in_parallel;
 
 inline std::uint64_t now_ns() {
     return harness::machine_clock().monotonic_ns();

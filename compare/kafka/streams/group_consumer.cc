@@ -98,8 +98,7 @@ public:
             checked(rd_kafka_resume_partitions(client_.get(), partitions.get()), "resume"));
         // librdkafka 2.0 notices a resumed partition only when its broker thread next wakes up,
         // which can take a second.  A request to each leader wakes these threads.
-        for (int i = 0; i < partitions->cnt; ++i) partitions->elems[i].offset = RD_KAFKA_OFFSET_END;
-        rd_kafka_offsets_for_times(client_.get(), partitions.get(), kWakeUpMs);
+        look_up_offsets(*client_, *partitions, RD_KAFKA_OFFSET_END, kWakeUpMs);
         return {};
     }
 

@@ -20,21 +20,17 @@ constexpr int kListOffsetsMs = 10'000;
 constexpr int kScanPollMs = 100;
 constexpr std::uint64_t kOffsetsTimeoutNs = 60'000'000'000;
 
-// `which` is RD_KAFKA_OFFSET_BEGINNING or RD_KAFKA_OFFSET_END, which are also the timestamps that
-// ask ListOffsets for these offsets.  Retries while partitions have no leader.
+// Returns the offsets that `which` selects (look_up_offsets).  Retries while a leader is missing.
 Result<Offsets> list_offsets(rd_kafka_t& client, const TopicSet& topics, std::int64_t which) {
-    Offsets offsets(topics.partition_count(), which);
+    Offsets offsets(topics.partition_count());
+    const client::RdPartitions list = partition_list(topics, offsets);
     rd_kafka_resp_err_t code = RD_KAFKA_RESP_ERR_NO_ERROR;
     wait_until(kOffsetsTimeoutNs, [&] {
-        const client::RdPartitions list = partition_list(topics, Offsets(offsets.size(), which));
-        code = rd_kafka_offsets_for_times(&client, list.get(), kListOffsetsMs);
-        for (std::size_t i = 0; i < offsets.size() && code == RD_KAFKA_RESP_ERR_NO_ERROR; ++i) {
-            offsets[i] = list->elems[i].offset;
-            code = list->elems[i].err;
-        }
+        code = look_up_offsets(client, *list, which, kListOffsetsMs);
         return code == RD_KAFKA_RESP_ERR_NO_ERROR ||
                code == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED;
     });
+    for (std::size_t i = 0; i < offsets.size(); ++i) offsets[i] = list->elems[i].offset;
     if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return offsets;
     return rd_error(code, "list the offsets of topic " + topics.names.front());
 }

@@ -137,15 +137,10 @@ std::string render_comparison_markdown(const Comparison& comparison) {
     std::string text =
         fmt::format("## {}\n\nold: {}  \nnew: {}\n", verdict_sentence(comparison),
                     markdown_text(comparison.before), markdown_text(comparison.after));
-    const auto row_text = [](const std::vector<std::string>& cells) {
-        std::string row = "|";
-        for (const std::string& cell : cells) row += " " + markdown_text(cell) + " |";
-        return row + "\n";
-    };
     for (const Group& group : groups_of(comparison)) {
         text += fmt::format("\n### {}\n\n{}|:--|:--|--:|--:|--:|--:|--:|--:|:--|\n",
-                            banner_of(group), row_text(header()));
-        for (const ComparedLine* line : group) text += row_text(cells_of(*line));
+                            banner_of(group), markdown_row(header()));
+        for (const ComparedLine* line : group) text += markdown_row(cells_of(*line));
         text += "\n";
         for (const std::string& remark : remarks_of(group)) {
             text += "- :warning: " + markdown_text(remark) + "\n";

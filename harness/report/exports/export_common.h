@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/report/chart_common.h"
 #include "harness/report/exports/exports.h"
 
 namespace walrus::harness {
@@ -12,7 +13,6 @@ namespace walrus::harness {
 std::string export_line_name(const Line& line);
 // The same as a file name: letters, digits, '-' and '.'.
 std::string export_file_name(const Line& line, std::string_view extension);
-const SystemResult& system_of(const RunResult& result, const Line& line);
 
 std::string export_open_messaging(const RunResult& result, const Line& line);
 std::string export_google_benchmark(const RunResult& result, const std::vector<Line>& lines);

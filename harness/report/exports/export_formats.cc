@@ -196,7 +196,7 @@ std::uint64_t fact_number(const RunResult& result, const char* name) {
 }  // namespace
 
 std::string export_open_messaging(const RunResult& result, const Line& line) {
-    const SystemResult& system = system_of(result, line);
+    const SystemResult& system = system_result(result, line);
     const Workload& workload = result.rows[line.row_index].row.workload;
     ordered_json document = {
         {"workload", fmt::format("{} (class {})", line.row, durability_name(line.durability))},
@@ -251,7 +251,7 @@ std::string export_google_benchmark(const RunResult& result, const std::vector<L
     for (const Line& line : lines) {
         if (!has_results(line)) continue;
         std::uint32_t index = 0;
-        for (const Repetition& repetition : system_of(result, line).repetitions) {
+        for (const Repetition& repetition : system_result(result, line).repetitions) {
             if (!repetition.measured()) continue;
             entries.push_back(
                 benchmark_entry(line, result.rows[line.row_index].row, repetition, index++));

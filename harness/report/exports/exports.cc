@@ -167,10 +167,6 @@ std::string export_file_name(const Line& line, std::string_view extension) {
     return fmt::format("{:02}-{:02}-{}.{}", line.row_index, line.system_index, name, extension);
 }
 
-const SystemResult& system_of(const RunResult& result, const Line& line) {
-    return result.rows[line.row_index].systems[line.system_index];
-}
-
 std::string_view export_name(ExportFormat format) {
     switch (format) {
         case ExportFormat::kOpenMessaging: return "omb";
@@ -219,12 +215,13 @@ std::vector<ExportFile> export_result(ExportFormat format, const RunResult& resu
                              [&](const Line& line) { return export_open_messaging(result, line); });
         case ExportFormat::kHdr: {
             std::vector<ExportFile> files = each_line("hgrm", [&](const Line& line) {
-                return export_hdr(merged_latency(system_of(result, line)));
+                return export_hdr(merged_latency(system_result(result, line)));
             });
             for (const Line& line : lines) {
                 if (!has_results(line) || !line.stream.enabled || line.read_p99_ns == 0) continue;
-                files.push_back({export_file_name(line, "end-to-end.hgrm"),
-                                 export_hdr(merged_end_to_end_latency(system_of(result, line)))});
+                files.push_back(
+                    {export_file_name(line, "end-to-end.hgrm"),
+                     export_hdr(merged_end_to_end_latency(system_result(result, line)))});
             }
             return files;
         }

@@ -4,36 +4,12 @@
 
 #include <algorithm>
 #include <iterator>
-#include <sstream>
 
-#include "harness/driver/file_descriptor.h"
+#include "harness/metrics/machine.h"
 #include "harness/resilience/fault/fault.h"
 
 namespace walrus::harness {
 namespace {
-
-struct HostCpuTicks {
-    std::uint64_t used = 0;
-    std::uint64_t total = 0;
-};
-
-// Reads the totals of /proc/stat.  observe_activity() lists all processes, which would delay a
-// burst.
-HostCpuTicks read_host_cpu_ticks() {
-    constexpr int kIdleColumn = 3;
-    constexpr int kIoWaitColumn = 4;
-    constexpr int kStealColumn = 7;
-    std::istringstream fields(read_whole_file("/proc/stat").value_or(""));
-    std::string label;
-    fields >> label;
-    HostCpuTicks ticks;
-    std::uint64_t value = 0;
-    for (int column = 0; column <= kStealColumn && fields >> value; ++column) {
-        ticks.total += value;
-        if (column != kIdleColumn && column != kIoWaitColumn) ticks.used += value;
-    }
-    return ticks;
-}
 
 class LoadBurst final : public Fault {
 public:
@@ -41,7 +17,7 @@ public:
         : factor_(factor), pace_(pace), clock_(clock), history_(history) {}
 
     Result<std::string> inject() override {
-        before_ = read_host_cpu_ticks();
+        before_ = processor_times();
         pace_.set_factor(clock_.monotonic_ns(), factor_);
         return fmt::format("records are due at {} times the usual rate", factor_);
     }
@@ -53,8 +29,9 @@ public:
 
     Result<std::string> await_healed() override {
         constexpr std::uint64_t kSaturatedPercent = 85;
-        const HostCpuTicks after = read_host_cpu_ticks();
-        if (100 * (after.used - before_.used) > kSaturatedPercent * (after.total - before_.total)) {
+        const ProcessorTimes after = processor_times();
+        const std::uint64_t total_us = after.total_us - before_.total_us;
+        if (100 * (total_us - (after.idle_us - before_.idle_us)) > kSaturatedPercent * total_us) {
             history_.busy("fault: the host's CPUs were saturated during the load burst");
         }
         return std::string();
@@ -65,7 +42,7 @@ private:
     LoadPace& pace_;
     PacedClock& clock_;
     HistoryWriter& history_;
-    HostCpuTicks before_;
+    ProcessorTimes before_;
 };
 
 }  // namespace

@@ -22,11 +22,6 @@ Result<FileDescriptor> open_clock_library() {
                      library.error().message};
 }
 
-// Returns a path that other processes can open.  It has no space, which LD_PRELOAD cannot take.
-std::string shared_path(const FileDescriptor& file) {
-    return fmt::format("/proc/{}/fd/{}", ::getpid(), file.get());
-}
-
 }  // namespace
 
 Status NodeClocks::check_present() {

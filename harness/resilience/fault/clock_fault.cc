@@ -21,16 +21,11 @@ public:
         if (clocks_ == nullptr)
             return Error{Errc::kUnsupported, "the nodes have no settable clocks"};
         clocks_->set_offset(node_, offset_ns_);
-        PacedClock& clock = machine_clock();
-        const std::uint64_t deadline_ns = clock.monotonic_ns() + kClockReadTimeoutNs;
-        while (!clocks_->has_seen_offset(node_)) {
-            if (clock.monotonic_ns() >= deadline_ns) {
-                return Error{
-                    Errc::kTimeout,
-                    "the node did not read the wall clock through the C library within 15 s; "
-                    "Go programs and static programs never do"};
-            }
-            clock.wait_until(clock.monotonic_ns() + kClockReadPollNs);
+        if (!machine_clock().poll_until(kClockReadTimeoutNs, kClockReadPollNs,
+                                        [&] { return clocks_->has_seen_offset(node_); })) {
+            return Error{Errc::kTimeout,
+                         "the node did not read the wall clock through the C library within 15 s; "
+                         "Go programs and static programs never do"};
         }
         return fmt::format("the node read its wall clock with an offset of {:+.3f} s",
                            static_cast<double>(offset_ns_) / kNsPerSecond);
@@ -39,7 +34,6 @@ public:
         if (clocks_ != nullptr) clocks_->set_offset(node_, 0);
         return std::string("the wall clock shows the real time again");
     }
-    Result<std::string> await_healed() override { return std::string(); }
 
 private:
     NodeClocks* const clocks_;

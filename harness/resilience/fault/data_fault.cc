@@ -30,17 +30,6 @@ constexpr std::uint64_t kLargestDisk = std::uint64_t{8} << 30;
 // The bit that is flipped: in the middle of the body's first bytes.
 constexpr std::size_t kFlippedAt = kPayloadHeaderBytes + 3;
 
-// Returns the regular files below `directory`.  A running node may remove some of them meanwhile.
-std::vector<std::string> files_below(const std::string& directory) {
-    std::vector<std::string> files;
-    std::error_code error;
-    for (fs::recursive_directory_iterator entry(directory, error), end; entry != end;
-         entry.increment(error)) {
-        if (entry->is_regular_file(error)) files.push_back(entry->path());
-    }
-    return files;
-}
-
 // Calls `visit` with the position and the sequence number of each record in the file that has the
 // run and the writer of `record`.
 template <class Visit>
@@ -114,14 +103,8 @@ Status empty_directory(const fs::path& directory, bool keeps_entries) {
 }  // namespace
 
 Result<std::string> wipe_directory(const std::string& directory, bool holds_disks) {
-    std::error_code error;
-    std::uint64_t files = 0;
-    std::uint64_t bytes = 0;
-    for (const auto& entry : fs::recursive_directory_iterator(directory, error)) {
-        if (!entry.is_regular_file(error)) continue;
-        ++files;
-        bytes += entry.file_size(error);
-    }
+    const std::size_t files = files_below(directory).size();
+    const std::uint64_t bytes = stored_bytes(directory);
     if (files == 0) return Error{Errc::kNotFound, directory + ": the directory is empty"};
     WALRUS_RETURN_IF_ERROR(empty_directory(directory, holds_disks));
     return fmt::format("deleted {} files with {}", files, format_bytes(bytes));
@@ -129,17 +112,13 @@ Result<std::string> wipe_directory(const std::string& directory, bool holds_disk
 
 std::uint64_t stored_bytes(const std::string& directory) {
     std::uint64_t bytes = 0;
-    for (const std::string& path : files_below(directory)) {
-        std::error_code error;
-        const std::uint64_t size = fs::file_size(path, error);
-        if (!error) bytes += size;
-    }
+    for (const auto& [path, size] : files_below(directory)) bytes += size;
     return bytes;
 }
 
 RecordBytes nearest_stored_record(const std::string& directory, RecordBytes record) {
     std::optional<std::uint64_t> nearest;
-    for (const std::string& path : files_below(directory)) {
+    for (const auto& [path, size] : files_below(directory)) {
         const auto file = open_file(path, O_RDONLY);
         if (!file) continue;
         find_records(file->get(), record, [&](std::uint64_t, std::uint64_t sequence) {
@@ -153,7 +132,7 @@ RecordBytes nearest_stored_record(const std::string& directory, RecordBytes reco
 
 Result<std::string> flip_bit_of_record(const std::string& directory, const RecordBytes& record) {
     std::vector<std::string> where;
-    for (const std::string& path : files_below(directory)) {
+    for (const auto& [path, size] : files_below(directory)) {
         const auto places = flip_in_file(path, record);
         if (!places) return places.error();
         for (const std::uint64_t place : *places) {

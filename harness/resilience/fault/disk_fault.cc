@@ -72,15 +72,14 @@ protected:
 
     // Waits until the load has met the fault; returns where it did last.
     Result<std::string> await_hit(FaultDisk& disk, std::uint64_t hits_before) {
-        PacedClock& clock = machine_clock();
-        const std::uint64_t deadline_ns = clock.monotonic_ns() + kPatienceNs;
-        while (clock.monotonic_ns() < deadline_ns) {
-            const auto now = disk.facts();
-            if (!now) return now.error();
-            if (now->hits > hits_before) return now->last_hit;
-            clock.wait_until(clock.monotonic_ns() + kLookNs);
-        }
-        return Error{Errc::kTimeout, "nothing was written meanwhile"};
+        Result<DiskFacts> now = DiskFacts{};
+        const bool is_over = machine_clock().poll_until(kPatienceNs, kLookNs, [&] {
+            now = disk.facts();
+            return !now || now->hits > hits_before;
+        });
+        if (!is_over) return Error{Errc::kTimeout, "nothing was written meanwhile"};
+        if (!now) return now.error();
+        return now->last_hit;
     }
 
     const FaultPlan plan_;
@@ -141,19 +140,8 @@ public:
         const auto slow = tools_.disk->facts();
         WALRUS_RETURN_IF_ERROR(tools_.disk->heal(facts().data));
         const std::uint64_t hits = slow ? slow->hits : 0;
-        const char state = process_state(facts().pid);
-        ended_ = state == 0 || state == 'Z';
-        if (!ended_) return fmt::format("{} operations were slow", hits);
-        const auto started = DiskFault::heal();
-        if (!started) return started;
-        return "the process had already exited; " + *started;
+        return restart_if_exited(fmt::format("{} operations were slow", hits));
     }
-    Result<std::string> await_healed() override {
-        return ended_ ? DiskFault::await_healed() : std::string();
-    }
-
-private:
-    bool ended_ = false;  // The server, meanwhile.
 };
 
 // Returns the number of bytes that the data directories need to hold the acknowledged records.

@@ -3,9 +3,6 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
-#include <signal.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <filesystem>
@@ -15,6 +12,7 @@
 #include "harness/driver/scratch_directory.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/resilience/fault/process_control.h"
+#include "harness/resilience/fault/test_nodes.h"
 
 namespace walrus::harness {
 namespace {
@@ -27,50 +25,22 @@ constexpr const char* kScript =
     "if [ ! -e synced ]; then printf 1 > synced; sync synced .; printf 1 > unsynced; fi; "
     "while :; do printf x > work; sync work . || exit 3; done";
 
-class ShellNode final : public Nodes {
+class ShellNode final : public ForkedNodes {
 public:
-    explicit ShellNode(std::string data) : data_(std::move(data)) {}
-    ~ShellNode() override { end(); }
+    explicit ShellNode(const std::string& data) : ForkedNodes({data}) {}
 
-    std::uint32_t count() const override { return 1; }
-    NodeFacts facts(std::uint32_t) const override {
-        return {.name = "n1", .pid = pid_, .data = data_, .log = "", .address = "nowhere"};
-    }
-    Status start(std::uint32_t) override {
-        end();
-        pid_ = ::fork();
-        if (pid_ != 0) return {};
-        ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-        ::execl("/bin/sh", "sh", "-c", kScript, data_.c_str(), nullptr);
-        ::_exit(127);
+    Status start(std::uint32_t node) override {
+        return fork_node(node, [data = facts(node).data] {
+            ::execl("/bin/sh", "sh", "-c", kScript, data.c_str(), nullptr);
+            ::_exit(127);
+        });
     }
     // It is when it works.
-    Status wait_ready(std::uint32_t, std::uint64_t timeout_ms) override {
-        PacedClock& clock = machine_clock();
-        const std::uint64_t deadline_ns = clock.monotonic_ns() + timeout_ms * 1'000'000;
-        while (!std::filesystem::exists(data_ + "/work")) {
-            if (clock.monotonic_ns() > deadline_ns) return Error{Errc::kTimeout, "no work"};
-            clock.wait_until(clock.monotonic_ns() + 1'000'000);
-        }
-        return {};
+    Status wait_ready(std::uint32_t node, std::uint64_t timeout_ms) override {
+        const auto works = [&] { return std::filesystem::exists(facts(node).data + "/work"); };
+        if (machine_clock().poll_until(timeout_ms * 1'000'000, 1'000'000, works)) return {};
+        return Error{Errc::kTimeout, "no work"};
     }
-    Result<std::vector<std::uint32_t>> find(Role) override { return std::vector<std::uint32_t>{0}; }
-    Result<std::unique_ptr<Reader>> reader(std::uint32_t, std::uint32_t) override {
-        return Error{Errc::kUnsupported, "a shell"};
-    }
-    Result<CopyComparison> compare_copies() override {
-        return Error{Errc::kUnsupported, "a shell holds no copies"};
-    }
-
-private:
-    void end() {
-        if (pid_ == 0) return;
-        ::kill(pid_, SIGKILL);
-        ::waitpid(pid_, nullptr, 0);
-    }
-
-    const std::string data_;
-    pid_t pid_ = 0;
 };
 
 class DiskFaultTest : public ::testing::Test {

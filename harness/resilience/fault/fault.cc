@@ -96,21 +96,12 @@ public:
     Result<std::string> heal() override {
         const auto released = ballast_ ? ballast_->release() : std::string("nothing to release");
         if (!released) return released;
-        const char state = process_state(facts().pid);
-        ended_ = state == 0 || state == 'Z';
-        if (!ended_) return *released;
-        // A server may end for want of space; whoever runs it would start it again.
-        const auto started = NodeFault::heal();
-        if (!started) return started;
-        return *released + "; the process had already exited; " + *started;
-    }
-    Result<std::string> await_healed() override {
-        return ended_ ? NodeFault::await_healed() : std::string();
+        // A server may end for want of space.
+        return restart_if_exited(*released);
     }
 
 private:
     std::optional<Ballast> ballast_;
-    bool ended_ = false;  // The server, meanwhile.
 };
 
 }  // namespace

@@ -71,8 +71,9 @@ public:
     virtual Status check_effect() { return {}; }
     // Undoes it.
     virtual Result<std::string> heal() = 0;
-    // Returns when the node answers clients again, with what was seen.
-    virtual Result<std::string> await_healed() = 0;
+    // Returns when the node answers clients again, with what was seen.  It returns immediately
+    // after a fault that leaves the node running.
+    virtual Result<std::string> await_healed() { return std::string(); }
 };
 
 // `plan.kind` must not be kCommand or kLoadBurst, which need no node.

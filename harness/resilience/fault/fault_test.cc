@@ -13,6 +13,7 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/scratch_directory.h"
 #include "harness/resilience/fault/process_control.h"
+#include "harness/resilience/fault/test_nodes.h"
 #include "harness/workload/payload.h"
 
 namespace walrus::harness {
@@ -22,58 +23,34 @@ using ::testing::HasSubstr;
 
 enum class Life { kWaits, kExitsOnTerm, kExitsAtOnce };
 
-[[noreturn]] void live(Life life, const char* ready) {
-    if (life == Life::kExitsAtOnce) ::_exit(3);
-    if (life == Life::kExitsOnTerm) ::signal(SIGTERM, [](int) { ::_exit(5); });
-    ::close(::open(ready, O_WRONLY | O_CREAT, 0600));
-    for (;;) ::pause();
-}
-
 // One node, a process.
-class ProcessNode final : public Nodes {
+class ProcessNode final : public ForkedNodes {
 public:
-    ProcessNode(Life life, std::string data) : life_(life), data_(std::move(data)) {
+    ProcessNode(Life life, const std::string& data)
+        : ForkedNodes({data}), life_(life), ready_(data + "/../ready") {
         EXPECT_TRUE(start(0));
     }
-    ~ProcessNode() override { end(); }
 
-    std::uint32_t count() const override { return 1; }
-    NodeFacts facts(std::uint32_t) const override {
-        return {.name = "n1", .pid = pid_, .data = data_, .log = "", .address = "nowhere"};
-    }
-    Status start(std::uint32_t) override {
-        end();
+    Status start(std::uint32_t node) override {
+        end(node);
         ++starts;
-        const std::string ready = data_ + "/../ready";
-        std::filesystem::remove(ready);
-        pid_ = ::fork();
-        if (pid_ == 0) live(life_, ready.c_str());
-        return {};
+        std::filesystem::remove(ready_);
+        return fork_node(node, [this] {
+            if (life_ == Life::kExitsAtOnce) ::_exit(3);
+            if (life_ == Life::kExitsOnTerm) ::signal(SIGTERM, [](int) { ::_exit(5); });
+            ::close(::open(ready_.c_str(), O_WRONLY | O_CREAT, 0600));
+        });
     }
     Status wait_ready(std::uint32_t, std::uint64_t) override {
-        while (!std::filesystem::exists(data_ + "/../ready")) continue;
+        while (!std::filesystem::exists(ready_)) continue;
         return {};
-    }
-    Result<std::vector<std::uint32_t>> find(Role) override { return std::vector<std::uint32_t>{0}; }
-    Result<std::unique_ptr<Reader>> reader(std::uint32_t, std::uint32_t) override {
-        return Error{Errc::kUnsupported, "a process that sleeps"};
-    }
-    Result<CopyComparison> compare_copies() override {
-        return Error{Errc::kUnsupported, "a process that sleeps"};
     }
 
     int starts = 0;
 
 private:
-    void end() {
-        if (pid_ == 0) return;
-        ::kill(pid_, SIGKILL);
-        ::waitpid(pid_, nullptr, 0);
-    }
-
     const Life life_;
-    const std::string data_;
-    pid_t pid_ = 0;
+    const std::string ready_;
 };
 
 class FaultTest : public ::testing::Test {
@@ -201,16 +178,14 @@ TEST_F(FaultTest, ABallastTakesAllSpaceOfASmallDiskAndGivesItBack) {
     EXPECT_TRUE(std::filesystem::is_empty(data()));  // Nothing of it was ever seen outside.
 }
 
-TEST(NetworkFault, CutsAndMendsAndSaysWhatWasSeen) {
+using NetworkFault = FaultTest;
+
+TEST_F(NetworkFault, CutsAndMendsAndSaysWhatWasSeen) {
     std::string warning;
     const auto network = make_network(NetworkKind::kProxy, 1, warning);
     ASSERT_TRUE(network) << network.error().message;
-    ScratchDirectory scratch;
-    const std::string data = scratch.path() + "/data";
-    std::filesystem::create_directory(data);
-    ProcessNode node(Life::kWaits, data);
-    SeededRandom random(1);
-    const FaultTools tools{.nodes = node, .random = random, .network = network->get()};
+    ProcessNode node(Life::kWaits, data());
+    const FaultTools tools{.nodes = node, .random = random_, .network = network->get()};
     const auto fault = make_fault({.kind = FaultKind::kCutClients}, tools, 0);
     const auto seen = fault->inject();
     ASSERT_TRUE(seen) << seen.error().message;
@@ -224,14 +199,10 @@ TEST(NetworkFault, CutsAndMendsAndSaysWhatWasSeen) {
     EXPECT_EQ(node.starts, 1);
 }
 
-TEST(NetworkFault, WithoutANetworkIsNotWitnessed) {
-    ScratchDirectory scratch;
-    const std::string data = scratch.path() + "/data";
-    std::filesystem::create_directory(data);
-    ProcessNode node(Life::kWaits, data);
-    SeededRandom random(1);
+TEST_F(NetworkFault, WithoutANetworkIsNotWitnessed) {
+    ProcessNode node(Life::kWaits, data());
     const auto fault =
-        make_fault({.kind = FaultKind::kIsolate}, {.nodes = node, .random = random}, 0);
+        make_fault({.kind = FaultKind::kIsolate}, {.nodes = node, .random = random_}, 0);
     EXPECT_THAT(fault->inject().error().message, HasSubstr("set network"));
     EXPECT_FALSE(fault->heal());
 }

@@ -17,9 +17,9 @@ namespace {
 class GrayFault : public NodeFault {
 public:
     GrayFault(FaultPlan plan, const FaultTools& tools, std::uint32_t node)
-        : NodeFault(tools, node), plan_(std::move(plan)) {}
-
-    Result<std::string> await_healed() override { return std::string(); }
+        : NodeFault(tools, node), plan_(std::move(plan)) {
+        has_survived_ = true;
+    }
 
 protected:
     // Checks the effect of a cap.  A lasting cap describes the hardware under other faults, so the
@@ -59,18 +59,8 @@ public:
     Result<std::string> heal() override {
         const std::string seen = fmt::format("{} disk requests had to wait", counts().delayed);
         for (const std::uint32_t disk : disks()) tools_.disks->remove_limits(node_, disk, limits());
-        // Exiting is a legitimate response to a hung disk.  A supervisor would restart the node.
-        const char state = process_state(facts().pid);
-        was_restarted_ = limits().hangs && (state == 0 || state == 'Z');
-        if (!was_restarted_) return seen;
-        auto started = GrayFault::heal();
-        if (!started) return started;
-        return fmt::format("{}; the process had exited; {}", seen, *started);
-    }
-    Result<std::string> await_healed() override {
-        if (was_restarted_)
-            WALRUS_RETURN_IF_ERROR(tools_.nodes.wait_ready(node_, tools_.start_timeout_ms));
-        return std::string();
+        // Exiting is a legitimate response to a hung disk.
+        return limits().hangs ? restart_if_exited(seen) : seen;
     }
 
 private:
@@ -100,7 +90,6 @@ private:
     }
 
     DiskCounts before_;
-    bool was_restarted_ = false;
 };
 
 class ThrottleLinkFault final : public GrayFault {

@@ -4,10 +4,6 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
-#include <signal.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include <filesystem>
 #include <string>
@@ -16,6 +12,7 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/scratch_directory.h"
 #include "harness/resilience/fault/process_control.h"
+#include "harness/resilience/fault/test_nodes.h"
 
 namespace walrus::harness {
 namespace {
@@ -25,9 +22,10 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
 // A node is ready when its process runs and it has data, or what it needs to get some: the others.
-class ThreeNodes final : public Nodes, private Membership {
+class ThreeNodes final : public ForkedNodes, private Membership {
 public:
-    explicit ThreeNodes(std::string directory) : directory_(std::move(directory)) {
+    explicit ThreeNodes(const std::string& directory)
+        : ForkedNodes({directory + "/n1", directory + "/n2", directory + "/n3"}) {
         for (std::uint32_t node = 0; node < count(); ++node) {
             std::filesystem::create_directories(facts(node).data);
             EXPECT_TRUE(write_whole_file(facts(node).data + "/log", "records"));
@@ -35,38 +33,16 @@ public:
         }
         done.clear();
     }
-    ~ThreeNodes() override {
-        for (std::uint32_t node = 0; node < count(); ++node) end(node);
-    }
-
-    std::uint32_t count() const override { return 3; }
-    NodeFacts facts(std::uint32_t node) const override {
-        return {.name = fmt::format("n{}", node + 1),
-                .pid = pids_[node],
-                .data = fmt::format("{}/n{}", directory_, node + 1),
-                .log = "",
-                .address = "nowhere"};
-    }
     Status start(std::uint32_t node) override {
-        end(node);
         done.push_back(fmt::format("start n{}", node + 1));
-        pids_[node] = ::fork();
-        if (pids_[node] != 0) return {};
-        ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-        for (;;) ::pause();
+        return fork_node(node);
     }
     Status wait_ready(std::uint32_t node, std::uint64_t) override {
         std::uint32_t running = 0;
-        for (const pid_t pid : pids_) running += process_state(pid) != 'Z' ? 1U : 0U;
+        for (std::uint32_t i = 0; i < count(); ++i)
+            running += process_state(facts(i).pid) != 'Z' ? 1U : 0U;
         if (running > 1 || serves_alone) return {};
         return Error{Errc::kTimeout, fmt::format("n{} looks for the others", node + 1)};
-    }
-    Result<std::vector<std::uint32_t>> find(Role) override { return std::vector<std::uint32_t>{0}; }
-    Result<std::unique_ptr<Reader>> reader(std::uint32_t, std::uint32_t) override {
-        return Error{Errc::kUnsupported, "a process that sleeps"};
-    }
-    Result<CopyComparison> compare_copies() override {
-        return Error{Errc::kUnsupported, "a process that sleeps"};
     }
     Membership* membership() override { return members_change ? this : nullptr; }
 
@@ -89,16 +65,6 @@ private:
         done.push_back(fmt::format("whole n{}", node + 1));
         return std::string("all copies are there");
     }
-
-    void end(std::uint32_t node) {
-        if (pids_[node] == 0) return;
-        ::kill(pids_[node], SIGKILL);
-        ::waitpid(pids_[node], nullptr, 0);
-        pids_[node] = 0;
-    }
-
-    const std::string directory_;
-    pid_t pids_[3] = {};
 };
 
 class MembershipFaultTest : public ::testing::Test {

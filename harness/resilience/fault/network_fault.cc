@@ -30,35 +30,8 @@ std::vector<Link> links_of(const FaultPlan& plan, std::uint32_t node, std::uint3
         case FaultKind::kRing: return ringing(node, nodes);
         case FaultKind::kOneWay: return one_way(node, plan.outwards, nodes);
         case FaultKind::kSlow: return isolating(node, nodes);
-        case FaultKind::kKill:
-        case FaultKind::kTerm:
-        case FaultKind::kPause:
-        case FaultKind::kRestartStorm:
-        case FaultKind::kWipe:
-        case FaultKind::kWipedFirst:
-        case FaultKind::kRecycle:
-        case FaultKind::kBitFlip:
-        case FaultKind::kDiskFull:
-        case FaultKind::kHungDisk:
-        case FaultKind::kThrottleDisk:
-        case FaultKind::kThrottleLink:
-        case FaultKind::kClosePort:
-        case FaultKind::kSlowDns:
-        case FaultKind::kCorrupt:
-        case FaultKind::kDestroy:
-        case FaultKind::kPowerLoss:
-        case FaultKind::kEioOnSync:
-        case FaultKind::kDelayConnection:
-        case FaultKind::kClockJump:
-        case FaultKind::kClockSkew:
-        case FaultKind::kLoadBurst:
-        case FaultKind::kCommand:
-        case FaultKind::kSlowObjectStore:
-        case FaultKind::kFailObjectStore:
-        case FaultKind::kCutObjectStore:
-        case FaultKind::kSlowDisk: break;
+        default: return {};
     }
-    return {};
 }
 
 class NetworkFault final : public Fault {
@@ -74,8 +47,6 @@ public:
         if (network_ == nullptr) return nothing_to_cut();
         return mend_links(*network_, links_);
     }
-    // The node was never away: who could not reach it can.
-    Result<std::string> await_healed() override { return std::string(); }
 
 private:
     static Error nothing_to_cut() {
@@ -94,21 +65,16 @@ public:
 
     Result<std::string> inject() override {
         WALRUS_RETURN_IF_ERROR(network_.trap_connection(node_, pattern_));
-        PacedClock& clock = machine_clock();
-        const std::uint64_t deadline_ns = clock.monotonic_ns() + kTrapTimeoutNs;
-        while (clock.monotonic_ns() < deadline_ns) {
-            if (const std::size_t bytes = network_.trapped_bytes(node_); bytes > 0) {
-                return fmt::format("{} bytes of one client connection are held back", bytes);
-            }
-            clock.wait_until(clock.monotonic_ns() + kTrapPollNs);
-        }
-        return Error{Errc::kTimeout, "no client sent matching data to the node within 20 s"};
+        const auto is_trapped = [&] { return network_.trapped_bytes(node_) > 0; };
+        if (!machine_clock().poll_until(kTrapTimeoutNs, kTrapPollNs, is_trapped))
+            return Error{Errc::kTimeout, "no client sent matching data to the node within 20 s"};
+        return fmt::format("{} bytes of one client connection are held back",
+                           network_.trapped_bytes(node_));
     }
     Result<std::string> heal() override {
         network_.release_connection(node_);
         return std::string("the connection was released");
     }
-    Result<std::string> await_healed() override { return std::string(); }
 
 private:
     Network& network_;

@@ -24,7 +24,7 @@ public:
         return fmt::format("started as pid {}", facts().pid);
     }
     Result<std::string> await_healed() override {
-        if (tools_.is_destroyed(node_)) return std::string();
+        if (has_survived_ || tools_.is_destroyed(node_)) return std::string();
         WALRUS_RETURN_IF_ERROR(tools_.nodes.wait_ready(node_, tools_.start_timeout_ms));
         return fmt::format("pid {} answers at {}", facts().pid, facts().address);
     }
@@ -32,8 +32,20 @@ public:
 protected:
     NodeFacts facts() const { return tools_.nodes.facts(node_); }
 
+    // Ends the healing of a fault that the node can survive.  A node that has exited is started
+    // again, as its supervisor would do.  Returns `seen`, followed by what that took.
+    Result<std::string> restart_if_exited(const std::string& seen) {
+        has_survived_ = !has_ended(facts().pid);
+        if (has_survived_) return seen;
+        const auto started = NodeFault::heal();
+        if (!started) return started;
+        return fmt::format("{}; the process had already exited; {}", seen, *started);
+    }
+
     const FaultTools tools_;
     const std::uint32_t node_;
+
+    bool has_survived_ = false;  // The node needs no restart, so await_healed() does not wait.
 };
 
 // A fault that starts with a signal to the node.

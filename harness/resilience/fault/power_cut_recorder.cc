@@ -68,8 +68,7 @@ std::map<std::string, std::uint64_t> allocated_files(const std::string& director
 }
 
 Status archive_directory(const std::string& directory, const std::filesystem::path& archive) {
-    std::error_code error;
-    std::filesystem::create_directories(archive.parent_path(), error);
+    WALRUS_RETURN_IF_ERROR(make_directories(archive.parent_path()));
     // Without --force-local, tar takes the text before a colon for the name of a host.
     WALRUS_RETURN_IF_ERROR(
         run_to_end({.arguments = {"tar", "--create", "--sparse", "--force-local", "--file", archive,

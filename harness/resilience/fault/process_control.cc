@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <filesystem>
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/process_tree.h"
@@ -19,25 +18,6 @@ constexpr std::uint64_t kWitnessMs = 10'000;
 constexpr std::uint64_t kTermMs = 30'000;
 constexpr std::uint64_t kPollNs = 500'000;
 
-char state_in(const std::string& stat_path) {
-    const auto stat = read_whole_file(stat_path);
-    if (!stat) return 0;
-    // The name of the program, in parentheses, may hold anything.
-    const auto end = stat->rfind(") ");
-    return end == std::string::npos || end + 2 >= stat->size() ? '\0' : (*stat)[end + 2];
-}
-
-// Returns true if no thread of the process is in a state other than `states`.
-bool all_threads_in(pid_t pid, std::string_view states) {
-    std::error_code error;
-    for (std::filesystem::directory_iterator task(fmt::format("/proc/{}/task", pid), error), end;
-         task != end; task.increment(error)) {
-        const char state = state_in(task->path() / "stat");
-        if (state != 0 && states.find(state) == std::string_view::npos) return false;
-    }
-    return true;
-}
-
 Status send_signal(pid_t pid, int signal) {
     if (pid <= 0) return Error{Errc::kNotFound, "there is no process"};
     if (::kill(pid, signal) == 0) return {};
@@ -47,18 +27,7 @@ Status send_signal(pid_t pid, int signal) {
 // False: not within the time.
 template <class Condition>
 bool await(std::uint64_t timeout_ms, Condition condition) {
-    PacedClock& clock = machine_clock();
-    const std::uint64_t deadline_ns = clock.monotonic_ns() + timeout_ms * 1'000'000;
-    while (!condition()) {
-        if (clock.monotonic_ns() >= deadline_ns) return false;
-        clock.wait_until(clock.monotonic_ns() + kPollNs);
-    }
-    return true;
-}
-
-bool has_ended(pid_t pid) {
-    const char state = process_state(pid);
-    return state == 0 || state == 'Z' || state == 'X';
+    return machine_clock().poll_until(timeout_ms * 1'000'000, kPollNs, condition);
 }
 
 // How a child of ours ended, without waiting for it in its owner's place; "is gone" for others.
@@ -77,10 +46,6 @@ bool is_graceful(int signal) {
 }
 
 }  // namespace
-
-char process_state(pid_t pid) {
-    return state_in(fmt::format("/proc/{}/stat", pid));
-}
 
 ProcessSignal::ProcessSignal(pid_t pid, int signal)
     : pid_(pid),

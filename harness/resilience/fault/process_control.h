@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/driver/process_tree.h"
 #include "walrus/base/result.h"
 
 namespace walrus::harness {
@@ -39,8 +40,5 @@ private:
 Result<std::string> kill_process(pid_t pid);
 // SIGCONT: until it is no longer stopped.
 Result<std::string> resume_process(pid_t pid);
-
-// The state in /proc: 'R', 'S', 'T', ...; 'Z' when it ended and was not waited for; 0: no process.
-char process_state(pid_t pid);
 
 }  // namespace walrus::harness

@@ -2,14 +2,9 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <poll.h>
-#include <signal.h>
-#include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include <array>
 #include <cerrno>
 #include <chrono>
 #include <filesystem>
@@ -47,34 +42,14 @@ void flush_mappings(const std::string& directory) {
     }
 }
 
-struct Pipe {
-    FileDescriptor read;
-    FileDescriptor write;
-};
-
-Result<Pipe> make_pipe() {
-    std::array<int, 2> ends{};
-    if (::pipe2(ends.data(), O_CLOEXEC) != 0) return os_error("make", "a pipe", errno);
-    return Pipe{FileDescriptor(ends[0]), FileDescriptor(ends[1])};
-}
-
-// In the new process, before exec: only async-signal-safe calls.
-[[noreturn]] void become_faultfs(char* const* arguments, int in, int out) {
-    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-    ::dup2(in, STDIN_FILENO);
-    ::dup2(out, STDOUT_FILENO);
-    ::execv(arguments[0], arguments);
-    ::_exit(127);
-}
-
 }  // namespace
 
 std::string faultfs_program() {
     return find_shipped_program("walrus-faultfs", WALRUS_FAULTFS_PATH, "");
 }
 
-FaultDisk::FaultDisk(std::string directory, pid_t pid, FileDescriptor to, FileDescriptor from)
-    : directory_(std::move(directory)), pid_(pid), to_(std::move(to)), from_(std::move(from)) {}
+FaultDisk::FaultDisk(std::string directory, PipedProcess server)
+    : directory_(std::move(directory)), server_(std::move(server)) {}
 
 Status FaultDisk::check_present() {
     const std::string program = faultfs_program();
@@ -94,21 +69,14 @@ Result<std::unique_ptr<FaultDisk>> FaultDisk::mount(const std::string& directory
     std::string where = std::filesystem::canonical(directory, error);
     if (error) return os_error("find", directory, error.value());
     WALRUS_RETURN_IF_ERROR(check_present());
-    std::string program = faultfs_program();
     WALRUS_RETURN_IF_ERROR(enter_private_mounts());
     auto backing = open_file(where, O_PATH | O_DIRECTORY);
     if (!backing) return std::move(backing).error();
-    auto in = make_pipe();
-    auto out = make_pipe();
-    if (!in || !out) return os_error("make", "a pipe", EMFILE);
-    std::array<char*, 3> arguments = {program.data(), where.data(), nullptr};
-    const pid_t pid = ::fork();
-    if (pid < 0) return os_error("start", program, errno);
-    if (pid == 0) become_faultfs(arguments.data(), in->read.get(), out->write.get());
-    std::unique_ptr<FaultDisk> disk(
-        new FaultDisk(where, pid, std::move(in->write), std::move(out->read)));
+    auto server =
+        PipedProcess::start({.arguments = {faultfs_program(), where}, .error = STDERR_FILENO});
+    if (!server) return std::move(server).error();
+    std::unique_ptr<FaultDisk> disk(new FaultDisk(where, std::move(*server)));
     disk->backing_ = std::move(*backing);
-    out->write.reset();
     const auto line = disk->read_line();
     if (!line) return line.error();
     if (*line != "ready") return Error{Errc::kUnsupported, line->substr(line->find(' ') + 1)};
@@ -121,38 +89,30 @@ Result<std::unique_ptr<FaultDisk>> FaultDisk::mount(const std::string& directory
 
 FaultDisk::~FaultDisk() {
     interceptor_.reset();
-    to_.reset();
+    server_.close_input();
     // It unmounts and ends; a mount in use is let go.
-    pollfd gone{.fd = from_.get(), .events = POLLIN, .revents = 0};
-    if (::poll(&gone, 1, kAnswerMs) <= 0) ::kill(pid_, SIGKILL);
-    while (::waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) continue;
+    server_.process()->wait(kAnswerMs);
 }
 
 Result<std::string> FaultDisk::read_line() {
-    std::string line;
-    for (;;) {
-        pollfd ready{.fd = from_.get(), .events = POLLIN, .revents = 0};
-        if (::poll(&ready, 1, kAnswerMs) <= 0)
-            return Error{Errc::kTimeout, "walrus-faultfs does not respond"};
-        // Nothing follows a response until the next request.
-        std::array<char, 4096> part{};
-        const ssize_t got = ::read(from_.get(), part.data(), part.size());
-        if (got <= 0) return Error{Errc::kClosed, "walrus-faultfs has ended"};
-        line.append(part.data(), static_cast<std::size_t>(got));
-        if (line.ends_with('\n')) return line.erase(line.size() - 1);
-    }
+    auto line = server_.read_line(kAnswerMs);
+    if (line) return line;
+    return Error{line.error().code, "walrus-faultfs " + line.error().message};
 }
 
 Result<std::string> FaultDisk::ask(const std::string& line) {
     const std::lock_guard lock(mutex_);
-    const std::string text = line + "\n";
-    if (::write(to_.get(), text.data(), text.size()) != static_cast<ssize_t>(text.size()))
-        return os_error("tell", "walrus-faultfs", errno);
+    if (!server_.send(line + "\n")) return Error{Errc::kClosed, "walrus-faultfs has ended"};
     auto answer = read_line();
     if (!answer) return answer;
     if (*answer == "ok") return std::string();
     if (answer->starts_with("ok ")) return answer->substr(3);
     return Error{Errc::kIo, "walrus-faultfs: " + *answer};
+}
+
+Status FaultDisk::tell(const std::string& line) {
+    const auto answer = ask(line);
+    return answer ? Status() : answer.error();
 }
 
 // As the file system names it; "." for its root.
@@ -210,7 +170,7 @@ void FaultDisk::write_back_mappings(const std::string& directory) const {
 }
 
 std::string FaultDisk::backing_path(const std::string& directory) {
-    return fmt::format("/proc/{}/fd/{}/{}", ::getpid(), backing_.get(), inside(directory));
+    return shared_path(backing_) + "/" + inside(directory);
 }
 
 std::string FaultDisk::directory_of(pid_t thread) const {
@@ -247,13 +207,11 @@ std::optional<int> FaultDisk::handle_sync(const SyncCall& call) {
 }
 
 Status FaultDisk::stall_syncs(const std::string& directory) {
-    const auto answer = ask("stall " + inside(directory));
-    return answer ? Status() : answer.error();
+    return tell("stall " + inside(directory));
 }
 
 Status FaultDisk::power_off(const std::string& directory) {
-    const auto answer = ask("power-off " + inside(directory));
-    return answer ? Status() : answer.error();
+    return tell("power-off " + inside(directory));
 }
 
 Result<PowerCutRecord> FaultDisk::cut_power(const PowerLoss& loss) {
@@ -270,26 +228,23 @@ Result<PowerCutRecord> FaultDisk::cut_power(const PowerLoss& loss) {
 }
 
 Status FaultDisk::fail_syncs(const std::string& directory, std::uint64_t times) {
-    const auto answer = ask(fmt::format("fail sync eio {} {}", times, inside(directory)));
-    return answer ? Status() : answer.error();
+    return tell(fmt::format("fail sync eio {} {}", times, inside(directory)));
 }
 
 Status FaultDisk::slow_down(const std::string& directory, std::uint64_t delay_ms) {
     for (const char* op : {"write", "sync"}) {
-        const auto answer = ask(fmt::format("delay {} {} {}", op, delay_ms, inside(directory)));
-        if (!answer) return answer.error();
+        WALRUS_RETURN_IF_ERROR(
+            tell(fmt::format("delay {} {} {}", op, delay_ms, inside(directory))));
     }
     return {};
 }
 
 Status FaultDisk::throttle(const std::string& directory, const std::string& throttle_path) {
-    const auto answer = ask(fmt::format("throttle {} {}", throttle_path, inside(directory)));
-    return answer ? Status() : answer.error();
+    return tell(fmt::format("throttle {} {}", throttle_path, inside(directory)));
 }
 
 Status FaultDisk::heal(const std::string& directory) {
-    const auto answer = ask("clear " + inside(directory));
-    return answer ? Status() : answer.error();
+    return tell("clear " + inside(directory));
 }
 
 Result<DiskFacts> FaultDisk::facts() {

@@ -1,6 +1,6 @@
 // FaultDisk: a directory of the run's own in which a power cut can be had.
 //
-// A walrus-faultfs process serves the mount.  It is the caller's child and ends with it; the mount
+// A walrus-faultfs process serves the mount.  It ends with the calling thread, and the mount
 // is private to the calling thread's namespace, so that nothing is left behind by anything.
 #pragma once
 
@@ -14,6 +14,7 @@
 #include <string>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/driver/supervised_process.h"
 #include "harness/resilience/history/power_cut.h"
 #include "walrus/base/result.h"
 
@@ -86,10 +87,12 @@ private:
         std::uint64_t initial_bytes = 0;  // Written before the directory was registered.
     };
 
-    FaultDisk(std::string directory, pid_t pid, FileDescriptor to, FileDescriptor from);
+    FaultDisk(std::string directory, PipedProcess server);
     Result<std::string> read_line();
     // The rest of an answer that begins with "ok".
     Result<std::string> ask(const std::string& line);
+    // As ask(), for a request whose response has no value.
+    Status tell(const std::string& line);
     std::string inside(const std::string& path);
     Result<std::uint64_t> written_below(const std::string& directory);
     // Returns a copy of nodes_.
@@ -100,11 +103,9 @@ private:
     std::optional<int> handle_sync(const SyncCall& call);
 
     const std::string directory_;
-    const pid_t pid_;
     FileDescriptor backing_;  // The directory below the mount.
-    FileDescriptor to_;
-    FileDescriptor from_;
-    mutable std::mutex mutex_;                     // Guards the two pipes and the two maps.
+    PipedProcess server_;
+    mutable std::mutex mutex_;                     // Guards the server's pipes and the two maps.
     std::map<std::string, std::string> resolved_;  // The results of inside().
     std::map<std::uint32_t, Node> nodes_;
     std::unique_ptr<SyncInterceptor> interceptor_;

@@ -1,11 +1,8 @@
 #include "harness/resilience/faultfs/node_disks.h"
 
 #include <fmt/format.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <filesystem>
 #include <utility>
 
@@ -44,12 +41,11 @@ Result<std::unique_ptr<NodeDisks>> NodeDisks::create(const std::string& director
         Disk disk{.directory =
                       disks == 1 ? place.data : fmt::format("{}/{}", place.data, i % disks + 1)};
         if (disks > 1) place.disks.push_back(disk.directory);
-        std::error_code error;
-        std::filesystem::create_directories(disk.directory, error);
-        if (error) return os_error("create", disk.directory, error.value());
-        disk.throttle_file = FileDescriptor(::memfd_create("walrus-throttle", MFD_CLOEXEC));
-        if (!disk.throttle_file.valid()) return os_error("create", "a file in memory", errno);
-        disk.throttle_path = fmt::format("/proc/{}/fd/{}", ::getpid(), disk.throttle_file.get());
+        WALRUS_RETURN_IF_ERROR(make_directories(disk.directory));
+        auto file = make_memory_file("walrus-throttle");
+        if (!file) return std::move(file).error();
+        disk.throttle_file = std::move(*file);
+        disk.throttle_path = shared_path(disk.throttle_file);
         auto throttle = DiskThrottle::map(disk.throttle_path);
         if (!throttle) return std::move(throttle).error();
         disk.throttle = std::move(*throttle);

@@ -82,6 +82,7 @@ Status Volume::start_server(const std::string& image, const std::string& throttl
     server_socket_ = FileDescriptor(ends[0]);
     FileDescriptor server_end(ends[1]);
     const std::string program = faultfs_program();
+    // A SupervisedProcess would be killed with the harness, while ext4 still uses the device.
     server_ = ::fork();
     if (server_ < 0) return os_error("start", program, errno);
     if (server_ == 0) {

@@ -19,15 +19,6 @@ std::string json_text(std::string_view text) {
     return nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
-std::string_view outcome_word(Outcome outcome) {
-    switch (outcome) {
-        case Outcome::kAcknowledged: return "ok";
-        case Outcome::kFailed: return "fail";
-        case Outcome::kUnknown: return "unknown";
-    }
-    return "unknown";
-}
-
 }  // namespace
 
 Result<std::unique_ptr<HistoryWriter>> HistoryWriter::create(const std::string& path,
@@ -61,7 +52,7 @@ void HistoryWriter::append_sent(const AppendOp& append) {
 
 void HistoryWriter::append_done(const AppendOp& append) {
     std::string line =
-        fmt::format(R"({{"op":"{}","w":{},"s":{},"at":{})", outcome_word(append.outcome),
+        fmt::format(R"({{"op":"{}","w":{},"s":{},"at":{})", outcome_name(append.outcome),
                     append.writer, append.sequence, append.done_ns);
     if (append.offset) line += fmt::format(R"(,"o":{})", *append.offset);
     if (append.ending_ns != 0) line += fmt::format(R"(,"ending":{})", append.ending_ns);

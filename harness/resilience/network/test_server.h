@@ -1,17 +1,12 @@
 // Real programs at their places in a network: one that echoes, one that asks it.
 #pragma once
 
-#include <fcntl.h>
-#include <poll.h>
-#include <signal.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <string>
 #include <vector>
 
-#include "harness/driver/file_descriptor.h"
+#include "harness/driver/supervised_process.h"
 #include "harness/resilience/network/network.h"
 #include "walrus/base/assert.h"
 
@@ -22,58 +17,25 @@ class PlacedProgram {
 public:
     PlacedProgram(Network& network, std::uint32_t node, const std::string& script,
                   const std::vector<std::string>& arguments) {
-        std::vector<std::string> words = network.place(node).command_prefix;
+        const NodePlace place = network.place(node);
+        std::vector<std::string> words = place.command_prefix;
         words.insert(words.end(), {"/usr/bin/python3", "-u", "-c", script});
         words.insert(words.end(), arguments.begin(), arguments.end());
-        std::vector<char*> pointers;
-        for (std::string& word : words) pointers.push_back(word.data());
-        pointers.push_back(nullptr);
-        int in[2];
-        int out[2];
-        WALRUS_ASSERT(::pipe2(in, O_CLOEXEC) == 0);
-        WALRUS_ASSERT(::pipe2(out, O_CLOEXEC) == 0);
-        pid_ = ::fork();
-        if (pid_ == 0) {
-            ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-            ::dup2(in[0], STDIN_FILENO);
-            ::dup2(out[1], STDOUT_FILENO);
-            ::execv(pointers[0], pointers.data());
-            ::_exit(127);
-        }
-        ::close(in[0]);
-        ::close(out[1]);
-        in_ = FileDescriptor(in[1]);
-        out_ = FileDescriptor(out[0]);
-        const NodePlace place = network.place(node);
-        if (place.started) place.started(pid_);
+        auto pipes = PipedProcess::start({.arguments = words, .error = STDERR_FILENO});
+        WALRUS_ASSERT(pipes.has_value());
+        pipes_ = std::move(*pipes);
+        if (place.started) place.started(pid());
     }
-    ~PlacedProgram() {
-        ::kill(pid_, SIGKILL);
-        ::waitpid(pid_, nullptr, 0);
-    }
-    PlacedProgram(const PlacedProgram&) = delete;
-    PlacedProgram& operator=(const PlacedProgram&) = delete;
 
-    pid_t pid() const { return pid_; }
-    void say(const std::string& line) const {
-        const std::string text = line + "\n";
-        WALRUS_ASSERT(::write(in_.get(), text.data(), text.size()) == ssize_t(text.size()));
-    }
+    pid_t pid() const { return pipes_.process()->pid(); }
+    void say(const std::string& line) const { WALRUS_ASSERT(pipes_.send(line + "\n").has_value()); }
     // Waits for it.
-    std::string line() const {
-        std::string text;
-        for (char c = 0; ::read(out_.get(), &c, 1) == 1 && c != '\n';) text += c;
-        return text;
-    }
-    bool has_spoken() const {
-        pollfd out{.fd = out_.get(), .events = POLLIN, .revents = 0};
-        return ::poll(&out, 1, 0) > 0;
-    }
+    std::string line() const { return pipes_.read_line(-1).value_or(""); }
+    // It consumes the line that it finds.
+    bool has_spoken() const { return pipes_.read_line(0).has_value(); }
 
 private:
-    pid_t pid_ = 0;
-    FileDescriptor in_;
-    FileDescriptor out_;
+    mutable PipedProcess pipes_;
 };
 
 // Says at which port it listens, then echoes on every connection.

@@ -121,8 +121,7 @@ public:
         fmt::print("{}",
                    output == Output::kJson ? matrix_json(rows).dump(1) + "\n" : matrix_text(rows));
         if (rows.size() < 2) return {};
-        std::error_code error;
-        std::filesystem::create_directories(directory, error);
+        WALRUS_RETURN_IF_ERROR(make_directories(directory));
         WALRUS_RETURN_IF_ERROR(
             write_whole_file(directory + "/matrix.json", matrix_json(rows).dump(1) + "\n"));
         const std::string page = directory + "/matrix.html";
@@ -144,8 +143,7 @@ public:
         }
         if (ends.size() < 2 || suite.rows.empty()) return {};
         if (paths.size() == 1) suite.title = load_suite(paths.front()).value_or(Suite{}).title;
-        std::error_code error;
-        std::filesystem::create_directories(directory, error);
+        WALRUS_RETURN_IF_ERROR(make_directories(directory));
         suite.has_outage_picture = !outages.empty();
         if (suite.has_outage_picture) {
             const std::string picture = directory + "/availability.svg";
